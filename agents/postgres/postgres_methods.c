@@ -5,12 +5,6 @@
 
 enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE };
 
-static const struct method_param prepare_params[] = {{"run", 's', true},
-                                                     {"drop", 'b', false},
-                                                     {"prefix", 's', false},
-                                                     {"timeout_ms", 'i', false},
-                                                     {0}};
-
 enum status postgres_state(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     return postgres_describe(call->session, json_number(call->params, "timeout_ms", 0) / 2,
@@ -58,10 +52,6 @@ const struct method postgres_methods[] = {
     {.name = "postgres.checksums", .timeout_ms = HOUR, .call = postgres_checksums},
     {.name = "postgres.verify", .timeout_ms = HOUR, .call = postgres_verify},
     {.name = "postgres.amcheck", .timeout_ms = HOUR, .call = postgres_amcheck},
-    {.name = "load.prepare",
-     .job = true,
-     .timeout_ms = MINUTE,
-     .params = prepare_params,
-     .call = postgres_prepare},
+    {.name = "load.prepare", .timeout_ms = MINUTE, .call = postgres_prepare},
     {0},
 };

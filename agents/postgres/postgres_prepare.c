@@ -13,7 +13,6 @@
 #include "faults/postgres/stress.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 /* What bears the name now. */
 struct own_schema {
@@ -38,14 +37,11 @@ static enum status look(PGconn *connection, const struct method_call *call,
     static const char mark[] = POSTGRES_SCHEMA_MARK;
     OWNED_PG_RESULT PGresult *result = NULL;
     struct own_schema schema = {0};
-    enum status status =
-        pg_query(connection,
+
+    TRY(pg_query(connection,
                  "SELECT coalesce(obj_description(oid, 'pg_namespace'), ''), 'ordeal_' || oid"
                  " FROM pg_namespace WHERE nspname = 'ordeal'",
-                 call->deadline_ns, &result, err);
-
-    if (status != STATUS_OK)
-        return status;
+                 call->deadline_ns, &result, err));
     if (PQntuples(result) > 0) {
         const char *comment = PQgetvalue(result, 0, 0);
         if (strncmp(comment, mark, strlen(mark)) != 0)
@@ -93,12 +89,10 @@ static enum status make(PGconn *connection, const struct method_call *call, json
                         struct error *err)
 {
     struct own_schema schema = {0};
-    enum status status = look(connection, call, &schema, err);
 
-    if (status == STATUS_OK && !schema.of_this_run)
-        status = create(connection, call, &schema, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(look(connection, call, &schema, err));
+    if (!schema.of_this_run)
+        TRY(create(connection, call, &schema, err));
     *ret_result = json_pack("{s:b, s:b}", "existed", schema.exists, "dropped", 0);
     if (schema.exists && !schema.of_this_run)
         json_object_set_new(*ret_result, "kept",
@@ -126,33 +120,31 @@ static enum status drop(PGconn *connection, const struct method_call *call, json
 }
 
 /* In a session of its own, which waits for no standby; the drop behind it does, for both. */
-static enum status sweep(const struct method_call *call, struct error *err)
+static enum status sweep(const struct method_call *call, const char *prefix, struct error *err)
 {
-    const char *prefix = json_text(call->params, "prefix", "");
     OWNED_PG PGconn *connection = NULL;
 
-    if (prefix[0] == '\0')
+    if (prefix == NULL || prefix[0] == '\0')
         return STATUS_OK;
-    enum status status =
-        postgres_connect(call->session, NULL, call->session->database.workload_database,
-                         call->deadline_ns, &connection, err);
-    return status == STATUS_OK ? stress_sweep(connection, prefix, call->deadline_ns, err) : status;
+    TRY(postgres_connect(call->session, NULL, call->session->database.workload_database,
+                         call->deadline_ns, &connection, err));
+    return stress_sweep(connection, prefix, call->deadline_ns, err);
 }
 
 enum status postgres_prepare(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     const struct session *session = call->session;
-    bool away = json_flag(call->params, "drop", false);
+    const struct load_prepare_request *request = call->request;
     OWNED_PG PGconn *connection = NULL;
     enum status status = postgres_connect(session, NULL, session->database.workload_database,
                                           call->deadline_ns, &connection, err);
 
-    if (status == STATUS_OK && away)
-        status = sweep(call, err);
+    if (status == STATUS_OK && request->drop)
+        status = sweep(call, request->prefix, err);
     if (status == STATUS_OK)
-        status = (away ? drop : make)(connection, call, ret_result, err);
+        status = (request->drop ? drop : make)(connection, call, ret_result, err);
     if (status != STATUS_OK)
         return error_context(err, "could not %s the workload's schema on %s",
-                             away ? "drop" : "create", session->node);
+                             request->drop ? "drop" : "create", session->node);
     return STATUS_OK;
 }

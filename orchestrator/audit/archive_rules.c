@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "lib/base/units.h"
-#include "lib/data/json.h"
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/checks/check.h"
 #include "topologies/archive/archiver.h"
@@ -28,38 +27,36 @@ static void no_backup(const struct audit *audit)
 static void old_backup(const struct audit *audit)
 {
     const char *limit = param_find(check_find("backup")->params, "max-age")->fallback;
-    const json_t *newest = archiver_newest(audit->fact->json, 1);
-    int64_t age_ms = (audit->fact->number - json_number(newest, "ended_s", 0)) * 1000, limit_ms = 0;
+    const struct values newest = {archiver_newest(audit->fact->json, 1)};
+    int64_t age_ms = (audit->fact->number - values_int(newest, "ended_s").value) * 1000,
+            limit_ms = 0;
 
-    if (newest != NULL && units_duration(limit, &limit_ms, NULL) == STATUS_OK && age_ms > limit_ms)
+    if (newest.json != NULL && units_duration(limit, &limit_ms, NULL) == STATUS_OK &&
+        age_ms > limit_ms)
         audit_found(audit, "the newest base backup, %s, is %.1fh old, limit %s",
-                    json_text(newest, "name", "?"), (double) age_ms / MS_PER_HOUR, limit);
+                    values_text(newest, "name"), (double) age_ms / MS_PER_HOUR, limit);
 }
 
 /* ---- the servers ---- */
 
 static bool has_mode(const struct audit *audit, const char *mode)
 {
-    return strcmp(json_text(json_object_get(audit->fact->json, "settings"), "archive_mode", ""),
-                  mode) == 0;
+    return strcmp(audit->server->settings.archive_mode, mode) == 0;
 }
 
 /* NULL, with an unchecked finding, when the agent did not report it. */
-static const json_t *archiver_of(const struct audit *audit)
+static const struct preflight_archiver *archiver_of(const struct audit *audit)
 {
-    const json_t *archiver = json_object_get(audit->fact->json, "archiver");
-
-    if (archiver == NULL)
+    if (audit->server->archiver == NULL)
         audit_unchecked(audit, "the agent did not report the state of the archiver");
-    return archiver;
+    return audit->server->archiver;
 }
 
 /* A command that hangs, or is not found, leaves no failure in pg_stat_archiver. */
-static void check_backlog(const struct audit *audit, const json_t *archiver)
+static void check_backlog(const struct audit *audit, const struct preflight_archiver *archiver)
 {
-    int64_t count = json_number(archiver, "waiting", 0),
-            age_s = json_number(archiver, "waiting_s", 0);
-    const char *failing = json_text(archiver, "failing", NULL);
+    int64_t count = archiver->waiting, age_s = archiver->waiting_s;
+    const char *failing = archiver->failing;
     char age[32];
 
     if (count > 0 && (failing != NULL || age_s > LAG_MAX_S))
@@ -75,13 +72,14 @@ static void not_archiving(const struct audit *audit)
     if (has_mode(audit, "off"))
         audit_found_with(audit, NULL, "Set archive_mode = on, and restart PostgreSQL.",
                          "archive_mode is off, but the topology has an archive");
-    else if (!json_flag(audit->fact->json, "in_recovery", false) || has_mode(audit, "always"))
-        check_backlog(audit, archiver_of(audit));
+    else if ((!audit->server->in_recovery || has_mode(audit, "always")) &&
+             archiver_of(audit) != NULL)
+        check_backlog(audit, audit->server->archiver);
 }
 
 static void no_timeout(const struct audit *audit)
 {
-    if (json_number(archiver_of(audit), "timeout_s", -1) == 0)
+    if (archiver_of(audit) != NULL && audit->server->archiver->timeout_s == 0)
         audit_found(audit,
                     "archive_timeout is off, so the RPO of the archive has no limit in time");
 }

@@ -110,6 +110,10 @@ static void apply(const struct facts *facts, const struct audit_rule *rule,
                                 .rule = rule,
                                 .node = node != NULL ? node->node : NULL,
                                 .fact = fact,
+                                .server =
+                                    rule->source == FACT_SERVER
+                                        ? REPLY_OF(facts->arena, postgres_preflight, fact->json)
+                                        : NULL,
                                 .findings = findings};
 
     if ((node != NULL && !fact_applies(rule->source, node->node)) ||

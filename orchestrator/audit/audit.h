@@ -73,6 +73,7 @@ struct audit {
     const struct audit_rule *rule;
     const struct topology_node *node; /* of a fact of one node; else NULL */
     const struct fact *fact;
+    const struct postgres_preflight_reply *server; /* that fact, if it is FACT_SERVER and known */
     struct audit_findings *findings;
 };
 

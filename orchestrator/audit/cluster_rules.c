@@ -5,7 +5,6 @@
 
 #include "faults/allow_list.h"
 #include "lib/base/version.h"
-#include "lib/data/json.h"
 #include "lib/rpc/tls.h"
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/promise.h"
@@ -89,13 +88,18 @@ static void expired(const struct audit *audit)
         audit_found(audit, "%s certificate has expired", owner_of_certificate(audit));
 }
 
+static const struct hello_reply *hello_of(const struct audit *audit)
+{
+    return REPLY_OF(audit->facts->arena, hello, audit->fact->json);
+}
+
 /* An agent whose certificate has expired is unreachable, with that reason. */
 static void agent_expiring(const struct audit *audit)
 {
-    const json_t *days = json_object_get(audit->fact->json, "certificate_days");
+    struct opt_int days = hello_of(audit)->certificate_days;
 
-    if (json_is_integer(days))
-        tell_expiring(audit, json_integer_value(days));
+    if (days.known)
+        tell_expiring(audit, days.value);
     else
         audit_unchecked(audit, "this version of the agent does not report it");
 }
@@ -104,20 +108,19 @@ static void agent_expiring(const struct audit *audit)
 
 static void agent_version(const struct audit *audit)
 {
-    const char *version = json_text(audit->fact->json, "version", "unknown");
+    const char *version = hello_of(audit)->version;
 
-    if (strcmp(version, ORDEAL_VERSION) != 0)
+    if (strcmp(version, ordeal_version) != 0)
         audit_found(audit, "the agent has version %s, and the orchestrator %s", version,
-                    ORDEAL_VERSION);
+                    ordeal_version);
 }
 
 /* Agents of earlier releases know no list, and do not report their policy. */
 static void no_allow_list(const struct audit *audit)
 {
-    const json_t *policy = json_object_get(audit->fact->json, "policy");
+    const struct hello_policy *policy = hello_of(audit)->policy;
 
-    if (json_object_get(policy, "error") == NULL &&
-        !json_is_array(json_object_get(policy, "allow")))
+    if (policy == NULL || (policy->error == NULL && policy->allow.json == NULL))
         audit_found(audit, "the orchestrator's key is root on this node");
 }
 
@@ -125,24 +128,25 @@ static void no_allow_list(const struct audit *audit)
 static void not_listed(const struct audit *audit)
 {
     struct arena *arena = audit->facts->arena;
-    const json_t *policy = json_object_get(audit->fact->json, "policy");
-    const json_t *allowed = json_object_get(policy, "allow");
+    const struct hello_policy *policy = hello_of(audit)->policy;
 
-    if (!json_is_array(allowed) ||
-        ((audit->node->roles & ROLE_DATABASE) != 0 && !json_flag(policy, "target", false)))
+    if (policy == NULL || policy->allow.json == NULL ||
+        ((audit->node->roles & ROLE_DATABASE) != 0 && !policy->target))
         return;
-    const json_t *missing = topology_unlisted(arena, audit->topology, audit->node, allowed);
+    const json_t *missing =
+        topology_unlisted(arena, audit->topology, audit->node, policy->allow.json);
     size_t count = json_array_size(missing);
     if (count > 0)
         audit_found_lines(audit, allow_list_lines(arena, missing),
-                          "the policy %s does not list %s%s", json_text(policy, "path", "?"),
-                          allow_entry_name(arena, json_array_get(missing, 0)),
+                          "the policy %s does not list %s%s",
+                          policy->path != NULL ? policy->path : "?",
+                          allow_entry_name(arena, values_at((struct values){missing}, 0).json),
                           count > 1 ? arena_printf(arena, " and %zu more", count - 1) : "");
 }
 
 static void run_in_progress(const struct audit *audit)
 {
-    const char *run = json_text(audit->fact->json, "run", NULL);
+    const char *run = REPLY_OF(audit->facts->arena, fault_list, audit->fact->json)->run;
 
     if (run != NULL)
         audit_found(audit, "run %s is in progress", run);
@@ -150,15 +154,12 @@ static void run_in_progress(const struct audit *audit)
 
 static void open_faults(const struct audit *audit)
 {
-    const json_t *faults = json_object_get(audit->fact->json, "faults");
+    const struct fault_list_reply *list =
+        REPLY_OF(audit->facts->arena, fault_list, audit->fact->json);
 
-    for (size_t i = 0; i < json_array_size(faults); i++) {
-        const json_t *fault = json_array_get(faults, i);
-
-        audit_found(audit, "fault %s (%s) of run %s has not been undone",
-                    json_text(fault, "fault", "?"), json_text(fault, "uid", "?"),
-                    json_text(fault, "run", "?"));
-    }
+    EACH (fault, list->faults)
+        audit_found(audit, "fault %s (%s) of run %s has not been undone", fault->fault, fault->uid,
+                    fault->run);
 }
 
 static const char no_connection[] = "Agents and orchestrator accept only valid certificates.";

@@ -111,28 +111,24 @@ static enum status await_members(struct facts *facts, struct error *err)
 {
     enum { MANAGER_CYCLES = 3, POLL_MS = 500 };
     int64_t wait_ms = MANAGER_CYCLES * facts->ha->settings.cycle_ms;
-    enum status status = ha_await(facts->ha, facts->arena, &facts->state, err);
-    int64_t deadline_ns = deadline_in_ms(wait_ms);
 
-    if (status == STATUS_OK && awaits_manager(facts))
+    TRY(ha_await(facts->ha, facts->arena, &facts->state, err));
+    int64_t deadline_ns = deadline_in_ms(wait_ms);
+    if (awaits_manager(facts))
         ha_report(facts->ha, "note", NULL,
                   json_pack("{s:o}", "text",
                             json_sprintf("waiting up to %.0f s for the HA manager: %s",
                                          (double) wait_ms / 1000, facts->state.manager_problem)));
-    while (status == STATUS_OK && awaits_manager(facts) && !deadline_passed(deadline_ns)) {
-        status = cluster_pause(facts->ha->cluster, POLL_MS, err);
-        if (status == STATUS_OK)
-            status = ha_await(facts->ha, facts->arena, &facts->state, err);
+    while (awaits_manager(facts) && !deadline_passed(deadline_ns)) {
+        TRY(cluster_pause(facts->ha->cluster, POLL_MS, err));
+        TRY(ha_await(facts->ha, facts->arena, &facts->state, err));
     }
-    return status;
+    return STATUS_OK;
 }
 
 enum status facts_ask_members(struct facts *facts, struct error *err)
 {
-    enum status status = await_members(facts, err);
-
-    if (status != STATUS_OK)
-        return status;
+    TRY(await_members(facts, err));
     facts->facts[FACT_MEMBERS].state = FACT_KNOWN;
     facts->facts[FACT_PAUSE] = ask_pause(facts);
     return STATUS_OK;
@@ -164,7 +160,8 @@ void facts_ask_nodes(struct facts *facts, enum fact_source source, const char *m
             .params = source == FACT_GREETING ? json_pack("{s:i}", "protocol", RPC_PROTOCOL) : NULL,
             .timeout_ms = is_of_servers(source) ? SERVER_MS : ASK_MS};
     }
-    cluster_call_all(facts->ha->cluster, requests, count);
+    if (count > 0)
+        cluster_call_all(facts->ha->cluster, requests, count);
     for (size_t i = 0; i < count; i++) {
         if (requests[i].status == STATUS_TIMEOUT && requests[i].error.hint[0] == '\0')
             error_hint(&requests[i].error, "Check whether the node is overloaded or hangs.");
@@ -184,6 +181,17 @@ void facts_ask_servers(struct facts *facts)
             *server = fact_not_asked("the agent could not connect to PostgreSQL");
     }
     facts_ask_nodes(facts, FACT_SERVER, "postgres.preflight");
+    for (size_t i = 0; i < facts->topology->node_count; i++) {
+        const struct postgres_preflight_reply *reply = facts_preflight(facts, facts->nodes[i].node);
+        struct preflight_database database;
+        struct error error = {0};
+
+        if (reply != NULL && reply->database_error == NULL &&
+            schema_load(facts->arena, preflight_database_schema(), reply->source.json,
+                        "postgres.preflight: invalid reply", false, &database, &error) != STATUS_OK)
+            facts->nodes[i].facts[FACT_SERVER] =
+                fact_of_status(facts->arena, STATUS_PROTOCOL, &error);
+    }
 }
 
 bool facts_manager_rewinds(const struct facts *facts)
@@ -201,18 +209,23 @@ const json_t *facts_server(const struct facts *facts, const struct topology_node
                         : NULL;
 }
 
+const struct postgres_preflight_reply *facts_preflight(const struct facts *facts,
+                                                       const struct topology_node *node)
+{
+    return REPLY_OF(facts->arena, postgres_preflight, facts_server(facts, node));
+}
+
 const char *facts_asynchronous(const struct facts *facts)
 {
     const struct topology_node *primary = facts->state.primary;
+    const struct postgres_preflight_reply *server = facts_preflight(facts, primary);
 
-    if (primary == NULL)
+    if (server == NULL)
         return NULL;
-    const json_t *server = facts_server(facts, primary);
-    const json_t *settings = json_object_get(server, "settings");
-    const char *commit = json_text(json_object_get(server, "workload"), "synchronous_commit",
-                                   json_text(settings, "synchronous_commit", "on"));
+    const char *commit = server->workload != NULL ? server->workload->synchronous_commit
+                                                  : server->settings.synchronous_commit;
 
-    if (json_text(settings, "synchronous_standby_names", "?")[0] == '\0')
+    if (server->settings.synchronous_standby_names[0] == '\0')
         return arena_printf(facts->arena, "synchronous_standby_names is empty on %s",
                             primary->name);
     if (strcmp(commit, "off") == 0 || strcmp(commit, "local") == 0)
@@ -229,15 +242,15 @@ static struct fact ask_backups(const struct facts *facts, const char *node)
         json_pack("{s:s, s:i, s:o}", "run", cluster_run(facts->ha->cluster), "timeout_ms", LIST_MS,
                   "argv", archiver_argv(use.archiver->list, &use));
     json_t *backups = json_own(facts->arena, json_array());
-    OWNED_JSON json_t *result = NULL;
+    const struct archive_ask_reply *reply = NULL;
     struct error error = {0};
-    enum status status = cluster_call(facts->ha->cluster, node, "archive.ask", params,
-                                      LIST_MS + ASK_MS, &result, &error);
+    enum status status = CLUSTER_CALL(facts->arena, facts->ha->cluster, node, archive_ask, params,
+                                      LIST_MS + ASK_MS, &reply, &error);
 
     if (status == STATUS_REFUSED) /* by the node's policy, which says nothing about the archive */
         return fact_not_asked(arena_strdup(facts->arena, error.message));
     if (status == STATUS_OK)
-        status = backup_list_read(use.archiver, json_text(result, "text", ""), backups, &error);
+        status = backup_list_read(use.archiver, reply->text, backups, &error);
     if (status != STATUS_OK)
         return fact_of_status(facts->arena, status, &error);
     return (struct fact){.state = FACT_KNOWN, .json = backups, .number = time(NULL)};
@@ -256,10 +269,10 @@ void facts_ask_backups(struct facts *facts)
 
 int64_t facts_archive_rpo_ms(const struct facts *facts)
 {
-    const json_t *server = facts_server(facts, facts->state.primary);
-    const char *mode = json_text(json_object_get(server, "settings"), "archive_mode", "off");
+    const struct postgres_preflight_reply *server = facts_preflight(facts, facts->state.primary);
 
-    if (facts->topology->archive.tool == NULL || strcmp(mode, "off") == 0)
+    if (facts->topology->archive.tool == NULL || server == NULL || server->archiver == NULL ||
+        strcmp(server->settings.archive_mode, "off") == 0)
         return 0;
-    return json_number(json_object_get(server, "archiver"), "timeout_s", 0) * 1000;
+    return server->archiver->timeout_s * 1000;
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Rules about the HA manager, its DCS and the health of the members. */
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/promise.h"
 
@@ -164,7 +163,7 @@ static void postgres_down(const struct audit *audit)
         if (member->reachable && !member->running)
             audit_found_with(
                 audit, member->node,
-                json_flag(member->state, "warm_standby", false)
+                member->server.warm_standby
                     ? "Set hot_standby = on there, or leave the node out of the topology."
                     : NULL,
                 "%s",

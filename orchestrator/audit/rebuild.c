@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "lib/base/units.h"
-#include "lib/data/json.h"
 #include "orchestrator/scenario/step_outlook.h"
 
 enum { MIB_PER_SECOND = 100 }; /* about what gigabit Ethernet carries */
@@ -17,9 +16,11 @@ int64_t rebuild_largest_mib(const struct facts *facts)
     int64_t most = 0;
 
     for (size_t i = 0; i < facts->topology->node_count; i++) {
-        int64_t bytes = json_number(facts->nodes[i].facts[FACT_SERVER].json, "data_bytes", 0);
+        const struct postgres_preflight_reply *server =
+            facts_preflight(facts, facts->nodes[i].node);
 
-        most = bytes > most ? bytes : most;
+        if (server != NULL && server->data_bytes > most)
+            most = server->data_bytes;
     }
     return most / MIB;
 }
@@ -47,34 +48,31 @@ static struct rebuild_obstacle lack_of_time(const struct facts *facts, int64_t r
                 "use recovery-limit as the scenario's recovery timeout."};
 }
 
-static const char *first_of(const struct node_facts *node, const char *list)
-{
-    const json_t *layout = json_object_get(node->facts[FACT_SERVER].json, "layout");
-
-    return json_string_value(json_array_get(json_object_get(layout, list), 0));
-}
-
 /* An HA manager runs pg_basebackup on what the step leaves, and clears nothing outside it. */
 static struct rebuild_obstacle left_to_manager(const struct facts *facts, const struct step *step,
                                                const struct node_facts *node)
 {
-    const char *outside = first_of(node, "outside"), *obstacle = first_of(node, "obstacles");
+    const struct postgres_preflight_reply *server = facts_preflight(facts, node->node);
+    const char *volume = values_text((struct values){step->params}, "volume");
     struct rebuild_obstacle found = {.node = node->node->name};
 
-    if (outside != NULL && target_may_be(&step->target, node->node) &&
-        strcmp(json_text(step->params, "volume", "data"), "data") == 0) {
+    if (server == NULL)
+        return found;
+    if (server->layout.outside.count > 0 && target_may_be(&step->target, node->node) &&
+        (volume == NULL || strcmp(volume, "data") == 0)) {
         found.id = "no-rebuild";
-        found.text = arena_printf(facts->arena,
-                                  "step %s erases the data volume, but leaves %s, on which "
-                                  "pg_basebackup fails: %s could not rebuild this member",
-                                  step->name, outside, facts->ha->driver->whose);
+        found.text =
+            arena_printf(facts->arena,
+                         "step %s erases the data volume, but leaves %s, on which "
+                         "pg_basebackup fails: %s could not rebuild this member",
+                         step->name, server->layout.outside.items[0], facts->ha->driver->whose);
         found.hint = "Move it to the data volume, or leave this scenario out.";
-    } else if (obstacle != NULL) {
+    } else if (server->layout.obstacles.count > 0) {
         found.id = "not-copyable";
         found.text = arena_printf(facts->arena,
                                   "step %s erases a member, and none could be rebuilt from this "
                                   "one: %s",
-                                  step->name, obstacle);
+                                  step->name, server->layout.obstacles.items[0]);
         found.hint = "Move it out of the data directory, or leave this scenario out.";
     }
     return found;

@@ -4,35 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/data/json.h"
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/promise.h"
 
 enum { FREE_PERCENT_MIN = 10 }; /* of a volume under test */
 
 #define MIB INT64_C(1048576)
-
-static const json_t *part(const struct audit *audit, const char *name)
-{
-    return json_object_get(audit->fact->json, name);
-}
-
-/* NULL, with an unchecked finding, when the server did not report it. */
-static const char *setting(const struct audit *audit, const char *name)
-{
-    const char *value = json_text(part(audit, "settings"), name, NULL);
-
-    if (value == NULL)
-        audit_unchecked(audit, "the setting %s could not be read", name);
-    return value;
-}
-
-static bool is_off(const struct audit *audit, const char *name)
-{
-    const char *value = setting(audit, name);
-
-    return value != NULL && strcmp(value, "on") != 0;
-}
 
 static bool is_primary(const struct audit *audit)
 {
@@ -51,20 +28,20 @@ static bool speaks_for_catalogs(const struct audit *audit)
 
 static void no_fsync(const struct audit *audit)
 {
-    if (is_off(audit, "fsync"))
+    if (strcmp(audit->server->settings.fsync, "on") != 0)
         audit_found(audit, "fsync = off: acknowledged commits are not on disk, and a crash may "
                            "destroy the cluster");
 }
 
 static void no_full_page_writes(const struct audit *audit)
 {
-    if (is_off(audit, "full_page_writes"))
+    if (strcmp(audit->server->settings.full_page_writes, "on") != 0)
         audit_found(audit, "full_page_writes is off: torn pages after a crash are not repaired");
 }
 
 static void no_checksums(const struct audit *audit)
 {
-    if (is_off(audit, "data_checksums"))
+    if (strcmp(audit->server->settings.data_checksums, "on") != 0)
         audit_found(audit, "data checksums are off, so damaged pages are not detected");
 }
 
@@ -73,9 +50,9 @@ static void no_checksums(const struct audit *audit)
 static void check_commit(const struct audit *audit)
 {
     const char *promise = audit->topology->promise.durability;
-    const char *commit = setting(audit, "synchronous_commit");
+    const char *commit = audit->server->settings.synchronous_commit;
 
-    if (commit != NULL && promise_exceeds_commit(commit, promise))
+    if (promise_exceeds_commit(commit, promise))
         audit_found(audit, "synchronous_commit = %s is weaker than the promised durability (%s)",
                     commit, promise);
 }
@@ -103,11 +80,10 @@ static void standby_commit(const struct audit *audit)
 static void check_sync_set(const struct audit *audit)
 {
     const char *advice = audit->facts->ha->settings.durability_advice;
-    const char *names = setting(audit, "synchronous_standby_names");
+    const char *names = audit->server->settings.synchronous_standby_names;
     struct error error = {0};
 
-    if (names != NULL &&
-        promise_check_sync_set(names, audit->topology->promise.durability, &error) != STATUS_OK)
+    if (promise_check_sync_set(names, audit->topology->promise.durability, &error) != STATUS_OK)
         audit_found(audit, "%s%s%s", error.message, advice != NULL ? "; " : "",
                     advice != NULL ? advice : "");
 }
@@ -132,19 +108,14 @@ static bool sync_set_is_fixed(const struct facts *facts)
 static void own_commit(const struct audit *audit)
 {
     const char *promise = audit->topology->promise.durability;
-    const json_t *settings = part(audit, "own_settings");
 
-    for (size_t i = 0; speaks_for_catalogs(audit) && i < json_array_size(settings); i++) {
-        const json_t *own = json_array_get(settings, i);
-        const char *value = json_text(own, "value", "");
-
-        if (strcmp(json_text(own, "setting", ""), "synchronous_commit") == 0 &&
-            promise_exceeds_commit(value, promise))
+    EACH (own, audit->server->own_settings)
+        if (speaks_for_catalogs(audit) && strcmp(own->setting, "synchronous_commit") == 0 &&
+            promise_exceeds_commit(own->value, promise))
             audit_found(audit,
                         "%s %s sets synchronous_commit = %s, which is weaker than the promised "
                         "durability (%s)",
-                        json_text(own, "scope", "?"), json_text(own, "name", "?"), value, promise);
-    }
+                        own->scope, own->name, own->value, promise);
 }
 
 /* ---- what a run needs ---- */
@@ -153,25 +124,26 @@ static void own_commit(const struct audit *audit)
 static void foreign_schema(const struct audit *audit)
 {
     static const char mark[] = "ordeal run ";
-    const json_t *schema = part(audit, "leftover"), *failure = part(audit, "database_error");
-    const char *comment = json_text(schema, "comment", "");
+    const struct postgres_preflight_reply *server = audit->server;
+    const struct preflight_leftover *schema = server->leftover;
+    const char *comment = schema != NULL && schema->comment != NULL ? schema->comment : "";
 
     if (!speaks_for_catalogs(audit))
         return;
-    if (failure != NULL)
+    if (server->database_error != NULL)
         audit_unchecked(audit, "the workload's database could not be examined: %s",
-                        json_text(failure, "message", "no reason given"));
-    else if (json_is_object(schema) && strncmp(comment, mark, strlen(mark)) != 0)
+                        server->database_error->message);
+    else if (schema != NULL && strncmp(comment, mark, strlen(mark)) != 0)
         audit_found(audit,
                     "database %s has a schema %s that Ordeal did not create (comment: \"%s\"), and "
                     "the workload needs that name",
-                    json_text(part(audit, "workload"), "database", "?"),
-                    json_text(schema, "schema", "ordeal"), comment);
+                    server->workload != NULL ? server->workload->database : "?", schema->schema,
+                    comment);
 }
 
 static void apply_delay(const struct audit *audit)
 {
-    const char *delay = json_text(part(audit, "settings"), "recovery_min_apply_delay", "0");
+    const char *delay = audit->server->settings.recovery_min_apply_delay;
     int64_t delay_ms = strtoll(delay, NULL, 10);
     const struct ha_member *member = ha_member_of(&audit->facts->state, audit->node);
 
@@ -193,116 +165,91 @@ static void apply_delay(const struct audit *audit)
 /* The workload obeys this setting, since some HA managers fence a server with it. */
 static void read_only_workload(const struct audit *audit)
 {
-    const json_t *workload = part(audit, "workload");
+    const struct preflight_workload *workload = audit->server->workload;
 
-    if (is_primary(audit) && strcmp(json_text(workload, "read_only", ""), "on") == 0)
+    if (is_primary(audit) && workload != NULL && strcmp(workload->read_only, "on") == 0)
         audit_found(audit, "default_transaction_read_only is on for user %s in database %s",
-                    json_text(workload, "user", "?"), json_text(workload, "database", "?"));
+                    workload->user, workload->database);
 }
 
 static void published_tables(const struct audit *audit)
 {
-    const json_t *publication = part(audit, "publication");
-    const char *slot = json_text(publication, "slot", NULL);
+    const struct preflight_publication *publication = audit->server->publication;
 
-    if (is_primary(audit) && slot != NULL)
+    if (is_primary(audit) && publication != NULL && publication->slot != NULL)
         audit_found(audit,
                     "publication %s is FOR ALL TABLES in the workload's database, and slot %s may "
                     "send Ordeal's tables to a subscriber",
-                    json_text(publication, "name", "?"), slot);
+                    publication->name, publication->slot);
 }
 
 static void no_statistics(const struct audit *audit)
 {
     static const char *const names[] = {"track_activities", "track_counts"};
+    const char *const values[] = {audit->server->settings.track_activities,
+                                  audit->server->settings.track_counts};
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (strcmp(json_text(part(audit, "settings"), names[i], ""), "off") == 0)
+        if (strcmp(values[i], "off") == 0)
             audit_found(audit, "%s is off, so faults that are observed through it show no effect",
                         names[i]);
 }
 
-static bool is_nearly_full(const json_t *volume)
+static bool is_nearly_full(const struct preflight_volume *volume)
 {
-    return json_number(volume, "free_bytes", 0) * 100 <
-           json_number(volume, "total_bytes", 0) * FREE_PERCENT_MIN;
+    return (double) volume->free_bytes * 100 < (double) volume->total_bytes * FREE_PERCENT_MIN;
 }
 
 static void full_volume(const struct audit *audit)
 {
-    const json_t *volumes = part(audit, "volumes");
-
-    for (size_t i = 0; i < json_array_size(volumes); i++) {
-        const json_t *volume = json_array_get(volumes, i);
-
+    EACH (volume, audit->server->volumes)
         if (is_nearly_full(volume))
             audit_found(audit, "%s has %" PRId64 " MiB free of %" PRId64 " MiB, less than %d %%",
-                        json_text(volume, "path", "?"), json_number(volume, "free_bytes", 0) / MIB,
-                        json_number(volume, "total_bytes", 0) / MIB, FREE_PERCENT_MIN);
-    }
+                        volume->path, volume->free_bytes / MIB, volume->total_bytes / MIB,
+                        FREE_PERCENT_MIN);
 }
 
 static void no_room_to_rebuild(const struct audit *audit)
 {
-    const json_t *volumes = part(audit, "volumes");
-    int64_t data_bytes = json_number(audit->fact->json, "data_bytes", 0);
-
-    for (size_t i = 0; i < json_array_size(volumes); i++) {
-        const json_t *volume = json_array_get(volumes, i);
-
-        if (!is_nearly_full(volume) && json_number(volume, "free_bytes", 0) < data_bytes)
+    EACH (volume, audit->server->volumes)
+        if (!is_nearly_full(volume) && volume->free_bytes < audit->server->data_bytes)
             audit_found(audit, "the volume has less free space than the size of the data, so a "
                                "rebuild cannot keep the old copy");
-    }
 }
 
 static void not_copyable(const struct audit *audit)
 {
-    const json_t *obstacles = json_object_get(part(audit, "layout"), "obstacles");
-
-    for (size_t i = 0; i < json_array_size(obstacles); i++)
-        audit_found(audit, "no member could be rebuilt from this one: %s",
-                    json_string_value(json_array_get(obstacles, i)));
+    EACH (obstacle, audit->server->layout.obstacles)
+        audit_found(audit, "no member could be rebuilt from this one: %s", *obstacle);
 }
 
-static bool ordeal_rebuilds(const struct facts *facts)
+static bool ordeal_fails_over(const struct facts *facts)
 {
     return ha_may(facts->ha->driver, HA_REPOINT);
 }
 
 static void failed_logins(const struct audit *audit)
 {
-    const json_t *logins = part(audit, "logins");
-
-    for (size_t i = 0; i < json_array_size(logins); i++) {
-        const json_t *login = json_array_get(logins, i);
-
-        if (!json_flag(login, "ok", false))
-            audit_found(audit, "user %s could not connect: %s", json_text(login, "user", "?"),
-                        json_text(login, "error", "no reason given"));
-    }
-}
-
-static bool repoints_standbys(const struct facts *facts)
-{
-    return ha_may(facts->ha->driver, HA_REPOINT);
+    EACH (login, audit->server->logins)
+        if (!login->ok)
+            audit_found(audit, "user %s could not connect: %s", login->user,
+                        login->error != NULL ? login->error : "no reason given");
 }
 
 static void no_alter_system(const struct audit *audit)
 {
-    const json_t *failure = part(audit, "alter_system_error");
+    const struct preflight_error *failure = audit->server->alter_system_error;
 
     if (failure != NULL)
-        audit_found_with(audit, NULL, json_text(failure, "hint", NULL), "%s",
-                         json_text(failure, "message", "ALTER SYSTEM is disabled"));
+        audit_found_with(audit, NULL, failure->hint, "%s", failure->message);
 }
 
 static void unlimited_slots(const struct audit *audit)
 {
-    const char *limit = setting(audit, "max_slot_wal_keep_size");
-    const char *slots = json_text(part(audit, "settings"), "max_replication_slots", "");
+    const char *limit = audit->server->settings.max_slot_wal_keep_size;
+    const char *slots = audit->server->settings.max_replication_slots;
 
-    if (limit != NULL && strcmp(limit, "-1") == 0 && strcmp(slots, "0") != 0)
+    if (strcmp(limit, "-1") == 0 && strcmp(slots, "0") != 0)
         audit_found(audit, "max_slot_wal_keep_size = -1: a replication slot keeps unlimited WAL");
 }
 
@@ -433,7 +380,7 @@ const struct audit_rule server_rules[] = {
      .fix = "Move it out of the data directory, or make it a plain file or directory that the "
             "server can read.",
      .check = not_copyable,
-     .applies = ordeal_rebuilds},
+     .applies = ordeal_fails_over},
     {.id = "login",
      .source = FACT_SERVER,
      .severity = AUDIT_REFUSAL,
@@ -448,7 +395,7 @@ const struct audit_rule server_rules[] = {
      .why = "Ordeal's built-in failover points standbys to the new primary with ALTER SYSTEM.",
      .fix = "Allow ALTER SYSTEM on every database node.",
      .check = no_alter_system,
-     .applies = repoints_standbys},
+     .applies = ordeal_fails_over},
     {.id = "unlimited-slots",
      .source = FACT_SERVER,
      .risk = RISK_OUTAGE,

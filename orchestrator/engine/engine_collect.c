@@ -23,6 +23,7 @@
 enum {
     FILE_MS = 20000,
     QUORUM_MS = 20000,
+    TOKENS_MS = 120000,
     REPLAY_MS = 30000,
     REPLAY_LOOK_MS = 100,
     CHUNK_MAX = 1024 * 1024
@@ -53,22 +54,17 @@ static enum status write_chunk(int fd, const char *text, const char *path, size_
 enum status collect_into(struct engine *engine, const char *node, const char *name, int fd,
                          const char *path, struct error *err)
 {
-    int64_t offset = 0;
-
-    for (;;) {
+    for (int64_t offset = 0;;) {
+        OWNED_ARENA struct arena *arena = arena_new();
         json_t *params = json_pack("{s:s, s:s, s:I}", "run", engine->run, "name", name, "offset",
                                    (json_int_t) offset);
-        OWNED_JSON json_t *result = NULL;
+        const struct file_read_reply *chunk = NULL;
         size_t length = 0;
-        enum status status =
-            cluster_call(engine->cluster, node, "file.read", params, FILE_MS, &result, err);
 
-        if (status == STATUS_OK)
-            status = write_chunk(fd, json_text(result, "data", ""), path, &length, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(CLUSTER_CALL(arena, engine->cluster, node, file_read, params, FILE_MS, &chunk, err));
+        TRY(write_chunk(fd, chunk->data, path, &length, err));
         offset += (int64_t) length;
-        if (json_flag(result, "end", false) || offset >= json_number(result, "size", 0))
+        if (chunk->end || offset >= chunk->size)
             return STATUS_OK;
         if (length == 0)
             return error_set(err, STATUS_PROTOCOL, "file %s from %s is truncated", name, node);
@@ -103,23 +99,19 @@ static void journal_missing(struct engine *engine, const char *node, const char 
 
 static void collect_from(struct engine *engine, const char *node)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct file_list_reply *spool = NULL;
     struct error error = {0};
-    OWNED_JSON json_t *result = NULL;
-    const json_t *file;
-    size_t index;
 
-    if (cluster_call(engine->cluster, node, "file.list", engine_params(engine), FILE_MS, &result,
-                     &error) != STATUS_OK) {
+    if (CLUSTER_CALL(arena, engine->cluster, node, file_list, engine_params(engine), FILE_MS,
+                     &spool, &error) != STATUS_OK) {
         journal_missing(engine, node, "all", &error);
         return;
     }
-    json_array_foreach(json_object_get(result, "files"), index, file)
-    {
-        const char *name = json_text(file, "name", "");
-
-        if (is_ledger(name) && collect_file(engine, node, name, "ledger", &error) != STATUS_OK)
-            journal_missing(engine, node, name, &error);
-    }
+    EACH (file, spool->files)
+        if (is_ledger(file->name) &&
+            collect_file(engine, node, file->name, "ledger", &error) != STATUS_OK)
+            journal_missing(engine, node, file->name, &error);
 }
 
 void collect_ledgers(struct engine *engine)
@@ -131,16 +123,17 @@ void collect_ledgers(struct engine *engine)
 /* ---- present sets ---- */
 
 /* A table that takes longer to read than the check allows is not judged. */
-static enum status read_tokens(struct engine *engine, const char *node, json_t **ret_result,
-                               struct error *err)
+static enum status read_tokens(struct engine *engine, const char *node,
+                               const struct postgres_tokens_reply **ret_reply, struct error *err)
 {
-    const json_t *check = json_object_get(engine->scenario->checks, "durability");
-    int64_t budget_ms = json_number(check, "budget", 120000);
+    struct opt_int budget =
+        values_int((struct values){engine->scenario->checks}, "durability.budget");
+    int64_t budget_ms = budget.known ? budget.value : TOKENS_MS;
     json_t *params =
         json_pack("{s:s, s:I}", "run", engine->run, "timeout_ms", (json_int_t) budget_ms);
     char words[32];
-    enum status status = cluster_call(engine->cluster, node, "postgres.tokens", params,
-                                      budget_ms + FILE_MS, ret_result, err);
+    enum status status = CLUSTER_CALL(engine->arena, engine->cluster, node, postgres_tokens, params,
+                                      budget_ms + FILE_MS, ret_reply, err);
 
     if (status == STATUS_TIMEOUT)
         return error_context(err, "exceeded the time limit of %s",
@@ -151,23 +144,21 @@ static enum status read_tokens(struct engine *engine, const char *node, json_t *
 static void journal_present(struct engine *engine, const struct ha_member *member)
 {
     const char *node = member->node->name, *role = member->primary ? "primary" : "standby";
-    OWNED_JSON json_t *result = NULL;
+    const struct postgres_tokens_reply *reply = NULL;
     struct error error = {0};
 
-    if (read_tokens(engine, node, &result, &error) != STATUS_OK ||
-        collect_file(engine, node, json_text(result, "file", ""), "ledger", &error) != STATUS_OK) {
+    if (read_tokens(engine, node, &reply, &error) != STATUS_OK ||
+        collect_file(engine, node, reply->file, "ledger", &error) != STATUS_OK) {
         journal_event(engine->journal, EVENT_present,
                       json_pack("{s:s, s:s, s:o}", "node", node, "role", role, "error",
                                 json_from_error(&error)));
         return;
     }
-    const char *file =
-        arena_printf(engine->arena, "ledger/%s", path_base(json_text(result, "file", "")));
+    const char *file = arena_printf(engine->arena, "ledger/%s", path_base(reply->file));
     journal_event(engine->journal, EVENT_present,
                   json_pack("{s:s, s:s, s:I, s:s, s:I, s:b}", "node", node, "role", role,
                             "timeline", (json_int_t) member->timeline, "file", file, "tokens",
-                            (json_int_t) json_number(result, "tokens", 0), "agree",
-                            json_flag(result, "agree", false)));
+                            (json_int_t) reply->tokens, "agree", reply->agree));
 }
 
 /* ---- replication ---- */
@@ -178,7 +169,7 @@ static bool all_replayed(const struct ha_state *state, uint64_t lsn)
         const struct ha_member *member = &state->members[i];
 
         if (!member->primary && member->running && !member->delayed &&
-            pg_lsn_parse(json_text(member->state, "replay_lsn", "")) < lsn)
+            member->server.replay_lsn.value < lsn)
             return false;
     }
     return true;
@@ -208,21 +199,27 @@ static enum status wait_replayed(struct engine *engine, uint64_t lsn, struct err
     }
 }
 
-/* Those of the member's slots that outlive a session. */
-static json_t *permanent_slots(const struct ha_member *member)
+/* "" if it is unknown. */
+static json_t *lsn_json(struct opt_lsn lsn)
+{
+    char text[PG_LSN_TEXT_SIZE] = "";
+
+    if (lsn.known)
+        pg_lsn_text(lsn.value, text);
+    return json_string(text);
+}
+
+/* The slots that outlive a session. Idle ones keep WAL until the disk is full. */
+static json_t *permanent_slots(const struct ha_member *member, bool only_idle)
 {
     json_t *slots = json_array();
-    const json_t *slot;
-    size_t index;
 
-    json_array_foreach(json_object_get(member->state, "slots"), index, slot)
-    {
-        if (!json_flag(slot, "temporary", false))
-            json_array_append_new(slots,
-                                  json_pack("{s:s, s:b, s:s?}", "name", json_text(slot, "name", ""),
-                                            "active", json_flag(slot, "active", false),
-                                            "restart_lsn", json_text(slot, "restart_lsn", NULL)));
-    }
+    EACH (slot, member->server.slots)
+        if (!slot->temporary && (!only_idle || (!slot->active && slot->restart_lsn.known)))
+            json_array_append_new(
+                slots, json_pack("{s:s, s:b, s:o?}", "name", slot->name, "active", slot->active,
+                                 "restart_lsn",
+                                 slot->restart_lsn.known ? lsn_json(slot->restart_lsn) : NULL));
     return slots;
 }
 
@@ -236,46 +233,24 @@ enum status collect_slots(struct engine *engine, struct error *err)
         if (state.members[i].running)
             journal_event(engine->journal, EVENT_slots,
                           json_pack("{s:s, s:o}", "node", state.members[i].node->name, "slots",
-                                    permanent_slots(&state.members[i])));
+                                    permanent_slots(&state.members[i], false)));
     return status;
-}
-
-/* Slots that nobody uses keep WAL until the disk is full. */
-static json_t *idle_slots(const struct ha_member *member)
-{
-    OWNED_JSON json_t *slots = permanent_slots(member);
-    json_t *idle = json_array();
-    json_t *slot;
-    size_t index;
-
-    json_array_foreach(slots, index, slot)
-    {
-        if (!json_flag(slot, "active", false) && json_text(slot, "restart_lsn", "")[0] != '\0')
-            json_array_append(idle, slot);
-    }
-    return idle;
 }
 
 static bool is_past_fork(const struct ha_member *primary, const struct ha_member *member)
 {
-    const json_t *end;
-    size_t index;
-
-    json_array_foreach(json_object_get(primary->state, "history"), index, end)
-    {
-        if (json_number(end, "timeline", 0) == member->timeline)
-            return member->lsn > pg_lsn_parse(json_text(end, "lsn", ""));
-    }
+    EACH (ended, primary->server.history)
+        if (ended->timeline == member->timeline)
+            return member->lsn > ended->lsn;
     return false;
 }
 
 static json_t *layout_json(const struct ha_member *primary, const struct ha_member *member)
 {
-    const json_t *slots = json_object_get(member->state, "slots");
     json_t *names = json_array();
 
-    for (size_t i = 0; i < json_array_size(slots); i++)
-        json_array_append(names, json_object_get(json_array_get(slots, i), "name"));
+    EACH (slot, member->server.slots)
+        json_array_append_new(names, json_string(slot->name));
     return json_pack("{s:s*, s:s*, s:o, s:b, s:b, s:b}", "upstream",
                      member->cascading ? member->upstream->node->name : NULL, "slot",
                      layout_slot(member), "slots", names, "delayed", member->delayed, "holding",
@@ -285,14 +260,17 @@ static json_t *layout_json(const struct ha_member *primary, const struct ha_memb
 /* What the primary says of a standby, and what the standby says of itself. */
 static json_t *standby_json(const struct ha_member *primary, const struct ha_member *member)
 {
-    const json_t *row = layout_sender_row(primary, member->node->application_name);
-    json_t *json =
-        json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:I, s:o}", "node", member->node->name,
-                  "state", json_text(row, "state", ""), "sync_state",
-                  json_text(row, "sync_state", ""), "flush_lsn", json_text(row, "flush_lsn", ""),
-                  "own_receive_lsn", json_text(member->state, "receive_lsn", ""), "own_replay_lsn",
-                  json_text(member->state, "replay_lsn", ""), "streaming", member->streaming,
-                  "timeline", (json_int_t) member->timeline, "idle_slots", idle_slots(member));
+    static const struct server_standby unlisted = {.state = "", .sync_state = ""};
+    const struct server_standby *row = layout_sender_row(primary, member->node->application_name);
+
+    if (row == NULL)
+        row = &unlisted;
+    json_t *json = json_pack(
+        "{s:s, s:s, s:s, s:o, s:o, s:o, s:b, s:I, s:o}", "node", member->node->name, "state",
+        row->state, "sync_state", row->sync_state, "flush_lsn", lsn_json(row->flush_lsn),
+        "own_receive_lsn", lsn_json(member->server.receive_lsn), "own_replay_lsn",
+        lsn_json(member->server.replay_lsn), "streaming", member->streaming, "timeline",
+        (json_int_t) member->timeline, "idle_slots", permanent_slots(member, true));
 
     json_object_update_new(json, layout_json(primary, member));
     return json;
@@ -312,18 +290,16 @@ static void journal_replication(struct engine *engine, const struct ha_state *st
     journal_event(engine->journal, EVENT_replication,
                   json_pack("{s:s, s:s, s:s, s:o, s:o, s:I}", "primary", primary->node->name, "lsn",
                             lsn, "sync_set", state->sync_set, "standbys", standbys, "slots",
-                            permanent_slots(primary), "foreign_sync",
+                            permanent_slots(primary, false), "foreign_sync",
                             (json_int_t) layout_foreign_sync(state, primary)));
 }
 
 static void journal_timeline(struct engine *engine, const struct ha_member *primary)
 {
-    const json_t *history = json_object_get(primary->state, "history");
-
     journal_event(engine->journal, EVENT_timeline,
                   json_pack("{s:s, s:I, s:o}", "node", primary->node->name, "timeline",
                             (json_int_t) primary->timeline, "history",
-                            history != NULL ? json_deep_copy(history) : json_array()));
+                            values_member_json(primary->server.source, "history")));
 }
 
 static void journal_quorum_wait(struct engine *engine, const char *primary)

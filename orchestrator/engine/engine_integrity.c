@@ -15,40 +15,42 @@ enum { BUDGET_MS = 120000, SERVICE_MS = 60000, MARGIN_MS = 5000, STREAM_MS = 600
 
 struct examination {
     struct engine *engine;
-    const json_t *params; /* of the check */
+    struct values params; /* of the check */
     int64_t budget_ms;
     const char *scope;
 };
 
-static void journal_result(struct examination *all, const char *node, const char *method, bool ok,
-                           int64_t examined, json_t *problems, json_t *omitted, int64_t began_ns,
-                           const struct error *error)
-{
-    json_t *event =
-        json_pack("{s:s, s:s, s:b, s:I, s:o, s:s, s:I, s:I}", "node", node, "method", method, "ok",
-                  ok, "examined", (json_int_t) examined, "problems", problems, "scope", all->scope,
-                  "ms", (json_int_t) ((clock_boot_ns() - began_ns) / NS_PER_MS), "budget_ms",
-                  (json_int_t) all->budget_ms);
+/* What one examination found. */
+struct finding {
+    int64_t began_ns, examined;
+    json_t *problems; /* NULL if it ended with `error` */
+    struct values omitted;
+    struct error error;
+};
 
-    if (json_array_size(omitted) > 0)
-        json_object_set(event, "omitted", omitted);
-    if (error != NULL)
-        json_object_set_new(event, "error", json_from_error(error));
+static void journal_finding(struct examination *all, const char *node, const char *method,
+                            const struct finding *found)
+{
+    bool ended = found->problems != NULL;
+    json_t *event = json_pack("{s:s, s:s, s:b, s:I, s:o, s:s, s:I, s:I}", "node", node, "method",
+                              method, "ok", ended && json_array_size(found->problems) == 0,
+                              "examined", (json_int_t) found->examined, "problems",
+                              ended ? found->problems : json_array(), "scope", all->scope, "ms",
+                              (json_int_t) ((clock_boot_ns() - found->began_ns) / NS_PER_MS),
+                              "budget_ms", (json_int_t) all->budget_ms);
+
+    if (values_count(found->omitted) > 0)
+        json_object_set_new(event, "omitted", values_json(found->omitted));
+    if (!ended)
+        json_object_set_new(event, "error", json_from_error(&found->error));
     journal_event(all->engine->journal, EVENT_integrity, event);
 }
 
-static enum status examine(struct examination *all, const char *node, const char *method,
-                           json_t *extra, json_t **ret_result, struct error *err)
+/* With one more member, unless `value` is NULL. */
+static json_t *request(const struct examination *all, const char *key, const char *value)
 {
-    json_t *params =
-        json_pack("{s:s, s:I}", "run", all->engine->run, "timeout_ms", (json_int_t) all->budget_ms);
-
-    if (extra != NULL) {
-        json_object_update(params, extra);
-        json_decref(extra);
-    }
-    return cluster_call(all->engine->cluster, node, method, params, all->budget_ms + MARGIN_MS,
-                        ret_result, err);
+    return json_pack("{s:s, s:I, s:s*}", "run", all->engine->run, "timeout_ms",
+                     (json_int_t) all->budget_ms, key, value);
 }
 
 /* ---- standbys ---- */
@@ -98,22 +100,22 @@ static enum status wait_streaming(struct engine *engine, const char *node, struc
 
 static void checksums(struct examination *all, const char *node)
 {
-    int64_t began_ns = clock_boot_ns();
-    OWNED_JSON json_t *result = NULL;
-    struct error error = {0}, restart = {0};
-    json_t *problems = json_array();
-    enum status status = service(all, node, false, &error);
+    struct finding found = {.began_ns = clock_boot_ns()};
+    const struct postgres_checksums_reply *reply = NULL;
+    struct error restart = {0};
 
-    if (status == STATUS_OK)
-        status = examine(all, node, "postgres.checksums", json_pack("{s:s}", "scope", all->scope),
-                         &result, &error);
-    int64_t bad = json_number(result, "bad", 0);
-    if (bad > 0)
-        json_array_append_new(problems,
-                              json_sprintf("%" PRId64 " blocks with an invalid checksum", bad));
-    journal_result(all, node, "checksums", status == STATUS_OK && bad == 0,
-                   json_number(result, "blocks", 0), problems, NULL, began_ns,
-                   status == STATUS_OK ? NULL : &error);
+    if (service(all, node, false, &found.error) == STATUS_OK &&
+        CLUSTER_CALL(all->engine->arena, all->engine->cluster, node, postgres_checksums,
+                     request(all, "scope", all->scope), all->budget_ms + MARGIN_MS, &reply,
+                     &found.error) == STATUS_OK) {
+        found.examined = reply->blocks;
+        found.problems =
+            reply->bad == 0
+                ? json_array()
+                : json_pack("[o]", json_sprintf("%" PRId64 " blocks with an invalid checksum",
+                                                reply->bad));
+    }
+    journal_finding(all, node, "checksums", &found);
     if (service(all, node, true, &restart) != STATUS_OK ||
         wait_streaming(all->engine, node, &restart) != STATUS_OK) {
         all->engine->clean = false;
@@ -126,37 +128,36 @@ static void checksums(struct examination *all, const char *node)
 
 static void verify(struct examination *all, const char *node)
 {
-    int64_t began_ns = clock_boot_ns();
-    OWNED_JSON json_t *result = NULL;
-    struct error error = {0};
-    json_t *problems = json_array();
-    enum status status = examine(all, node, "postgres.verify", NULL, &result, &error);
-    bool ok = status == STATUS_OK && json_flag(result, "ok", false);
+    struct finding found = {.began_ns = clock_boot_ns()};
+    const struct postgres_verify_reply *reply = NULL;
 
-    if (status == STATUS_OK && !ok)
-        json_array_append_new(problems,
-                              json_string(json_text(result, "text", "backup verification failed")));
-    journal_result(all, node, "verify", ok, json_number(result, "files", 0), problems, NULL,
-                   began_ns, status == STATUS_OK ? NULL : &error);
+    if (CLUSTER_CALL(all->engine->arena, all->engine->cluster, node, postgres_verify,
+                     request(all, "", NULL), all->budget_ms + MARGIN_MS, &reply,
+                     &found.error) == STATUS_OK) {
+        const char *text = reply->text != NULL ? reply->text : "backup verification failed";
+
+        found.examined = reply->files;
+        found.problems = reply->ok ? json_array() : json_pack("[s]", text);
+    }
+    journal_finding(all, node, "verify", &found);
 }
 
 static void amcheck(struct examination *all, const char *node)
 {
-    const struct topology *topology = all->engine->topology;
-    const char *database = json_text(all->params, "scope", topology->database.workload.database);
-    int64_t began_ns = clock_boot_ns();
-    OWNED_JSON json_t *result = NULL;
-    struct error error = {0};
-    enum status status = examine(
-        all, node, "postgres.amcheck",
-        json_pack("{s:s}", "database", database != NULL ? database : "postgres"), &result, &error);
-    const json_t *found = json_object_get(result, "problems");
-    json_t *problems = json_is_array(found) ? json_deep_copy(found) : json_array();
+    const char *database = values_has(all->params, "scope")
+                               ? all->scope
+                               : all->engine->topology->database.workload.database;
+    json_t *params = request(all, "database", database != NULL ? database : "postgres");
+    struct finding found = {.began_ns = clock_boot_ns()};
+    const struct postgres_amcheck_reply *reply = NULL;
 
-    journal_result(all, node, "amcheck", status == STATUS_OK && json_array_size(problems) == 0,
-                   json_number(result, "relations", 0), problems,
-                   json_object_get(result, "omitted"), began_ns,
-                   status == STATUS_OK ? NULL : &error);
+    if (CLUSTER_CALL(all->engine->arena, all->engine->cluster, node, postgres_amcheck, params,
+                     all->budget_ms + MARGIN_MS, &reply, &found.error) == STATUS_OK) {
+        found.examined = reply->relations;
+        found.problems = values_member_json(reply->source, "problems");
+        found.omitted = values_in(reply->source, "omitted");
+    }
+    journal_finding(all, node, "amcheck", &found);
 }
 
 static void skip_checksums(struct examination *all, const char *node, const char *reason)
@@ -169,9 +170,7 @@ static void skip_checksums(struct examination *all, const char *node, const char
 /* False also when the server does not answer: pg_checksums then gives its own error. */
 static bool checksums_disabled(const struct ha_member *member)
 {
-    const json_t *settings = json_object_get(member->state, "settings");
-
-    return strcmp(json_text(settings, "data_checksums", ""), "off") == 0;
+    return member->running && strcmp(member->answer.settings.data_checksums, "off") == 0;
 }
 
 /*
@@ -207,19 +206,26 @@ static void check_pages(struct examination *all, const char *primary)
     }
 }
 
+static bool is_wanted(const struct examination *all, const char *part)
+{
+    return !values_has(all->params, part) || values_is_true(all->params, part);
+}
+
 void integrity_run(struct engine *engine, const char *primary)
 {
-    const json_t *params = json_object_get(engine->scenario->checks, "integrity");
-    struct examination all = {
-        .engine = engine,
-        .params = params,
-        .budget_ms = json_number(params, "budget", engine_data_limit_ms(engine, BUDGET_MS)),
-        .scope = json_text(params, "scope", "all")};
+    const struct values params = values_in((struct values){engine->scenario->checks}, "integrity");
+    const struct opt_int budget = values_int(params, "budget");
+    const char *scope = values_text(params, "scope");
+    struct examination all = {.engine = engine,
+                              .params = params,
+                              .budget_ms = budget.known ? budget.value
+                                                        : engine_data_limit_ms(engine, BUDGET_MS),
+                              .scope = scope != NULL ? scope : "all"};
 
-    if (json_flag(params, "amcheck", true))
+    if (is_wanted(&all, "amcheck"))
         amcheck(&all, primary);
-    if (json_flag(params, "verify", true) && engine_completed(engine))
+    if (is_wanted(&all, "verify") && engine_completed(engine))
         verify(&all, primary);
-    if (json_flag(params, "checksums", true) && engine_completed(engine))
+    if (is_wanted(&all, "checksums") && engine_completed(engine))
         check_pages(&all, primary);
 }

@@ -1,11 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/scenario/survey.h"
 
-#include <string.h>
-
-#include "lib/data/json.h"
-#include "lib/pg/pg.h"
-#include "orchestrator/scenario/scenario.h"
 #include "topologies/ha/layout.h"
 
 struct survey {
@@ -22,63 +17,20 @@ struct question {
     struct ha_member *member;
 };
 
-static uint64_t lsn_of(const json_t *state, const char *key)
+static void conclude(struct survey *survey)
 {
-    return pg_lsn_parse(json_text(state, key, ""));
-}
+    struct ha_state *state = &survey->state;
+    const struct ha_member *primary = ha_find_primary(state);
 
-/* A restarted standby forgets what it received, but not what it replayed. */
-static uint64_t standby_lsn(const json_t *state)
-{
-    uint64_t received = lsn_of(state, "receive_lsn");
-    uint64_t replayed = lsn_of(state, "replay_lsn");
-    uint64_t lsn = received > replayed ? received : replayed;
+    for (size_t i = 0; primary != NULL && i < state->count; i++) {
+        struct ha_member *member = &state->members[i];
 
-    return lsn != 0 ? lsn : lsn_of(state, "lsn");
-}
-
-static void read_member(struct ha_member *member, const json_t *state)
-{
-    const json_t *receiver = json_object_get(state, "receiver");
-
-    member->reachable = true;
-    member->state = state;
-    member->running = json_flag(state, "accepting", false);
-    member->primary = member->running && !json_flag(state, "in_recovery", true);
-    member->timeline = (uint32_t) json_number(state, "timeline", 0);
-    member->lsn = member->primary ? lsn_of(state, "lsn") : standby_lsn(state);
-    member->streaming = member->running && !member->primary &&
-                        strcmp(json_text(receiver, "status", ""), "streaming") == 0;
-}
-
-/* In the sync set by the primary's own word. */
-static bool is_sync(const struct ha_member *primary, const struct ha_member *member)
-{
-    const json_t *row = layout_sender_row(primary, member->node->application_name);
-    const char *sync = json_text(row, "sync_state", "");
-
-    return (strcmp(sync, "sync") == 0 || strcmp(sync, "quorum") == 0) &&
-           strcmp(json_text(row, "state", ""), "streaming") == 0;
-}
-
-static void conclude(struct ha_state *state)
-{
-    const struct ha_member *primary = NULL;
-
-    for (size_t i = 0; i < state->count; i++) {
-        if (state->members[i].primary) {
-            state->primary_count++;
-            primary = &state->members[i];
-        }
+        member->sync = member != primary &&
+                       layout_confirms(layout_sender_row(primary, member->node->application_name));
     }
-    state->sync_set = "";
-    if (primary == NULL || state->primary_count > 1)
-        return;
-    state->primary = primary->node;
-    state->sync_set = json_text(primary->state, "sync_set", "");
-    for (size_t i = 0; i < state->count; i++)
-        state->members[i].sync =
-            &state->members[i] != primary && is_sync(primary, &state->members[i]);
+    layout_read(survey->cluster, state);
+    survey->done(survey->argument, state);
+    arena_free(survey->arena);
 }
 
 static void on_state(void *argument, enum status status, const json_t *result,
@@ -87,22 +39,15 @@ static void on_state(void *argument, enum status status, const json_t *result,
     struct question *question = argument;
     struct survey *survey = question->survey;
     struct ha_member *member = question->member;
+    struct error invalid = {0};
 
-    if (status == STATUS_OK && json_is_object(result)) {
-        json_t *kept = json_incref((json_t *) (uintptr_t) result);
-        scenario_own(survey->arena, kept);
-        read_member(member, kept);
-    } else {
-        member->late = status == STATUS_TIMEOUT;
-        member->problem =
-            arena_strdup(survey->arena, error != NULL ? error->message : "no state was reported");
-    }
-    if (--survey->open > 0)
-        return;
-    conclude(&survey->state);
-    layout_read(survey->cluster, &survey->state);
-    survey->done(survey->argument, &survey->state);
-    arena_free(survey->arena);
+    member->late = status == STATUS_TIMEOUT;
+    if (status != STATUS_OK)
+        member->problem = arena_strdup(survey->arena, error->message);
+    else if (ha_read_member(survey->arena, result, member, &invalid) != STATUS_OK)
+        member->problem = arena_strdup(survey->arena, invalid.message);
+    if (--survey->open == 0)
+        conclude(survey);
 }
 
 void survey_start(struct cluster *cluster, const struct topology *topology, int64_t timeout_ms,
@@ -113,11 +58,7 @@ void survey_start(struct cluster *cluster, const struct topology *topology, int6
 
     *survey =
         (struct survey){.arena = arena, .cluster = cluster, .done = done, .argument = argument};
-    survey->state.arena = arena;
-    survey->state.members = arena_array(arena, topology->node_count, sizeof(struct ha_member));
-    for (size_t i = 0; i < topology->node_count; i++)
-        if ((topology->nodes[i].roles & ROLE_DATABASE) != 0)
-            survey->state.members[survey->state.count++].node = &topology->nodes[i];
+    survey->state = ha_list_members(topology, arena);
     survey->open = survey->state.count;
     for (size_t i = 0; i < survey->state.count; i++) {
         struct question *question = arena_alloc(arena, sizeof *question);
@@ -153,8 +94,8 @@ json_t *survey_member_json(const struct ha_member *member)
     json_t *json = json_pack("{s:s, s:s, s:I, s:s, s:b, s:b}", "node", member->node->name, "role",
                              role, "timeline", (json_int_t) member->timeline, "lsn", lsn,
                              "streaming", member->streaming, "sync", member->sync);
-    if (json_text(member->state, "started", NULL) != NULL)
-        json_object_set(json, "started", json_object_get(member->state, "started"));
+    if (member->server.started != NULL)
+        json_object_set_new(json, "started", json_string(member->server.started));
     if (member->problem != NULL)
         json_object_set_new(json, "problem", json_string(member->problem));
     return json;

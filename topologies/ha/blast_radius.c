@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "lib/data/json.h"
 #include "topologies/ha/quorum.h"
 
 struct situation {
@@ -29,20 +28,19 @@ static bool suffers(const struct situation *now, const struct topology_node *nod
 /* `peer` NULL is a DCS host without an agent. */
 static bool has_peer(const struct active_fault *fault, const struct topology_node *peer)
 {
-    const json_t *peers = json_object_get(fault->params, "peers");
+    const struct values params = {fault->params};
 
     if (peer == NULL)
-        return peers == NULL || json_flag(fault->params, "dcs-hosts", false);
-    for (size_t i = 0; i < json_array_size(peers); i++)
-        if (strcmp(json_string_value(json_array_get(peers, i)), peer->name) == 0)
-            return true;
-    return peers == NULL;
+        return !values_has(params, "peers") || values_is_true(params, "dcs-hosts");
+    return !values_has(params, "peers") || values_lists(params, "peers", peer->name);
 }
 
 static bool cuts(const struct active_fault *fault, const struct topology_node *peer, int64_t port)
 {
-    return (fault->impact & IMPACT_LINKS) != 0 &&
-           json_number(fault->params, "port", port) == port && has_peer(fault, peer);
+    struct opt_int only = values_int((struct values){fault->params}, "port");
+
+    return (fault->impact & IMPACT_LINKS) != 0 && (!only.known || only.value == port) &&
+           has_peer(fault, peer);
 }
 
 /* Either may be NULL, as in has_peer(). A link that is cut in one direction carries no TCP. */

@@ -5,13 +5,12 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/buffer.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/base/utf8.h"
-#include "lib/data/json.h"
-#include "lib/pg/pg.h"
 #include "topologies/ha/layout.h"
 #include "topologies/ha/quorum.h"
 
@@ -89,90 +88,89 @@ const char *ha_names_text(void)
     return text;
 }
 
-static uint64_t lsn_of(const json_t *object, const char *key)
-{
-    return pg_lsn_parse(json_text(object, key, ""));
-}
-
-static uint64_t position_of(const json_t *state, bool primary)
-{
-    uint64_t received = lsn_of(state, "receive_lsn"), replayed = lsn_of(state, "replay_lsn");
-    uint64_t standby = received > replayed ? received : replayed;
-
-    return primary || standby == 0 ? lsn_of(state, "lsn") : standby;
-}
-
 /* A standby asks its archive before it asks the primary, and waits as long as that takes. */
-static const char *hindrance_of(const json_t *state)
+static const char *hindrance_of(const struct ha_member *member)
 {
-    return json_number(state, "restoring_ms", 0) >= RESTORE_HANGS_MS
-               ? ", waiting for restore_command"
-               : "";
+    return member->server.restoring_ms.value >= RESTORE_HANGS_MS ? ", waiting for restore_command"
+                                                                 : "";
 }
 
-static const char *problem_of(struct arena *arena, const json_t *state, bool accepting)
+static const char *problem_of(struct arena *arena, const struct ha_member *member)
 {
-    const char *error = json_text(state, "error", "");
+    const char *error = member->server.error;
 
-    if (accepting)
+    if (member->running)
         return NULL;
-    if (json_flag(state, "warm_standby", false))
+    if (member->server.warm_standby)
         return "PostgreSQL accepts no connections because hot_standby is off";
-    const char *what = !json_flag(state, "data_exists", true) ? "data directory is missing"
-                       : json_flag(state, "running", false)
-                           ? "PostgreSQL is running but not responding"
-                           : "PostgreSQL is down";
-    what = arena_printf(arena, "%s%s", what, hindrance_of(state));
-    return error[0] == '\0' ? what : arena_printf(arena, "%s (%s)", what, error);
+    const char *what = member->erased           ? "data directory is missing"
+                       : member->server.running ? "PostgreSQL is running but not responding"
+                                                : "PostgreSQL is down";
+    what = arena_printf(arena, "%s%s", what, hindrance_of(member));
+    return error == NULL ? what : arena_printf(arena, "%s (%s)", what, error);
 }
 
-static void read_member(struct arena *arena, const json_t *state, struct ha_member *member)
+static enum status read_answer(struct arena *arena, const json_t *reply,
+                               struct server_answer *answer, struct error *err)
 {
-    const json_t *receiver = json_object_get(state, "receiver");
+    static const char what[] = "postgres.state: invalid reply";
+    struct standby_answer standby;
 
+    TRY(schema_load(arena, server_answer_schema(), reply, what, false, answer, err));
+    if (!answer->in_recovery)
+        return STATUS_OK;
+    return schema_load(arena, standby_answer_schema(), reply, what, false, &standby, err);
+}
+
+enum status ha_read_member(struct arena *arena, const json_t *reply, struct ha_member *member,
+                           struct error *err)
+{
+    const struct postgres_state_reply *server = REPLY_OF(arena, postgres_state, reply);
+    /* A restarted standby forgets what it received, but not what it replayed. */
+    uint64_t standby_lsn = MAX(server->receive_lsn.value, server->replay_lsn.value);
+    struct server_answer answer = {0};
+    struct error why = {0};
+
+    if (server->accepting && read_answer(arena, reply, &answer, &why) != STATUS_OK)
+        return error_set(err, STATUS_PROTOCOL, "%s: %s", member->node->name, why.message);
     member->reachable = true;
-    member->state = state;
-    member->running = json_flag(state, "accepting", false);
-    member->primary = member->running && !json_flag(state, "in_recovery", true);
-    member->timeline = (uint32_t) json_number(state, "timeline", 0);
-    member->lsn = position_of(state, member->primary);
-    member->streaming = member->running && !member->primary &&
-                        strcmp(json_text(receiver, "status", ""), "streaming") == 0;
-    member->problem = problem_of(arena, state, member->running);
+    member->state = reply;
+    member->server = *server;
+    member->answer = answer;
+    member->running = server->accepting;
+    member->primary = member->running && !answer.in_recovery;
+    member->erased = !server->data_exists;
+    member->timeline = (uint32_t) server->timeline.value;
+    member->lsn = member->primary || standby_lsn == 0 ? server->lsn : standby_lsn;
+    member->streaming = answer.in_recovery && server->receiver != NULL &&
+                        strcmp(server->receiver->status, "streaming") == 0;
+    EACH (ended, server->history) /* in ascending order */
+        if (ended->timeline < member->timeline)
+            pg_lsn_text(ended->lsn, member->fork_lsn);
+    return STATUS_OK;
 }
 
-static void take_answer(struct arena *arena, struct cluster_request *request,
-                        struct ha_member *member)
+struct ha_state ha_list_members(const struct topology *topology, struct arena *arena)
 {
-    if (request->status == STATUS_OK && json_is_object(request->result)) {
-        json_own(arena, request->result);
-        read_member(arena, request->result, member);
-        return;
-    }
-    json_decref(request->result);
-    member->late = request->status == STATUS_TIMEOUT;
-    member->problem =
-        arena_printf(arena, "agent is not responding (%s)",
-                     request->status == STATUS_OK ? "no state reported" : request->error.message);
-}
+    struct ha_state state = {.arena = arena, .sync_set = ""};
 
-static size_t count_databases(const struct topology *topology)
-{
-    size_t count = 0;
-
-    for (size_t i = 0; i < topology->node_count; i++)
-        count += (topology->nodes[i].roles & ROLE_DATABASE) != 0;
-    return count;
-}
-
-static void list_members(const struct topology *topology, struct arena *arena,
-                         struct ha_state *state)
-{
-    state->count = 0;
-    state->members = arena_array(arena, count_databases(topology), sizeof *state->members);
+    state.members = arena_array(arena, topology->node_count, sizeof *state.members);
     for (size_t i = 0; i < topology->node_count; i++)
         if ((topology->nodes[i].roles & ROLE_DATABASE) != 0)
-            state->members[state->count++].node = &topology->nodes[i];
+            state.members[state.count++].node = &topology->nodes[i];
+    return state;
+}
+
+static void take_reply(struct arena *arena, struct cluster_request *request,
+                       struct ha_member *member)
+{
+    if (request->status == STATUS_OK)
+        request->status = ha_read_member(arena, request->result, member, &request->error);
+    json_decref(request->result);
+    member->late = request->status == STATUS_TIMEOUT;
+    member->problem = member->reachable ? problem_of(arena, member)
+                                        : arena_printf(arena, "agent is not responding (%s)",
+                                                       request->error.message);
 }
 
 /* The agent waits for its server for half of timeout_ms. */
@@ -215,25 +213,25 @@ static enum status ask_all(struct ha *ha, struct arena *arena, struct ha_state *
             if (err != NULL)
                 *err = requests[i].error;
         }
-        take_answer(arena, &requests[i], asked[i]);
+        take_reply(arena, &requests[i], asked[i]);
     }
     return status;
 }
 
-static const struct ha_member *find_primary(struct ha_state *state)
+const struct ha_member *ha_find_primary(struct ha_state *state)
 {
     const struct ha_member *primary = NULL;
 
-    state->primary_count = 0;
     for (size_t i = 0; i < state->count; i++) {
         if (!state->members[i].primary)
             continue;
         state->primary_count++;
         primary = &state->members[i];
     }
-    if (state->primary_count != 1)
-        primary = NULL;
-    state->primary = primary == NULL ? NULL : primary->node;
+    if (primary == NULL || state->primary_count > 1)
+        return NULL;
+    state->primary = primary->node;
+    state->sync_set = primary->server.sync_set;
     return primary;
 }
 
@@ -242,7 +240,6 @@ static void mark_sync(struct arena *arena, struct ha_state *state, const struct 
 {
     struct quorum_set set;
 
-    state->sync_set = primary == NULL ? "" : json_text(primary->state, "sync_set", "");
     if (primary == NULL || quorum_parse(arena, state->sync_set, &set, NULL) != STATUS_OK)
         return;
     for (size_t i = 0; i < state->count; i++) {
@@ -252,21 +249,17 @@ static void mark_sync(struct arena *arena, struct ha_state *state, const struct 
         member->sync =
             member != primary && quorum_names(&set, name) && layout_sends_to(primary, name);
         member->potential =
-            member->sync &&
-            strcmp(json_text(layout_sender_row(primary, name), "sync_state", ""), "potential") == 0;
+            member->sync && strcmp(layout_sender_row(primary, name)->sync_state, "potential") == 0;
     }
 }
 
 enum status ha_ask(struct ha *ha, struct arena *arena, struct ha_state *ret_state,
                    struct error *err)
 {
-    struct ha_state state = {.arena = arena, .sync_set = ""};
+    struct ha_state state = ha_list_members(ha->topology, arena);
 
-    list_members(ha->topology, arena, &state);
-    enum status status = ask_all(ha, arena, &state, err);
-    if (status != STATUS_OK)
-        return status;
-    mark_sync(arena, &state, find_primary(&state));
+    TRY(ask_all(ha, arena, &state, err));
+    mark_sync(arena, &state, ha_find_primary(&state));
     layout_read(ha->cluster, &state);
     *ret_state = state;
     return STATUS_OK;
@@ -275,8 +268,9 @@ enum status ha_ask(struct ha *ha, struct arena *arena, struct ha_state *ret_stat
 /* Agents of every version report a timeout of the login or of the query in these words. */
 bool ha_late(const struct ha_member *member)
 {
-    return member->late ||
-           (ha_starting(member) && strstr(json_text(member->state, "error", ""), "timed out"));
+    const char *error = member->server.error;
+
+    return member->late || (ha_starting(member) && error != NULL && strstr(error, "timed out"));
 }
 
 bool ha_awaits_answer(const struct ha_state *state)
@@ -344,22 +338,9 @@ void ha_report(struct ha *ha, const char *event, const char *node, json_t *detai
         json_decref(details);
 }
 
-const char *ha_fork_lsn(const struct ha_member *member)
+const char *ha_incarnation(const struct ha_member *member)
 {
-    const json_t *history = json_object_get(member->state, "history"), *item;
-    const char *lsn = "";
-    int64_t latest = 0;
-    size_t index;
-
-    json_array_foreach(history, index, item)
-    {
-        int64_t timeline = json_number(item, "timeline", 0);
-        if (timeline <= latest || timeline >= member->timeline)
-            continue;
-        latest = timeline;
-        lsn = json_text(item, "lsn", "");
-    }
-    return lsn;
+    return member->server.incarnation != NULL ? member->server.incarnation : "";
 }
 
 static void miss(struct buffer *missing, const char *node, const char *format, ...)
@@ -381,13 +362,9 @@ static void miss(struct buffer *missing, const char *node, const char *format, .
 static void miss_name(struct buffer *missing, const char *name, const struct ha_member *primary)
 {
     OWNED_BUFFER struct buffer names = BUFFER(256);
-    const json_t *item;
-    size_t index;
 
-    json_array_foreach(json_object_get(primary->state, "standbys"), index, item)
-    {
-        buffer_printf(&names, "%s%s", index == 0 ? "" : ", ", json_text(item, "name", "?"));
-    }
+    EACH (row, primary->server.standbys)
+        buffer_printf(&names, "%s%s", row == primary->server.standbys.items ? "" : ", ", row->name);
     miss(missing, name,
          "not among the standbys streaming from %s (application_name of those: %s; it must match "
          "the node's name or its application-name in the topology)",
@@ -399,19 +376,19 @@ static void look_at_standby(const struct ha_member *member, const struct ha_memb
 {
     const char *name = member->node->name;
     const char *application_name = member->node->application_name;
-    const json_t *receiver = json_object_get(member->state, "receiver");
+    const struct server_receiver *receiver = member->server.receiver;
     const struct ha_member *sender =
         member->cascading && member->upstream != NULL ? member->upstream : primary;
 
     if (!member->reachable || !member->running)
         miss(missing, name, "%s", member->problem);
-    else if (json_flag(member->state, "replay_paused", false))
+    else if (member->server.replay_paused)
         miss(missing, name, "WAL replay is paused (resume it with pg_wal_replay_resume())");
     else if (member->holding)
         return;
     else if (!member->streaming)
         miss(missing, name, "not streaming (walreceiver: %s)%s",
-             json_text(receiver, "status", "none"), hindrance_of(member->state));
+             receiver != NULL ? receiver->status : "none", hindrance_of(member));
     else if (member->timeline != primary->timeline)
         miss(missing, name, "on timeline %u, but the primary %s is on timeline %u",
              member->timeline, primary->node->name, primary->timeline);
@@ -419,7 +396,8 @@ static void look_at_standby(const struct ha_member *member, const struct ha_memb
         miss(missing, name,
              "streams from %s, which is no database node of the topology, or its "
              "application_name is not %s",
-             json_text(receiver, "sender_host", "a server"), application_name);
+             receiver != NULL && receiver->sender_host != NULL ? receiver->sender_host : "a server",
+             application_name);
     else if (!layout_sends_to(sender, application_name))
         miss_name(missing, name, sender);
 }
@@ -460,8 +438,7 @@ static void look_for_primary(const struct ha_state *state, struct buffer *missin
 
 bool ha_starting(const struct ha_member *member)
 {
-    return member->reachable && !member->running && json_flag(member->state, "running", false) &&
-           !json_flag(member->state, "frozen", false);
+    return !member->running && member->server.running && !member->server.frozen;
 }
 
 bool ha_healthy(const struct ha_state *state, struct error *why)
@@ -496,7 +473,7 @@ bool ha_caught_up(const struct ha_state *state, struct error *why)
     }
     for (size_t i = 0; i < state->count; i++) {
         const struct ha_member *member = &state->members[i];
-        uint64_t replayed = lsn_of(member->state, "replay_lsn");
+        uint64_t replayed = member->server.replay_lsn.value;
 
         if (member == primary || member->delayed || replayed + HA_REPLAY_LAG_MAX >= primary->lsn)
             continue;

@@ -7,6 +7,7 @@
 #define ORDEAL_TOPOLOGIES_HA_HA_H
 
 #include "faults/fault.h"
+#include "lib/pg/pg.h"
 #include "topologies/cluster/cluster.h"
 
 struct ha_member {
@@ -15,12 +16,16 @@ struct ha_member {
     bool late;      /* its agent is connected and did not answer in time: it may be anything */
     bool running;   /* PostgreSQL accepts connections there */
     bool primary;   /* and is not in recovery */
+    bool erased;    /* its agent answered, and found no data directory */
     uint32_t timeline;
-    uint64_t lsn;        /* written (primary), greater of received and replayed (standby) */
-    bool streaming;      /* standby: its walreceiver streams; asked from the standby itself */
-    bool sync;           /* named by the primary's sync set and connected */
-    bool potential;      /* of those: under FIRST, it confirms commits only when another fails */
-    const json_t *state; /* whole answer of postgres.state, or NULL */
+    char fork_lsn[PG_LSN_TEXT_SIZE]; /* where that left the one before; "" for the first */
+    uint64_t lsn;   /* written (primary), greater of received and replayed (standby) */
+    bool streaming; /* standby: its walreceiver streams; asked from the standby itself */
+    bool sync;      /* named by the primary's sync set and connected */
+    bool potential; /* of those: under FIRST, it confirms commits only when another fails */
+    struct postgres_state_reply server; /* all zero unless it is reachable */
+    struct server_answer answer;        /* all zero unless it is running */
+    const json_t *state;                /* `server` as it was received, or NULL */
     const char *problem; /* in words, why it is not reachable or not running; NULL: it is */
     /* Of a standby that runs (layout.h): */
     const struct ha_member *upstream; /* whom it streams from or is pointed to; NULL: no member */
@@ -165,6 +170,12 @@ const char *ha_names_text(void); /* separated by commas */
 /* The common way to ask: postgres.state on all database nodes at once. Drivers use it for state. */
 MUST_CHECK enum status ha_ask(struct ha *ha, struct arena *arena, struct ha_state *ret_state,
                               struct error *err);
+/* Its parts, for a caller that must not block: the members, each reply, and then the primary. */
+struct ha_state ha_list_members(const struct topology *topology, struct arena *arena);
+/* STATUS_PROTOCOL names what the reply of a server that answered lacks; the member is unchanged. */
+MUST_CHECK enum status ha_read_member(struct arena *arena, const json_t *reply,
+                                      struct ha_member *member, struct error *err);
+const struct ha_member *ha_find_primary(struct ha_state *state);
 /* The driver's state(), repeated for up to HA_LATE_MS while ha_awaits_answer(). */
 enum { HA_LATE_MS = 30000 };
 MUST_CHECK enum status ha_await(struct ha *ha, struct arena *arena, struct ha_state *ret_state,
@@ -185,8 +196,8 @@ const struct ha_member *ha_member_of(const struct ha_state *state,
                                      const struct topology_node *node);
 /* The member that is the only primary, or NULL. */
 const struct ha_member *ha_primary(const struct ha_state *state);
-/* Where the member's timeline left the one before ("0/3000148"), "" for the first. */
-const char *ha_fork_lsn(const struct ha_member *member);
+/* The identity of its data directory; "" if it is unknown. */
+const char *ha_incarnation(const struct ha_member *member);
 /* Its server is up, does not accept and is not frozen: it may be in crash recovery. */
 bool ha_starting(const struct ha_member *member);
 /* One primary, every other member streaming on its timeline or holding, sync set satisfied. */

@@ -4,24 +4,26 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/data/json.h"
-
-static bool is_streaming(const json_t *row)
+static bool is_streaming(const struct server_standby *row)
 {
-    return strcmp(json_text(row, "state", ""), "streaming") == 0;
+    return row != NULL && strcmp(row->state, "streaming") == 0;
+}
+
+bool layout_confirms(const struct server_standby *row)
+{
+    return is_streaming(row) &&
+           (strcmp(row->sync_state, "sync") == 0 || strcmp(row->sync_state, "quorum") == 0);
 }
 
 /* A walsender whose standby has reconnected may still be listed. */
-const json_t *layout_sender_row(const struct ha_member *sender, const char *application_name)
+const struct server_standby *layout_sender_row(const struct ha_member *sender,
+                                               const char *application_name)
 {
-    const json_t *row, *found = NULL;
-    size_t index;
+    const struct server_standby *found = NULL;
 
-    json_array_foreach(json_object_get(sender->state, "standbys"), index, row)
-    {
-        if (strcasecmp(json_text(row, "name", ""), application_name) == 0 && !is_streaming(found))
+    EACH (row, sender->server.standbys)
+        if (strcasecmp(row->name, application_name) == 0 && !is_streaming(found))
             found = row;
-    }
     return found;
 }
 
@@ -32,7 +34,7 @@ bool layout_sends_to(const struct ha_member *sender, const char *application_nam
 
 const char *layout_slot(const struct ha_member *member)
 {
-    return json_text(json_object_get(member->state, "settings"), "primary_slot_name", NULL);
+    return member->answer.settings.primary_slot_name;
 }
 
 const struct ha_member *layout_member(const struct ha_state *state, const char *application_name)
@@ -45,16 +47,10 @@ const struct ha_member *layout_member(const struct ha_state *state, const char *
 
 size_t layout_foreign_sync(const struct ha_state *state, const struct ha_member *primary)
 {
-    const json_t *row;
-    size_t index, count = 0;
+    size_t count = 0;
 
-    json_array_foreach(json_object_get(primary->state, "standbys"), index, row)
-    {
-        const char *sync = json_text(row, "sync_state", "");
-
-        count += is_streaming(row) && layout_member(state, json_text(row, "name", "")) == NULL &&
-                 (strcmp(sync, "sync") == 0 || strcmp(sync, "quorum") == 0);
-    }
+    EACH (row, primary->server.standbys)
+        count += layout_confirms(row) && layout_member(state, row->name) == NULL;
     return count;
 }
 
@@ -72,8 +68,10 @@ static const struct ha_member *find_upstream(const struct cluster *cluster,
                                              const struct ha_state *state,
                                              const struct ha_member *member)
 {
-    const char *host = json_text(json_object_get(member->state, "receiver"), "sender_host",
-                                 json_text(member->state, "primary_conninfo_host", ""));
+    const struct server_receiver *receiver = member->server.receiver;
+    const char *host = receiver != NULL && receiver->sender_host != NULL
+                           ? receiver->sender_host
+                           : member->server.primary_conninfo_host;
     const struct ha_member *sender = NULL;
 
     for (size_t i = 0; i < state->count; i++) {
@@ -81,7 +79,7 @@ static const struct ha_member *find_upstream(const struct cluster *cluster,
 
         if (other == member)
             continue;
-        if (is_host_of(cluster, host, other->node))
+        if (host != NULL && is_host_of(cluster, host, other->node))
             return other;
         if (member->streaming && layout_sends_to(other, member->node->application_name) &&
             (sender == NULL || other->primary))
@@ -93,16 +91,14 @@ static const struct ha_member *find_upstream(const struct cluster *cluster,
 static void read_standby(const struct cluster *cluster, const struct ha_state *state,
                          struct ha_member *member)
 {
-    const json_t *settings = json_object_get(member->state, "settings");
-    bool archive_only = json_is_null(json_object_get(member->state, "primary_conninfo_host"));
+    bool archive_only = member->server.primary_conninfo_host == NULL;
 
     member->upstream = find_upstream(cluster, state, member);
     member->cascading =
         member->upstream != NULL && member->upstream->running && !member->upstream->primary;
-    member->delay_ms = strtoll(json_text(settings, "recovery_min_apply_delay", "0"), NULL, 10);
+    member->delay_ms = strtoll(member->answer.settings.recovery_min_apply_delay, NULL, 10);
     member->delayed = member->delay_ms > LAYOUT_SHORT_DELAY_MS;
-    member->holding =
-        member->delayed && (archive_only || !json_flag(member->state, "awaits_wal", true));
+    member->holding = member->delayed && (archive_only || !member->answer.awaits_wal);
 }
 
 /* A standby gets no further than its upstream server. */

@@ -14,10 +14,13 @@ enum { LAYOUT_SHORT_DELAY_MS = 5000 };
 /* Fills upstream, cascading, delay_ms, delayed and holding of every member. */
 void layout_read(const struct cluster *cluster, struct ha_state *state);
 /* The row of pg_stat_replication on `sender` with this application_name, or NULL. */
-const json_t *layout_sender_row(const struct ha_member *sender, const char *application_name);
+const struct server_standby *layout_sender_row(const struct ha_member *sender,
+                                               const char *application_name);
 /* Is that row in the state `streaming`? */
 bool layout_sends_to(const struct ha_member *sender, const char *application_name);
-/* The member's primary_slot_name; NULL if it did not report it. */
+/* Does the row stream, and count for commits by the sender's own word? NULL does not. */
+bool layout_confirms(const struct server_standby *row);
+/* The member's primary_slot_name; NULL unless it is running. */
 const char *layout_slot(const struct ha_member *member);
 /* NULL if no member has this application_name. */
 const struct ha_member *layout_member(const struct ha_state *state, const char *application_name);

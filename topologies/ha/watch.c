@@ -6,7 +6,6 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 enum {
     CALM_LOOK_MS = 1000,
@@ -53,11 +52,9 @@ enum status watch_begin(struct ha *ha, struct watch **ret_watch, struct error *e
         error_hint(err, "Use routing: hosts, or the HA manager manual.");
         return STATUS_INVALID;
     }
-    enum status status = ha_ask(ha, arena, &state, err);
-    if (status == STATUS_OK && ha_awaits_answer(&state))
-        status = ha_await(ha, arena, &state, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(ha_ask(ha, arena, &state, err));
+    if (ha_awaits_answer(&state))
+        TRY(ha_await(ha, arena, &state, err));
     struct watch *watch = calloc(1, sizeof *watch);
     bool *places = calloc(state.count + 1, sizeof *places);
     if (watch == NULL || places == NULL)
@@ -100,8 +97,7 @@ static void note_writes(struct ha *ha, struct watch *watch, int64_t ack_ns, int6
 /* Stopped or demoted; a server that only does not answer may be the primary all along. */
 static bool is_down(const struct ha_member *member)
 {
-    return member->reachable && !member->primary &&
-           (member->running || !json_flag(member->state, "running", true));
+    return member->reachable && !member->primary && (member->running || !member->server.running);
 }
 
 /* `since_ms`: how long ago the last look was, within which it happened. */
@@ -117,7 +113,7 @@ static void note_primary(struct ha *ha, struct watch *watch, const struct ha_sta
         ha_report(ha, member->node == watch->primary ? "ha.restart" : "ha.promote",
                   member->node->name,
                   json_pack("{s:I, s:s, s:I, s:s}", "timeline", (json_int_t) member->timeline,
-                            "fork_lsn", ha_fork_lsn(member), "resolution_ms", (json_int_t) since_ms,
+                            "fork_lsn", member->fork_lsn, "resolution_ms", (json_int_t) since_ms,
                             "text", "observed as primary"));
         watch->primary = member->node;
         watch->timeline = member->timeline;
@@ -162,10 +158,8 @@ static enum status look(struct ha *ha, struct watch *watch, struct arena *arena,
                         struct ha_state *ret_state, struct error *err)
 {
     struct ha_state state;
-    enum status status = ha_ask(ha, arena, &state, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(ha_ask(ha, arena, &state, err));
     int64_t since_ms = (clock_boot_ns() - watch->looked_ns) / NS_PER_MS;
     watch->looked_ns = clock_boot_ns();
     note_primary(ha, watch, &state, since_ms);
@@ -238,9 +232,8 @@ enum status watch_recover(struct ha *ha, struct watch *watch, int64_t deadline_n
         OWNED_ARENA struct arena *arena = arena_new();
         struct ha_state state;
         struct error why = {0};
-        enum status status = look(ha, watch, arena, &state, err);
-        if (status != STATUS_OK)
-            return status;
+
+        TRY(look(ha, watch, arena, &state, err));
         if (has_recovered(&state, &mark_lsn, &why))
             return STATUS_OK;
         if (ha->recovery_waits != NULL)
@@ -251,9 +244,7 @@ enum status watch_recover(struct ha *ha, struct watch *watch, int64_t deadline_n
                 error_hint(err, "Recovery is the responsibility of %s.", ha->driver->whose);
             return STATUS_TIMEOUT;
         }
-        status = cluster_pause(ha->cluster, MAX(RECOVERY_LOOK_MS, ha->slow_poll_ms), err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(cluster_pause(ha->cluster, MAX(RECOVERY_LOOK_MS, ha->slow_poll_ms), err));
     }
 }
 

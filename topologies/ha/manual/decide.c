@@ -6,7 +6,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "lib/data/json.h"
 #include "lib/pg/pg.h"
 
 #define ROOM_BYTES (INT64_C(16) * 1024 * 1024) /* a WAL segment */
@@ -113,15 +112,13 @@ static bool waits_for_itself(const struct facts *facts)
  */
 static bool has_room(const struct ha_member *member)
 {
-    int64_t room_bytes = json_number(member->state, "room_bytes", -1);
-
-    return room_bytes < 0 || room_bytes >= ROOM_BYTES;
+    return !member->server.room_bytes.known || member->server.room_bytes.value >= ROOM_BYTES;
 }
 
 /* A commit goes on, too, where the WAL lies on another disk than the data, and only that hangs. */
 static bool takes_data(const struct ha_member *member)
 {
-    return json_number(member->state, "hung_writes", 0) == 0;
+    return member->answer.hung_writes == 0;
 }
 
 /* It accepts, and its writers cannot go on: would they on another one? */
@@ -147,7 +144,7 @@ static void rule_replacement(const struct memory *memory, const struct ha_state 
         rule(
             ruling, DECIDE_FAIL_OVER, primary,
             "the primary is running but its data disk hangs: %lld sessions are waiting for a write",
-            (long long) json_number(primary->state, "hung_writes", 0));
+            (long long) primary->answer.hung_writes);
     else if (facts->probe == PROBE_UNHEARD)
         rule(ruling, DECIDE_FAIL_OVER, primary,
              "the primary is running but cut off: no standby has received its last commit");
@@ -195,7 +192,8 @@ static void rule_accepting(const struct memory *memory, const struct ha_state *s
 
 static bool is_recovering(const struct ha_member *member)
 {
-    return strcmp(json_text(member->state, "refusal", ""), PG_CANNOT_CONNECT_NOW) == 0;
+    return member->server.refusal != NULL &&
+           strcmp(member->server.refusal, PG_CANNOT_CONNECT_NOW) == 0;
 }
 
 void decide_failover(const struct memory *memory, const struct ha_state *state,

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/data/json.h"
 #include "lib/pg/pg.h"
 
 static bool is_candidate(const struct memory *memory, const struct ha_member *member)
@@ -16,10 +15,9 @@ static bool is_candidate(const struct memory *memory, const struct ha_member *me
 /* Written to disk by the walreceiver, as far as it was replayed or further. */
 static bool received(const struct ha_member *member)
 {
-    uint64_t receive_lsn = pg_lsn_parse(json_text(member->state, "receive_lsn", ""));
+    uint64_t receive_lsn = member->server.receive_lsn.value;
 
-    return receive_lsn > 0 &&
-           receive_lsn >= pg_lsn_parse(json_text(member->state, "replay_lsn", ""));
+    return receive_lsn > 0 && receive_lsn >= member->server.replay_lsn.value;
 }
 
 static bool is_named(const struct memory *memory, struct arena *arena,
@@ -42,7 +40,7 @@ static bool is_eligible(const struct memory *memory, const struct ha_member *mem
 
     if (member->delayed || named || !synchronous)
         return !member->delayed;
-    return member->delay_ms == 0 && json_text(member->state, "sync_set", "")[0] != '\0';
+    return member->delay_ms == 0 && member->server.sync_set[0] != '\0';
 }
 
 static bool is_ahead(const struct ha_member *a, const struct ha_member *b)

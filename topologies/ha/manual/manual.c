@@ -33,11 +33,6 @@ static void tell_text(struct runbook *runbook, const char *event, const char *no
     ha_report(runbook->ha, event, node, details);
 }
 
-static void write_text(char text[SAID_SIZE], const char *format, va_list args)
-{
-    vsnprintf(text, SAID_SIZE, format, args);
-}
-
 void runbook_tell(struct runbook *runbook, const char *event, const char *node, json_t *details,
                   const char *format, ...)
 {
@@ -45,7 +40,7 @@ void runbook_tell(struct runbook *runbook, const char *event, const char *node, 
     va_list args;
 
     va_start(args, format);
-    write_text(text, format, args);
+    vsnprintf(text, sizeof text, format, args);
     va_end(args);
     tell_text(runbook, event, node, details, text);
 }
@@ -77,7 +72,7 @@ void runbook_tell_once(struct runbook *runbook, const char *event, const char *n
     va_list args;
 
     va_start(args, format);
-    write_text(text, format, args);
+    vsnprintf(text, sizeof text, format, args);
     va_end(args);
     if (strcmp(said->text, text) == 0) {
         json_decref(details);
@@ -151,10 +146,7 @@ static void note_primary(struct runbook *runbook, const struct ha_state *state)
 enum status runbook_look(struct runbook *runbook, struct arena *arena, struct ha_state *ret_state,
                          struct error *err)
 {
-    enum status status = ha_ask(runbook->ha, arena, ret_state, err);
-
-    if (status != STATUS_OK)
-        return status;
+    TRY(ha_ask(runbook->ha, arena, ret_state, err));
     if (runbook->memory.primary != NULL) {
         memory_learn(&runbook->memory, ret_state);
         note_primary(runbook, ret_state);
@@ -170,12 +162,12 @@ bool runbook_needs_standby(const struct runbook *runbook)
     return promise == NULL || strcmp(promise, "quorum") == 0 || strcmp(promise, "no-loss") == 0;
 }
 
-enum status runbook_judge_commit(const struct runbook *runbook, const json_t *result,
-                                 struct error *err)
+enum status runbook_judge_commit(const struct runbook *runbook,
+                                 const struct postgres_quorum_wait_reply *commit, struct error *err)
 {
-    if (json_number(result, "ack_ns", 0) <= 0)
+    if (!commit->ack_ns.known)
         return error_set(err, STATUS_FAILED, "the commit was not acknowledged");
-    if (runbook_needs_standby(runbook) && !json_flag(result, "waited", false))
+    if (runbook_needs_standby(runbook) && !commit->waited)
         return error_set(
             err, STATUS_FAILED,
             "the commit was acknowledged, but there is no evidence that it waited for a standby");
@@ -218,15 +210,14 @@ static enum status gather_votes(struct runbook *runbook, struct error *err)
     for (;;) {
         OWNED_ARENA struct arena *arena = arena_new();
         struct ha_state state;
-        enum status status = runbook_look(runbook, arena, &state, err);
-        if (status != STATUS_OK || memory_complete(&runbook->memory, &state, &missing))
-            return status;
+
+        TRY(runbook_look(runbook, arena, &state, err));
+        if (memory_complete(&runbook->memory, &state, &missing))
+            return STATUS_OK;
         if (deadline_passed(deadline_ns))
             return error_set(err, STATUS_TIMEOUT, "%s did not catch up with %s within %d ms",
                              missing, runbook->memory.primary->name, VOTES_TIMEOUT_MS);
-        status = cluster_pause(runbook->ha->cluster, VOTE_LOOK_MS, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(cluster_pause(runbook->ha->cluster, VOTE_LOOK_MS, err));
     }
 }
 
@@ -236,10 +227,8 @@ static enum status start(struct runbook *runbook, const struct ha_state *state, 
         runbook->cares[i].place = place_of(runbook->arena, state, &state->members[i]);
     runbook_remember(runbook, state, ha_primary(state));
     runbook->accepted_ns = clock_boot_ns();
-    enum status status = gather_votes(runbook, err);
-    if (status == STATUS_OK)
-        status = runbook_open_endpoint(runbook, runbook->memory.primary, err);
-    return status;
+    TRY(gather_votes(runbook, err));
+    return runbook_open_endpoint(runbook, runbook->memory.primary, err);
 }
 
 /* Two are one too many at once; none may be one that does not answer just now. */
@@ -249,16 +238,14 @@ static enum status ask_for_primary(struct ha *ha, struct arena *arena, struct ha
     int64_t deadline_ns = deadline_in_ms(PRIMARY_TIMEOUT_MS);
 
     for (;;) {
-        enum status status = ha_await(ha, arena, ret_state, err);
-        if (status != STATUS_OK || ret_state->primary != NULL)
-            return status;
+        TRY(ha_await(ha, arena, ret_state, err));
+        if (ret_state->primary != NULL)
+            return STATUS_OK;
         if (ret_state->primary_count > 0 || deadline_passed(deadline_ns))
             return error_set(err, STATUS_REFUSED,
                              "%zu of %zu database nodes are primary, expected exactly one",
                              ret_state->primary_count, ret_state->count);
-        status = cluster_pause(ha->cluster, VOTE_LOOK_MS, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(cluster_pause(ha->cluster, VOTE_LOOK_MS, err));
     }
 }
 
@@ -338,9 +325,7 @@ static enum status attend_calm(struct runbook *runbook, struct error *err)
     forget_said(runbook);
     if (clock_boot_ns() - runbook->looked_ns < (every_ms + runbook->ha->slow_poll_ms) * NS_PER_MS)
         return STATUS_OK;
-    enum status status = runbook_look(runbook, arena, &state, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(runbook_look(runbook, arena, &state, err));
     const struct ha_member *deposed = decide_deposed(&runbook->memory, &state);
     if (deposed == NULL)
         return STATUS_OK;
@@ -369,9 +354,7 @@ static enum status attend_trouble(struct runbook *runbook, int64_t quiet, bool w
 
     if (runbook->alarmed && clock_boot_ns() - runbook->looked_ns < TROUBLE_LOOK_MS * NS_PER_MS)
         return STATUS_OK;
-    enum status status = runbook_look(runbook, arena, &state, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(runbook_look(runbook, arena, &state, err));
     if (!writes_known && ha_member_of(&state, runbook->memory.primary)->primary &&
         runbook->stage == STAGE_CALM)
         return STATUS_OK;

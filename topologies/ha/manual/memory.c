@@ -4,11 +4,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/data/json.h"
+#define SCHEMA_FILE "topologies/ha/manual/told.def"
+#include "lib/schema/schema_tables.def"
 
 const struct ha_member *memory_member_named(const struct ha_state *state, const char *name)
 {
-    for (size_t i = 0; i < state->count; i++)
+    for (size_t i = 0; name != NULL && i < state->count; i++)
         if (strcmp(state->members[i].node->name, name) == 0)
             return &state->members[i];
     return NULL;
@@ -25,8 +26,7 @@ static struct voter *voter_of(const struct memory *memory, const struct topology
 /* "" when the answer has none or one that is too long to be kept whole. */
 static void incarnation_of(const struct ha_member *member, char text[INCARNATION_SIZE])
 {
-    int length =
-        snprintf(text, INCARNATION_SIZE, "%s", json_text(member->state, "incarnation", ""));
+    int length = snprintf(text, INCARNATION_SIZE, "%s", ha_incarnation(member));
 
     if (length < 0 || length >= INCARNATION_SIZE)
         text[0] = '\0';
@@ -42,18 +42,14 @@ static void remember_set(struct memory *memory, const char *setting)
     memory->sets[memory->set_count++] = arena_strdup(memory->arena, setting);
 }
 
-/* Levels at which an acknowledged commit is flushed by the sync set: on and remote_apply. */
-static void remember_level(struct memory *memory, const char *level)
-{
-    if (strcmp(level, "on") != 0 && strcmp(level, "remote_apply") != 0)
-        memory->weak = arena_strdup(memory->arena, level[0] == '\0' ? "unknown" : level);
-}
-
+/* Only at the levels on and remote_apply is an acknowledged commit flushed by the sync set. */
 static void learn_setting(struct memory *memory, const struct ha_member *primary)
 {
-    remember_set(memory, json_text(primary->state, "sync_set", ""));
-    if (memory->weak == NULL)
-        remember_level(memory, json_text(primary->state, "synchronous_commit", ""));
+    const char *level = primary->answer.synchronous_commit;
+
+    remember_set(memory, primary->server.sync_set);
+    if (memory->weak == NULL && strcmp(level, "on") != 0 && strcmp(level, "remote_apply") != 0)
+        memory->weak = arena_strdup(memory->arena, level);
 }
 
 /*
@@ -162,22 +158,21 @@ json_t *memory_tell(const struct memory *memory)
 }
 
 bool memory_recall(struct memory *memory, struct arena *arena, const struct ha_state *state,
-                   const json_t *told)
+                   const struct told_memory *told)
 {
-    const struct ha_member *primary = memory_member_named(state, json_text(told, "primary", ""));
-    const json_t *sets = json_object_get(told, "sync_sets");
-    const json_t *votes = json_object_get(told, "votes");
-    const char *weak = json_text(told, "weak", NULL);
+    const struct ha_member *primary = memory_member_named(state, told->primary);
 
     if (primary == NULL)
         return false;
-    forget(memory, arena, state, primary->node, (uint32_t) json_number(told, "timeline", 0));
-    snprintf(memory->incarnation, INCARNATION_SIZE, "%s", json_text(told, "incarnation", ""));
-    for (size_t i = 0; i < json_array_size(sets); i++)
-        remember_set(memory, json_string_value(json_array_get(sets, i)));
-    memory->weak = weak == NULL ? NULL : arena_strdup(arena, weak);
-    for (size_t i = 0; i < memory->count; i++)
-        snprintf(memory->voters[i].incarnation, INCARNATION_SIZE, "%s",
-                 json_text(votes, memory->voters[i].node->name, ""));
+    forget(memory, arena, state, primary->node, (uint32_t) told->timeline);
+    snprintf(memory->incarnation, INCARNATION_SIZE, "%s", told->incarnation);
+    EACH (set, told->sync_sets)
+        remember_set(memory, *set);
+    memory->weak = told->weak == NULL ? NULL : arena_strdup(arena, told->weak);
+    for (size_t i = 0; i < memory->count; i++) {
+        const char *vote = values_text(told->votes, memory->voters[i].node->name);
+
+        snprintf(memory->voters[i].incarnation, INCARNATION_SIZE, "%s", vote != NULL ? vote : "");
+    }
     return true;
 }

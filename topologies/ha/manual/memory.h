@@ -17,6 +17,9 @@
 
 #include "topologies/ha/ha.h"
 
+#define SCHEMA_FILE "topologies/ha/manual/told.def"
+#include "lib/schema/schema_structs.def"
+
 enum { INCARNATION_SIZE = 96 };
 
 struct voter {
@@ -55,7 +58,8 @@ bool memory_complete(const struct memory *memory, const struct ha_state *state,
 json_t *memory_tell(const struct memory *memory);
 /* What memory_tell() told, with the nodes of `state`. False: its primary is none of them. */
 MUST_CHECK bool memory_recall(struct memory *memory, struct arena *arena,
-                              const struct ha_state *state, const json_t *told);
+                              const struct ha_state *state, const struct told_memory *told);
+/* NULL for an unknown name, and for NULL. */
 const struct ha_member *memory_member_named(const struct ha_state *state, const char *name);
 
 #endif

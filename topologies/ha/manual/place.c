@@ -11,8 +11,7 @@
 
 static bool is_archive_only(const struct ha_member *member)
 {
-    return member->delayed && !member->streaming &&
-           json_is_null(json_object_get(member->state, "primary_conninfo_host"));
+    return member->delayed && !member->streaming && member->server.primary_conninfo_host == NULL;
 }
 
 static size_t standbys_with_slot(const struct ha_state *state, const char *slot)
@@ -55,18 +54,10 @@ static bool is_member_slot(const struct ha_state *state, const char *slot)
 static json_t *foreign_slots(const struct ha_state *state, const struct ha_member *member)
 {
     json_t *foreign = json_object();
-    const json_t *slot;
-    size_t index;
 
-    json_array_foreach(json_object_get(member->state, "slots"), index, slot)
-    {
-        const char *name = json_text(slot, "name", "");
-
-        if (!json_flag(slot, "logical", false) && !json_flag(slot, "temporary", false) &&
-            !is_member_slot(state, name))
-            json_object_set_new(foreign, name,
-                                json_boolean(json_text(slot, "restart_lsn", NULL) != NULL));
-    }
+    EACH (slot, member->server.slots)
+        if (!slot->logical && !slot->temporary && !is_member_slot(state, slot->name))
+            json_object_set_new(foreign, slot->name, json_boolean(slot->restart_lsn.known));
     return foreign;
 }
 
@@ -77,32 +68,36 @@ struct place place_of(struct arena *arena, const struct ha_state *state,
                           .slot = slot_of(arena, state, member),
                           .delayed = member->delayed,
                           .archive_only = is_archive_only(member),
-                          .foreign = json_own(arena, foreign_slots(state, member))};
+                          .foreign = {json_own(arena, foreign_slots(state, member))}};
 }
 
 json_t *place_tell(const struct place *place)
 {
-    return json_pack("{s:s?, s:s, s:b, s:b, s:O}", "upstream",
+    return json_pack("{s:s?, s:s, s:b, s:b, s:o}", "upstream",
                      place->upstream != NULL ? place->upstream->name : NULL, "slot", place->slot,
                      "delayed", place->delayed, "archive_only", place->archive_only,
-                     "foreign_slots", place->foreign);
+                     "foreign_slots", values_json(place->foreign));
 }
 
 /* A journal without places is of a release that knew only a star with a slot for each member. */
-struct place place_recall(struct arena *arena, const struct ha_state *state,
-                          const struct ha_member *member, const json_t *told)
+enum status place_recall(struct arena *arena, const struct ha_state *state,
+                         const struct ha_member *member, struct values places,
+                         struct place *ret_place, struct error *err)
 {
-    const struct ha_member *upstream = memory_member_named(state, json_text(told, "upstream", ""));
-    const char *standard = slot_name_of(arena, member->node->application_name);
-    const json_t *foreign = json_object_get(told, "foreign_slots");
+    struct told_place told = {.slot = slot_name_of(arena, member->node->application_name),
+                              .foreign_slots = {json_own(arena, json_object())}};
+    struct values place = values_in(places, member->node->name);
 
-    return (struct place){
-        .upstream = upstream != NULL ? upstream->node : NULL,
-        .slot = arena_strdup(arena, json_text(told, "slot", standard)),
-        .delayed = json_flag(told, "delayed", false),
-        .archive_only = json_flag(told, "archive_only", false),
-        .foreign =
-            json_own(arena, json_is_object(foreign) ? json_deep_copy(foreign) : json_object())};
+    if (values_is_object(place))
+        TRY(schema_load(arena, told_place_schema(), place.json, "a place in the event ha.memory",
+                        false, &told, err));
+    const struct ha_member *upstream = memory_member_named(state, told.upstream);
+    *ret_place = (struct place){.upstream = upstream != NULL ? upstream->node : NULL,
+                                .slot = told.slot,
+                                .delayed = told.delayed,
+                                .archive_only = told.archive_only,
+                                .foreign = told.foreign_slots};
+    return STATUS_OK;
 }
 
 /* ---- before the first fault ---- */
@@ -139,9 +134,7 @@ static enum status check_voters(const struct ha_state *state, struct error *err)
 enum status place_check_failover(const struct ha *ha, const struct ha_state *state,
                                  struct error *err)
 {
-    const json_t *settings = json_object_get(ha_primary(state)->state, "settings");
-
-    if (strcmp(json_text(settings, "hot_standby", "on"), "on") != 0) {
+    if (strcmp(ha_primary(state)->answer.settings.hot_standby, "on") != 0) {
         error_set(err, STATUS_REFUSED,
                   "hot_standby is off on %s: it would accept no connections as a standby",
                   state->primary->name);

@@ -13,7 +13,8 @@ struct place {
     const char *slot;                     /* its primary_slot_name; "": it uses none */
     bool delayed;
     bool archive_only; /* delayed, and without a primary_conninfo */
-    json_t *foreign;   /* its physical slots that are no member's: name -> whether it retains WAL */
+    struct values
+        foreign; /* its physical slots that are no member's: name -> whether it retains WAL */
 };
 
 /* The arena owns what the place points to. */
@@ -21,8 +22,9 @@ struct place place_of(struct arena *arena, const struct ha_state *state,
                       const struct ha_member *member);
 /* For another process, and back. */
 json_t *place_tell(const struct place *place);
-struct place place_recall(struct arena *arena, const struct ha_state *state,
-                          const struct ha_member *member, const json_t *told);
+MUST_CHECK enum status place_recall(struct arena *arena, const struct ha_state *state,
+                                    const struct ha_member *member, struct values places,
+                                    struct place *ret_place, struct error *err);
 /* STATUS_REFUSED if a failover of this healthy cluster could not be completed. */
 MUST_CHECK enum status place_check_failover(const struct ha *ha, const struct ha_state *state,
                                             struct error *err);

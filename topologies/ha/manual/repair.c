@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include <string.h>
 
-#include "lib/data/json.h"
 #include "topologies/ha/layout.h"
 #include "topologies/ha/manual/decide.h"
 
@@ -11,7 +10,8 @@ enum { START_TRIES = 2, POINT_TRIES = 3 };
 static bool points_to(const struct patient *patient, const struct ha_member *member,
                       const struct ha_member *primary)
 {
-    const char *host = json_text(member->state, "primary_conninfo_host", "");
+    const char *host =
+        member->server.primary_conninfo_host != NULL ? member->server.primary_conninfo_host : "";
 
     return (member->streaming && member->upstream == primary) ||
            strcasecmp(host, primary->node->address) == 0 ||
@@ -47,11 +47,9 @@ static enum repair harder(const struct patient *patient)
 static enum repair repair_down(const struct patient *patient, const struct ha_member *member,
                                const struct ha_member *primary)
 {
-    bool gone = !json_flag(member->state, "data_exists", true);
-
     if (primary == NULL)
-        return patient->deposed || gone ? REPAIR_WAIT : REPAIR_START;
-    if (gone)
+        return patient->deposed || member->erased ? REPAIR_WAIT : REPAIR_START;
+    if (member->erased)
         return REPAIR_REBUILD;
     if (patient->deposed)
         return harder(patient);
@@ -94,7 +92,7 @@ enum repair repair_next(const struct patient *patient, const struct ha_member *m
         return primary != NULL && member->timeline < primary->timeline ? REPAIR_FENCE : REPAIR_WAIT;
     if (member->running)
         return repair_standby(patient, member, primary, fresh);
-    if (json_flag(member->state, "running", false))
+    if (member->server.running)
         return fresh || (patient->delayed && ha_starting(member)) ? REPAIR_WAIT
                                                                   : repair_stuck(patient, primary);
     return repair_down(patient, member, primary);

@@ -95,7 +95,8 @@ void runbook_remember(struct runbook *runbook, const struct ha_state *state,
  * without anything that shows a wait. Where the topology promises no quorum, an acknowledgement is
  * enough.
  */
-MUST_CHECK enum status runbook_judge_commit(const struct runbook *runbook, const json_t *result,
+MUST_CHECK enum status runbook_judge_commit(const struct runbook *runbook,
+                                            const struct postgres_quorum_wait_reply *commit,
                                             struct error *err);
 
 /* ---- for the process that ends this run, should this one die ---- */
@@ -108,7 +109,7 @@ MUST_CHECK enum status runbook_judge_commit(const struct runbook *runbook, const
 void runbook_note(struct runbook *runbook);
 /* Know what that event told. */
 MUST_CHECK enum status runbook_recall(struct runbook *runbook, const struct ha_state *state,
-                                      const json_t *told, struct error *err);
+                                      const json_t *event, struct error *err);
 
 /* ---- layout ---- */
 

@@ -4,7 +4,6 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/pg/pg.h"
 #include "topologies/ha/manual/runbook.h"
 
@@ -86,18 +85,14 @@ static enum status settle(struct runbook *runbook, struct arena *arena, struct h
     bool first = true;
 
     for (;;) {
-        enum status status = runbook_look(runbook, arena, &now, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(runbook_look(runbook, arena, &now, err));
         *ret_state = now;
         *ret_settled = elect_settled(first ? NULL : &before, &now);
         if (*ret_settled || deadline_passed(deadline_ns))
             return STATUS_OK;
         before = now;
         first = false;
-        status = cluster_pause(runbook->ha->cluster, SETTLE_LOOK_MS, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(cluster_pause(runbook->ha->cluster, SETTLE_LOOK_MS, err));
     }
 }
 
@@ -114,19 +109,16 @@ static enum status set_source(struct runbook *runbook, const struct topology_nod
 static enum status await_position(struct runbook *runbook, const struct topology_node *node,
                                   uint64_t lsn, struct error *err)
 {
-    int64_t deadline_ns = deadline_in_ms(CATCH_UP_MS);
-    enum status status = STATUS_OK;
-
-    while (status == STATUS_OK && !deadline_passed(deadline_ns)) {
+    for (int64_t deadline_ns = deadline_in_ms(CATCH_UP_MS); !deadline_passed(deadline_ns);) {
         OWNED_ARENA struct arena *arena = arena_new();
         struct ha_state state;
 
-        status = runbook_look(runbook, arena, &state, err);
-        if (status != STATUS_OK || ha_member_of(&state, node)->lsn >= lsn)
-            return status;
-        status = cluster_pause(runbook->ha->cluster, SETTLE_LOOK_MS, err);
+        TRY(runbook_look(runbook, arena, &state, err));
+        if (ha_member_of(&state, node)->lsn >= lsn)
+            break;
+        TRY(cluster_pause(runbook->ha->cluster, SETTLE_LOOK_MS, err));
     }
-    return status;
+    return STATUS_OK;
 }
 
 /*
@@ -202,14 +194,12 @@ static void tell_election(struct runbook *runbook, const struct election *electi
 static enum status check_own_set(const struct runbook *runbook, const struct ha_member *chosen,
                                  struct arena *arena, struct error *err)
 {
-    const char *setting = json_text(chosen->state, "sync_set", "");
+    const char *setting = chosen->server.sync_set;
     struct quorum_set set;
 
     if (!runbook_needs_standby(runbook))
         return STATUS_OK;
-    enum status status = quorum_parse(arena, setting, &set, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(quorum_parse(arena, setting, &set, err));
     if (set.method == QUORUM_NONE)
         return error_set(err, STATUS_REFUSED,
                          "synchronous_standby_names is empty on %s: it would acknowledge commits "
@@ -228,10 +218,8 @@ static enum status remember_promoted(struct runbook *runbook, struct arena *aren
                                      struct error *err)
 {
     struct ha_state state;
-    enum status status = ha_ask(runbook->ha, arena, &state, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(ha_ask(runbook->ha, arena, &state, err));
     const struct ha_member *chosen = ha_member_of(&state, runbook->chosen);
     if (!chosen->primary)
         return STATUS_OK;
@@ -258,7 +246,10 @@ static enum status promote(struct runbook *runbook, struct arena *arena, struct 
     if (cluster_call(runbook->ha->cluster, runbook->chosen->name, "postgres.promote", params,
                      PROMOTE_TIMEOUT_MS + ANSWER_MARGIN_MS, &result, &problem) != STATUS_OK)
         return runbook_hold(runbook, runbook->chosen->name, "promotion failed", &problem, err);
-    tell_promoted(runbook, json_number(result, "timeline", 0), json_text(result, "fork_lsn", ""));
+    const struct postgres_promote_reply *reply = REPLY_OF(arena, postgres_promote, result);
+    char fork_lsn[PG_LSN_TEXT_SIZE];
+    pg_lsn_text(reply->fork_lsn, fork_lsn);
+    tell_promoted(runbook, reply->timeline, fork_lsn);
     return remember_promoted(runbook, arena, err);
 }
 
@@ -273,7 +264,7 @@ static enum status note_promoted(struct runbook *runbook, const struct ha_state 
                      COMMIT_TIMEOUT_MS + ANSWER_MARGIN_MS, NULL, &problem) != STATUS_OK)
         return runbook_hold(runbook, chosen->node->name, "could not complete the promotion",
                             &problem, err);
-    tell_promoted(runbook, chosen->timeline, ha_fork_lsn(chosen));
+    tell_promoted(runbook, chosen->timeline, chosen->fork_lsn);
     runbook_remember(runbook, state, chosen);
     runbook->stage = STAGE_OPENING;
     return STATUS_OK;
@@ -368,10 +359,8 @@ static enum status tell_followers(struct runbook *runbook, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct ha_state state;
-    enum status status = runbook_look(runbook, arena, &state, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(runbook_look(runbook, arena, &state, err));
     for (size_t i = 0; i < state.count; i++)
         if (state.members[i].streaming && state.members[i].timeline == runbook->memory.timeline)
             runbook_tell(runbook, "ha.rejoin", state.members[i].node->name,
@@ -381,7 +370,9 @@ static enum status tell_followers(struct runbook *runbook, struct error *err)
     return STATUS_OK;
 }
 
-static enum status open_after_commit(struct runbook *runbook, json_t *commit, struct error *err)
+static enum status open_after_commit(struct runbook *runbook,
+                                     const struct postgres_quorum_wait_reply *commit,
+                                     struct error *err)
 {
     const struct topology_node *primary = runbook->memory.primary;
     struct error problem = {0};
@@ -391,8 +382,8 @@ static enum status open_after_commit(struct runbook *runbook, json_t *commit, st
         return runbook_hold(runbook, primary->name, "the endpoint stays closed", &problem, err);
     runbook->stage = STAGE_CALM;
     runbook_tell(runbook, "ha.route", primary->name,
-                 json_pack("{s:b, s:I}", "waited", json_flag(commit, "waited", false), "ack_ns",
-                           (json_int_t) json_number(commit, "ack_ns", 0)),
+                 json_pack("{s:b, s:I}", "waited", commit->waited, "ack_ns",
+                           (json_int_t) commit->ack_ns.value),
                  "the endpoint now routes to this node; synchronous commit verified");
     return tell_followers(runbook, err);
 }
@@ -411,10 +402,11 @@ static enum status open_new_primary(struct runbook *runbook, const struct ha_sta
         return runbook_hold(runbook, primary, "could not create replication slots for the standbys",
                             &problem, err);
     size_t count = commit_and_point(runbook, state, requests);
-    enum status status = take_requests(runbook, requests, count, &commit, err);
-    if (status != STATUS_OK || commit == NULL)
-        return status;
-    return open_after_commit(runbook, commit, err);
+
+    TRY(take_requests(runbook, requests, count, &commit, err));
+    if (commit == NULL)
+        return STATUS_OK;
+    return open_after_commit(runbook, REPLY_OF(state->arena, postgres_quorum_wait, commit), err);
 }
 
 /* ---- the failover ---- */
@@ -430,11 +422,11 @@ static enum status promote_chosen(struct runbook *runbook, const struct election
     runbook->stage = STAGE_PROMOTING;
     runbook_care(runbook, runbook->memory.primary)->patient.deposed = true;
     runbook_note(runbook);
-    enum status status = promote(runbook, arena, err);
-    if (status != STATUS_OK || runbook->stage != STAGE_OPENING)
-        return status;
-    status = runbook_look(runbook, arena, &state, err);
-    return status == STATUS_OK ? open_new_primary(runbook, &state, err) : status;
+    TRY(promote(runbook, arena, err));
+    if (runbook->stage != STAGE_OPENING)
+        return STATUS_OK;
+    TRY(runbook_look(runbook, arena, &state, err));
+    return open_new_primary(runbook, &state, err);
 }
 
 static enum status elect_and_promote(struct runbook *runbook, const bool *stopped, bool fenced,
@@ -447,16 +439,11 @@ static enum status elect_and_promote(struct runbook *runbook, const bool *stoppe
     struct error problem = {0};
     bool settled;
 
-    enum status status = settle(runbook, arena, &state, &settled, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(settle(runbook, arena, &state, &settled, err));
     elect_best(&runbook->memory, &state, stopped, fenced, &election);
     if (settled && election.ahead != NULL) {
-        status = catch_up(runbook, &election, err);
-        if (status == STATUS_OK)
-            status = settle(runbook, arena, &state, &settled, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(catch_up(runbook, &election, err));
+        TRY(settle(runbook, arena, &state, &settled, err));
         elect_best(&runbook->memory, &state, stopped, fenced, &election);
     }
     if (!settled)
@@ -554,9 +541,11 @@ static enum status probe_primary(struct runbook *runbook, const struct ha_state 
             *err = problem;
         return status;
     }
+    const struct postgres_quorum_wait_reply *commit =
+        REPLY_OF(state->arena, postgres_quorum_wait, result);
     if (status == STATUS_OK)
-        status = runbook_judge_commit(runbook, result, &problem);
-    snprintf(facts->event, sizeof facts->event, "%s", json_text(result, "event", ""));
+        status = runbook_judge_commit(runbook, commit, &problem);
+    snprintf(facts->event, sizeof facts->event, "%s", commit != NULL ? commit->event : "");
     facts->probe = status == STATUS_OK ? PROBE_ACKNOWLEDGED : PROBE_STUCK;
     status = status == STATUS_OK && facts->allow_loss
                  ? await_any_standby(runbook, state, facts, err)
@@ -604,15 +593,12 @@ enum status runbook_act(struct runbook *runbook, const struct ha_state *state, b
                           .allow_loss = runbook->ha->topology->ha.allow_loss};
     struct fencing fencing;
     struct ruling ruling;
-    enum status status = STATUS_OK;
 
     if (runbook->starting_ns > 0)
         facts.starting_ms = (clock_boot_ns() - runbook->starting_ns) / NS_PER_MS;
     decide_failover(&runbook->memory, state, &facts, &ruling);
     if (ruling.decision == DECIDE_PROBE) {
-        status = probe_primary(runbook, state, &facts, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(probe_primary(runbook, state, &facts, err));
         decide_failover(&runbook->memory, state, &facts, &ruling);
     }
     switch (ruling.decision) {

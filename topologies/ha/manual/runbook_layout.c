@@ -68,14 +68,9 @@ struct slot_changes {
 
 static bool has_slot(const struct ha_member *member, const char *name)
 {
-    const json_t *slot;
-    size_t index;
-
-    json_array_foreach(json_object_get(member->state, "slots"), index, slot)
-    {
-        if (strcmp(json_text(slot, "name", ""), name) == 0)
+    EACH (slot, member->server.slots)
+        if (strcmp(slot->name, name) == 0)
             return true;
-    }
     return false;
 }
 
@@ -110,14 +105,14 @@ static void plan_member_slot(struct runbook *runbook, const struct ha_state *sta
                              struct slot_changes *changes)
 {
     bool wanted = is_wanted(runbook, state, holder, name);
-    bool lost = json_flag(json_object_get(holder->state, "lost_slots"), name, false);
+    bool lost = values_is_true(holder->answer.lost_slots, name);
     bool exists = has_slot(holder, name) && !(wanted && lost); /* creating it replaces that one */
 
     if (name[0] == '\0' || exists == wanted)
         return;
     if (!exists)
         json_array_append_new(changes->create, json_string(name));
-    else if (json_object_get(place(runbook, holder->node)->foreign, name) != NULL)
+    else if (values_has(place(runbook, holder->node)->foreign, name))
         return;
     else if (is_in_use(state, holder, name))
         changes->pending = true;
@@ -129,16 +124,13 @@ static void plan_member_slot(struct runbook *runbook, const struct ha_state *sta
 static void plan_foreign_slots(const struct care *care, const struct ha_member *holder,
                                struct slot_changes *changes)
 {
-    const char *name;
-    const json_t *reserved;
+    const struct values foreign = care->place.foreign;
 
-    json_object_foreach(care->place.foreign, name, reserved)
-    {
+    for (const char *name = NULL; (name = values_next_key(foreign, name)) != NULL;)
         if (care->copied && !has_slot(holder, name))
-            json_array_append_new(json_is_true(reserved) ? changes->create
-                                                         : changes->create_unreserved,
+            json_array_append_new(values_is_true(foreign, name) ? changes->create
+                                                                : changes->create_unreserved,
                                   json_string(name));
-    }
 }
 
 /* Only slots that members use are ever dropped, or that a copy of a member was made through. */

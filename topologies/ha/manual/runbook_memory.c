@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/data/json.h"
 #include "topologies/ha/manual/runbook.h"
 
 static const char *const stages[] = {
@@ -20,16 +19,6 @@ static json_t *places(const struct runbook *runbook)
         json_object_set_new(all, runbook->cares[i].patient.node->name,
                             place_tell(&runbook->cares[i].place));
     return all;
-}
-
-static void recall_places(struct runbook *runbook, const struct ha_state *state, const json_t *told)
-{
-    for (size_t i = 0; i < state->count; i++) {
-        const struct ha_member *member = &state->members[i];
-
-        runbook_care(runbook, member->node)->place =
-            place_recall(runbook->arena, state, member, json_object_get(told, member->node->name));
-    }
 }
 
 static json_t *known(const struct runbook *runbook)
@@ -62,15 +51,16 @@ void runbook_note(struct runbook *runbook)
     ha_report(runbook->ha, "ha.memory", runbook->memory.primary->name, json_incref(now));
 }
 
-static bool recall_stage(struct runbook *runbook, const struct ha_state *state, const json_t *told)
+static bool recall_stage(struct runbook *runbook, const struct ha_state *state,
+                         const struct told_memory *told)
 {
-    const struct ha_member *chosen = memory_member_named(state, json_text(told, "chosen", ""));
+    const struct ha_member *chosen = memory_member_named(state, told->chosen);
 
     for (size_t i = 0; i < sizeof stages / sizeof stages[0]; i++)
-        if (strcmp(stages[i], json_text(told, "stage", "")) == 0)
+        if (strcmp(stages[i], told->stage) == 0)
             runbook->stage = (enum stage) i;
     runbook->chosen = chosen == NULL ? NULL : chosen->node;
-    runbook->allow_loss = json_flag(told, "allow_loss", false);
+    runbook->allow_loss = told->allow_loss;
     return runbook->stage == STAGE_CALM || chosen != NULL;
 }
 
@@ -101,23 +91,27 @@ static enum status heed_primary(struct runbook *runbook, const struct ha_state *
 }
 
 enum status runbook_recall(struct runbook *runbook, const struct ha_state *state,
-                           const json_t *told, struct error *err)
+                           const json_t *event, struct error *err)
 {
-    const json_t *deposed = json_object_get(told, "deposed");
+    struct told_memory told;
 
+    TRY(schema_load(runbook->arena, told_memory_schema(), event, "the event ha.memory", false,
+                    &told, err));
     runbook->knowledge = arena_new();
-    if (!memory_recall(&runbook->memory, runbook->knowledge, state, told) ||
-        !recall_stage(runbook, state, told))
+    if (!memory_recall(&runbook->memory, runbook->knowledge, state, &told) ||
+        !recall_stage(runbook, state, &told))
         return error_set(
             err, STATUS_INVALID,
             "the journal names a primary that is not a database node of this topology");
-    for (size_t i = 0; i < json_array_size(deposed); i++) {
-        const char *name = json_string_value(json_array_get(deposed, i));
-        const struct ha_member *member = memory_member_named(state, name == NULL ? "" : name);
+    EACH (name, told.deposed) {
+        const struct ha_member *member = memory_member_named(state, *name);
+
         if (member != NULL)
             runbook_care(runbook, member->node)->patient.deposed = true;
     }
-    recall_places(runbook, state, json_object_get(told, "places"));
+    for (size_t i = 0; i < state->count; i++)
+        TRY(place_recall(runbook->arena, state, &state->members[i], told.places,
+                         &runbook->cares[i].place, err));
     runbook->accepted_ns = clock_boot_ns();
     return heed_primary(runbook, state, err);
 }

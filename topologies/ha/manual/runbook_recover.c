@@ -8,7 +8,6 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "topologies/ha/manual/runbook.h"
 
 enum {
@@ -65,15 +64,12 @@ static enum status do_kill(const struct step *step, struct error *err)
 /* Children that outlived their postmaster hold the shared memory: nothing starts beside them. */
 static enum status clear_orphans(const struct step *step, struct error *err)
 {
-    return json_number(step->member->state, "orphans", 0) > 0 ? do_kill(step, err) : STATUS_OK;
+    return step->member->server.orphans > 0 ? do_kill(step, err) : STATUS_OK;
 }
 
 static enum status do_start(const struct step *step, struct error *err)
 {
-    enum status status = clear_orphans(step, err);
-
-    if (status != STATUS_OK)
-        return status;
+    TRY(clear_orphans(step, err));
     return call(step, "postgres.start", runbook_params(step->runbook), START_TIMEOUT_MS, err);
 }
 
@@ -91,7 +87,7 @@ static enum status do_point(const struct step *step, struct error *err)
 /* A server that cannot be stopped in order is killed. */
 static enum status stop_server(const struct step *step, struct error *err)
 {
-    if (!json_flag(step->member->state, "running", false))
+    if (!step->member->server.running)
         return clear_orphans(step, err);
     json_t *params = runbook_params(step->runbook);
     json_object_set_new(params, "mode", json_string("fast"));
@@ -156,7 +152,7 @@ static enum status (*const steps[])(const struct step *step, struct error *err) 
 /* Lines in the server log are no progress. An agent of an earlier release does not count. */
 static bool recovery_writes(struct care *care, const struct ha_member *member)
 {
-    int64_t bytes = json_number(member->state, "written_bytes", 0);
+    int64_t bytes = member->server.written_bytes.value;
     bool grew = bytes >= care->written_bytes + PROGRESS_BYTES;
 
     if (grew || bytes < care->written_bytes)
@@ -166,8 +162,8 @@ static bool recovery_writes(struct care *care, const struct ha_member *member)
 
 static void note_movement(struct care *care, const struct ha_member *member)
 {
-    const char *recovering = json_text(member->state, "recovering", "");
-    bool replays = strcmp(recovering, care->recovering) > 0;
+    const char *recovering = member->server.recovering;
+    bool replays = recovering != NULL && strcmp(recovering, care->recovering) > 0;
 
     if (recovery_writes(care, member) || member->timeline > care->timeline ||
         member->lsn > care->lsn || replays || care->moved_ns == 0)
@@ -255,8 +251,8 @@ static void distrust_new_folder(struct runbook *runbook, const struct ha_state *
 {
     const struct ha_member *member = ha_member_of(state, runbook->memory.primary);
 
-    if (member->reachable && json_flag(member->state, "data_exists", true) &&
-        strcmp(json_text(member->state, "incarnation", ""), runbook->memory.incarnation) != 0)
+    if (member->reachable && !member->erased &&
+        strcmp(ha_incarnation(member), runbook->memory.incarnation) != 0)
         runbook_care(runbook, member->node)->patient.deposed = true;
 }
 
@@ -268,9 +264,8 @@ static bool old_primary_is_hopeless(struct runbook *runbook, const struct ha_sta
 {
     const struct ha_member *member = ha_member_of(state, runbook->memory.primary);
     const struct care *care = runbook_care(runbook, runbook->memory.primary);
-    bool gone = member->reachable && !json_flag(member->state, "data_exists", true);
 
-    return care->patient.deposed || gone || care->patient.failed > 1 ||
+    return care->patient.deposed || member->erased || care->patient.failed > 1 ||
            (!member->reachable && care->patient.since_ms > PATIENCE_MS);
 }
 
@@ -314,6 +309,7 @@ static enum status settle_primary(struct runbook *runbook, const struct ha_state
 static enum status open_on_primary(struct runbook *runbook, struct error *err)
 {
     const struct topology_node *primary = runbook->memory.primary;
+    OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *commit = NULL;
     struct error problem = {0};
 
@@ -321,7 +317,8 @@ static enum status open_on_primary(struct runbook *runbook, struct error *err)
                                       runbook_timed_params(runbook, COMMIT_TIMEOUT_MS),
                                       COMMIT_TIMEOUT_MS + ANSWER_MARGIN_MS, &commit, &problem);
     if (status == STATUS_OK)
-        status = runbook_judge_commit(runbook, commit, &problem);
+        status =
+            runbook_judge_commit(runbook, REPLY_OF(arena, postgres_quorum_wait, commit), &problem);
     if (status == STATUS_OK)
         status = runbook_open_endpoint(runbook, primary, &problem);
     if (status != STATUS_OK)
@@ -340,10 +337,8 @@ static enum status treat_all(struct runbook *runbook, const struct ha_state *sta
     for (size_t i = 0; i < state->count; i++) {
         runbook_place_patient(runbook, state, &state->members[i],
                               primary->primary ? primary : NULL);
-        enum status status =
-            treat(runbook, &state->members[i], primary->primary ? primary : NULL, deadline_ns, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(treat(runbook, &state->members[i], primary->primary ? primary : NULL, deadline_ns,
+                  err));
     }
     return STATUS_OK;
 }
@@ -372,25 +367,18 @@ static enum status pass(struct runbook *runbook, int64_t deadline_ns, bool *ret_
     struct ha_state state;
     bool slots_right;
 
-    enum status status = runbook_look(runbook, arena, &state, err);
-    if (status == STATUS_OK)
-        status = settle_primary(runbook, &state, deadline_ns, err);
-    if (status == STATUS_OK)
-        status = runbook_look(runbook, arena, &state, err);
-    if (status == STATUS_OK)
-        status = runbook_tidy_slots(runbook, &state, &slots_right, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(runbook_look(runbook, arena, &state, err));
+    TRY(settle_primary(runbook, &state, deadline_ns, err));
+    TRY(runbook_look(runbook, arena, &state, err));
+    TRY(runbook_tidy_slots(runbook, &state, &slots_right, err));
     spare_late(runbook, &state);
-    status = treat_all(runbook, &state, deadline_ns, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(treat_all(runbook, &state, deadline_ns, err));
     *ret_whole = ha_healthy(&state, why) && slots_right;
     if (*ret_whole && runbook->stage == STAGE_CALM && runbook->routed != runbook->memory.primary)
-        status = open_on_primary(runbook, err);
+        TRY(open_on_primary(runbook, err));
     *ret_whole =
         *ret_whole && runbook->stage == STAGE_CALM && runbook->routed == runbook->memory.primary;
-    return status;
+    return STATUS_OK;
 }
 
 static enum status give_up(struct runbook *runbook, const struct error *why, struct error *err)
@@ -413,13 +401,12 @@ enum status runbook_recover(struct runbook *runbook, int64_t deadline_ns, struct
         runbook->cares[i].moved_ns = clock_boot_ns();
     for (;;) {
         struct error why = {0};
-        enum status status = pass(runbook, deadline_ns, &whole, &why, err);
-        if (status != STATUS_OK || whole)
-            return status;
+
+        TRY(pass(runbook, deadline_ns, &whole, &why, err));
+        if (whole)
+            return STATUS_OK;
         if (deadline_passed(deadline_ns))
             return give_up(runbook, &why, err);
-        status = cluster_pause(runbook->ha->cluster, PASS_MS + runbook->ha->slow_poll_ms, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(cluster_pause(runbook->ha->cluster, PASS_MS + runbook->ha->slow_poll_ms, err));
     }
 }

@@ -8,7 +8,6 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/ha/manual/runbook.h"
 
@@ -18,7 +17,7 @@ enum { LOOK_MS = 200 };
 bool runbook_all_is_lost(const struct ha_state *state)
 {
     for (size_t i = 0; i < state->count; i++)
-        if (!state->members[i].reachable || json_flag(state->members[i].state, "data_exists", true))
+        if (!state->members[i].erased)
             return false;
     return state->count > 0;
 }
@@ -47,7 +46,7 @@ static enum status accept_folder(struct runbook *runbook, struct error *err)
 
     if (status == STATUS_OK)
         snprintf(memory->incarnation, sizeof memory->incarnation, "%s",
-                 json_text(ha_member_of(&state, memory->primary)->state, "incarnation", ""));
+                 ha_incarnation(ha_member_of(&state, memory->primary)));
     runbook_care(runbook, memory->primary)->patient.deposed = false;
     return status;
 }
@@ -70,11 +69,10 @@ static enum status fetch(struct runbook *runbook, int64_t deadline_ns, struct er
         archiver_command(arena, archiver_find(topology->archive.tool)->restore_command, &use);
     json_t *more =
         json_pack("{s:o, s:s}", "argv", runbook_fetch(runbook), "restore_command", command);
-    enum status status = call(runbook, "postgres.restore", more, deadline_ns, err);
 
-    if (status == STATUS_OK)
-        status = accept_folder(runbook, err);
-    return status == STATUS_OK ? call(runbook, "postgres.start", NULL, deadline_ns, err) : status;
+    TRY(call(runbook, "postgres.restore", more, deadline_ns, err));
+    TRY(accept_folder(runbook, err));
+    return call(runbook, "postgres.start", NULL, deadline_ns, err);
 }
 
 /* It reads the archive to its end first, and takes writes then. */
@@ -84,25 +82,22 @@ static enum status await_primary(struct runbook *runbook, const struct topology_
     for (;;) {
         OWNED_ARENA struct arena *arena = arena_new();
         struct ha_state state;
-        enum status status = runbook_look(runbook, arena, &state, err);
-        const struct ha_member *primary = status == STATUS_OK ? ha_primary(&state) : NULL;
 
+        TRY(runbook_look(runbook, arena, &state, err));
+        const struct ha_member *primary = ha_primary(&state);
         if (primary != NULL && primary->node == node) {
             runbook_tell(runbook, "ha.promote", node->name,
                          json_pack("{s:I, s:s, s:b}", "timeline", (json_int_t) primary->timeline,
-                                   "fork_lsn", ha_fork_lsn(primary), "allow_loss", 1),
+                                   "fork_lsn", primary->fork_lsn, "allow_loss", 1),
                          "primary on timeline %u, restored from the archive up to %s",
-                         primary->timeline, ha_fork_lsn(primary));
+                         primary->timeline, primary->fork_lsn);
             runbook_remember(runbook, &state, primary);
             return STATUS_OK;
         }
-        if (status == STATUS_OK && deadline_passed(deadline_ns))
+        if (deadline_passed(deadline_ns))
             return error_set(err, STATUS_TIMEOUT, "%s is still replaying WAL from the archive",
                              node->name);
-        if (status == STATUS_OK)
-            status = cluster_pause(runbook->ha->cluster, LOOK_MS, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(cluster_pause(runbook->ha->cluster, LOOK_MS, err));
     }
 }
 

@@ -10,6 +10,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/rebuild.h"
+#include "tests/support/postgres/state_reply.h"
 #include "tests/support/suite.h"
 #include "topologies/ha/patroni/patroni_config.h"
 
@@ -70,25 +71,28 @@ static void use_driver(const char *name)
 
 static void add_member(size_t i)
 {
-    facts->state.members[facts->state.count++] = (struct ha_member){
-        .node = &nodes[i],
-        .reachable = true,
-        .running = true,
-        .primary = i == PRIMARY,
-        .streaming = i != PRIMARY,
-        .sync = i != PRIMARY,
-        .timeline = 1,
-        .state = parse(arena_printf(arena,
-                                    "{'receiver': {'status': 'streaming', 'host': '%s'},"
-                                    "'standbys': [{'name': 'n2', 'state': 'streaming'},"
-                                    "{'name': 'n3', 'state': 'streaming'}]}",
-                                    nodes[PRIMARY].address))};
+    struct ha_member *member = &facts->state.members[facts->state.count++];
+    json_t *state = parse("{'accepting': true, 'receiver': {'status': 'streaming'},"
+                          "'standbys': [{'name': 'n2', 'state': 'streaming'},"
+                          "{'name': 'n3', 'state': 'streaming'}]}");
+
+    json_object_set_new(state, "in_recovery", json_boolean(i != PRIMARY));
+    *member = (struct ha_member){.node = &nodes[i], .sync = i != PRIMARY};
+    ck_assert_int_eq(ha_read_member(arena, state_reply(state), member, NULL), STATUS_OK);
     answer(i, FACT_SERVER,
-           "{'settings': {'fsync': 'on', 'full_page_writes': 'on', 'data_checksums': 'on',"
-           "'synchronous_commit': 'on', 'synchronous_standby_names': 'ANY 1 (n2, n3)',"
-           "'max_slot_wal_keep_size': '1024'}, 'data_bytes': 100, 'workload': {'database': 'app'},"
+           "{'version': '17.2', 'version_number': 170002, 'in_recovery': false, 'sessions': 0,"
+           "'replay_pause': null, 'superuser': true, 'data_bytes': 100, 'databases': {},"
+           "'setting_sources': {}, 'own_settings': [], 'prepared_transactions': [], 'logins': [],"
+           "'settings': {'fsync': 'on', 'full_page_writes': 'on', 'data_checksums': 'on',"
+           " 'synchronous_commit': 'on', 'synchronous_standby_names': 'ANY 1 (n2, n3)',"
+           " 'max_slot_wal_keep_size': '1024', 'max_replication_slots': '10', 'archive_mode': 'on',"
+           " 'recovery_min_apply_delay': '0', 'track_activities': 'on', 'track_counts': 'on',"
+           " 'wal_log_hints': 'on'},"
+           "'workload': {'user': 'app', 'database': 'app', 'synchronous_commit': 'on',"
+           " 'read_only': 'off', 'statement_timeout': '0', 'may_create': true, 'superuser': false},"
+           "'archiver': {'waiting': 0, 'waiting_s': 0, 'timeout_s': 60, 'failing': null},"
+           "'layout': {'obstacles': [], 'outside': []}, 'leftover': null, 'publication': null,"
            "'volumes': [{'path': '/data', 'free_bytes': 500, 'total_bytes': 1000}]}");
-    answer(i, FACT_SERVER, "{'settings': {'archive_mode': 'on'}, 'archiver': {'timeout_s': 60}}");
     answer(i, FACT_REWIND,
            "{'user': 'rw', 'database': 'postgres', 'entry': 'rewind', 'use_pg_rewind': true,"
            "'logins': [{'member': 'n1'}, {'member': 'n2'}, {'member': 'n3'}]}");
@@ -98,10 +102,14 @@ static void add_node(size_t i)
 {
     facts->nodes[i].clock.known = true;
     facts->nodes[i].facts[FACT_CONSENT].state = FACT_KNOWN;
-    answer(i, FACT_FAULTS, "{'faults': [], 'run': null}");
+    answer(i, FACT_FAULTS, "{'faults': [], 'run': null, 'halted': null}");
     answer(i, FACT_GREETING,
-           "{'version': '" ORDEAL_VERSION
-           "', 'certificate_days': 800, 'policy': {'allow': [{'ha-process': 'patroni'}]}}");
+           "{'node': 'n', 'protocol': 1, 'boot_id': 'b', 'boot_ns': 1, 'wall_ns': 1}");
+    answer(i, FACT_GREETING,
+           arena_printf(arena,
+                        "{'version': '%s', 'certificate_days': 800,"
+                        "'policy': {'allow': [{'ha-process': 'patroni'}]}}",
+                        ordeal_version));
     answer(i, FACT_HOST,
            "{'mounts': [], 'dcs': {'program': 'etcd'}, 'boot': {'starts': true, 'reason': ''},"
            "'units': [], 'kernel': null}");
@@ -351,7 +359,8 @@ static void standby_sync_set(bool bad)
 static void alter_system(bool bad)
 {
     use_driver(bad ? "manual" : "observe");
-    answer(STANDBY, FACT_SERVER, "{'alter_system_error': {'message': 'allow_alter_system = off'}}");
+    answer(STANDBY, FACT_SERVER,
+           "{'alter_system_error': {'code': 'refused', 'message': 'allow_alter_system = off'}}");
 }
 
 static void clock_offset(bool bad)
@@ -475,7 +484,9 @@ static const struct example {
     {"not-listed", "does not list log: \"/a.log\"", .change = not_listed},
     {"run-in-progress", "run r-1", NULL, CLIENT, FACT_FAULTS, "{'run': 'r-1'}", "{'run': null}"},
     {"open-fault", "fault disk.fill (u) of run r-1", NULL, STANDBY, FACT_FAULTS,
-     "{'faults': [{'fault': 'disk.fill', 'uid': 'u', 'run': 'r-1'}]}", "{'faults': []}"},
+     "{'faults': [{'fault': 'disk.fill', 'uid': 'u', 'run': 'r-1', 'state': 'injected',"
+     "'deadline_ns': 1}]}",
+     "{'faults': []}"},
     {"not-permitted", "it went wrong", .change = not_permitted},
     {"manager", "it went wrong", .change = manager},
     {"manager-durability", "synchronous_mode is off", .change = not_synchronous},
@@ -528,7 +539,7 @@ static const struct example {
      FREE(200) ", 'data_bytes': 201}", FREE(200) ", 'data_bytes': 200}"},
     {"login", "user app could not connect: no", NULL, STANDBY, FACT_SERVER,
      "{'logins': [{'user': 'app', 'ok': false, 'error': 'no'}]}",
-     "{'logins': [{'user': 'app', 'ok': true}]}"},
+     "{'logins': [{'user': 'app', 'ok': true, 'error': null}]}"},
     {"alter-system", "allow_alter_system = off", .change = alter_system},
     {"unlimited-slots", "= -1", NULL, STANDBY, FACT_SERVER, SETTING("max_slot_wal_keep_size", "-1"),
      "{'settings': {'max_slot_wal_keep_size': '-1', 'max_replication_slots': '0'}}"},
@@ -637,7 +648,8 @@ END_TEST
 
 START_TEST(an_older_agent_hides_only_what_it_does_not_report)
 {
-    facts->nodes[STANDBY].facts[FACT_GREETING].json = parse("{'version': '0.0.1'}");
+    answer(STANDBY, FACT_GREETING,
+           "{'version': '0.0.1', 'certificate_days': null, 'policy': null}");
     spoil_if(true, &facts->nodes[STANDBY].facts[FACT_HOST]);
     set(STANDBY, "fsync", "off");
     ck_assert_str_eq(find("write-cache", false)->node, "n2");
@@ -652,11 +664,11 @@ END_TEST
 
 START_TEST(parts_of_answers_can_be_unknown)
 {
-    static const char *const ids[] = {"fsync",         "write-cache",   "dcs-volume",
-                                      "schema",        "agent-at-boot", "no-watchdog",
-                                      "failover-slow", "clock-offset"};
+    static const char *const ids[] = {"write-cache",   "dcs-volume",  "schema",
+                                      "agent-at-boot", "no-watchdog", "failover-slow",
+                                      "clock-offset"};
 
-    answer(PRIMARY, FACT_SERVER, "{'settings': {'fsync': null}, 'database_error': {}}");
+    answer(PRIMARY, FACT_SERVER, "{'database_error': {'code': 'database', 'message': 'no'}}");
     answer(PRIMARY, FACT_HOST,
            "{'mounts': [{'point': '/', 'type': 'zfs', 'options': '', 'drives': [],"
            "'unknown': 'ZFS'}], 'dcs': null, 'boot': {'starts': null}}");
@@ -670,6 +682,46 @@ START_TEST(parts_of_answers_can_be_unknown)
         nodes[i].roles = ROLE_DATABASE;
     ck_assert_ptr_nonnull(find("dcs-members", false));
     ck_assert_ptr_null(find("dcs-volume", false));
+}
+END_TEST
+
+/* These once read as "nothing to complain about". */
+START_TEST(a_reply_without_a_setting_or_a_list_is_invalid)
+{
+    static const char *const keys[] = {"fsync",
+                                       "synchronous_standby_names",
+                                       "synchronous_commit",
+                                       "track_counts",
+                                       "own_settings",
+                                       "logins",
+                                       "volumes",
+                                       "layout",
+                                       "data_bytes",
+                                       "workload"};
+
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        OWNED_JSON json_t *reply = json_deep_copy(facts->nodes[PRIMARY].facts[FACT_SERVER].json);
+        struct error err = {0};
+
+        if (json_object_del(reply, keys[i]) != 0)
+            ck_assert_int_eq(json_object_del(json_object_get(reply, "settings"), keys[i]), 0);
+        ck_assert_int_eq(
+            protocol_check_reply(&protocol_methods[METHOD_postgres_preflight], reply, false, &err),
+            STATUS_PROTOCOL);
+        ck_assert_msg(strstr(err.message, keys[i]) != NULL, "%s", err.message);
+    }
+}
+END_TEST
+
+START_TEST(a_database_that_was_examined_must_be_described)
+{
+    json_t *reply = json_own(arena, json_deep_copy(facts->nodes[PRIMARY].facts[FACT_SERVER].json));
+
+    json_object_del(reply, "leftover");
+    facts->nodes[PRIMARY].facts[FACT_SERVER].json = reply;
+    facts_ask_servers(facts); /* all have answered already */
+    ck_assert_str_eq(find("settings", true)->node, "n1");
+    ck_assert_ptr_nonnull(strstr(find("settings", true)->text, "\"leftover\" is missing"));
 }
 END_TEST
 
@@ -777,6 +829,8 @@ TEST_MAIN("audit", 20, setup, teardown, a_healthy_cluster_has_no_findings,
           each_example_raises_its_rule_and_the_near_one_does_not,
           each_rule_has_an_example_and_a_row_in_the_docs, without_facts_nothing_is_fine,
           an_older_agent_hides_only_what_it_does_not_report, parts_of_answers_can_be_unknown,
+          a_reply_without_a_setting_or_a_list_is_invalid,
+          a_database_that_was_examined_must_be_described,
           without_a_primary_the_standbys_show_the_roles, the_preflight_applies_only_its_own_rules,
           a_copy_must_fit_into_the_recovery,
           a_manager_cannot_rebuild_into_a_tablespace_that_is_left, the_worst_finding_comes_first,

@@ -119,10 +119,13 @@ static inline struct model_node stopped(const struct model_node *node)
 /* Until its time is up, when nobody acknowledges: an answer without an instant. */
 static inline json_t *fake_commit(const struct model_node *node)
 {
-    if (model_acknowledges(node))
-        return json_pack("{s:b, s:I}", "waited", 1, "ack_ns", (json_int_t) fake_now_ns);
-    fake_now_ns += 2 * NS_PER_SECOND;
-    return json_pack("{s:b, s:n}", "waited", 1, "ack_ns");
+    bool acknowledged = model_acknowledges(node);
+
+    if (!acknowledged)
+        fake_now_ns += 2 * NS_PER_SECOND;
+    return json_pack("{s:b, s:b, s:s, s:o?, s:[], s:s, s:i}", "waited", 1, "seen_waiting", 1,
+                     "event", "", "ack_ns", acknowledged ? json_integer(fake_now_ns) : NULL,
+                     "standbys", "sync_set", node->sync_set, "needed", 1);
 }
 
 static inline void fake_start(struct model_node *node)
@@ -167,7 +170,9 @@ static inline json_t *fake_do(struct model_node *node, const char *method, const
     } else if (strcmp(method, "postgres.promote") == 0) {
         node->standby = node->receiving = false;
         node->timeline++;
-        return json_pack("{s:i, s:s}", "timeline", (int) node->timeline, "fork_lsn", "0/5000000");
+        return json_pack("{s:I, s:i, s:s, s:[{s:i, s:s}]}", "promoted_ns", (json_int_t) fake_now_ns,
+                         "timeline", (int) node->timeline, "fork_lsn", "0/5000000", "history",
+                         "timeline", 1, "lsn", "0/5000000");
     } else if (strcmp(method, "postgres.quorum-wait") == 0)
         return fake_commit(node);
     return json_object();

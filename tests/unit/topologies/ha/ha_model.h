@@ -12,6 +12,7 @@
 
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
+#include "tests/support/postgres/state_reply.h"
 #include "topologies/ha/quorum.h"
 #include "topologies/topology.h"
 
@@ -34,7 +35,7 @@ struct model_node {
     const char *source, *incarnation, *sync_set, *level;
     const char *refusal; /* SQLSTATE with which the server turns everybody away, or NULL */
     const char *slots[4];
-    const char *slot;  /* primary_slot_name; NULL: not reported */
+    const char *slot;  /* primary_slot_name; NULL: always its name */
     const char *delay; /* recovery_min_apply_delay: once disconnected, it stays so */
     bool cascades;     /* it streams from a standby, too */
 };
@@ -157,7 +158,8 @@ static inline json_t *model_state(const struct model_node *node)
         "0/5000000");
 
     json_object_set_new(state, "settings",
-                        json_pack("{s:s*, s:s*}", "primary_slot_name", node->slot,
+                        json_pack("{s:s*, s:s*}", "primary_slot_name",
+                                  node->slot != NULL ? node->slot : node->name,
                                   "recovery_min_apply_delay", node->delay));
     json_object_set_new(state, "awaits_wal", json_boolean(node->delay == NULL));
     if (node->room_bytes > 0)
@@ -179,7 +181,7 @@ static inline json_t *model_state(const struct model_node *node)
                                     json_string(model_nodes[i].address));
     if (receiver)
         json_object_set_new(state, "receiver", json_pack("{s:s}", "status", "streaming"));
-    return state;
+    return state_reply(state);
 }
 
 /* Enough standbys of its set stream from it. */

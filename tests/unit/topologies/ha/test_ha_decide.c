@@ -590,17 +590,16 @@ START_TEST(a_primary_is_known_by_its_host_name_and_its_address)
     look();
     struct topology_node node = *member("n1")->node;
     struct ha_member primary = *member("n1"), standby = *member("n2");
-    json_t *answer = json_pack("{s:s}", "primary_conninfo_host", "DB1.example");
+
     const struct patient patient = {.primary_address = node.address};
 
     node.address = "db1.example";
     primary.node = &node;
     ck_assert_int_eq(repair_next(&patient, &standby, &primary, false, 10000), REPAIR_NOTHING);
-    standby.state = answer;
+    standby.server.primary_conninfo_host = "DB1.example";
     ck_assert_int_eq(repair_next(&patient, &standby, &primary, false, 10000), REPAIR_NOTHING);
     node.address = "db2.example";
     ck_assert_int_eq(repair_next(&patient, &standby, &primary, false, 10000), REPAIR_POINT);
-    json_decref(answer);
 }
 END_TEST
 

@@ -236,13 +236,31 @@ END_TEST
 
 START_TEST(a_journal_of_other_nodes_is_refused)
 {
-    OWNED_JSON json_t *told_elsewhere = json_pack("{s:s, s:s}", "primary", "db7", "stage", "calm");
+    OWNED_JSON json_t *told_elsewhere =
+        json_pack("{s:s, s:i, s:s, s:[], s:n, s:{}, s:[], s:s}", "primary", "db7", "timeline", 1,
+                  "incarnation", "", "sync_sets", "weak", "votes", "deposed", "stage", "calm");
     struct error err = {0};
 
     setup_scene();
     scene.driver = ha_find("manual");
     ck_assert_int_eq(scene.driver->resume(&scene, told_elsewhere, &err), STATUS_INVALID);
+    ck_assert_ptr_nonnull(strstr(err.message, "not a database node"));
     ck_assert_ptr_null(ha_find("observe")->resume);
+}
+END_TEST
+
+/* Without `deposed`, a replaced primary would be started again. */
+START_TEST(an_incomplete_memory_is_refused)
+{
+    struct error err = {0};
+
+    setup_scene();
+    begin("manual");
+    scene.driver->end(&scene);
+    ck_assert_int_eq(json_object_del(scene_memory, "deposed"), 0);
+    ck_assert_int_eq(scene.driver->resume(&scene, scene_memory, &err), STATUS_INVALID);
+    ck_assert_str_eq(err.message, "the event ha.memory: \"deposed\" is missing");
+    end_scene();
 }
 END_TEST
 
@@ -250,4 +268,4 @@ TEST_MAIN("ha manual, resumed", 60, NULL, NULL, a_dead_primary, a_frozen_primary
           a_primary_without_its_data, a_standby_without_its_data,
           what_was_rebuilt_since_has_no_vote, who_serves_now_is_not_replaced,
           a_replaced_primary_that_serves_alone_is_left_to_a_person,
-          a_journal_of_other_nodes_is_refused)
+          a_journal_of_other_nodes_is_refused, an_incomplete_memory_is_refused)

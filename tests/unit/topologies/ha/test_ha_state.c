@@ -54,7 +54,7 @@ START_TEST(a_healthy_cluster_is_read_whole)
     ck_assert_uint_eq(state.members[2].lsn, 0x5000000);
     ck_assert_uint_eq(state.members[2].timeline, 1);
     ck_assert_ptr_null(state.members[2].problem);
-    ck_assert_ptr_nonnull(state.members[2].state);
+    ck_assert(state.members[2].server.accepting);
 }
 END_TEST
 
@@ -71,7 +71,7 @@ START_TEST(a_silent_agent_leaves_a_member_without_a_state)
     model[1].silent = true;
     assert_ill("n2: agent is not connected");
     ck_assert(!state.members[1].reachable);
-    ck_assert_ptr_null(state.members[1].state);
+    ck_assert(!state.members[1].server.accepting && !state.members[1].erased);
     model[1].silent = false;
     fake_failures[0].node = "n2";
     fake_failures[0].method = "postgres.state";
@@ -142,15 +142,65 @@ START_TEST(who_has_much_to_replay_has_not_caught_up)
 }
 END_TEST
 
+static enum status read_reply(json_t *reply, struct ha_member *ret_member, struct error *err)
+{
+    *ret_member = (struct ha_member){.node = &model_nodes[1]};
+    return ha_read_member(arena, json_own(arena, reply), ret_member, err);
+}
+
 START_TEST(the_fork_is_the_end_of_the_timeline_before)
 {
-    OWNED_JSON json_t *history = json_pack("{s:[{s:i, s:s}, {s:i, s:s}]}", "history", "timeline", 1,
-                                           "lsn", "0/3000000", "timeline", 2, "lsn", "0/5000148");
-    struct ha_member member = {.timeline = 3, .state = history};
+    struct ha_member member;
+    json_t *reply = json_pack("{s:i, s:[{s:i, s:s}, {s:i, s:s}]}", "timeline", 3, "history",
+                              "timeline", 1, "lsn", "0/3000000", "timeline", 2, "lsn", "0/5000148");
 
-    ck_assert_str_eq(ha_fork_lsn(&member), "0/5000148");
-    member.timeline = 1;
-    ck_assert_str_eq(ha_fork_lsn(&member), "");
+    ck_assert_int_eq(read_reply(state_reply(reply), &member, NULL), STATUS_OK);
+    ck_assert_str_eq(member.fork_lsn, "0/5000148");
+    ck_assert_int_eq(read_reply(model_state(model_at("n2")), &member, NULL), STATUS_OK);
+    ck_assert_str_eq(member.fork_lsn, "");
+}
+END_TEST
+
+/* Either the check on arrival or ha_read_member() must refuse the reply, and name the key. */
+static void assert_refused(json_t *reply, const char *key)
+{
+    struct ha_member member = {0};
+    struct error err = {0};
+    enum status status = protocol_check_reply(&protocol_methods[METHOD_postgres_state],
+                                              json_own(arena, reply), false, &err);
+
+    if (status == STATUS_OK)
+        status = read_reply(json_incref(reply), &member, &err);
+    ck_assert_msg(status == STATUS_PROTOCOL && !member.reachable, "%s has a default", key);
+    ck_assert_msg(strstr(err.message, key) != NULL, "%s", err.message);
+}
+
+START_TEST(a_server_that_answered_must_have_said_everything)
+{
+    static const char *const keys[] = {
+        "in_recovery", "timeline",          "system_identifier",
+        "lsn",         "standbys",          "slots",
+        "history",     "sync_set",          "synchronous_commit",
+        "time",        "segment_bytes",     "awaits_wal",
+        "hung_writes", "replay_lsn",        "replay_paused",
+        "data_exists", "settings",          "data_checksums",
+        "hot_standby", "primary_slot_name", "recovery_min_apply_delay"};
+
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        json_t *values[] = {NULL, json_null(), json_real(1.5)};
+
+        for (size_t j = 0; j < sizeof values / sizeof values[0]; j++) {
+            json_t *reply = model_state(model_at("n2"));
+            json_t *holder = json_object_get(reply, keys[i]) != NULL
+                                 ? reply
+                                 : json_object_get(reply, "settings");
+
+            ck_assert_int_eq(json_object_del(holder, keys[i]), 0);
+            if (values[j] != NULL)
+                json_object_set_new(holder, keys[i], values[j]);
+            assert_refused(reply, keys[i]);
+        }
+    }
 }
 END_TEST
 
@@ -385,6 +435,7 @@ TEST_MAIN("ha state", 20, setup, teardown, drivers_are_found_by_name,
           a_healthy_cluster_is_read_whole, the_greater_of_received_and_replayed_counts,
           a_silent_agent_leaves_a_member_without_a_state, each_illness_is_named,
           an_unsatisfied_or_broken_sync_set_is_named, who_has_much_to_replay_has_not_caught_up,
+          a_server_that_answered_must_have_said_everything,
           the_fork_is_the_end_of_the_timeline_before, an_abort_ends_the_question,
           observe_tells_what_it_sees_and_changes_nothing,
           observe_notices_a_switch_without_an_outage, observe_does_not_claim_to_have_noticed_first,
