@@ -60,19 +60,15 @@ enum status agent_files(const struct site *site, const struct topology_node *nod
     struct tls_files tls = certificates_of_node(arena, site->topology, node);
     const char *options = options_file(arena, node, inspection);
     struct payloads files = bundle->files; /* adding to it makes a copy */
-    enum status status = STATUS_OK;
 
     payloads_add(arena, &files, SITE_CONFIG "/ordeald.conf", "644", options, strlen(options));
     if (pki_matches(&tls)) {
-        status = payloads_add_file(arena, &files, CA, "644", tls.ca, err);
-        if (status == STATUS_OK)
-            status = payloads_add_file(arena, &files, CERTIFICATE, "644", tls.certificate, err);
-        if (status == STATUS_OK)
-            status = payloads_add_file(arena, &files, KEY, "600", tls.key, err);
+        TRY(payloads_add_file(arena, &files, CA, "644", tls.ca, err));
+        TRY(payloads_add_file(arena, &files, CERTIFICATE, "644", tls.certificate, err));
+        TRY(payloads_add_file(arena, &files, KEY, "600", tls.key, err));
     }
-    if (status == STATUS_OK)
-        *ret_files = files;
-    return status;
+    *ret_files = files;
+    return STATUS_OK;
 }
 
 int64_t agent_bytes_missing(struct arena *arena, const struct inspection *inspection,
@@ -254,75 +250,63 @@ void agents_start(struct site *site, const struct inspection *inspections,
     site_run(site, records, "could not record the agent's version");
 }
 
-static const json_t *ask_policy(struct arena *arena, struct cluster *cluster,
-                                struct site_host *host)
-{
-    json_t *hello = NULL;
-
-    if (cluster_call(cluster, host->node->name, "hello",
-                     json_pack("{s:i}", "protocol", RPC_PROTOCOL), CONFIRM_MS, &hello,
-                     &host->error) != STATUS_OK)
-        return NULL;
-    return json_object_get(json_own(arena, hello), "policy");
-}
-
-enum status agents_confirm(struct site *site, const json_t **policies, struct error *err)
+enum status agents_confirm(struct site *site, const struct hello_policy **policies,
+                           struct error *err)
 {
     const struct cluster_options options = {.run = "deploy", .no_session = true};
     struct cluster *cluster;
-    enum status status = cluster_new(site->topology, &options, &cluster, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(cluster_new(site->topology, &options, &cluster, err));
     int64_t deadline_ns = deadline_in_ms(CONFIRM_MS);
     for (size_t i = 0; i < site->count; i++) {
         struct site_host *host = &site->hosts[i];
+        const struct hello_reply *hello;
 
         if (site_host_ok(host) && cluster_wait_connected(cluster, host->node->name, deadline_ns,
                                                          &host->error) != STATUS_OK)
             error_context(&host->error, "the agent is running, but cannot be reached");
-        if (site_host_ok(host))
-            policies[i] = ask_policy(site->arena, cluster, host);
+        if (site_host_ok(host) && CLUSTER_CALL(site->arena, cluster, host->node->name, hello,
+                                               json_pack("{s:i}", "protocol", RPC_PROTOCOL),
+                                               CONFIRM_MS, &hello, &host->error) == STATUS_OK)
+            policies[i] = hello->policy;
     }
     cluster_free(cluster);
     return STATUS_OK;
 }
 
 static const char *api_problem(struct arena *arena, struct cluster *cluster, const char *node,
-                               int64_t deadline_ns)
+                               const char *path, int64_t deadline_ns)
 {
     enum { HTTP_UNAUTHORIZED = 401, HTTP_FORBIDDEN = 403 };
     struct error error = {0};
-    json_t *answer = NULL;
+    const struct ha_request_reply *reply;
 
     if (cluster_wait_connected(cluster, node, deadline_ns, &error) != STATUS_OK ||
-        cluster_call(cluster, node, "ha.request", json_pack("{s:s}", "path", "/patroni"),
-                     CONFIRM_MS, &answer, &error) != STATUS_OK)
+        CLUSTER_CALL(arena, cluster, node, ha_request, json_pack("{s:s}", "path", path), CONFIRM_MS,
+                     &reply, &error) != STATUS_OK)
         return arena_strdup(arena, error.message);
-    int64_t status = json_number(json_own(arena, answer), "status", 0);
-    if (status != HTTP_UNAUTHORIZED && status != HTTP_FORBIDDEN &&
-        json_is_object(json_object_get(answer, "body")))
+    if (reply->status != HTTP_UNAUTHORIZED && reply->status != HTTP_FORBIDDEN &&
+        values_is_object(values_in(reply->source, "body")))
         return NULL;
-    return arena_printf(
-        arena, "GET /patroni returned HTTP status %" PRId64 " and no member's state", status);
+    return arena_printf(arena, "GET %s returned HTTP status %" PRId64 " and no member's state",
+                        path, reply->status);
 }
 
-const char **agents_api_problems(const struct site *site, const bool *asked)
+const char **agents_api_problems(const struct site *site, const char *path, const bool *asked)
 {
     const char **problems = arena_array(site->arena, site->count, sizeof *problems);
     struct cluster *cluster = NULL;
     struct error error = {0};
-
-    if (site->topology->ha.api.port == 0)
-        return problems;
     enum status status =
         cluster_new(site->topology, &(struct cluster_options){.run = "deploy"}, &cluster, &error);
     int64_t deadline_ns = deadline_in_ms(CONFIRM_MS);
+
     for (size_t i = 0; i < site->count; i++)
         if (asked[i] && (site->hosts[i].node->roles & ROLE_DATABASE) != 0)
-            problems[i] = status == STATUS_OK ? api_problem(site->arena, cluster,
-                                                            site->hosts[i].node->name, deadline_ns)
-                                              : arena_strdup(site->arena, error.message);
+            problems[i] = status == STATUS_OK
+                              ? api_problem(site->arena, cluster, site->hosts[i].node->name, path,
+                                            deadline_ns)
+                              : arena_strdup(site->arena, error.message);
     cluster_free(cluster);
     return problems;
 }

@@ -3,6 +3,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_DEPLOY_AGENTS_H
 #define ORDEAL_ORCHESTRATOR_DEPLOY_AGENTS_H
 
+#include "lib/protocol/protocol.h"
 #include "orchestrator/deploy/bundle.h"
 #include "orchestrator/deploy/inspection.h"
 
@@ -28,9 +29,9 @@ void agents_start(struct site *site, const struct inspection *inspections,
  * Connects to each agent as a run would. `policies` gets the member `policy` of each host's
  * `hello`, in the site's arena, or NULL.
  */
-MUST_CHECK enum status agents_confirm(struct site *site, const json_t **policies,
+MUST_CHECK enum status agents_confirm(struct site *site, const struct hello_policy **policies,
                                       struct error *err);
-/* For each database node in `asked`: why its agent cannot use Patroni's API, or NULL. */
-const char **agents_api_problems(const struct site *site, const bool *asked);
+/* For each database node in `asked`: why its agent cannot GET `path` from the manager, or NULL. */
+const char **agents_api_problems(const struct site *site, const char *path, const bool *asked);
 
 #endif

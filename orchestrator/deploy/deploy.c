@@ -14,6 +14,7 @@
 #include "orchestrator/deploy/certificates.h"
 #include "orchestrator/deploy/consent.h"
 #include "orchestrator/deploy/database.h"
+#include "orchestrator/discovery/manager.h"
 #include "topologies/file/topology_policy.h"
 
 enum { KIB = 1024, MIB = 1024 * KIB, TEXT_MAX = 64 * KIB, SPARE_BYTES = 2 * MIB };
@@ -24,9 +25,9 @@ struct deployment {
     const struct deploy_options *options;
     struct site *site;
     struct bundle bundle;
-    struct inspection *inspections; /* for each host */
-    struct payloads *files;         /* for each host */
-    const json_t **policies;        /* for each host, as its agent reports it in the end */
+    struct inspection *inspections;       /* for each host */
+    struct payloads *files;               /* for each host */
+    const struct hello_policy **policies; /* for each host, as its agent reports it in the end */
     struct certificate_plan certificates;
     struct database_plan *database;
     bool agreed; /* by --yes, or to a plan that is not empty */
@@ -125,24 +126,19 @@ static enum status check_host(const struct deployment *deployment, size_t index,
     const struct inspection *inspection = &deployment->inspections[index];
     const char *noexec = inspection_fact(arena, inspection, "programs-noexec", NULL);
     int64_t bytes = agent_bytes_missing(arena, inspection, &deployment->bundle.files);
-    enum status status = bundle_check_host(&deployment->bundle,
-                                           inspection_fact(arena, inspection, "machine", "unknown"),
-                                           inspection_fact(arena, inspection, "libc", ""), err);
 
-    if (status == STATUS_OK)
-        status = check_distinct(deployment, index, err);
-    if (status == STATUS_OK && noexec != NULL)
-        status = error_set(err, STATUS_UNSUPPORTED,
-                           "programs in " SITE_PROGRAMS " cannot run: %s is mounted with noexec",
-                           noexec);
-    if (status == STATUS_OK)
-        status = check_vacant(arena, deployment->site->hosts[index].node, inspection, err);
-    if (status == STATUS_OK)
-        status = check_space(arena, inspection, "programs", SITE_PROGRAMS, bytes, err);
-    if (status == STATUS_OK)
-        status = check_space(arena, inspection, "config", SITE_CONFIG, 0, err);
-    return status == STATUS_OK ? check_space(arena, inspection, "state", SITE_STATE, 0, err)
-                               : status;
+    TRY(bundle_check_host(&deployment->bundle,
+                          inspection_fact(arena, inspection, "machine", "unknown"),
+                          inspection_fact(arena, inspection, "libc", ""), err));
+    TRY(check_distinct(deployment, index, err));
+    if (noexec != NULL)
+        return error_set(err, STATUS_UNSUPPORTED,
+                         "programs in " SITE_PROGRAMS " cannot run: %s is mounted with noexec",
+                         noexec);
+    TRY(check_vacant(arena, deployment->site->hosts[index].node, inspection, err));
+    TRY(check_space(arena, inspection, "programs", SITE_PROGRAMS, bytes, err));
+    TRY(check_space(arena, inspection, "config", SITE_CONFIG, 0, err));
+    return check_space(arena, inspection, "state", SITE_STATE, 0, err);
 }
 
 static enum status inspect(struct deployment *deployment, struct error *err)
@@ -162,13 +158,12 @@ static enum status inspect(struct deployment *deployment, struct error *err)
 static enum status list_files(struct deployment *deployment, struct error *err)
 {
     struct site *site = deployment->site;
-    enum status status = STATUS_OK;
 
     deployment->files = arena_array(site->arena, site->count, sizeof *deployment->files);
-    for (size_t i = 0; status == STATUS_OK && i < site->count; i++)
-        status = agent_files(site, site->hosts[i].node, &deployment->inspections[i],
-                             &deployment->bundle, &deployment->files[i], err);
-    return status;
+    for (size_t i = 0; i < site->count; i++)
+        TRY(agent_files(site, site->hosts[i].node, &deployment->inspections[i], &deployment->bundle,
+                        &deployment->files[i], err));
+    return STATUS_OK;
 }
 
 /* No fault acts on a node that only drives the others' power. */
@@ -270,9 +265,7 @@ static enum status plan(struct deployment *deployment, struct changes *changes, 
     if (status == STATUS_OK)
         status = database_plan_deploy(site, deployment->options->allow_passwords,
                                       &deployment->database, &database, err);
-    status = site_report_unchanged(site, status, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(site_report_unchanged(site, status, err));
     changes_add_lines(site->arena, changes, "This host", buffer_text(&local));
     for (size_t i = 0; i < site->count; i++)
         plan_host(deployment, i, changes);
@@ -287,10 +280,8 @@ static enum status plan(struct deployment *deployment, struct changes *changes, 
 static enum status agree(struct deployment *deployment, struct error *err)
 {
     struct changes changes = {0};
-    enum status status = plan(deployment, &changes, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(plan(deployment, &changes, err));
     deployment->agreed = changes.count > 0 || deployment->options->yes;
     if (changes.count == 0) {
         puts("The hosts are up to date.");
@@ -298,8 +289,8 @@ static enum status agree(struct deployment *deployment, struct error *err)
         return STATUS_OK;
     }
     changes_print(&changes);
-    status = consent_ask("Deploy?", deployment->options->yes, err);
-    return status != STATUS_OK || deployment->options->yes ? status : inspect(deployment, err);
+    TRY(consent_ask("Deploy?", deployment->options->yes, err));
+    return deployment->options->yes ? STATUS_OK : inspect(deployment, err);
 }
 
 /* ---- the changes ---- */
@@ -325,42 +316,37 @@ static void record_consent(const struct deployment *deployment)
 static enum status apply(struct deployment *deployment, struct error *err)
 {
     struct site *site = deployment->site;
-    enum status status =
-        certificates_issue(site->arena, site->topology, &deployment->certificates, err);
 
-    if (status == STATUS_OK)
-        status = list_files(deployment, err);
-    if (status != STATUS_OK)
-        return status;
-    deployment->policies = arena_array(site->arena, site->count, sizeof(json_t *));
+    TRY(certificates_issue(site->arena, site->topology, &deployment->certificates, err));
+    TRY(list_files(deployment, err));
+    deployment->policies = arena_array(site->arena, site->count, sizeof(struct hello_policy *));
     agents_copy(site, deployment->inspections, deployment->files);
     record_consent(deployment);
     agents_start(site, deployment->inspections, deployment->files);
     fputs("preparing PostgreSQL and testing logins\n", stderr);
-    status = database_deploy(site, deployment->database, deployment->agreed, err);
-    return status == STATUS_OK ? agents_confirm(site, deployment->policies, err) : status;
+    TRY(database_deploy(site, deployment->database, deployment->agreed, err));
+    return agents_confirm(site, deployment->policies, err);
 }
 
 /* Only the node's administrator extends a policy. Returns whether it lets the topology run. */
-static bool advise(const struct site *site, const struct topology_node *node, const json_t *policy,
-                   struct changes *advice)
+static bool advise(const struct site *site, const struct topology_node *node,
+                   const struct hello_policy *policy, struct changes *advice)
 {
-    const json_t *allowed = json_object_get(policy, "allow");
-    const json_t *missing = topology_unlisted(site->arena, site->topology, node, allowed);
-    const char *error = json_text(policy, "error", NULL);
-
-    if (error != NULL) {
+    if (policy == NULL) /* an earlier release */
+        return true;
+    if (policy->error != NULL) {
         changes_add(site->arena, advice, node->name,
-                    terminal_plain(arena_strdup(site->arena, error)));
+                    terminal_plain(arena_strdup(site->arena, policy->error)));
         return false;
     }
-    if (policy != NULL && (node->roles & ROLE_DATABASE) != 0 &&
-        !json_flag(policy, "target", false)) {
+    if ((node->roles & ROLE_DATABASE) != 0 && !policy->target) {
         changes_add(site->arena, advice, node->name,
                     "Runs are refused until " POLICY " has `target: yes`.");
         return false;
     }
-    if (policy == NULL || json_array_size(missing) == 0)
+    const json_t *allowed = policy->allow.json;
+    const json_t *missing = topology_unlisted(site->arena, site->topology, node, allowed);
+    if (json_array_size(missing) == 0)
         return true;
     add_with_list(site->arena, advice, node->name,
                   json_is_array(allowed)
@@ -374,12 +360,15 @@ static bool advise(const struct site *site, const struct topology_node *node, co
 static const bool *find_ready(const struct deployment *deployment, struct changes *advice)
 {
     const struct site *site = deployment->site;
+    const struct manager *manager = manager_find(site->topology->ha.manager);
     bool *ready = arena_array(site->arena, site->count, sizeof *ready);
 
     for (size_t i = 0; i < site->count; i++)
         ready[i] = site_host_ok(&site->hosts[i]) &&
                    advise(site, site->hosts[i].node, deployment->policies[i], advice);
-    const char **problems = agents_api_problems(site, ready);
+    if (manager == NULL || manager->state_path == NULL)
+        return ready;
+    const char **problems = agents_api_problems(site, manager->state_path, ready);
     for (size_t i = 0; i < site->count; i++) {
         if (problems[i] == NULL)
             continue;
@@ -387,9 +376,9 @@ static const bool *find_ready(const struct deployment *deployment, struct change
         changes_add(
             site->arena, advice, site->hosts[i].node->name,
             terminal_plain(arena_printf(site->arena,
-                                        "The agent cannot use Patroni's API: %s. Check Patroni and "
+                                        "The agent cannot use %s's API: %s. Check %s and "
                                         "the topology's section `ha`, and run deploy again.",
-                                        problems[i])));
+                                        manager->title, problems[i], manager->title)));
     }
     return ready;
 }
@@ -417,18 +406,13 @@ enum status deploy(struct arena *arena, const struct topology *topology,
                    const struct deploy_options *options, struct error *err)
 {
     struct deployment deployment = {.options = options};
-    enum status status = bundle_collect(arena, topology, options->agent, &deployment.bundle, err);
 
-    if (status == STATUS_OK)
-        status = site_open(arena, topology, &deployment.site, err);
-    if (status == STATUS_OK)
-        status = inspect(&deployment, err);
-    if (status == STATUS_OK)
-        status = agree(&deployment, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(bundle_collect(arena, topology, options->agent, &deployment.bundle, err));
+    TRY(site_open(arena, topology, &deployment.site, err));
+    TRY(inspect(&deployment, err));
+    TRY(agree(&deployment, err));
     site_begin_changes();
-    status = apply(&deployment, err);
+    enum status status = apply(&deployment, err);
     if (status == STATUS_OK)
         print_outcome(&deployment);
     return site_report_unfinished(deployment.site, status, err);

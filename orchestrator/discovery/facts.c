@@ -4,6 +4,52 @@
 #include <arpa/inet.h>
 #include <string.h>
 
+#include "lib/data/json.h"
+
+const char *found_text(const json_t *object, const char *key)
+{
+    const char *text = json_text(object, key, "");
+
+    return text[0] != '\0' ? text : NULL;
+}
+
+/* Installers set such a command, so that archiving can begin later without a restart. */
+static bool does_nothing(struct arena *arena, const char *command)
+{
+    struct text_list idle =
+        text_list_words(arena, "true,/bin/true,/usr/bin/true,:,cd .,exit 0", ",");
+    struct text_list words =
+        text_list_words(arena, arena_strndup(arena, command, strcspn(command, "#")), " \t;'\"");
+
+    while (words.count > 0 && words.items[words.count - 1][0] == '%')
+        words.count--;
+    return words.count == 0 || text_list_has(&idle, text_list_join(arena, &words, " "));
+}
+
+struct found_settings found_settings_read(struct arena *arena, const json_t *answer)
+{
+    const json_t *values = json_object_get(answer, "settings");
+    const json_t *slots = json_object_get(answer, "idle_slots");
+    struct found_settings settings = {
+        .primary = json_flag(answer, "primary", false),
+        .system_identifier = json_text(answer, "system_identifier", ""),
+        .conninfo_name = found_text(answer, "conninfo_name"),
+        .cluster_name = found_text(values, "cluster_name"),
+        .listen_addresses = json_text(values, "listen_addresses", ""),
+        .synchronous_standby_names = json_text(values, "synchronous_standby_names", ""),
+        .synchronous_commit = json_text(values, "synchronous_commit", "on")};
+
+    if (strcmp(json_text(values, "archive_mode", "off"), "off") != 0) {
+        const char *command = json_text(values, "archive_command", "");
+
+        settings.archive_command = does_nothing(arena, command) ? NULL : command;
+        settings.archive_library = found_text(values, "archive_library");
+    }
+    for (size_t i = 0; i < json_array_size(slots); i++)
+        text_list_add(arena, &settings.idle_slots, json_string_value(json_array_get(slots, i)));
+    return settings;
+}
+
 const struct found_lookup *found_lookup(const struct found_host *host, const char *name)
 {
     const struct found_lookup *lookup = host->lookups;

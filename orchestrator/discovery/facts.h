@@ -18,8 +18,8 @@ struct found_server {
     int64_t port, version;
     const char *data, *real_data; /* as the server names it; without symbolic links */
     const char *bin, *owner;
-    const char *cgroup; /* "/system.slice/patroni.service" */
-    bool has_patroni_files;
+    const char *cgroup;       /* "/system.slice/patroni.service" */
+    const char *manager_file; /* the data_file of a manager, if the directory has one */
 };
 
 struct found_settings {
@@ -47,10 +47,12 @@ struct found_archiver {
     struct text_list needed;    /* `program`, `config` and the files that `prefix` uses */
 };
 
-struct found_patroni {
-    const char *scope, *name, *version;
-    struct topology_api api; /* without password_file */
-    const char *api_guess;   /* what is uncertain about `api` */
+/* A running HA manager. */
+struct found_manager {
+    const struct manager *kind;
+    const char *scope, *name, *version; /* `scope` names the cluster, and `name` the member */
+    struct topology_api api;            /* without password_file */
+    const char *api_guess;              /* what is uncertain about `api` */
     const char *dcs_kind;
     struct text_list dcs_hosts;  /* "HOST[:PORT]" */
     struct topology_api dcs_api; /* of the first of them; files that are not set are "" */
@@ -91,8 +93,8 @@ struct found_host {
     /* Of a member; a host without `server` is a client. */
     const struct found_server *server;
     struct found_settings settings;
-    const struct found_patroni *patroni;
-    const char *reported_address; /* by Patroni, or by the server at the other end of replication */
+    const struct found_manager *manager;
+    const char *reported_address; /* by the manager, or by the other end of replication */
     const char *application_name; /* in pg_stat_replication */
     bool cascades;                /* it streams from a standby */
     struct text_list dcs_servers; /* the hosts behind its Consul agent or etcd proxy */
@@ -104,7 +106,7 @@ struct found_cluster {
     size_t count;
     struct found_host *hosts[FOUND_HOSTS_MAX]; /* members first */
     const struct found_host *primary;
-    const json_t *patroni_config; /* the answer of GET /config */
+    const json_t *manager_config; /* for the whole cluster; only the manager reads it */
     struct text_list left_out;    /* sentences about members that are not among the hosts */
     /* From the caller. */
     struct {
@@ -115,10 +117,10 @@ struct found_cluster {
     struct topology_ssh ssh;
 };
 
-/* The server's and Patroni's answers, whose JSON must outlive the result. */
+/* A member of a JSON object; NULL if it is missing or empty. */
+const char *found_text(const json_t *object, const char *key);
+/* The server's answer, whose JSON must outlive the result. */
 struct found_settings found_settings_read(struct arena *arena, const json_t *answer);
-/* `description` is that of node_patroni_command(). */
-struct found_patroni *found_patroni_read(struct arena *arena, const json_t *description);
 
 /* NULL when the host could not resolve it. */
 const struct found_lookup *found_lookup(const struct found_host *host, const char *name);

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: MIT
 # shellcheck shell=sh
-# Runs the SQL on stdin as a superuser. Follows patroni.sh.
-# Arguments: the text of patroni.py, the data directory, and optionally a database.
+# Runs the SQL on stdin as a superuser. Follows the `shell` of each manager (manager.h), from which
+# it also takes process_variable and exec_as.
+# Arguments: the data directory, a database or "", and the name and `program` of each manager.
 # Exits with 3 if a statement fails, 10 if the server is not running, and 11 without a login.
 
-patroni_program=$1 data=$2 databases=${3:-}
+data=$1 databases=$2
+shift 2
 
 pid_file_line() {
     sed -n "$1p" "$data/postmaster.pid" 2>/dev/null || true
@@ -74,8 +76,8 @@ try_user() {
     return 1
 }
 
-try_patroni() {
-    login=$(patroni_run "$patroni_program" "$data" superuser 2>/dev/null </dev/null) || return 1
+try_manager() { # NAME PROGRAM
+    login=$("$1_run" "$2" "$data" superuser 2>/dev/null </dev/null) || return 1
     line=1
     for name in PGPASSWORD PGSSLCERT PGSSLKEY PGSSLROOTCERT; do
         line=$((line + 1))
@@ -99,7 +101,10 @@ other_users() {
 
 find_login() {
     ! try_user "$owner" || return 0
-    ! try_patroni || return 0
+    while [ $# -gt 0 ]; do
+        ! try_manager "$1" "$2" || return 0
+        shift 2
+    done
     for user in $(other_users); do
         ! try_user "$user" || return 0
     done
@@ -109,7 +114,7 @@ find_login() {
 
 find_server
 set_environment
-find_login
+find_login "$@"
 # Older servers do not have these settings, so they cannot be options of the connection.
 run_psql -c '\o /dev/null' -c "SELECT set_config(name, '0', false) FROM pg_settings
     WHERE name IN ('transaction_timeout', 'idle_session_timeout')" -c '\o' -f -

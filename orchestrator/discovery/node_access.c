@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "faults/patroni/patroni_scripts.h"
 #include "lib/base/embed.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -13,57 +12,68 @@ EMBED_TEXT(node_local_sql_sh, "orchestrator/discovery/local_sql.sh");
 /* Exit codes of the scripts. */
 enum { EXIT_SQL_ERROR = 3, EXIT_NOT_RUNNING = 10, EXIT_NO_LOGIN = 11 };
 
-/* patroni.sh defines functions, and takes patroni.py and the data directory as $1 and $2. */
-static struct remote_command command_of(struct arena *arena, struct remote *remote,
-                                        const char *script, const char *data,
-                                        const char *const words[3], const char *input)
-{
-    const char **arguments = arena_array(arena, 6, sizeof *arguments);
+#define MANAGER(descriptor) extern const struct manager descriptor;
+#include "orchestrator/discovery/managers.def"
+#undef MANAGER
 
-    arguments[0] = patroni_py;
-    arguments[1] = data != NULL ? data : "";
-    for (size_t i = 0; i < 3 && words[i] != NULL; i++)
-        arguments[2 + i] = arena_strdup(arena, words[i]);
-    return (struct remote_command){.remote = remote,
-                                   .script = arena_printf(arena, "%s%s", patroni_sh, script),
-                                   .arguments = arguments,
-                                   .input = arena_strdup(arena, input),
-                                   .input_size = strlen(input)};
+const struct manager *const managers[] = {
+#define MANAGER(descriptor) &descriptor,
+#include "orchestrator/discovery/managers.def"
+    NULL};
+
+const struct manager *manager_find(const char *name)
+{
+    FOR_EACH_MANAGER (manager)
+        if (text_equals(manager->name, name))
+            return manager;
+    return NULL;
 }
 
-static struct remote_command patroni_action(struct arena *arena, struct remote *remote,
-                                            const char *data, const char *const words[3],
-                                            const json_t *input)
+const char *manager_titles(struct arena *arena)
 {
-    OWNED_MEMORY char *text = input != NULL ? json_dumps(input, JSON_COMPACT) : NULL;
+    struct text_list titles = {0};
 
-    return command_of(arena, remote, PATRONI_RUN, data, words, text != NULL ? text : "");
+    FOR_EACH_MANAGER (manager)
+        text_list_add(arena, &titles, manager->title);
+    return text_list_join(arena, &titles, " or ");
 }
 
 struct remote_command node_sql_command(struct arena *arena, struct remote *remote, const char *data,
                                        const char *database, const char *sql)
 {
-    return command_of(arena, remote, node_local_sql_sh, data, (const char *[3]){database}, sql);
+    const char *script = node_local_sql_sh;
+    struct text_list words = {0};
+
+    text_list_append(arena, &words, data != NULL ? data : "");
+    text_list_append(arena, &words, database != NULL ? database : "");
+    FOR_EACH_MANAGER (manager) {
+        script = arena_printf(arena, "%s%s", manager->shell, script);
+        text_list_append(arena, &words, manager->name);
+        text_list_append(arena, &words, manager->program);
+    }
+    return (struct remote_command){.remote = remote,
+                                   .script = script,
+                                   .arguments = words.items,
+                                   .input = arena_strdup(arena, sql),
+                                   .input_size = strlen(sql)};
 }
 
-struct remote_command node_patroni_command(struct arena *arena, struct remote *remote,
-                                           const char *data)
+struct remote_command node_manager_command(struct arena *arena, struct remote *remote,
+                                           const struct manager *manager, const char *data,
+                                           const char *const action[3], const json_t *input)
 {
-    return patroni_action(arena, remote, data, (const char *[3]){"describe"}, NULL);
-}
+    OWNED_MEMORY char *text = input != NULL ? json_dumps(input, JSON_COMPACT) : NULL;
+    const char **words = arena_array(arena, 6, sizeof *words);
 
-struct remote_command node_patroni_request_command(struct arena *arena, struct remote *remote,
-                                                   const char *data, const char *method,
-                                                   const char *path, const json_t *body)
-{
-    return patroni_action(arena, remote, data, (const char *[3]){"request", method, path}, body);
-}
-
-struct remote_command node_patroni_action_command(struct arena *arena, struct remote *remote,
-                                                  const char *data, const char *action,
-                                                  const json_t *input)
-{
-    return patroni_action(arena, remote, data, (const char *[3]){action}, input);
+    words[0] = manager->program;
+    words[1] = data != NULL ? data : "";
+    memcpy(words + 2, action, 3 * sizeof *words);
+    return (struct remote_command){
+        .remote = remote,
+        .script = arena_printf(arena, "%s%s_run \"$@\"\n", manager->shell, manager->name),
+        .arguments = words,
+        .input = arena_strdup(arena, text != NULL ? text : ""),
+        .input_size = text != NULL ? strlen(text) : 0};
 }
 
 static enum status sql_error(const char *message, struct error *err)
@@ -97,11 +107,9 @@ enum status node_json(struct arena *arena, const struct remote_command *command,
                       struct error *err)
 {
     json_t *json = NULL;
-    enum status status = node_result(command, err);
 
-    if (status == STATUS_OK)
-        status = json_parse_text(command->output, command->output_size, &json, err);
-    if (status == STATUS_OK)
-        *ret_json = json_own(arena, json);
-    return status;
+    TRY(node_result(command, err));
+    TRY(json_parse_text(command->output, command->output_size, &json, err));
+    *ret_json = json_own(arena, json);
+    return STATUS_OK;
 }

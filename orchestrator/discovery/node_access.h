@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A host's running PostgreSQL and Patroni, reached as root through SSH, without Ordeal's agent or
- * roles. Nothing is written on the host, and no secret gets into an argument list or a result.
+ * A host's running PostgreSQL and HA manager, reached as root through SSH, without Ordeal's agent
+ * or roles. No secret gets into an argument list.
  *
  * The node_*_command() functions only prepare a command, for remote_run() or remote_run_all().
  * node_result() or node_json() then interprets it.
@@ -9,8 +9,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_DISCOVERY_NODE_ACCESS_H
 #define ORDEAL_ORCHESTRATOR_DISCOVERY_NODE_ACCESS_H
 
-#include <jansson.h>
-
+#include "orchestrator/discovery/manager.h"
 #include "topologies/ssh/remote.h"
 
 /*
@@ -22,41 +21,14 @@
 struct remote_command node_sql_command(struct arena *arena, struct remote *remote, const char *data,
                                        const char *database, const char *sql);
 
-/*
- * Describes the Patroni that manages `data`, or with NULL the only one on the host:
- *
- *     pid, user, version   its process, that process's user name, and Patroni's version
- *     program, python      absolute paths; `program` is null after `python -m patroni`
- *     config_path          the file or directory that it was started with, or null
- *     config_files         the files read from there, in order
- *     hba_config_file      the last of them that sets postgresql.pg_hba, or null
- *     hba_source           where the rules in force are kept: "dcs", "local" (that file),
- *                          "environment", or "file" if Patroni does not write pg_hba.conf
- *     local                those files merged with its PATRONI_* variables
- *     config               the effective configuration: `local` over the cached dynamic one
- *
- * A secret's key stays, with the value "[removed]".
- */
-struct remote_command node_patroni_command(struct arena *arena, struct remote *remote,
-                                           const char *data);
-/*
- * A request to that Patroni's REST API, with the credentials of its own configuration. `body` may
- * be NULL. The result is {"status": 200, "body": JSON or text}, with secrets removed as above.
- */
-struct remote_command node_patroni_request_command(struct arena *arena, struct remote *remote,
-                                                   const char *data, const char *method,
-                                                   const char *path, const json_t *body);
-/*
- * For deploy: another action of patroni.py, with `input` (or NULL) as JSON on stdin. Unlike the
- * commands above, these may change Patroni or print a secret.
- */
-struct remote_command node_patroni_action_command(struct arena *arena, struct remote *remote,
-                                                  const char *data, const char *action,
-                                                  const json_t *input);
+/* An action of the manager that runs `data`, with its arguments, and `input` (or NULL) on stdin. */
+struct remote_command node_manager_command(struct arena *arena, struct remote *remote,
+                                           const struct manager *manager, const char *data,
+                                           const char *const action[3], const json_t *input);
 
 /*
- * STATUS_NOT_FOUND: PostgreSQL or Patroni does not run there. STATUS_REFUSED: no superuser login
- * works. STATUS_DATABASE: a statement failed. Otherwise the command's own status.
+ * STATUS_NOT_FOUND: PostgreSQL or the manager does not run there. STATUS_REFUSED: no superuser
+ * login works. STATUS_DATABASE: a statement failed. Otherwise the command's own status.
  */
 MUST_CHECK enum status node_result(const struct remote_command *command, struct error *err);
 /* The same, and the output as one JSON object or array, which the arena owns. */

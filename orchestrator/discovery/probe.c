@@ -106,7 +106,7 @@ static void read_server(struct record *record)
     server->version = strtol(field(record), NULL, 10);
     server->owner = field(record);
     server->cgroup = field(record);
-    server->has_patroni_files = optional_field(record) != NULL;
+    server->manager_file = optional_field(record);
 }
 
 static void read_lookup(struct record *record)

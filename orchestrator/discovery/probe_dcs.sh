@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
 # shellcheck shell=sh
 # usage: probe_dcs.sh KIND URL CA CERTIFICATE KEY
-# Prints the servers behind the address at which Patroni reaches Consul or etcd, or nothing if they
-# cannot be found. The three files may be empty texts. Run by probe.c, which defines `record`.
+# Prints the servers behind the address at which a manager reaches Consul or etcd, or nothing if
+# they cannot be found. The three files may be empty texts. Run by probe.c, which defines `record`.
 kind=$1 url=$2 ca=$3 certificate=$4 key=$5
 
 # Patroni's hosts have Python, but not always curl. An agent's certificate rarely names loopback.

@@ -2,7 +2,9 @@
 # shellcheck shell=sh
 # Prints a host's identity, addresses, PostgreSQL servers and related daemons. Run by probe.c, which
 # defines `record`. A process may exit at any time, so a failed read in /proc is not an error.
+# Arguments: the files that HA managers leave in a data directory.
 set -f
+manager_files=$*
 
 ipv4_addresses() {
     while read -r first second third; do
@@ -58,7 +60,7 @@ server() { # PID
         program=$(readlink "/proc/$1/exe") && read -r version <"/proc/$1/cwd/PG_VERSION" || return 0
         record server "$port" "$data" "$(readlink "/proc/$1/cwd")" "${program%/*}" "$version" \
             "$(stat -L -c %U "/proc/$1/cwd")" "$(cgroup_of "$1")" \
-            "$([ ! -e "/proc/$1/cwd/patroni.dynamic.json" ] || echo patroni)"
+            "$(for file in $manager_files; do [ ! -e "/proc/$1/cwd/$file" ] || echo "$file"; done)"
     elif [ -z "$contained" ] && in_container "$1"; then
         contained=yes
         record daemon contained-postgres

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include <string.h>
 
+#include "orchestrator/discovery/manager.h"
 #include "orchestrator/discovery/survey_state.h"
 
 /* ---- the hosts on the command line ---- */
@@ -45,75 +46,60 @@ static enum status log_in_as_given(struct survey *survey, struct error *err)
             add_client(survey, logins[i].host);
     }
     for (size_t i = 0; i < members->count; i++)
-        if (survey_add_member(survey, &logins[i].host, err) != STATUS_OK)
-            return err->code;
+        TRY(survey_add_member(survey, &logins[i].host, err));
     return STATUS_OK;
 }
 
 /* ---- what the members must have in common ---- */
 
-static const char *system_of(struct arena *arena, const struct found_host *host)
-{
-    (void) arena;
-    return host->settings.system_identifier;
-}
-
-static const char *manager_of(struct arena *arena, const struct found_host *host)
-{
-    return host->patroni != NULL
-               ? arena_printf(arena, "Patroni with scope %s", host->patroni->scope)
-               : "no running Patroni";
-}
-
-static const char *data_of(struct arena *arena, const struct found_host *host)
-{
-    (void) arena;
-    return host->server->data;
-}
-
-static const char *bin_of(struct arena *arena, const struct found_host *host)
-{
-    (void) arena;
-    return host->server->bin;
-}
-
-static const char *api_of(struct arena *arena, const struct found_host *host)
-{
-    if (host->patroni == NULL)
-        return "";
-    return arena_printf(arena, "%s on port %d", host->patroni->api.tls ? "HTTPS" : "HTTP",
-                        (int) host->patroni->api.port);
-}
-
-static const struct shared_fact {
-    const char *subject, *hint;
-    const char *(*of)(struct arena *arena, const struct found_host *host);
-} shared_facts[] = {
-    {"system identifiers", "These hosts do not belong to the same cluster.", system_of},
-    {"HA managers", "Start Patroni on every member, and run this command again.", manager_of},
-    {"data directories",
-     "A topology has one data directory for all members. Start the servers with the same path, "
-     "which may be a symbolic link.",
-     data_of},
-    {"program directories", "A topology has one program directory for all members.", bin_of},
-    {"Patroni APIs", "A topology has one port and protocol for all members.", api_of},
+struct shared_fact {
+    const char *subject, *value, *hint;
 };
 
-static enum status check_shared(struct survey *survey, const struct shared_fact *fact,
-                                struct error *err)
+enum { SHARED_FACTS = 5 };
+
+static struct shared_fact shared_fact(struct arena *arena, const struct found_host *host,
+                                      size_t index)
+{
+    const struct found_manager *manager = host->manager;
+    const char *titles = manager_titles(arena);
+    const char *scope = arena_printf(arena, "no running %s", titles), *api = "";
+
+    if (manager != NULL) {
+        scope = arena_printf(arena, "%s with scope %s", manager->kind->title, manager->scope);
+        api = arena_printf(arena, "%s on port %d", manager->api.tls ? "HTTPS" : "HTTP",
+                           (int) manager->api.port);
+    }
+    const struct shared_fact facts[SHARED_FACTS] = {
+        {"system identifiers", host->settings.system_identifier,
+         "These hosts do not belong to the same cluster."},
+        {"HA managers", scope,
+         arena_printf(arena, "Start %s on every member, and run this command again.", titles)},
+        {"data directories", host->server->data,
+         "A topology has one data directory for all members. Start the servers with the same path, "
+         "which may be a symbolic link."},
+        {"program directories", host->server->bin,
+         "A topology has one program directory for all members."},
+        {arena_printf(arena, "%s APIs", titles), api,
+         "A topology has one port and protocol for all members."},
+    };
+    return facts[index];
+}
+
+static enum status check_shared(struct survey *survey, size_t index, struct error *err)
 {
     struct found_host *const *hosts = survey->cluster->hosts;
+    const struct shared_fact first = shared_fact(survey->arena, hosts[0], index);
 
     for (size_t i = 1; i < survey->cluster->count; i++) {
-        const char *first = fact->of(survey->arena, hosts[0]);
-        const char *other = fact->of(survey->arena, hosts[i]);
+        const char *other = shared_fact(survey->arena, hosts[i], index).value;
 
-        if (text_equals(first, other))
+        if (text_equals(first.value, other))
             continue;
         error_set(err, STATUS_UNSUPPORTED,
-                  "the members have different %s: %s has %s, and %s has %s", fact->subject,
-                  hosts[0]->destination, first, hosts[i]->destination, other);
-        error_hint(err, "%s", fact->hint);
+                  "the members have different %s: %s has %s, and %s has %s", first.subject,
+                  hosts[0]->destination, first.value, hosts[i]->destination, other);
+        error_hint(err, "%s", first.hint);
         return STATUS_UNSUPPORTED;
     }
     return STATUS_OK;
@@ -146,9 +132,8 @@ static enum status check_members(struct survey *survey, struct error *err)
     if (version < OLDEST || version > NEWEST)
         return error_set(err, STATUS_UNSUPPORTED, "%s runs PostgreSQL %d; Ordeal supports %d to %d",
                          survey->cluster->hosts[0]->destination, version, OLDEST, NEWEST);
-    for (size_t i = 0; i < sizeof shared_facts / sizeof shared_facts[0]; i++)
-        if (check_shared(survey, &shared_facts[i], err) != STATUS_OK)
-            return err->code;
+    for (size_t i = 0; i < SHARED_FACTS; i++)
+        TRY(check_shared(survey, i, err));
     return find_primary(survey->cluster, err);
 }
 
@@ -205,18 +190,18 @@ static struct remote_command ask_paths(struct survey *survey, const struct found
 
 static struct remote_command ask_dcs(struct survey *survey, const struct found_host *host)
 {
-    const struct found_patroni *patroni = host->patroni;
+    const struct found_manager *manager = host->manager;
     struct arena *arena = survey->arena;
     struct text_list arguments = {0};
 
-    if (patroni == NULL || patroni->dcs_hosts.count == 0)
+    if (manager == NULL || manager->dcs_hosts.count == 0)
         return (struct remote_command){0};
-    const struct topology_api *api = &patroni->dcs_api;
-    struct ssh_destination target = found_target_read(arena, patroni->dcs_hosts.items[0]);
+    const struct topology_api *api = &manager->dcs_api;
+    struct ssh_destination target = found_target_read(arena, manager->dcs_hosts.items[0]);
     target.port = api->port;
     const char *url = arena_printf(arena, "%s://%s", api->tls ? "https" : "http",
                                    found_target_text(arena, target));
-    const char *words[] = {patroni->dcs_kind, url, api->ca, api->certificate, api->key};
+    const char *words[] = {manager->dcs_kind, url, api->ca, api->certificate, api->key};
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
         text_list_append(arena, &arguments, words[i]);
     return survey_probe(survey, host, PROBE_DCS, &arguments);
@@ -232,9 +217,9 @@ static struct remote_command ask_routes(struct survey *survey, const struct foun
 
     for (size_t i = 0; i < cluster->count; i++)
         text_list_add(arena, &names, found_contact(cluster->hosts[i]));
-    for (size_t i = 0; host->patroni != NULL && i < host->patroni->dcs_hosts.count; i++)
+    for (size_t i = 0; host->manager != NULL && i < host->manager->dcs_hosts.count; i++)
         text_list_add(arena, &names,
-                      found_target_read(arena, host->patroni->dcs_hosts.items[i]).host);
+                      found_target_read(arena, host->manager->dcs_hosts.items[i]).host);
     for (size_t i = 0; i < host->dcs_servers.count; i++)
         text_list_add(arena, &names, host->dcs_servers.items[i]);
     if (host->added.count > 0)
@@ -260,8 +245,7 @@ static enum status look_closer(struct survey *survey, struct error *err)
             return error_set(err, STATUS_UNSUPPORTED, "%s has only loopback addresses",
                              cluster->hosts[i]->destination);
     for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
-        if (survey_run(survey, &steps[i], cluster->hosts, cluster->count, err) != STATUS_OK)
-            return err->code;
+        TRY(survey_run(survey, &steps[i], cluster->hosts, cluster->count, err));
     return STATUS_OK;
 }
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Logins, and commands on several hosts at once. */
+#include "orchestrator/discovery/manager.h"
 #include "orchestrator/discovery/survey_state.h"
 
 struct remote_command survey_probe(struct survey *survey, const struct found_host *host,
@@ -7,7 +8,7 @@ struct remote_command survey_probe(struct survey *survey, const struct found_hos
 {
     return (struct remote_command){.remote = host->remote,
                                    .script = probe_script(survey->arena, probe),
-                                   .arguments = arguments != NULL ? arguments->items : NULL};
+                                   .arguments = arguments->items};
 }
 
 static struct found_host *new_host(struct survey *survey, const struct remote_login *login)
@@ -25,11 +26,14 @@ static struct found_host *new_host(struct survey *survey, const struct remote_lo
 static void probe_hosts(struct survey *survey, struct survey_login *logins, size_t count)
 {
     struct remote_command *commands = arena_array(survey->arena, count, sizeof *commands);
+    struct text_list files = {0};
     size_t used = 0;
 
+    FOR_EACH_MANAGER (manager)
+        text_list_add(survey->arena, &files, manager->data_file);
     for (size_t i = 0; i < count; i++)
         if (logins[i].host != NULL)
-            commands[used++] = survey_probe(survey, logins[i].host, PROBE_HOST, NULL);
+            commands[used++] = survey_probe(survey, logins[i].host, PROBE_HOST, &files);
     remote_run_all(survey->arena, commands, used);
     for (size_t i = 0; i < count; i++) {
         if (logins[i].host == NULL)

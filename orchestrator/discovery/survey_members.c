@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* What a member's PostgreSQL and Patroni say about themselves and about the other members. */
+/* What a member's PostgreSQL and HA manager say about themselves and about the other members. */
 #include <inttypes.h>
 #include <string.h>
 
 #include "lib/data/json.h"
 #include "orchestrator/discovery/node_access.h"
 #include "orchestrator/discovery/survey_state.h"
-#include "topologies/ha/patroni/patroni_cluster.h"
-
-enum { HTTP_OK = 200 };
 
 /* Logical subscribers have a database, and backups and pg_receivewal replay nothing. */
 static const char state_sql[] =
@@ -28,7 +25,7 @@ static const char state_sql[] =
     "   FROM pg_stat_replication r JOIN pg_stat_activity a USING (pid)"
     "   WHERE a.datid IS NULL AND r.replay_lsn IS NOT NULL));";
 
-static void add_peer(struct survey *survey, const struct peer *peer)
+void survey_add_peer(struct survey *survey, const struct peer *peer)
 {
     survey->peers = arena_grow(survey->arena, survey->peers, survey->peer_count,
                                survey->peer_count + 1, sizeof *peer);
@@ -107,66 +104,30 @@ enum status survey_add_member(struct survey *survey, struct found_host **host, s
     if (cluster->count + survey->client_count == FOUND_HOSTS_MAX)
         return error_set(err, STATUS_UNSUPPORTED, "a topology can have at most %d nodes",
                          FOUND_HOSTS_MAX);
-    if (choose_server(survey, *host, err) != STATUS_OK)
-        return err->code;
+    TRY(choose_server(survey, *host, err));
     cluster->hosts[cluster->count++] = *host;
     return STATUS_OK;
 }
 
-/* ---- Patroni ---- */
+/* ---- HA manager ---- */
 
-static struct remote_command ask_patroni(struct survey *survey, const struct found_host *host)
+static struct remote_command ask_manager(struct survey *survey, const struct found_host *host)
 {
-    return node_patroni_command(survey->arena, host->remote, host->server->data);
+    if (host->manager != NULL)
+        return (struct remote_command){0};
+    return node_manager_command(survey->arena, host->remote, survey->asked, host->server->data,
+                                (const char *[3]){"describe"}, NULL);
 }
 
-static enum status read_patroni(struct survey *survey, struct found_host *host,
+static enum status read_manager(struct survey *survey, struct found_host *host,
                                 const struct remote_command *command, struct error *err)
 {
     json_t *description = NULL;
     enum status status = node_json(survey->arena, command, &description, err);
 
     if (status == STATUS_OK)
-        host->patroni = found_patroni_read(survey->arena, description);
+        host->manager = survey->asked->read_facts(survey->arena, description);
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
-}
-
-static enum status get(struct survey *survey, const struct found_host *host, const char *path,
-                       const json_t **ret_body, struct error *err)
-{
-    struct remote_command command = node_patroni_request_command(
-        survey->arena, host->remote, host->server->data, "GET", path, NULL);
-    json_t *answer = NULL;
-
-    remote_run_all(survey->arena, &command, 1);
-    if (node_json(survey->arena, &command, &answer, err) != STATUS_OK)
-        return error_context(err, "%s", host->destination);
-    *ret_body = json_object_get(answer, "body");
-    if (json_number(answer, "status", 0) == HTTP_OK && json_is_object(*ret_body))
-        return STATUS_OK;
-    error_set(err, STATUS_FAILED, "Patroni on %s answered GET %s with status %" PRId64,
-              host->destination, path, json_number(answer, "status", 0));
-    error_hint(err, "Check that it can reach the DCS, for example with `patronictl list`.");
-    return STATUS_FAILED;
-}
-
-static enum status list_members(struct survey *survey, struct found_host *host, struct error *err)
-{
-    const json_t *answer = NULL, *member;
-    size_t index;
-
-    if (get(survey, host, "/cluster", &answer, err) != STATUS_OK ||
-        get(survey, host, "/config", &survey->cluster->patroni_config, err) != STATUS_OK)
-        return err->code;
-    json_array_foreach(json_object_get(answer, "members"), index, member)
-    {
-        add_peer(survey, &(struct peer){.kind = PEER_LISTED,
-                                        .name = json_text(member, "name", ""),
-                                        .host = json_text(member, "host", ""),
-                                        .may_promote = patroni_may_lead(member),
-                                        .reporter = host});
-    }
-    return STATUS_OK;
 }
 
 /* ---- PostgreSQL ---- */
@@ -184,13 +145,14 @@ static void add_replication_peers(struct survey *survey, struct found_host *host
     size_t index;
 
     if (upstream != NULL)
-        add_peer(survey, &(struct peer){.kind = PEER_UPSTREAM, .host = upstream, .reporter = host});
+        survey_add_peer(survey,
+                        &(struct peer){.kind = PEER_UPSTREAM, .host = upstream, .reporter = host});
     json_array_foreach(json_object_get(answer, "standbys"), index, standby)
     {
-        add_peer(survey, &(struct peer){.kind = PEER_STANDBY,
-                                        .name = json_text(standby, "name", ""),
-                                        .host = json_text(standby, "host", ""),
-                                        .reporter = host});
+        survey_add_peer(survey, &(struct peer){.kind = PEER_STANDBY,
+                                               .name = json_text(standby, "name", ""),
+                                               .host = json_text(standby, "host", ""),
+                                               .reporter = host});
     }
 }
 
@@ -199,37 +161,39 @@ static enum status read_server(struct survey *survey, struct found_host *host,
 {
     json_t *answer = NULL;
 
-    if (node_json(survey->arena, command, &answer, err) != STATUS_OK)
-        return err->code;
+    TRY(node_json(survey->arena, command, &answer, err));
     host->settings = found_settings_read(survey->arena, answer);
-    if (survey->cluster->hosts[0]->patroni == NULL)
+    if (survey->cluster->hosts[0]->manager == NULL)
         add_replication_peers(survey, host, answer);
     return STATUS_OK;
 }
 
 static enum status inspect(struct survey *survey, size_t first, struct error *err)
 {
-    static const struct survey_step patroni = {"Patroni's configuration", ask_patroni,
-                                               read_patroni};
     static const struct survey_step server = {"PostgreSQL's state", ask_server, read_server};
     struct found_host **hosts = survey->cluster->hosts + first;
     size_t count = survey->cluster->count - first;
 
-    if (survey_run(survey, &patroni, hosts, count, err) != STATUS_OK ||
-        survey_run(survey, &server, hosts, count, err) != STATUS_OK)
-        return err->code;
-    return first == 0 && hosts[0]->patroni != NULL ? list_members(survey, hosts[0], err)
-                                                   : STATUS_OK;
+    FOR_EACH_MANAGER (manager) {
+        const struct survey_step step = {
+            arena_printf(survey->arena, "%s's configuration", manager->title), ask_manager,
+            read_manager};
+
+        survey->asked = manager;
+        TRY(survey_run(survey, &step, hosts, count, err));
+    }
+    TRY(survey_run(survey, &server, hosts, count, err));
+    return first == 0 && hosts[0]->manager != NULL
+               ? hosts[0]->manager->kind->list_members(survey, hosts[0], err)
+               : STATUS_OK;
 }
 
 enum status survey_members(struct survey *survey, struct error *err)
 {
     for (size_t done = 0; done < survey->cluster->count;) {
-        if (inspect(survey, done, err) != STATUS_OK)
-            return err->code;
+        TRY(inspect(survey, done, err));
         done = survey->cluster->count;
-        if (survey_peers(survey, err) != STATUS_OK)
-            return err->code;
+        TRY(survey_peers(survey, err));
     }
     return STATUS_OK;
 }

@@ -60,8 +60,8 @@ static struct text_list candidate_hosts(struct arena *arena, const struct found_
 
     if (host_is_numeric(model))
         text_list_add(arena, &hosts, address);
-    else if (first->patroni != NULL &&
-             text_equals(first_label(arena, first->patroni->name), first_label(arena, model)))
+    else if (first->manager != NULL &&
+             text_equals(first_label(arena, first->manager->name), first_label(arena, model)))
         add_name(arena, &hosts, model, peer->name); /* members are named after their hosts */
     add_name(arena, &hosts, model, peer->host);
     for (size_t i = 0; lookup != NULL && i < lookup->names.count && i < 2; i++)
@@ -103,18 +103,16 @@ static void settle(struct peer *peer, struct found_host *host)
 static void leave_out(struct survey *survey, struct peer *peer, const char *reason)
 {
     peer->settled = true;
-    text_list_add(
-        survey->arena, &survey->cluster->left_out,
-        arena_printf(survey->arena, "%s is left out %s%s", title_of(survey->arena, peer), reason,
-                     peer->may_promote ? "; runs are refused until it has the tag nofailover"
-                                       : ""));
+    text_list_add(survey->arena, &survey->cluster->left_out,
+                  arena_printf(survey->arena, "%s is left out %s%s", title_of(survey->arena, peer),
+                               reason, peer->if_left_out != NULL ? peer->if_left_out : ""));
 }
 
-static struct found_host *named_in_patroni(const struct found_cluster *cluster, const char *name)
+static struct found_host *named_by_manager(const struct found_cluster *cluster, const char *name)
 {
     for (size_t i = 0; i < cluster->count; i++)
-        if (cluster->hosts[i]->patroni != NULL &&
-            text_equals(cluster->hosts[i]->patroni->name, name))
+        if (cluster->hosts[i]->manager != NULL &&
+            text_equals(cluster->hosts[i]->manager->name, name))
             return cluster->hosts[i];
     return NULL;
 }
@@ -152,10 +150,9 @@ static enum status refuse_shared_host(struct survey *survey, const struct peer *
 static enum status adopt(struct survey *survey, struct peer *peer, struct found_host *host,
                          struct error *err)
 {
-    if (survey_add_member(survey, &host, err) != STATUS_OK)
-        return err->code;
+    TRY(survey_add_member(survey, &host, err));
     if (host == peer->reporter || (peer->kind != PEER_UPSTREAM && host->application_name != NULL) ||
-        (peer->kind == PEER_LISTED && host->patroni != NULL))
+        (peer->kind == PEER_LISTED && host->manager != NULL))
         return refuse_shared_host(survey, peer, host, err);
     settle(peer, host);
     return STATUS_OK;
@@ -179,7 +176,7 @@ static bool is_needless(const struct survey *survey, const struct peer *peer,
 
 static enum status settle_known(struct survey *survey, struct peer *peer, struct error *err)
 {
-    struct found_host *named = named_in_patroni(survey->cluster, peer->name);
+    struct found_host *named = named_by_manager(survey->cluster, peer->name);
     struct found_host *known = known_host(survey, peer);
 
     if (named != NULL)
@@ -248,8 +245,7 @@ static enum status try_round(struct survey *survey, size_t round, struct error *
     if (count > 0)
         survey_log_in(survey, logins, count);
     for (size_t i = 0; i < count; i++)
-        if (take_login(survey, peers[i], round, &logins[i], err) != STATUS_OK)
-            return err->code;
+        TRY(take_login(survey, peers[i], round, &logins[i], err));
     return STATUS_OK;
 }
 
@@ -288,16 +284,15 @@ static struct remote_command ask_names(struct survey *survey, const struct found
 enum status survey_peers(struct survey *survey, struct error *err)
 {
     static const struct survey_step names = {"the members' names", ask_names, NULL};
-    enum status status =
-        survey_run(survey, &names, survey->cluster->hosts, survey->cluster->count, err);
 
-    for (size_t i = 0; i < survey->peer_count && status == STATUS_OK; i++)
+    TRY(survey_run(survey, &names, survey->cluster->hosts, survey->cluster->count, err));
+    for (size_t i = 0; i < survey->peer_count; i++)
         if (!survey->peers[i].settled)
-            status = settle_known(survey, &survey->peers[i], err);
-    for (size_t round = 0; round < CANDIDATES_MAX && status == STATUS_OK; round++)
-        status = try_round(survey, round, err);
-    for (size_t i = 0; i < survey->peer_count && status == STATUS_OK; i++)
+            TRY(settle_known(survey, &survey->peers[i], err));
+    for (size_t round = 0; round < CANDIDATES_MAX; round++)
+        TRY(try_round(survey, round, err));
+    for (size_t i = 0; i < survey->peer_count; i++)
         if (!survey->peers[i].settled)
-            status = refuse_unreachable(survey, &survey->peers[i], err);
-    return status;
+            return refuse_unreachable(survey, &survey->peers[i], err);
+    return STATUS_OK;
 }

@@ -7,12 +7,12 @@
 #include "orchestrator/discovery/survey.h"
 #include "topologies/ssh/remote.h"
 
-/* A member as Patroni or another member reports it. */
+/* A member as the manager or another member reports it. */
 struct peer {
     enum { PEER_LISTED, PEER_STANDBY, PEER_UPSTREAM } kind;
-    const char *name; /* in Patroni or as application_name; NULL for an upstream server */
+    const char *name; /* in the manager or as application_name; NULL for an upstream server */
     const char *host; /* a name or an address */
-    bool may_promote; /* by Patroni */
+    const char *if_left_out; /* "; " and what follows from that, or NULL */
     struct found_host *reporter;
     bool settled;                /* it is among the hosts, or left out */
     struct text_list candidates; /* SSH destinations, the most likely first */
@@ -23,6 +23,7 @@ struct survey {
     struct arena *arena;
     const struct survey_request *request;
     struct ssh_client *ssh;
+    const struct manager *asked;   /* the manager that the present step is about */
     struct found_cluster *cluster; /* only members, until all have been found */
     size_t client_count;
     struct found_host *clients[FOUND_HOSTS_MAX];
@@ -59,6 +60,7 @@ MUST_CHECK enum status survey_run(struct survey *survey, const struct survey_ste
 
 /* ---- survey_members.c ---- */
 
+void survey_add_peer(struct survey *survey, const struct peer *peer);
 /* Adds a host unless it is known, and returns the cluster's entry for it. */
 MUST_CHECK enum status survey_add_member(struct survey *survey, struct found_host **host,
                                          struct error *err);

@@ -18,13 +18,9 @@ enum status database_plan_deploy(struct site *site, bool allow_passwords,
     plan->allow_passwords = allow_passwords;
     if (!has_database(plan))
         return STATUS_OK;
-    enum status status = survey_primary(plan, err);
-    if (status == STATUS_OK)
-        status = roles_plan(plan, err);
-    if (status == STATUS_OK)
-        status = passwords_plan(plan, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(survey_primary(plan, err));
+    TRY(roles_plan(plan, err));
+    TRY(passwords_plan(plan, err));
     survey_addresses(plan);
     hba_read(plan);
     poolers_plan(plan);
@@ -44,9 +40,7 @@ enum status database_deploy(struct site *site, struct database_plan *plan, bool 
     if (!has_database(plan))
         return STATUS_OK;
     passwords_write(plan);
-    enum status status = roles_create(plan, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(roles_create(plan, err));
     hba_apply(plan);
     poolers_apply(plan);
     return logins_confirm(plan, agreed, err);
@@ -72,10 +66,8 @@ enum status database_plan_undeploy(struct site *site, struct database_plan **ret
         error_clear(err);
         return STATUS_OK;
     }
-    if (status == STATUS_OK)
-        status = roles_plan_drop(plan, text, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(status);
+    TRY(roles_plan_drop(plan, text, err));
     leftovers_describe(plan, text);
     hba_plan_removal(plan, text);
     poolers_plan_removal(plan, text);
@@ -90,9 +82,7 @@ enum status database_undeploy(struct site *site, struct database_plan *plan, str
     if (plan->primary == NULL)
         return STATUS_OK;
     leftovers_record(plan);
-    enum status status = roles_drop(plan, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(roles_drop(plan, err));
     leftovers_find(plan);
     hba_remove(plan);
     poolers_remove(plan);

@@ -6,8 +6,8 @@
 #   password PATH    a file that deploy created
 #   directory PATH   a directory that it created for one
 #   hba PATH         a pg_hba.conf that gets its rules
-#   patroni PATH     a configuration file of Patroni that does
-#   dcs -            Patroni's dynamic configuration does
+#   MANAGER PATH     a configuration file of the HA manager of that name that does
+#   dcs -            the manager's dynamic configuration does
 #   pooler PATH      a file of PgBouncer that gets marked lines
 #   created PATH     one that deploy created for them
 #   reload PATH      the PgBouncer with this configuration has yet to be reloaded
@@ -122,7 +122,7 @@ marked() { # MARK
 }
 
 clean_up() {
-    { recorded hba && recorded patroni && recorded pooler; } | while IFS= read -r path; do
+    recorded '[^ ]*' | while IFS= read -r path; do
         ! exists "$path" || rm -f "$(readlink -f "$path").ordeal-new"
     done
     recorded created | while IFS= read -r path; do

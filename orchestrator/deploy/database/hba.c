@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Puts Ordeal's rules where each node keeps its own, and takes them out again. Patroni writes
- * pg_hba.conf from postgresql.pg_hba if that is set: in its file, or else in the DCS.
+ * Puts Ordeal's rules where each node keeps its own, and takes them out again. An HA manager may
+ * write pg_hba.conf from rules in its own file or in the DCS.
  */
 #include <string.h>
 
@@ -11,7 +11,7 @@
 #include "orchestrator/deploy/database/plan.h"
 #include "orchestrator/discovery/node_access.h"
 
-/* Beyond two cycles of Patroni, which applies a change in the next one if it cannot be woken. */
+/* Beyond two cycles of a manager, which applies a change in the next one if it cannot be woken. */
 enum { APPLY_MARGIN_MS = 10000 };
 
 static const char *hba_file(const struct database_host *host)
@@ -26,14 +26,7 @@ static bool changes(const struct database_host *host)
 
 static bool changes_in(const struct database_host *host, enum hba_place place)
 {
-    return changes(host) && host->hba.place == place;
-}
-
-static struct remote_command patroni_action(const struct database_plan *plan, const char *action,
-                                            const json_t *input)
-{
-    return node_patroni_action_command(plan->arena, NULL, plan->topology->database.data, action,
-                                       input);
+    return changes(host) && host->hba.source.place == place;
 }
 
 /* ---- files ---- */
@@ -63,7 +56,7 @@ static void suggest_rules(const struct database_plan *plan, struct error *error)
                       "run deploy again.");
 }
 
-/* `kind` is that of a record: "hba" or "patroni". */
+/* `kind` is that of a record: "hba", or the name of the manager whose file it is. */
 static enum status edit_text(const struct database_plan *plan, const char *kind,
                              const struct remote_command *get, const char **ret_text,
                              struct error *err)
@@ -71,7 +64,8 @@ static enum status edit_text(const struct database_plan *plan, const char *kind,
     if (strlen(get->output) != get->output_size)
         return error_set(err, STATUS_UNSUPPORTED, "it contains a NUL byte");
     if (strcmp(kind, "hba") != 0)
-        return hba_yaml_edit(plan->arena, file_text(get), plan->rules, ret_text, err);
+        return manager_find(kind)->edit_hba(plan->arena, file_text(get), plan->rules, ret_text,
+                                            err);
     *ret_text = hba_conf_edit(plan->arena, file_text(get), plan->rules);
     return STATUS_OK;
 }
@@ -117,71 +111,55 @@ void hba_read(struct database_plan *plan)
         if (host_serves(&plan->hosts[i]))
             commands[i] = get_command(plan, hba_file(&plan->hosts[i]));
     hosts_run(plan, commands, "could not read pg_hba.conf");
-    for (size_t i = 0; i < plan->count; i++) {
-        if (!host_serves(&plan->hosts[i]))
-            continue;
-        const json_t *rules = hba_conf_rules(plan->arena, file_text(&commands[i]));
-        for (size_t j = 0; j < json_array_size(rules); j++)
-            list_add(plan->rules, json_string_value(json_array_get(rules, j)));
-    }
+    for (size_t i = 0; i < plan->count; i++)
+        if (host_serves(&plan->hosts[i]))
+            FOR_EACH_TEXT (hba_conf_rules(plan->arena, file_text(&commands[i])), rule)
+                list_add(plan->rules, rule);
     plan->earlier_rules = json_own(plan->arena, json_copy(plan->rules));
 }
 
 /* ---- where the rules are kept ---- */
 
-static enum status read_place(struct database_host *host, const json_t *patroni, struct error *err)
-{
-    const char *source = json_text(patroni, "hba_source", "file");
-
-    host->hba.patroni_file = json_text(patroni, "hba_config_file", NULL);
-    host->hba.loop_wait_s = json_number(json_object_get(patroni, "config"), "loop_wait", 0);
-    if (strcmp(source, "environment") == 0)
-        return error_set(err, STATUS_UNSUPPORTED,
-                         "Patroni has its pg_hba rules from the variable PATRONI_CONFIGURATION");
-    if (strcmp(source, "file") != 0)
-        host->hba.place = strcmp(source, "dcs") == 0 ? HBA_IN_DCS : HBA_IN_PATRONI_FILE;
-    return STATUS_OK;
-}
-
-/* Patroni's process may be gone while its server runs on; it would undo a change to the file. */
-static enum status without_patroni(const struct database_plan *plan, struct error *err)
-{
-    if (plan->topology->ha.api.port == 0 || json_array_size(plan->rules) == 0)
-        return STATUS_OK;
-    error_hint(err, "Start Patroni, and run deploy again.");
-    return STATUS_NOT_FOUND;
-}
-
 static void locate(const struct database_plan *plan, struct database_host *host,
-                   const struct remote_command *command)
+                   const struct manager *manager, const struct remote_command *command)
 {
     struct error error = {0};
-    json_t *patroni = NULL;
-    enum status status = node_json(plan->arena, command, &patroni, &error);
+    json_t *description = NULL;
+    enum status status = node_json(plan->arena, command, &description, &error);
 
-    host->hba.located = true;
-    host->hba.has_patroni = status == STATUS_OK;
-    if (status == STATUS_OK)
-        status = read_place(host, patroni, &error);
-    else if (status == STATUS_NOT_FOUND)
-        status = without_patroni(plan, &error);
+    if (status == STATUS_OK) {
+        host->hba.manager = manager;
+        status = manager->locate_hba(description, &host->hba.source, &error);
+    } else if (status == STATUS_NOT_FOUND) {
+        if (manager != manager_find(plan->topology->ha.manager) ||
+            json_array_size(plan->rules) == 0)
+            return;
+        /* Its process may be gone while its server runs on; it would undo a change to the file. */
+        error_hint(&error, "Start %s, and run deploy again.", manager->title);
+    }
     if (status != STATUS_OK && error.hint[0] == '\0')
         suggest_rules(plan, &error);
     if (status != STATUS_OK)
         host_fail(host, &error, "cannot change the pg_hba rules");
 }
 
+/* Looks for each manager, because a topology may only observe the one that runs. */
 static void locate_all(struct database_plan *plan)
 {
-    struct remote_command *commands = hosts_commands(plan);
+    FOR_EACH_MANAGER (manager) {
+        struct remote_command *commands = hosts_commands(plan);
 
-    for (size_t i = 0; i < plan->count; i++)
-        if (changes(&plan->hosts[i]) && !plan->hosts[i].hba.located)
-            commands[i] = patroni_action(plan, "describe", NULL);
-    hosts_run(plan, commands, NULL);
-    for (size_t i = 0; i < plan->count; i++)
-        if (commands[i].script != NULL && changes(&plan->hosts[i]))
-            locate(plan, &plan->hosts[i], &commands[i]);
+        for (size_t i = 0; manager->locate_hba != NULL && i < plan->count; i++)
+            if (changes(&plan->hosts[i]) && !plan->hosts[i].hba.located &&
+                plan->hosts[i].hba.manager == NULL)
+                commands[i] = host_action(plan, manager, "describe", NULL);
+        hosts_run(plan, commands, NULL);
+        for (size_t i = 0; i < plan->count; i++)
+            if (commands[i].script != NULL && changes(&plan->hosts[i]))
+                locate(plan, &plan->hosts[i], manager, &commands[i]);
+    }
+    FOR_EACH_HOST (plan, host)
+        host->hba.located |= changes(host);
 }
 
 /* A server ignores the whole file if one line is wrong. */
@@ -203,21 +181,21 @@ void hba_locate(struct database_plan *plan)
     FOR_EACH_HOST (plan, host) {
         if (changes(host))
             check_valid(host, json_number(host->server, "hba_error", 0));
-        if (changes_in(host, HBA_IN_PATRONI_FILE))
-            prepare_edit(plan, host, "patroni", host->hba.patroni_file);
+        if (changes_in(host, HBA_IN_MANAGER_FILE))
+            prepare_edit(plan, host, host->hba.manager->name, host->hba.source.file);
     }
 }
 
 /* ---- the plan's text ---- */
 
 static void describe_places(const struct database_plan *plan, const char *change, json_t *places,
-                            bool in_dcs, struct buffer *text)
+                            const struct manager *in_dcs, struct buffer *text)
 {
     const char *place;
     json_t *names;
 
-    if (in_dcs)
-        buffer_printf(text, "%s Patroni's dynamic configuration\n", change);
+    if (in_dcs != NULL)
+        buffer_printf(text, "%s %s's dynamic configuration\n", change, in_dcs->title);
     json_object_foreach(places, place, names)
     {
         buffer_printf(text, "%s %s on %s, and reload\n", change, place,
@@ -229,20 +207,21 @@ void hba_describe(const struct database_plan *plan, struct buffer *text)
 {
     json_t *places = json_own(plan->arena, json_object());
     size_t count = json_array_size(plan->rules);
-    bool in_dcs = false;
+    const struct manager *in_dcs = NULL;
 
     FOR_EACH_HOST (plan, host) {
-        in_dcs |= changes_in(host, HBA_IN_DCS);
+        if (changes_in(host, HBA_IN_DCS))
+            in_dcs = host->hba.manager;
         if (changes_in(host, HBA_IN_FILE))
             group_host(places, hba_file(host), host);
-        if (changes_in(host, HBA_IN_PATRONI_FILE))
-            group_host(places, host->hba.patroni_file, host);
+        if (changes_in(host, HBA_IN_MANAGER_FILE))
+            group_host(places, host->hba.source.file, host);
     }
     describe_places(plan,
                     arena_printf(plan->arena, "put %zu pg_hba rule%s for Ordeal's roles first in",
                                  count, count == 1 ? "" : "s"),
                     places, in_dcs, text);
-    if (in_dcs || json_object_size(places) > 0)
+    if (in_dcs != NULL || json_object_size(places) > 0)
         FOR_EACH_TEXT (plan->rules, rule)
             buffer_printf(text, "  %s\n", rule);
 }
@@ -252,7 +231,7 @@ void hba_describe(const struct database_plan *plan, struct buffer *text)
 static bool is_recorded_in_dcs(const struct database_host *host)
 {
     return changes_in(host, HBA_IN_DCS) ||
-           (changes(host) && host->hba.has_patroni && list_has(host->records, "dcs -"));
+           (changes(host) && host->hba.manager != NULL && list_has(host->records, "dcs -"));
 }
 
 /* One member is enough, but an allowlist may keep some from using their own API. */
@@ -263,42 +242,47 @@ static void edit_dcs(struct database_plan *plan, bool (*is_concerned)(const stru
     struct error error = {0};
 
     FOR_EACH_HOST (plan, host) {
-        struct remote_command command = patroni_action(plan, "set-hba", input);
-
-        if (is_concerned(host) &&
-            (host_run(plan, host, &command, NULL) || node_result(&command, &error) == STATUS_OK))
+        if (!is_concerned(host))
+            continue;
+        struct remote_command command = host_action(plan, host->hba.manager, "set-hba", input);
+        if (host_run(plan, host, &command, NULL) || node_result(&command, &error) == STATUS_OK)
             return;
     }
     suggest_rules(plan, &error);
     FOR_EACH_HOST (plan, host)
         if (is_concerned(host))
-            host_fail(host, &error, "could not change Patroni's dynamic configuration");
+            host_fail(host, &error,
+                      arena_printf(plan->arena, "could not change %s's dynamic configuration",
+                                   host->hba.manager->title));
 }
 
 static bool is_managed(const struct database_host *host)
 {
-    return changes(host) && host->hba.place != HBA_IN_FILE;
+    return changes(host) && host->hba.source.place != HBA_IN_FILE;
 }
 
-static void wake_patroni(struct database_plan *plan)
+static void wake_managers(struct database_plan *plan)
 {
     struct remote_command *commands = hosts_commands(plan);
+    const char *doing = NULL;
 
-    for (size_t i = 0; i < plan->count; i++)
-        if (is_managed(&plan->hosts[i]))
-            commands[i] = patroni_action(
-                plan, plan->hosts[i].hba.place == HBA_IN_DCS ? "wake" : "reload", NULL);
-    hosts_run(plan, commands, "could not reload Patroni");
+    FOR_EACH_HOST (plan, host)
+        if (is_managed(host)) {
+            commands[host - plan->hosts] = host_action(
+                plan, host->hba.manager, changes_in(host, HBA_IN_DCS) ? "wake" : "reload", NULL);
+            doing = arena_printf(plan->arena, "could not reload %s", host->hba.manager->title);
+        }
+    hosts_run(plan, commands, doing);
 }
 
 static void fail_unapplied(struct database_host *host, int64_t waited_ms)
 {
     struct error error = {0};
 
-    error_set(&error, STATUS_TIMEOUT,
-              "Patroni has not written the changed rules to %s after %lld s", hba_file(host),
-              (long long) (waited_ms / 1000));
-    error_hint(&error, "Patroni's log should say why. Then run the command again.");
+    error_set(&error, STATUS_TIMEOUT, "%s has not written the changed rules to %s after %lld s",
+              host->hba.manager->title, hba_file(host), (long long) (waited_ms / 1000));
+    error_hint(&error, "%s's log should say why. Then run the command again.",
+               host->hba.manager->title);
     host_fail(host, &error, NULL);
 }
 
@@ -312,7 +296,7 @@ static bool still_waiting(const struct database_plan *plan, struct remote_comman
         if (commands[i].script == NULL)
             continue;
         const char *text = changes(&plan->hosts[i]) ? file_text(&commands[i]) : NULL;
-        /* Patroni empties the file before it writes it. */
+        /* A manager may empty the file before it writes it. */
         if (text == NULL || (text[0] != '\0' && hba_conf_has(plan->arena, text, plan->rules)))
             commands[i].script = NULL;
         waiting |= commands[i].script != NULL;
@@ -320,27 +304,28 @@ static bool still_waiting(const struct database_plan *plan, struct remote_comman
     return waiting;
 }
 
-static void wait_for_patroni(struct database_plan *plan)
+static void wait_for_managers(struct database_plan *plan)
 {
     struct remote_command *commands = hosts_commands(plan);
     int64_t start_ns = clock_boot_ns(), limit_ms = 0;
 
     for (size_t i = 0; i < plan->count; i++) {
         const struct database_host *host = &plan->hosts[i];
-        int64_t own_ms = 2000 * host->hba.loop_wait_s + APPLY_MARGIN_MS;
+        int64_t own_ms = 2000 * host->hba.source.cycle_s + APPLY_MARGIN_MS;
 
         if (is_managed(host) && host_serves(host))
             commands[i] = get_command(plan, hba_file(host));
         limit_ms = own_ms > limit_ms ? own_ms : limit_ms;
     }
-    while (still_waiting(plan, commands) && hosts_pause(start_ns + limit_ms * NS_PER_MS))
+    while (still_waiting(plan, commands) &&
+           wait_more(start_ns + limit_ms * NS_PER_MS, HOSTS_POLL_MS))
         continue;
     for (size_t i = 0; i < plan->count; i++)
         if (commands[i].script != NULL)
             fail_unapplied(&plan->hosts[i], limit_ms);
 }
 
-/* Also where Patroni does it, since the file alone does not show that it has. */
+/* Also where a manager does it, since the file alone does not show that it has. */
 static void reload_servers(struct database_plan *plan)
 {
     struct remote_command *commands = hosts_commands(plan);
@@ -369,35 +354,42 @@ void hba_apply(struct database_plan *plan)
     FOR_EACH_HOST (plan, host) {
         if (changes_in(host, HBA_IN_FILE))
             edit_file(plan, host, "hba", hba_file(host));
-        if (changes_in(host, HBA_IN_PATRONI_FILE))
-            edit_file(plan, host, "patroni", host->hba.patroni_file);
+        if (changes_in(host, HBA_IN_MANAGER_FILE))
+            edit_file(plan, host, host->hba.manager->name, host->hba.source.file);
         if (changes_in(host, HBA_IN_DCS))
             host_record(plan, host, "dcs", "-");
     }
     edit_dcs(plan, changes_in_dcs);
-    wake_patroni(plan);
-    wait_for_patroni(plan);
+    wake_managers(plan);
+    wait_for_managers(plan);
     reload_servers(plan);
 }
 
 /* ---- undeploy ---- */
 
-/* pg_rewind and pg_basebackup carry the data directory's files, and Patroni keeps a backup. */
+static bool names_hba_file(const char *record)
+{
+    FOR_EACH_MANAGER (manager)
+        if (value_after(record, manager->name) != NULL)
+            return true;
+    return value_after(record, "hba") != NULL;
+}
+
+/* pg_rewind and pg_basebackup carry the data directory's files, and managers keep backups. */
 static const char *candidate_files(const struct database_plan *plan,
                                    const struct database_host *host)
 {
     const char *data = plan->topology->database.data;
     json_t *lines = json_own(plan->arena, json_array());
 
-    for (size_t i = 0; i < json_array_size(host->records); i++) {
-        const char *line = json_string_value(json_array_get(host->records, i));
-        if (value_after(line, "hba") != NULL || value_after(line, "patroni") != NULL)
+    FOR_EACH_TEXT (host->records, line)
+        if (names_hba_file(line))
             list_add(lines, line);
-    }
     if (host->server != NULL)
         list_add(lines, arena_printf(plan->arena, "hba %s", hba_file(host)));
-    if (host->hba.patroni_file != NULL)
-        list_add(lines, arena_printf(plan->arena, "patroni %s", host->hba.patroni_file));
+    if (host->hba.source.file != NULL)
+        list_add(lines, arena_printf(plan->arena, "%s %s", host->hba.manager->name,
+                                     host->hba.source.file));
     list_add(lines, arena_printf(plan->arena, "hba %s/pg_hba.conf", data));
     list_add(lines, arena_printf(plan->arena, "hba %s/pg_hba.conf.backup", data));
     return arena_printf(plan->arena, "%s\n", list_text(plan->arena, lines, "\n"));
@@ -426,21 +418,13 @@ static void find_marked_files(struct database_plan *plan)
 /* The rules may be gone from the files and still be loaded, if an undeploy was interrupted. */
 static bool has_hba_records(const struct database_host *host)
 {
-    for (size_t i = 0; i < json_array_size(host->records); i++) {
-        const char *line = json_string_value(json_array_get(host->records, i));
-        if (value_after(line, "hba") != NULL || value_after(line, "patroni") != NULL ||
-            value_after(line, "dcs") != NULL)
+    FOR_EACH_TEXT (host->records, line)
+        if (names_hba_file(line) || value_after(line, "dcs") != NULL)
             return true;
-    }
     return false;
 }
 
-static const char *marked_line(const struct database_host *host, size_t index)
-{
-    return json_string_value(json_array_get(host->hba.marked, index));
-}
-
-/* The DCS can only be changed through a running Patroni. */
+/* The DCS can only be changed through a running manager. */
 static void check_dcs_reachable(struct database_plan *plan)
 {
     struct error error = {0};
@@ -449,8 +433,9 @@ static void check_dcs_reachable(struct database_plan *plan)
         if (is_recorded_in_dcs(host))
             return;
     error_set(&error, STATUS_NOT_FOUND,
-              "cannot remove the pg_hba rules from the DCS: Patroni is not running");
-    error_hint(&error, "Start Patroni, and run undeploy again.");
+              "cannot remove the pg_hba rules from the DCS: %s is not running",
+              manager_titles(plan->arena));
+    error_hint(&error, "Start %s, and run undeploy again.", manager_titles(plan->arena));
     FOR_EACH_HOST (plan, host)
         if (list_has(host->records, "dcs -"))
             host_fail(host, &error, NULL);
@@ -459,7 +444,7 @@ static void check_dcs_reachable(struct database_plan *plan)
 void hba_plan_removal(struct database_plan *plan, struct buffer *text)
 {
     json_t *places = json_own(plan->arena, json_object());
-    bool in_dcs = false;
+    const struct manager *in_dcs = NULL;
 
     find_marked_files(plan);
     FOR_EACH_HOST (plan, host)
@@ -468,10 +453,11 @@ void hba_plan_removal(struct database_plan *plan, struct buffer *text)
     find_marked_files(plan);
     check_dcs_reachable(plan);
     FOR_EACH_HOST (plan, host) {
-        in_dcs |= is_recorded_in_dcs(host);
-        for (size_t i = 0; changes(host) && i < json_array_size(host->hba.marked); i++)
-            if (!is_managed(host) || value_after(marked_line(host, i), "patroni") != NULL)
-                group_host(places, strchrnul(marked_line(host, i), ' ') + 1, host);
+        if (is_recorded_in_dcs(host))
+            in_dcs = host->hba.manager;
+        FOR_EACH_TEXT (changes(host) ? host->hba.marked : NULL, line)
+            if (!is_managed(host) || value_after(line, "hba") == NULL)
+                group_host(places, strchrnul(line, ' ') + 1, host);
     }
     describe_places(plan, "remove Ordeal's pg_hba rules from", places, in_dcs, text);
 }
@@ -479,14 +465,12 @@ void hba_plan_removal(struct database_plan *plan, struct buffer *text)
 static void edit_marked_files(struct database_plan *plan, const char *kind)
 {
     FOR_EACH_HOST (plan, host)
-        for (size_t i = 0; i < json_array_size(host->hba.marked); i++) {
-            const char *path = value_after(marked_line(host, i), kind);
-            if (path != NULL)
-                edit_file(plan, host, kind, path);
-        }
+        FOR_EACH_TEXT (host->hba.marked, line)
+            if (value_after(line, kind) != NULL)
+                edit_file(plan, host, kind, value_after(line, kind));
 }
 
-/* Without the record of the DCS, a later undeploy needs no Patroni on a member that is down. */
+/* Without the record of the DCS, a later undeploy needs no manager on a member that is down. */
 static void confirm_removal(struct database_plan *plan)
 {
     find_marked_files(plan);
@@ -496,20 +480,21 @@ static void confirm_removal(struct database_plan *plan)
 
         if (json_array_size(host->hba.marked) > 0) {
             error_set(&host->site->error, STATUS_FAILED, "still has Ordeal's pg_hba rules in%s",
-                      strchrnul(marked_line(host, 0), ' '));
+                      strchrnul(json_string_value(json_array_get(host->hba.marked, 0)), ' '));
             suggest_rules(plan, &host->site->error);
         }
         host_run(plan, host, &forget, NULL);
     }
 }
 
-/* What is still marked after Patroni has written its files is a file or a copy that it leaves. */
+/* What is still marked after a manager has written its files is a file or copy that it leaves. */
 void hba_remove(struct database_plan *plan)
 {
-    edit_marked_files(plan, "patroni");
+    FOR_EACH_MANAGER (manager)
+        edit_marked_files(plan, manager->name);
     edit_dcs(plan, is_recorded_in_dcs);
-    wake_patroni(plan);
-    wait_for_patroni(plan);
+    wake_managers(plan);
+    wait_for_managers(plan);
     find_marked_files(plan);
     edit_marked_files(plan, "hba");
     reload_servers(plan);

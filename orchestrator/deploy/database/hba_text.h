@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Ordeal's rules in the text of pg_hba.conf and of patroni.yml. They end in HBA_MARK and stand
- * first, where no other rule shadows them. Removing them gives the text as it was without them.
+ * Ordeal's rules in the text of pg_hba.conf. They end in HBA_MARK and stand first, where no other
+ * rule shadows them. Removing them gives the text as it was without them.
  *
  * `rules` is an array of strings, and replaces the marked rules that the text has.
  */
@@ -13,18 +13,14 @@
 #include "lib/base/arena.h"
 
 #define HBA_MARK "# added by ordeal deploy"
+enum { HBA_TEXT_MAX = 32 << 20 };
 
+bool hba_is_marked(const char *line, size_t length);
+const char *hba_next_line(const char *at);
 /* The marked rules of a pg_hba.conf; the arena owns the array. */
 json_t *hba_conf_rules(struct arena *arena, const char *text);
 const char *hba_conf_edit(struct arena *arena, const char *text, const json_t *rules);
 /* Whether the marked rules are exactly `rules`, with only comments before them. */
 bool hba_conf_has(struct arena *arena, const char *text, const json_t *rules);
-
-/*
- * Edits the list postgresql.pg_hba, which it never creates. Fails unless the result parses to the
- * same document with only that list changed. No error quotes the text, which holds passwords.
- */
-MUST_CHECK enum status hba_yaml_edit(struct arena *arena, const char *text, const json_t *rules,
-                                     const char **ret_text, struct error *err);
 
 #endif

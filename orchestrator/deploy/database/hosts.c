@@ -1,16 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /* Running commands on the hosts of a plan, and lists of strings. */
-#include <poll.h>
 #include <string.h>
 
-#include "lib/base/clock.h"
 #include "lib/base/embed.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/deploy/database/plan.h"
 #include "orchestrator/discovery/node_access.h"
 
-enum { PAUSE_MS = 100, LIST_MAX = 1 << 20 };
+enum { LIST_MAX = 1 << 20 };
 
 EMBED_TEXT(database_files_sh, "orchestrator/deploy/database/files.sh");
 
@@ -52,6 +50,13 @@ struct remote_command host_sql(const struct database_plan *plan, const char *dat
                                const char *sql)
 {
     return node_sql_command(plan->arena, NULL, plan->topology->database.data, database, sql);
+}
+
+struct remote_command host_action(const struct database_plan *plan, const struct manager *manager,
+                                  const char *action, const json_t *input)
+{
+    return node_manager_command(plan->arena, NULL, manager, plan->topology->database.data,
+                                (const char *[3]){action}, input);
 }
 
 struct remote_command *hosts_commands(const struct database_plan *plan)
@@ -139,14 +144,6 @@ void group_host(json_t *groups, const char *key, const struct database_host *hos
     if (json_object_get(groups, key) == NULL)
         json_object_set_new_nocheck(groups, key, json_array());
     list_add(json_object_get(groups, key), host->name);
-}
-
-bool hosts_pause(int64_t deadline_ns)
-{
-    if (deadline_passed(deadline_ns))
-        return false;
-    poll(NULL, 0, PAUSE_MS);
-    return true;
 }
 
 bool list_has(const json_t *list, const char *text)

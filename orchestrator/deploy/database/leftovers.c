@@ -96,7 +96,7 @@ void leftovers_find(struct database_plan *plan)
 
     FOR_EACH_HOST (plan, host)
         if (json_array_size(expected(plan, host)) > 0)
-            while (hosts_pause(start_ns + poll_member(plan, host) * NS_PER_MS))
+            while (wait_more(start_ns + poll_member(plan, host) * NS_PER_MS, HOSTS_POLL_MS))
                 continue;
 }
 

@@ -120,9 +120,8 @@ static enum status choose(struct database_plan *plan, enum account_kind kind, st
     }
     if (account->password == NULL && account->origin == ORIGIN_OTHER)
         return no_password(account, err);
-    if (account->password == NULL &&
-        random_password(plan->arena, &account->password, err) != STATUS_OK)
-        return STATUS_SYSTEM;
+    if (account->password == NULL)
+        TRY(random_password(plan->arena, &account->password, err));
     account->set_password =
         sets && !scram_secret_matches(verifier_of(plan, account), account->password);
     return choose_verifier(plan, account, err);
@@ -134,8 +133,8 @@ static void want(struct password_file *file, const char *password)
         file->wanted = password;
 }
 
-static void take_api_password(const struct database_plan *plan, struct database_host *host,
-                              const struct remote_command *command)
+static void take_api_password(const struct database_plan *plan, const char *title,
+                              struct database_host *host, const struct remote_command *command)
 {
     const char *path = plan->accounts[ACCOUNT_API].file;
     struct error error = {0};
@@ -143,42 +142,44 @@ static void take_api_password(const struct database_plan *plan, struct database_
     if (node_result(command, &error) == STATUS_OK) {
         want(&host->files[ACCOUNT_API], command->output);
     } else if (host->files[ACCOUNT_API].origin == ORIGIN_MISSING) {
-        error_hint(&error, "Write the password of Patroni's REST API into that file, with mode "
-                           "600, or remove ha.user and ha.password-file from the topology.");
+        error_hint(&error,
+                   "Write the password of %s's REST API into that file, with mode "
+                   "600, or remove ha.user and ha.password-file from the topology.",
+                   title);
         host_fail(host, &error, arena_printf(plan->arena, "could not fill %s", path));
     }
 }
 
-/* Each node's Patroni may have a password of its own. */
-static void plan_api(struct database_plan *plan)
+/* Each node's manager may have a password of its own. */
+static void plan_api(struct database_plan *plan, const struct manager *manager)
 {
     struct remote_command *commands = hosts_commands(plan);
 
     for (size_t i = 0; i < plan->count; i++)
         if (needs_file(&plan->hosts[i], ACCOUNT_API) &&
             plan->hosts[i].files[ACCOUNT_API].origin != ORIGIN_OTHER)
-            commands[i] = node_patroni_action_command(
-                plan->arena, NULL, plan->topology->database.data, "api-password", NULL);
+            commands[i] = host_action(plan, manager, "api-password", NULL);
     hosts_run(plan, commands, NULL);
     for (size_t i = 0; i < plan->count; i++)
         if (commands[i].script != NULL && site_host_ok(plan->hosts[i].site))
-            take_api_password(plan, &plan->hosts[i], &commands[i]);
+            take_api_password(plan, manager->title, &plan->hosts[i], &commands[i]);
 }
 
 enum status passwords_plan(struct database_plan *plan, struct error *err)
 {
+    const struct manager *manager = manager_find(plan->topology->ha.manager);
+
     for (enum account_kind kind = 0; kind < ACCOUNT_API; kind++) {
         const struct account *account = &plan->accounts[kind];
-        enum status status = account->user != NULL ? choose(plan, kind, err) : STATUS_OK;
 
-        if (status != STATUS_OK)
-            return status;
+        if (account->user != NULL)
+            TRY(choose(plan, kind, err));
         FOR_EACH_HOST (plan, host)
             if (account->password != NULL && needs_file(host, kind))
                 want(&host->files[kind], account->password);
     }
-    if (plan->accounts[ACCOUNT_API].file != NULL)
-        plan_api(plan);
+    if (plan->accounts[ACCOUNT_API].file != NULL && manager != NULL && manager->has_api_password)
+        plan_api(plan, manager);
     return STATUS_OK;
 }
 
@@ -207,7 +208,10 @@ void passwords_describe(const struct database_plan *plan, struct buffer *text)
                 list_add(names, host->name);
         if (json_array_size(names) > 0)
             add_to_line(plan->arena, lines, plan->accounts[kind].file, names,
-                        kind == ACCOUNT_API ? "Patroni's REST API" : plan->accounts[kind].user);
+                        kind == ACCOUNT_API
+                            ? arena_printf(plan->arena, "%s's REST API",
+                                           manager_find(plan->topology->ha.manager)->title)
+                            : plan->accounts[kind].user);
     }
     json_object_foreach(lines, end, labels)
     {

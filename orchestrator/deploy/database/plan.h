@@ -7,11 +7,14 @@
 
 #include "orchestrator/deploy/database.h"
 #include "orchestrator/deploy/database/hba_rules.h"
+#include "orchestrator/discovery/manager.h"
 
 /* The comment on the roles and the database that deploy creates. */
 #define DATABASE_MARK "created by ordeal deploy"
 /* CREATE DATABASE and COMMENT cannot share a transaction, so a database starts with this name. */
 #define DATABASE_UNFINISHED "ordeal_deploy_unfinished"
+
+enum { HOSTS_POLL_MS = 100 };
 
 /* The accounts before ACCOUNT_API are roles. */
 enum account_kind { ACCOUNT_SUPERUSER, ACCOUNT_WORKLOAD, ACCOUNT_REPLICATION, ACCOUNT_API };
@@ -33,8 +36,6 @@ struct password_file {
     const char *wanted; /* NULL: leave the file alone */
 };
 
-enum hba_place { HBA_IN_FILE, HBA_IN_PATRONI_FILE, HBA_IN_DCS };
-
 struct database_host {
     struct site_host *site;
     const char *name;
@@ -50,10 +51,8 @@ struct database_host {
         bool change;
         json_t *marked; /* undeploy: lines "KIND PATH" of the files that have Ordeal's rules */
         bool located;   /* the rest is known */
-        enum hba_place place;
-        bool has_patroni;
-        const char *patroni_file; /* the one that sets postgresql.pg_hba, or NULL */
-        int64_t loop_wait_s;
+        const struct manager *manager; /* that runs there and may write the rules, or NULL */
+        struct hba_source source;
     } hba;
 };
 
@@ -103,6 +102,8 @@ struct remote_command host_files(const struct database_plan *plan, const char *f
                                  const char *const *arguments, const char *input);
 struct remote_command host_sql(const struct database_plan *plan, const char *database,
                                const char *sql);
+struct remote_command host_action(const struct database_plan *plan, const struct manager *manager,
+                                  const char *action, const json_t *input);
 /* Runs a command; a failure is the host's, with `doing` as its context. */
 bool host_run(const struct database_plan *plan, struct database_host *host,
               struct remote_command *command, const char *doing);
@@ -125,8 +126,6 @@ const struct database_host *host_at(const struct database_plan *plan, const char
 int64_t endpoint_port(const struct database_plan *plan);
 /* Adds the host's name to the list that the object `groups` has for `key`. */
 void group_host(json_t *groups, const char *key, const struct database_host *host);
-/* Waits a moment; false once the deadline has passed. */
-bool hosts_pause(int64_t deadline_ns);
 
 bool list_has(const json_t *list, const char *text);
 /* Adds a string unless the array has it; true if it did. */

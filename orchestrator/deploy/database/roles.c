@@ -188,7 +188,7 @@ static void wait_for_replay(struct database_plan *plan, const char *lsn)
                 commands[i].script = NULL;
             waiting |= commands[i].script != NULL;
         }
-    } while (waiting && hosts_pause(deadline_ns));
+    } while (waiting && wait_more(deadline_ns, HOSTS_POLL_MS));
     for (size_t i = 0; i < plan->count; i++)
         if (commands[i].script != NULL)
             fail_replay(&plan->hosts[i]);

@@ -9,11 +9,11 @@
 
 enum { FILE_MAX = 1024 * 1024, CLUSTER_NAME_MAX = 32 };
 
-/* Without Patroni, cluster_name usually names one server, so it is not used. */
+/* Without a manager, cluster_name usually names one server, so it is not used. */
 static const char *cluster_name(const struct describing *describing)
 {
-    const struct found_patroni *patroni = describing->primary->patroni;
-    char *name = arena_strdup(describing->arena, patroni != NULL ? patroni->scope : "");
+    const struct found_manager *manager = describing->primary->manager;
+    char *name = arena_strdup(describing->arena, manager != NULL ? manager->scope : "");
 
     for (char *at = name; *at != '\0'; at++)
         *at = isalnum((unsigned char) *at) ? (char) tolower((unsigned char) *at) : '-';
@@ -91,7 +91,7 @@ static void describe_service(struct describing *describing)
     const char *unit = own_unit(describing);
     struct draft *draft = describing->draft;
 
-    if (describing->primary->patroni != NULL || unit == NULL)
+    if (describing->primary->manager != NULL || unit == NULL)
         return;
     draft_line(draft, "service:");
     draft_line(draft, "  start: [systemctl, start, %s]", draft_quote(describing->arena, unit));

@@ -88,7 +88,7 @@ void describe_choose_endpoint(struct describing *describing)
     if (proxy != NULL)
         describing->endpoint.checks = haproxy_checks_read(describing->arena, &proxy->host->haproxy,
                                                           describing->cluster->endpoint_port);
-    if (describing->endpoint.checks.inter_ms == 0 && describing->primary->patroni != NULL &&
+    if (describing->endpoint.checks.inter_ms == 0 && describing->primary->manager != NULL &&
         may_move(describing))
         allow_for_routing(describing);
 }
@@ -154,7 +154,7 @@ void describe_endpoint(struct describing *describing)
     draft_line(draft, "port: %" PRId64, describing->cluster->endpoint_port);
     if (describing->endpoint.checks.inter_ms != 0)
         describe_checks(describing);
-    else if (describing->primary->patroni != NULL)
+    else if (describing->primary->manager != NULL)
         draft_guess(
             draft, "endpoint.check-interval",
             "no HAProxy health check was found for this port; if a proxy checks the members, "

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The section `ha`: Patroni's API and DCS, or a manager that is only observed. */
+/* The section `ha`: a known manager's API and DCS, or one that is only observed. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -8,19 +8,23 @@
 
 static void describe_observed(struct describing *describing)
 {
-    static const char *const managers[] = {"repmgrd", "pg_autoctl", "pacemakerd", "stolon-keeper"};
-    const char *manager = NULL;
+    static const char *const daemons[] = {"repmgrd", "pg_autoctl", "pacemakerd", "stolon-keeper"};
+    const char *daemon = NULL, *stopped = NULL;
 
-    for (size_t i = 0; i < sizeof managers / sizeof managers[0]; i++)
-        if (text_list_has(&describing->primary->daemons, managers[i]))
-            manager = managers[i];
-    if (manager != NULL)
+    for (size_t i = 0; i < sizeof daemons / sizeof daemons[0]; i++)
+        if (text_list_has(&describing->primary->daemons, daemons[i]))
+            daemon = daemons[i];
+    FOR_EACH_MANAGER (manager)
+        if (text_equals(manager->data_file, describing->primary->server->manager_file))
+            stopped = manager->title;
+    if (daemon != NULL)
         draft_comment(describing->draft, "%s runs on the primary. Ordeal only watches it work.",
-                      manager);
-    else if (describing->primary->server->has_patroni_files)
+                      daemon);
+    else if (stopped != NULL)
         draft_guess(describing->draft, "ha.manager",
-                    "Patroni is not running, but has used this data directory; if it manages the "
-                    "cluster, start it and run `ordeal init --force`");
+                    "%s is not running, but has used this data directory; if it manages the "
+                    "cluster, start it and run `ordeal init --force`",
+                    stopped);
     else
         draft_guess(describing->draft, "ha.manager",
                     "no HA manager was found; Ordeal will only watch, so something else must "
@@ -33,7 +37,7 @@ static void describe_observed(struct describing *describing)
 static void compare_files(struct describing *describing, const struct topology_api *api)
 {
     for (size_t i = 0; i < describing->member_count; i++) {
-        const struct topology_api *own = &describing->nodes[i].host->patroni->api;
+        const struct topology_api *own = &describing->nodes[i].host->manager->api;
 
         describing->own_ca |= !text_equals(api->ca, own->ca);
         describing->own_certificate |=
@@ -41,12 +45,12 @@ static void compare_files(struct describing *describing, const struct topology_a
     }
 }
 
-static void guess_api(struct describing *describing, const struct found_patroni *patroni)
+static void guess_api(struct describing *describing, const struct found_manager *manager)
 {
-    if (patroni->api_guess != NULL)
-        draft_guess(describing->draft, "ha", "%s", patroni->api_guess);
+    if (manager->api_guess != NULL)
+        draft_guess(describing->draft, "ha", "%s", manager->api_guess);
     for (size_t i = 0; i < describing->member_count; i++)
-        if (!text_equals(patroni->api.user, describing->nodes[i].host->patroni->api.user))
+        if (!text_equals(manager->api.user, describing->nodes[i].host->manager->api.user))
             draft_guess(describing->draft, "ha",
                         "this is the API's user on %s, and %s has another; it must be the same on "
                         "all members",
@@ -54,26 +58,28 @@ static void guess_api(struct describing *describing, const struct found_patroni 
                         describing->nodes[i].name);
 }
 
-static void describe_api(struct describing *describing, const struct found_patroni *patroni)
+static void describe_api(struct describing *describing, const struct found_manager *manager)
 {
     struct draft *draft = describing->draft;
 
-    if (patroni->api.port != 0)
-        draft_line(draft, "port: %" PRId64, patroni->api.port);
-    guess_api(describing, patroni);
-    if (patroni->api.tls)
+    if (manager->api.port != 0)
+        draft_line(draft, "port: %" PRId64, manager->api.port);
+    guess_api(describing, manager);
+    if (manager->api.tls)
         draft_line(draft, "tls: yes");
-    compare_files(describing, &patroni->api);
+    compare_files(describing, &manager->api);
     if (!describing->own_ca)
-        draft_text(draft, "ca", patroni->api.ca);
+        draft_text(draft, "ca", manager->api.ca);
     if (!describing->own_certificate) {
-        draft_text(draft, "certificate", patroni->api.certificate);
-        draft_text(draft, "key", patroni->api.key);
+        draft_text(draft, "certificate", manager->api.certificate);
+        draft_text(draft, "key", manager->api.key);
     }
-    draft_text(draft, "user", patroni->api.user);
-    if (patroni->api.user != NULL) {
-        draft_comment(draft, "`ordeal deploy` fills this file from Patroni's configuration.");
-        draft_line(draft, "password-file: %s/patroni.pass", describing->cluster->site.config);
+    draft_text(draft, "user", manager->api.user);
+    if (manager->api.user != NULL) {
+        draft_comment(draft, "`ordeal deploy` fills this file from %s's configuration.",
+                      manager->kind->title);
+        draft_line(draft, "password-file: %s/%s.pass", describing->cluster->site.config,
+                   manager->kind->name);
     }
 }
 
@@ -110,7 +116,7 @@ static void add_server(struct describing *describing, struct described_node *mem
         text_list_add(describing->arena, &dcs->unknown, host);
 }
 
-/* Patroni's entry may be a Consul agent, or an etcd proxy on a node that has no etcd server. */
+/* An entry may be a Consul agent, or an etcd proxy on a node that has no etcd server. */
 static void add_dcs_host(struct describing *describing, struct described_node *member,
                          const char *entry, struct dcs *dcs)
 {
@@ -130,7 +136,7 @@ static void add_dcs_host(struct describing *describing, struct described_node *m
         add_server(describing, member, behind->items[i], dcs);
 }
 
-/* Patroni learns the other etcd members from the first, so its configuration may omit them. */
+/* A manager learns the other etcd members from the first, so it need not list them. */
 static void add_unlisted_etcd(struct describing *describing)
 {
     bool on_nodes = false;
@@ -144,9 +150,9 @@ static void add_unlisted_etcd(struct describing *describing)
             continue;
         node->is_dcs = true;
         draft_guess(describing->draft, "ha.dcs",
-                    "%s has the role dcs because etcd runs there, although Patroni's configuration "
+                    "%s has the role dcs because etcd runs there, although %s's configuration "
                     "does not list it",
-                    node->name);
+                    node->name, describing->primary->manager->kind->title);
     }
 }
 
@@ -156,7 +162,7 @@ static struct dcs find_dcs(struct describing *describing, const char *kind)
                       .is_consul = text_equals(kind, "consul")};
 
     for (size_t i = 0; i < describing->member_count; i++) {
-        const struct text_list *entries = &describing->nodes[i].host->patroni->dcs_hosts;
+        const struct text_list *entries = &describing->nodes[i].host->manager->dcs_hosts;
 
         for (size_t j = 0; j < entries->count; j++)
             add_dcs_host(describing, &describing->nodes[i], entries->items[j], &dcs);
@@ -164,40 +170,41 @@ static struct dcs find_dcs(struct describing *describing, const char *kind)
     return dcs;
 }
 
-static void describe_dcs(struct describing *describing, const struct found_patroni *patroni)
+static void describe_dcs(struct describing *describing, const struct found_manager *manager)
 {
-    struct dcs dcs = find_dcs(describing, patroni->dcs_kind);
+    struct dcs dcs = find_dcs(describing, manager->dcs_kind);
     struct draft *draft = describing->draft;
 
     draft_comment(draft,
                   "The DCS is %s. Its members have the role dcs, or are listed under dcs if "
                   "they are not nodes.",
-                  patroni->dcs_kind != NULL ? patroni->dcs_kind : "of an unknown kind");
+                  manager->dcs_kind != NULL ? manager->dcs_kind : "of an unknown kind");
     if (dcs.is_etcd)
         add_unlisted_etcd(describing);
     if (dcs.unknown.count > 0)
         draft_guess(draft, "ha.dcs", "the DCS servers behind %s are unknown; list them under dcs",
                     text_list_join(describing->arena, &dcs.unknown, ", "));
-    else if (patroni->dcs_hosts.count == 0)
-        draft_guess(draft, "ha.dcs",
-                    "Patroni's configuration names no DCS host; list them under dcs");
+    else if (manager->dcs_hosts.count == 0)
+        draft_guess(draft, "ha.dcs", "%s's configuration names no DCS host; list them under dcs",
+                    manager->kind->title);
     if (dcs.outside.count > 0)
         draft_list(draft, "dcs", &dcs.outside);
-    if (patroni->dcs_api.port != 0)
-        draft_line(draft, "dcs-port: %" PRId64, patroni->dcs_api.port);
+    if (manager->dcs_api.port != 0)
+        draft_line(draft, "dcs-port: %" PRId64, manager->dcs_api.port);
 }
 
 void describe_ha(struct describing *describing)
 {
-    const struct found_patroni *patroni = describing->primary->patroni;
+    const struct found_manager *manager = describing->primary->manager;
 
     draft_section(describing->draft, "ha");
-    if (patroni == NULL) {
+    if (manager == NULL) {
         describe_observed(describing);
         return;
     }
-    draft_comment(describing->draft, "Patroni %s, scope %s.", patroni->version, patroni->scope);
-    draft_line(describing->draft, "manager: patroni");
-    describe_api(describing, patroni);
-    describe_dcs(describing, patroni);
+    draft_comment(describing->draft, "%s %s, scope %s.", manager->kind->title, manager->version,
+                  manager->scope);
+    draft_line(describing->draft, "manager: %s", manager->kind->name);
+    describe_api(describing, manager);
+    describe_dcs(describing, manager);
 }

@@ -42,7 +42,7 @@ static bool is_virtual(const struct found_cluster *cluster, const struct found_h
                        const char *address)
 {
     if (!text_list_has(&host->added, address) ||
-        (host->patroni != NULL && text_equals(address, host->reported_address)))
+        (host->manager != NULL && text_equals(address, host->reported_address)))
         return false;
     return text_equals(address, describe_endpoint_address(cluster)) ||
            text_list_has(&host->daemons, "keepalived") ||
@@ -107,7 +107,7 @@ static bool listens_on(struct arena *arena, const struct found_host *host, const
 /* Standbys may reach a primary through a virtual IP, which would move with a failover. */
 static bool may_be_virtual(struct arena *arena, const struct found_host *host, const char *source)
 {
-    return host->patroni == NULL && source != NULL && listens_on(arena, host, source) &&
+    return host->manager == NULL && source != NULL && listens_on(arena, host, source) &&
            !text_equals(source, host->reported_address);
 }
 
@@ -264,14 +264,14 @@ static const char *future_name(const struct describing *describing,
 static void choose_application_name(struct describing *describing, struct described_node *node)
 {
     const struct found_host *host = node->host;
-    const char *known = host->patroni != NULL ? host->patroni->name : host->application_name;
+    const char *known = host->manager != NULL ? host->manager->name : host->application_name;
 
     node->application_name = known;
     if (known == NULL || known[0] == '\0') {
         node->application_name = future_name(describing, node);
         node->application_name_guess =
             "this server is not a standby now; write the application_name that it has as one";
-    } else if (host->patroni == NULL && is_taken(describing, node, known)) {
+    } else if (host->manager == NULL && is_taken(describing, node, known)) {
         node->application_name = node->name;
         node->application_name_guess =
             arena_printf(describing->arena,

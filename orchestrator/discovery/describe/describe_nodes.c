@@ -2,7 +2,6 @@
 /* The section `nodes`. */
 #include <string.h>
 
-#include "lib/data/json.h"
 #include "lib/pg/slot_name.h"
 #include "orchestrator/discovery/describe/describing.h"
 
@@ -88,10 +87,10 @@ static void describe_member(struct describing *describing, const struct describe
     if (node->application_name_guess != NULL || strcmp(node->application_name, node->name) != 0)
         draft_text(draft, "application-name", node->application_name);
     if (describing->own_ca)
-        draft_text(draft, "api-ca", node->host->patroni->api.ca);
+        draft_text(draft, "api-ca", node->host->manager->api.ca);
     if (describing->own_certificate) {
-        draft_text(draft, "api-certificate", node->host->patroni->api.certificate);
-        draft_text(draft, "api-key", node->host->patroni->api.key);
+        draft_text(draft, "api-certificate", node->host->manager->api.certificate);
+        draft_text(draft, "api-key", node->host->manager->api.key);
     }
     describe_cgroup(describing, node->host);
     describe_volumes(describing, node->host);
@@ -148,20 +147,11 @@ static void describe_node(struct describing *describing, const struct described_
 
 /* ---- members that may be missing ---- */
 
-static bool is_configured_slot(const json_t *config, const char *slot)
-{
-    const json_t *ignored = json_object_get(config, "ignore_slots");
-
-    for (size_t i = 0; i < json_array_size(ignored); i++)
-        if (text_equals(slot, json_text(json_array_get(ignored, i), "name", NULL)))
-            return true;
-    return json_object_get(json_object_get(config, "slots"), slot) != NULL;
-}
-
-/* Patroni also keeps slots for the leader itself and for members that stream from a standby. */
+/* A manager may keep slots for the leader itself and for members that stream from a standby. */
 static struct text_list unused_slots(const struct describing *describing)
 {
     const struct text_list *idle = &describing->primary->settings.idle_slots;
+    const struct found_manager *manager = describing->primary->manager;
     struct arena *arena = describing->arena;
     struct text_list of_members = {0}, unused = {0};
 
@@ -170,7 +160,8 @@ static struct text_list unused_slots(const struct describing *describing)
                       slot_name_of(arena, describing->nodes[i].application_name));
     for (size_t i = 0; i < idle->count; i++)
         if (!text_list_has(&of_members, idle->items[i]) &&
-            !is_configured_slot(describing->cluster->patroni_config, idle->items[i]))
+            (manager == NULL ||
+             !manager->kind->keeps_slot(describing->cluster->manager_config, idle->items[i])))
             text_list_add(arena, &unused, idle->items[i]);
     return unused;
 }

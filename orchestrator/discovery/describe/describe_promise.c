@@ -4,34 +4,9 @@
 #include <string.h>
 
 #include "orchestrator/discovery/describe/describing.h"
-#include "topologies/ha/patroni/patroni_config.h"
 #include "topologies/ha/quorum.h"
 
 enum { SECOND_MS = 1000, ROUND_MS = 5000, USUAL_FAILOVER_S = 60 };
-
-static struct patroni_config config_of(const struct describing *describing)
-{
-    return patroni_config_read(describing->cluster->patroni_config,
-                               describing->primary->patroni->version);
-}
-
-/* ---- durability ---- */
-
-static const char *patroni_durability(struct describing *describing)
-{
-    struct patroni_config config = config_of(describing);
-
-    if (config.synchronous_mode == PATRONI_SYNC_OFF) {
-        draft_comment(describing->draft, "Patroni's synchronous_mode is off, so a failover may "
-                                         "lose the latest commits.");
-        return "local";
-    }
-    draft_comment(describing->draft,
-                  "Patroni's synchronous_mode is %s, and synchronous_mode_strict is %s.",
-                  config.synchronous_mode == PATRONI_SYNC_QUORUM ? "quorum" : "on",
-                  config.synchronous_mode_strict ? "on" : "off");
-    return config.synchronous_mode_strict ? "quorum" : "no-loss";
-}
 
 static const char *standby_durability(struct describing *describing)
 {
@@ -60,11 +35,12 @@ static const char *standby_durability(struct describing *describing)
 
 static const char *durability(struct describing *describing)
 {
+    const struct found_manager *manager = describing->primary->manager;
     const char *commit = describing->primary->settings.synchronous_commit;
 
     if (strcmp(commit, "on") == 0 || strcmp(commit, "remote_apply") == 0)
-        return describing->primary->patroni != NULL ? patroni_durability(describing)
-                                                    : standby_durability(describing);
+        return manager != NULL ? manager->kind->durability(describing)
+                               : standby_durability(describing);
     draft_guess(describing->draft, "promise.durability",
                 "synchronous_commit is %s, so commits do not wait for a standby's disk; roles and "
                 "sessions may set a stronger value",
@@ -72,35 +48,21 @@ static const char *durability(struct describing *describing)
     return strcmp(commit, "off") == 0 ? "none" : "local";
 }
 
-/* ---- failover ---- */
-
-static int64_t predicted_ms(const struct describing *describing)
-{
-    const struct haproxy_checks *checks = &describing->endpoint.checks;
-    const struct topology topology = {.endpoint = {.check_interval_ms = checks->inter_ms,
-                                                   .fast_interval_ms = checks->fastinter_ms,
-                                                   .rise = checks->rise}};
-    struct patroni_config config = config_of(describing);
-    struct ha_window node = {0}, crash = {0};
-
-    patroni_predict(&config, &topology, FAILURE_NODE, &node);
-    patroni_predict(&config, &topology, FAILURE_POSTGRES, &crash);
-    return node.max_ms > crash.max_ms ? node.max_ms : crash.max_ms;
-}
-
 static int64_t failover_s(struct describing *describing)
 {
-    if (describing->primary->patroni == NULL) {
+    const struct found_manager *manager = describing->primary->manager;
+
+    if (manager == NULL) {
         draft_guess(describing->draft, "promise.failover",
                     "no setting gives the failover time; write the longest write outage that you "
                     "accept");
         return USUAL_FAILOVER_S;
     }
-    int64_t worst_ms = predicted_ms(describing);
+    int64_t worst_ms = manager->kind->longest_failover_ms(describing);
     draft_guess(describing->draft, "promise.failover",
-                "Patroni's settings allow up to %.1f s, and half was added; write the longest "
+                "%s's settings allow up to %.1f s, and half was added; write the longest "
                 "write outage that you accept",
-                (double) worst_ms / SECOND_MS);
+                manager->kind->title, (double) worst_ms / SECOND_MS);
     return (worst_ms + worst_ms / 2 + ROUND_MS - 1) / ROUND_MS * ROUND_MS / SECOND_MS;
 }
 

@@ -5,7 +5,7 @@
 
 #include "orchestrator/discovery/describe/draft.h"
 #include "orchestrator/discovery/describe/haproxy_checks.h"
-#include "orchestrator/discovery/facts.h"
+#include "orchestrator/discovery/manager.h"
 
 struct described_node {
     const struct found_host *host;

@@ -8,6 +8,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/discovery/describe/describe.h"
 #include "orchestrator/discovery/survey_state.h"
+#include "orchestrator/patroni/patroni.h"
 #include "tests/support/suite.h"
 #include "topologies/file/topology_policy.h"
 
@@ -75,12 +76,12 @@ static struct found_host *add_member(const char *name, const char *address)
 static void use_patroni(const char *local, const char *dynamic)
 {
     for (size_t i = 0; i < 2; i++)
-        cluster.hosts[i]->patroni = found_patroni_read(
+        cluster.hosts[i]->manager = patroni_read_facts(
             arena,
             json_of(arena_printf(
                 arena, "{'version': '4.0.4', 'config': {'scope': '_Shop/EU', 'name': 'm%zu', %s}}",
                 i + 1, local)));
-    cluster.patroni_config = json_of(dynamic);
+    cluster.manager_config = json_of(dynamic);
 }
 
 static void setup(void)
@@ -173,7 +174,7 @@ START_TEST(promises_what_the_settings_deliver)
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        pg1->patroni = pg2->patroni = NULL;
+        pg1->manager = pg2->manager = NULL;
         if (cases[i][0] != NULL)
             use_patroni(API, cases[i][0]);
         pg1->settings.synchronous_standby_names = cases[i][1];
@@ -386,7 +387,7 @@ END_TEST
 START_TEST(each_member_uses_its_own_certificate)
 {
     for (size_t i = 0; i < 2; i++)
-        cluster.hosts[i]->patroni = found_patroni_read(
+        cluster.hosts[i]->manager = patroni_read_facts(
             arena, json_of(arena_printf(arena,
                                         "{'config': {'restapi': {'certfile': '/pg%zu.pem', "
                                         "'cacert': '/ca.crt', 'verify_client': 'required'}}}",

@@ -4,6 +4,7 @@
 
 #include "lib/data/json.h"
 #include "orchestrator/deploy/database/hba_text.h"
+#include "orchestrator/patroni/patroni.h"
 #include "tests/support/suite.h"
 
 #define ONE "local postgres admin scram-sha-256 " HBA_MARK
@@ -32,7 +33,7 @@ static const char *yaml(const char *text, const json_t *rules)
     struct error err = {0};
     const char *edited = NULL;
 
-    ck_assert_msg(hba_yaml_edit(arena, text, rules, &edited, &err) == STATUS_OK, "%s: %s",
+    ck_assert_msg(patroni_edit_hba(arena, text, rules, &edited, &err) == STATUS_OK, "%s: %s",
                   err.message, text);
     return edited;
 }
@@ -129,7 +130,7 @@ START_TEST(yaml_is_refused_without_a_list_of_its_own)
         struct error err = {0};
         const char *edited = NULL;
 
-        ck_assert_int_ne(hba_yaml_edit(arena, cases[i].text, one, &edited, &err), STATUS_OK);
+        ck_assert_int_ne(patroni_edit_hba(arena, cases[i].text, one, &edited, &err), STATUS_OK);
         ck_assert_msg(strstr(err.message, cases[i].reason) != NULL, "%zu: %s", i, err.message);
         ck_assert_ptr_null(strstr(err.message, "secret"));
     }

@@ -1,59 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* The facts that arrive as JSON: PostgreSQL's settings and Patroni's configuration. */
+/* The REST API and the DCS in a member's configuration. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "lib/data/json.h"
-#include "orchestrator/discovery/facts.h"
-
-static const char *nonempty(const json_t *object, const char *key)
-{
-    const char *text = json_text(object, key, "");
-
-    return text[0] != '\0' ? text : NULL;
-}
-
-/* Installers set such a command, so that archiving can begin later without a restart. */
-static bool does_nothing(struct arena *arena, const char *command)
-{
-    struct text_list idle =
-        text_list_words(arena, "true,/bin/true,/usr/bin/true,:,cd .,exit 0", ",");
-    struct text_list words =
-        text_list_words(arena, arena_strndup(arena, command, strcspn(command, "#")), " \t;'\"");
-
-    while (words.count > 0 && words.items[words.count - 1][0] == '%')
-        words.count--;
-    return words.count == 0 || text_list_has(&idle, text_list_join(arena, &words, " "));
-}
-
-struct found_settings found_settings_read(struct arena *arena, const json_t *answer)
-{
-    const json_t *values = json_object_get(answer, "settings");
-    const json_t *slots = json_object_get(answer, "idle_slots");
-    struct found_settings settings = {
-        .primary = json_flag(answer, "primary", false),
-        .system_identifier = json_text(answer, "system_identifier", ""),
-        .conninfo_name = nonempty(answer, "conninfo_name"),
-        .cluster_name = nonempty(values, "cluster_name"),
-        .listen_addresses = json_text(values, "listen_addresses", ""),
-        .synchronous_standby_names = json_text(values, "synchronous_standby_names", ""),
-        .synchronous_commit = json_text(values, "synchronous_commit", "on")};
-
-    if (strcmp(json_text(values, "archive_mode", "off"), "off") != 0) {
-        const char *command = json_text(values, "archive_command", "");
-
-        settings.archive_command = does_nothing(arena, command) ? NULL : command;
-        settings.archive_library = nonempty(values, "archive_library");
-    }
-    for (size_t i = 0; i < json_array_size(slots); i++)
-        text_list_add(arena, &settings.idle_slots, json_string_value(json_array_get(slots, i)));
-    return settings;
-}
-
-/* ---- Patroni ---- */
+#include "orchestrator/patroni/patroni.h"
 
 /* Drops a path that is relative to Patroni's working directory, which the agent does not share. */
-static const char *absolute(struct found_patroni *patroni, const char *path)
+static const char *absolute(struct found_manager *patroni, const char *path)
 {
     if (path == NULL || path[0] == '/')
         return path;
@@ -62,47 +16,47 @@ static const char *absolute(struct found_patroni *patroni, const char *path)
     return NULL;
 }
 
-static void read_client_certificate(struct found_patroni *patroni, const json_t *section)
+static void read_client_certificate(struct found_manager *patroni, const json_t *section)
 {
-    const char *certificate = absolute(patroni, nonempty(section, "certfile"));
-    const char *key = nonempty(section, "keyfile");
+    const char *certificate = absolute(patroni, found_text(section, "certfile"));
+    const char *key = found_text(section, "keyfile");
 
     patroni->api.key = certificate != NULL && key != NULL ? absolute(patroni, key) : certificate;
     patroni->api.certificate = patroni->api.key != NULL ? certificate : NULL;
-    if (nonempty(section, "keyfile_password") != NULL)
+    if (found_text(section, "keyfile_password") != NULL)
         patroni->api_guess = "the client key has a passphrase, which the agents cannot use; name "
                              "a key without one";
 }
 
 /* As patronictl does, this prefers the section `ctl`. */
-static void read_tls(struct found_patroni *patroni, const json_t *api, const json_t *ctl)
+static void read_tls(struct found_manager *patroni, const json_t *api, const json_t *ctl)
 {
-    const char *ca = json_text(ctl, "cacert", nonempty(api, "cafile"));
+    const char *ca = json_text(ctl, "cacert", found_text(api, "cafile"));
 
     patroni->api.tls = true;
     if (ca == NULL)
-        ca = nonempty(api, "cacert"); /* Patroni ignores this key, but Pigsty writes it */
+        ca = found_text(api, "cacert"); /* Patroni ignores this key, but Pigsty writes it */
     if (ca == NULL) {
-        ca = nonempty(api, "certfile");
+        ca = found_text(api, "certfile");
         patroni->api_guess = "Patroni's configuration names no CA, so ca is the API's own "
                              "certificate; that works only if it is self-signed or includes its CA";
     }
     patroni->api.ca = absolute(patroni, ca);
     if (strcmp(json_text(api, "verify_client", "none"), "none") != 0)
-        read_client_certificate(patroni, nonempty(ctl, "certfile") != NULL ? ctl : api);
+        read_client_certificate(patroni, found_text(ctl, "certfile") != NULL ? ctl : api);
 }
 
-static void read_api(struct found_patroni *patroni, const json_t *config)
+static void read_api(struct found_manager *patroni, const json_t *config)
 {
     const json_t *api = json_object_get(config, "restapi");
     const char *colon = strrchr(json_text(api, "listen", ""), ':');
 
     patroni->api.port = colon != NULL ? strtol(colon + 1, NULL, 10) : 0;
-    patroni->api.user = nonempty(json_object_get(api, "authentication"), "username");
-    if (patroni->api.user == NULL && nonempty(api, "auth") != NULL)
+    patroni->api.user = found_text(json_object_get(api, "authentication"), "username");
+    if (patroni->api.user == NULL && found_text(api, "auth") != NULL)
         patroni->api_guess = "the API needs a password, but its user name could not be read; add "
                              "user and password-file";
-    if (nonempty(api, "certfile") != NULL)
+    if (found_text(api, "certfile") != NULL)
         read_tls(patroni, api, json_object_get(config, "ctl"));
 }
 
@@ -119,7 +73,7 @@ static void add_dcs_hosts(struct arena *arena, struct text_list *hosts, const ch
     }
 }
 
-static void read_dcs(struct arena *arena, struct found_patroni *patroni, const json_t *section)
+static void read_dcs(struct arena *arena, struct found_manager *patroni, const json_t *section)
 {
     static const char *const keys[] = {"hosts", "host",      "url",
                                        "proxy", "self_addr", "partner_addrs"};
@@ -142,7 +96,7 @@ static int64_t usual_port(const char *kind)
     return text_equals(kind, "zookeeper") || text_equals(kind, "exhibitor") ? ZOOKEEPER : ETCD;
 }
 
-static void read_dcs_api(struct arena *arena, struct found_patroni *patroni, const json_t *section)
+static void read_dcs_api(struct arena *arena, struct found_manager *patroni, const json_t *section)
 {
     static const char *const schemes[] = {"scheme", "protocol", "url", "proxy"};
     struct topology_api *api = &patroni->dcs_api;
@@ -161,13 +115,14 @@ static void read_dcs_api(struct arena *arena, struct found_patroni *patroni, con
     api->key = json_text(section, "key", "");
 }
 
-struct found_patroni *found_patroni_read(struct arena *arena, const json_t *description)
+struct found_manager *patroni_read_facts(struct arena *arena, const json_t *description)
 {
     static const char *const kinds[] = {"etcd3",     "etcd",       "consul", "zookeeper",
                                         "exhibitor", "kubernetes", "raft"};
     const json_t *config = json_object_get(description, "config");
-    struct found_patroni *patroni = arena_alloc(arena, sizeof *patroni);
+    struct found_manager *patroni = arena_alloc(arena, sizeof *patroni);
 
+    patroni->kind = &manager_patroni;
     patroni->scope = json_text(config, "scope", "");
     patroni->name = json_text(config, "name", "");
     patroni->version = json_text(description, "version", "");
