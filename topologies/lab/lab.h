@@ -18,6 +18,7 @@
 #include "lib/base/arena.h"
 #include "lib/base/error.h"
 #include "lib/data/yaml.h"
+#include "lib/os/loop.h"
 #include "topologies/topology.h"
 
 #define LAB_ROOT "/var/lib/ordeal/labs"
@@ -65,6 +66,22 @@ struct lab_settings {
     const char **names, **values;
 };
 
+struct up;
+
+/* An HA manager that the lab runs on its database nodes, with etcd and behind HAProxy. */
+struct lab_manager {
+    const char *name, *title; /* as in a topology; for sentences */
+    const char *const *argv, *const *environment;
+    const char *config, *log; /* on a node; it starts as soon as `config` exists */
+    int64_t promise_ms;       /* the shortest failover that it can promise in a lab */
+    int api_port;             /* HAProxy checks there */
+    const char *primary_path; /* that only the primary answers with status 200 */
+    /* Takes over the data directories, and returns when all members run. */
+    enum status (*start)(struct up *up, struct error *err);
+    /* In the init of a node, for as long as its loop runs. */
+    enum status (*start_watchdog)(struct arena *arena, struct loop *loop, struct error *err);
+};
+
 struct lab_spec {
     const char *file, *name;
     const char *durability;
@@ -73,15 +90,15 @@ struct lab_spec {
         const char *manager, *fence, *promote, *rebuild;
         bool management_network;
         int64_t detect_ms;
-        bool patroni;                 /* the lab runs Patroni, etcd and HAProxy */
-        bool watchdog;                /* Patroni's */
-        struct lab_settings settings; /* of Patroni's dynamic configuration */
+        const struct lab_manager *daemon; /* NULL: the lab starts PostgreSQL itself */
+        bool watchdog;                    /* the daemon's */
+        struct lab_settings settings;     /* of its dynamic configuration */
     } ha;
     const char *storage; /* where the volumes lie: "memory", "disk", or "auto" until lab_up() */
     int64_t version, port;
     const char *bin; /* folder of PostgreSQL's programs; NULL: where the host has that version */
     struct lab_settings settings; /* of postgresql.conf */
-    bool stock; /* PostgreSQL and Patroni keep their defaults where the lab can do with them */
+    bool stock; /* PostgreSQL and its manager keep their defaults where the lab can use them */
     double member_space; /* percent of the space for members of multixacts that are used up */
     struct {
         int64_t port; /* 0: no pooler */

@@ -6,8 +6,7 @@
 
 #include "topologies/ha/ha.h"
 
-/* With the lab's settings Patroni needs up to 30 s to replace a lost node. */
-enum { PATRONI_PROMISE_MS = 45000, ETCD_MEMBERS = 3 };
+enum { ETCD_MEMBERS = 3 };
 
 struct ha_section {
     struct lab_spec spec;
@@ -37,6 +36,17 @@ enum status lab_check_manager(const char *manager, struct error *err)
         return STATUS_OK;
     return error_set(err, STATUS_USAGE, "unknown HA manager %s, expected one of: %s", manager,
                      ha_names_text());
+}
+
+/* NULL for a manager that the lab does not run. */
+static const struct lab_manager *daemon_of(const char *manager)
+{
+#define LAB_MANAGER(descriptor)                                                                    \
+    extern const struct lab_manager descriptor;                                                    \
+    if (strcasecmp((descriptor).name, manager) == 0)                                               \
+        return &(descriptor);
+#include "topologies/lab/managers.def"
+    return NULL;
 }
 
 static bool zone_has_dcs(const struct lab_spec *spec, const char *zone)
@@ -74,12 +84,13 @@ static void place_services(const struct yaml_node *nodes, struct lab_spec *spec,
         spec->nodes[client - spec->nodes].roles |= ROLE_PROXY;
     if (lab_count(spec, ROLE_PROXY) != 1)
         yaml_complain(errors, nodes,
-                      "a lab with Patroni needs exactly one node with the role proxy, not %zu",
-                      lab_count(spec, ROLE_PROXY));
+                      "a lab with %s needs exactly one node with the role proxy, not %zu",
+                      spec->ha.daemon->title, lab_count(spec, ROLE_PROXY));
 }
 
 /* They would do nothing: the runbook's keys, and settings below the top level. */
-static void refuse_idle_keys(const struct yaml_node *section, struct yaml_errors *errors)
+static void refuse_idle_keys(const struct yaml_node *section, const char *title,
+                             struct yaml_errors *errors)
 {
     static const char *const keys[] = {"fence", "promote", "rebuild", "management-network",
                                        "detect"};
@@ -87,15 +98,15 @@ static void refuse_idle_keys(const struct yaml_node *section, struct yaml_errors
 
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
         if (yaml_get(section, keys[i]) != NULL)
-            yaml_complain(errors, yaml_get(section, keys[i]), "%s cannot be used with Patroni",
-                          keys[i]);
+            yaml_complain(errors, yaml_get(section, keys[i]), "%s cannot be used with %s", keys[i],
+                          title);
     for (size_t i = 0; settings != NULL && settings->kind == YAML_MAPPING && i < settings->count;
          i++)
         if (strchr(settings->keys[i]->text, '.') != NULL)
             yaml_complain(errors, settings->keys[i],
-                          "%s: only top-level Patroni settings are allowed here; PostgreSQL "
+                          "%s: only top-level %s settings are allowed here; PostgreSQL "
                           "settings belong under database",
-                          settings->keys[i]->text);
+                          settings->keys[i]->text, title);
 }
 
 void lab_read_ha(struct arena *arena, const struct yaml_node *root, const char *manager,
@@ -113,14 +124,15 @@ void lab_read_ha(struct arena *arena, const struct yaml_node *root, const char *
         yaml_complain(errors, section, "%s", problem.message);
         return;
     }
-    bool written_for_patroni = ha_find(spec->ha.manager)->uses_dcs;
-    if (written_for_patroni)
-        refuse_idle_keys(section, errors);
+    const struct lab_manager *of_file = daemon_of(spec->ha.manager);
+    if (of_file != NULL)
+        refuse_idle_keys(section, of_file->title, errors);
     spec->ha.manager = ha_find(manager != NULL ? manager : spec->ha.manager)->name;
-    spec->ha.patroni = ha_find(spec->ha.manager)->uses_dcs;
-    if (spec->ha.patroni) {
-        if (!written_for_patroni && spec->failover_ms > 0 && spec->failover_ms < PATRONI_PROMISE_MS)
-            spec->failover_ms = PATRONI_PROMISE_MS;
+    spec->ha.daemon = daemon_of(spec->ha.manager);
+    if (spec->ha.daemon != NULL) {
+        if (of_file != spec->ha.daemon && spec->failover_ms > 0 &&
+            spec->failover_ms < spec->ha.daemon->promise_ms)
+            spec->failover_ms = spec->ha.daemon->promise_ms;
         if (spec->node_count > 0)
             place_services(yaml_get(root, "nodes"), spec, errors);
     } else if (spec->ha.watchdog || read.settings != NULL ||

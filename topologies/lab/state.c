@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <ftw.h>
 #include <inttypes.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -46,12 +45,9 @@ enum status state_create(const char *name, int *ret_lock, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *path = lab_path(arena, name, "");
-    enum status status = make_folder("/var/lib/ordeal", 0755, err);
 
-    if (status == STATUS_OK)
-        status = make_folder(LAB_ROOT, 0755, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(make_folder("/var/lib/ordeal", 0755, err));
+    TRY(make_folder(LAB_ROOT, 0755, err));
     if (mkdir(path, 0700) < 0)
         return errno == EEXIST ? error_set(err, STATUS_EXISTS, "lab %s already exists", name)
                                : error_system(err, "could not create %s", path);
@@ -68,7 +64,7 @@ enum status state_lock(const char *name, int64_t deadline_ns, int *ret_lock, str
     OWNED_ARENA struct arena *arena = arena_new();
     const char *path = lab_path(arena, name, "");
 
-    for (;;) {
+    do {
         OWNED_FD int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
         if (fd < 0 && errno == ENOENT)
@@ -79,10 +75,7 @@ enum status state_lock(const char *name, int64_t deadline_ns, int *ret_lock, str
             *ret_lock = take_fd(&fd);
             return STATUS_OK;
         }
-        if (deadline_passed(deadline_ns))
-            break;
-        poll(NULL, 0, POLL_MS);
-    }
+    } while (wait_more(deadline_ns, POLL_MS));
     error_set(err, STATUS_CONFLICT, "another command is starting or removing lab %s", name);
     error_hint(err, "Wait for that command to finish, or stop it first.");
     return STATUS_CONFLICT;
@@ -128,14 +121,12 @@ static enum status parse(const json_t *json, struct lab_state *ret_state, struct
     int version = 0, pid = 0;
     json_int_t ticks = 0, started_ns = 0;
     const char *boot_id = "", *nodes = "";
-    enum status status = json_read(json, "lab.json", err, "{s:i, s:i, s:I, s:s, s:I, s:s !}",
-                                   "version", &version, "pid", &pid, "start_ticks", &ticks,
-                                   "boot_id", &boot_id, "started_ns", &started_ns, "nodes", &nodes);
 
-    if (status == STATUS_OK && version != 1)
-        status = error_set(err, STATUS_INVALID, "lab.json has version %d, expected 1", version);
-    if (status != STATUS_OK)
-        return status;
+    TRY(json_read(json, "lab.json", err, "{s:i, s:i, s:I, s:s, s:I, s:s !}", "version", &version,
+                  "pid", &pid, "start_ticks", &ticks, "boot_id", &boot_id, "started_ns",
+                  &started_ns, "nodes", &nodes));
+    if (version != 1)
+        return error_set(err, STATUS_INVALID, "lab.json has version %d, expected 1", version);
     ret_state->supervisor = (struct process_id){.pid = pid, .start_ticks = (uint64_t) ticks};
     ret_state->started_ns = started_ns;
     snprintf(ret_state->boot_id, sizeof(ret_state->boot_id), "%s", boot_id);
@@ -153,13 +144,9 @@ enum status state_read(const char *name, struct lab_state *ret_state, struct err
 
     if (access(path, F_OK) < 0)
         return error_set(err, STATUS_NOT_FOUND, "lab %s is not up", name);
-    enum status status = json_read_file(path, &json, err);
-    if (status == STATUS_OK)
-        status = parse(json, &state, err);
-    if (status == STATUS_OK)
-        status = clock_boot_id(boot_id, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(json_read_file(path, &json, err));
+    TRY(parse(json, &state, err));
+    TRY(clock_boot_id(boot_id, err));
     state.alive = strcmp(boot_id, state.boot_id) == 0 && process_alive(state.supervisor);
     state.up = state.alive && access(lab_path(arena, name, "topology.yaml"), F_OK) == 0;
     *ret_state = state;

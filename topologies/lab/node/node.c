@@ -24,7 +24,6 @@
 #include "topologies/lab/node/node_mounts.h"
 #include "topologies/lab/node/services.h"
 #include "topologies/lab/node/switch.h"
-#include "topologies/lab/services/watchdog.h"
 
 enum {
     GO_TIMEOUT_MS = 20000,
@@ -77,9 +76,8 @@ static enum status set_name(const struct node_boot *boot, struct error *err)
 
 static enum status network_up(const struct node_boot *boot, struct error *err)
 {
-    enum status status = switch_node_up(boot->node->address, err);
-
-    return status == STATUS_OK ? switch_limit("eth0", boot->node->link_rate, err) : status;
+    TRY(switch_node_up(boot->node->address, err));
+    return switch_limit("eth0", boot->node->link_rate, err);
 }
 
 /*
@@ -144,11 +142,8 @@ static enum status boot_node(const struct node_boot *boot, pid_t host_pid, struc
 {
     char text[32];
 
-    for (size_t i = 0; i < sizeof(boot_steps) / sizeof(boot_steps[0]); i++) {
-        enum status status = boot_steps[i](boot, err);
-        if (status != STATUS_OK)
-            return status;
-    }
+    for (size_t i = 0; i < sizeof(boot_steps) / sizeof(boot_steps[0]); i++)
+        TRY(boot_steps[i](boot, err));
     snprintf(text, sizeof(text), "up %d", (int) host_pid);
     tell(boot, text);
     return STATUS_OK;
@@ -278,7 +273,7 @@ static enum status supervise(const struct node_boot *boot, struct error *err)
     loop_on_signal(node.loop, SIGCHLD, reap, &node);
     loop_watch(node.loop, boot->channel, POLLIN, on_channel, &node);
     if (boot->spec->ha.watchdog && (boot->node->roles & ROLE_DATABASE) != 0)
-        status = watchdog_start(arena, node.loop, err);
+        status = boot->spec->ha.daemon->start_watchdog(arena, node.loop, err);
     if (status == STATUS_OK)
         status = loop_run(node.loop, err);
     loop_free(node.loop);

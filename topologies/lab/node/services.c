@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/lab/node/services.h"
 
-#include "lib/pg/pg_processes.h"
 #include "topologies/lab/node/node.h"
 #include "topologies/lab/node/node_mounts.h"
 #include "topologies/lab/services/backups.h"
 #include "topologies/lab/services/etcd.h"
 #include "topologies/lab/services/haproxy.h"
-#include "topologies/lab/services/patroni.h"
 #include "topologies/lab/services/pooler.h"
 #include "topologies/lab/services/store.h"
 
@@ -17,18 +15,6 @@ static struct lab_service service(const char *name, const char *const *argv, con
     return (struct lab_service){
         .name = name,
         .spec = {.argv = argv, .user = user, .cgroup = cgroup, .inherit_output = true}};
-}
-
-/* In PostgreSQL's cgroup, as under systemd, where both belong to one unit. */
-static struct lab_service patroni(const char *cgroup)
-{
-    static const char *const argv[] = {PATRONI_PROGRAM, PATRONI_CONFIG, NULL};
-    static const char *const environment[] = {"LC_ALL=C.UTF-8", PG_OWN_OOM_SCORES, NULL};
-    struct lab_service made = service("Patroni", argv, "postgres", cgroup);
-
-    made.spec.env = environment;
-    made.condition = PATRONI_CONFIG;
-    return made;
 }
 
 size_t lab_services(struct arena *arena, const struct lab_spec *lab, const struct lab_node *node,
@@ -57,7 +43,12 @@ size_t lab_services(struct arena *arena, const struct lab_spec *lab, const struc
     if ((node->roles & ROLE_PROXY) != 0)
         *next++ =
             service("HAProxy", haproxy, NULL, lab_cgroup(arena, lab->name, node->name, "haproxy"));
-    if (lab->ha.patroni && (node->roles & ROLE_DATABASE) != 0)
-        *next++ = patroni(lab_cgroup(arena, lab->name, node->name, "postgres"));
+    /* In PostgreSQL's cgroup, as under systemd, where both belong to one unit. */
+    if (lab->ha.daemon != NULL && (node->roles & ROLE_DATABASE) != 0) {
+        *next = service(lab->ha.daemon->title, lab->ha.daemon->argv, "postgres",
+                        lab_cgroup(arena, lab->name, node->name, "postgres"));
+        next->spec.env = lab->ha.daemon->environment;
+        next++->condition = lab->ha.daemon->config;
+    }
     return (size_t) (next - ret_list);
 }

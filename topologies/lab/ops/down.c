@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 #include <errno.h>
-#include <poll.h>
 #include <signal.h>
 
 #include "lib/base/clock.h"
@@ -54,15 +53,13 @@ static enum status await_loops(const char *name, struct error *err)
     int64_t deadline_ns = deadline_in_ms(LOOPS_MS);
     int count = 0;
 
-    for (;;) {
-        enum status status = volume_count_loops(lab_path(arena, name, ""), &count, err);
-        if (status != STATUS_OK || count == 0)
-            return status;
-        if (deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "%d loop devices of lab %s are still in use",
-                             count, name);
-        poll(NULL, 0, LOOK_AGAIN_MS);
-    }
+    do {
+        TRY(volume_count_loops(lab_path(arena, name, ""), &count, err));
+        if (count == 0)
+            return STATUS_OK;
+    } while (wait_more(deadline_ns, LOOK_AGAIN_MS));
+    return error_set(err, STATUS_TIMEOUT, "%d loop devices of lab %s are still in use", count,
+                     name);
 }
 
 /*

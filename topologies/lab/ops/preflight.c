@@ -23,7 +23,6 @@
 #include "topologies/lab/ops/tasks.h"
 #include "topologies/lab/services/etcd.h"
 #include "topologies/lab/services/haproxy.h"
-#include "topologies/lab/services/patroni.h"
 #include "topologies/lab/services/pooler.h"
 #include "topologies/lab/services/store.h"
 #include "topologies/lab/state.h"
@@ -107,12 +106,15 @@ static const char *installer(void)
     return installed ? script : "make";
 }
 
-static enum status want_patroni(const struct question *question, struct error *err)
+static enum status want_manager(const struct question *question, struct error *err)
 {
-    if (!question->spec->ha.patroni || access(PATRONI_PROGRAM, X_OK) == 0)
+    const struct lab_manager *manager = question->spec->ha.daemon;
+
+    if (manager == NULL || access(manager->argv[0], X_OK) == 0)
         return STATUS_OK;
-    error_set(err, STATUS_REFUSED, "program " PATRONI_PROGRAM " is missing");
-    error_hint(err, "\"%s patroni\" installs Patroni, etcd and HAProxy.", installer());
+    error_set(err, STATUS_REFUSED, "program %s is missing", manager->argv[0]);
+    error_hint(err, "\"%s %s\" installs %s, etcd and HAProxy.", installer(), manager->name,
+               manager->title);
     return STATUS_REFUSED;
 }
 
@@ -126,8 +128,8 @@ static enum status want_programs(const struct question *question, struct error *
                     {"mkfs.xfs", "xfsprogs", true},
                     {"cp", "coreutils", true},
                     {POOLER_PROGRAM, "pgbouncer", question->spec->pooler.port > 0},
-                    {ETCD_PROGRAM, "etcd-server", question->spec->ha.patroni},
-                    {HAPROXY_PROGRAM, "haproxy", question->spec->ha.patroni}};
+                    {ETCD_PROGRAM, "etcd-server", question->spec->ha.daemon != NULL},
+                    {HAPROXY_PROGRAM, "haproxy", question->spec->ha.daemon != NULL}};
 
     for (size_t i = 0; i < sizeof(programs) / sizeof(programs[0]); i++)
         if (programs[i].needed && find_in(arena, LAB_SEARCH_PATH, programs[i].program) == NULL) {
@@ -306,8 +308,8 @@ static enum status try_network(void *argument, struct error *err)
     (void) argument;
     if (unshare(CLONE_NEWNET) < 0)
         return error_system(err, "could not create a network namespace");
-    enum status status = switch_create("10.77.0.254", err);
-    return status == STATUS_OK ? switch_connect("probe", "10.77.0.1", getpid(), err) : status;
+    TRY(switch_create("10.77.0.254", err));
+    return switch_connect("probe", "10.77.0.1", getpid(), err);
 }
 
 static enum status want_network(const struct question *question, struct error *err)
@@ -408,17 +410,15 @@ static enum status want_storage(const struct question *question, struct error *e
 static enum status want_room(const struct question *question, struct error *err)
 {
     struct statvfs about;
-    enum status status = preflight_memory(question->spec, preflight_available_memory(), err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(preflight_memory(question->spec, preflight_available_memory(), err));
     if (statvfs("/var/lib", &about) < 0)
         return error_system(err, "could not determine the free space in /var/lib");
     return preflight_disk(question->spec, (int64_t) about.f_bavail * (int64_t) about.f_frsize, err);
 }
 
 static enum status (*const questions[])(const struct question *question, struct error *err) = {
-    want_root,         want_absent,   want_patroni, want_programs, want_archiver,
+    want_root,         want_absent,   want_manager, want_programs, want_archiver,
     want_store,        want_postgres, want_agent,   want_storage,  want_room,
     want_kernel_files, want_cgroups,  want_xfs,     want_network,
 };
@@ -428,10 +428,7 @@ enum status lab_preflight(const struct lab_spec *spec, const struct lab_programs
 {
     struct question question = {.spec = spec, .programs = programs};
 
-    for (size_t i = 0; i < sizeof(questions) / sizeof(questions[0]); i++) {
-        enum status status = questions[i](&question, err);
-        if (status != STATUS_OK)
-            return status;
-    }
+    for (size_t i = 0; i < sizeof(questions) / sizeof(questions[0]); i++)
+        TRY(questions[i](&question, err));
     return STATUS_OK;
 }

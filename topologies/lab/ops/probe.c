@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/lab/ops/probe.h"
 
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -131,9 +130,8 @@ enum status probe_quorum(const char *lab, const char *address, int port, int sta
             PQfinish(connection);
             connection = NULL;
         }
-        if (deadline_passed(deadline_ns))
+        if (!wait_more(deadline_ns, LOOK_AGAIN_MS))
             break;
-        poll(NULL, 0, LOOK_AGAIN_MS);
     }
     PQfinish(connection);
     if (status != STATUS_OK)

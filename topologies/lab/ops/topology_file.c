@@ -33,7 +33,7 @@ static void put_promise(struct buffer *text, const struct lab_spec *spec)
         buffer_printf(text, ", failover: %s",
                       units_duration_text(spec->failover_ms, duration, sizeof(duration)));
     buffer_puts(text, " }\n");
-    if (spec->ha.patroni) {
+    if (spec->ha.daemon != NULL) {
         buffer_printf(text, "ha: { manager: %s }\n", spec->ha.manager);
         return;
     }
@@ -93,7 +93,7 @@ static void put_endpoint(struct buffer *text, const struct lab_spec *spec)
 {
     const char *separator = "";
 
-    if (spec->ha.patroni) {
+    if (spec->ha.daemon != NULL) {
         buffer_printf(text,
                       "endpoint: { address: %s, port: %d, check-interval: %dms, fast-interval: "
                       "%dms, rise: %d }\n",

@@ -3,7 +3,6 @@
 #include "topologies/archive/archiver.h"
 
 #include <fcntl.h>
-#include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -20,7 +19,6 @@
 #include "topologies/lab/ops/tasks.h"
 #include "topologies/lab/ops/topology_file.h"
 #include "topologies/lab/services/haproxy.h"
-#include "topologies/lab/services/patroni.h"
 #include "topologies/lab/services/pooler.h"
 #include "topologies/lab/services/store.h"
 #include "topologies/lab/state.h"
@@ -110,42 +108,39 @@ static enum status await_port(struct up *up, size_t index, int port, const char 
 {
     const struct lab_node *node = &up->spec->nodes[index];
 
-    while (!probe_tcp(node->address, port, deadline_in_ms(TRY_MS))) {
-        if (deadline_passed(deadline_ns)) {
+    while (!probe_tcp(node->address, port, deadline_in_ms(TRY_MS)))
+        if (!wait_more(deadline_ns, LOOK_AGAIN_MS)) {
             error_set(err, STATUS_TIMEOUT, "the %s on %s is not responding", what, node->name);
             add_log(up, index, err);
             return STATUS_TIMEOUT;
         }
-        poll(NULL, 0, LOOK_AGAIN_MS);
-    }
     return STATUS_OK;
 }
 
 static enum status await_services(struct up *up, int64_t deadline_ns, struct error *err)
 {
-    enum status status = STATUS_OK;
-
-    for (size_t i = 0; i < up->spec->node_count && status == STATUS_OK; i++) {
-        status = await_port(up, i, LAB_AGENT_PORT, "agent", deadline_ns, err);
-        if (status == STATUS_OK && lab_has_pooler(up->spec, &up->spec->nodes[i]))
-            status = await_port(up, i, (int) up->spec->pooler.port, "pooler", deadline_ns, err);
-        if (status == STATUS_OK && lab_has_store(up->spec, &up->spec->nodes[i]))
-            status = await_port(up, i, STORE_PORT, "store", deadline_ns, err);
+    for (size_t i = 0; i < up->spec->node_count; i++) {
+        TRY(await_port(up, i, LAB_AGENT_PORT, "agent", deadline_ns, err));
+        if (lab_has_pooler(up->spec, &up->spec->nodes[i]))
+            TRY(await_port(up, i, (int) up->spec->pooler.port, "pooler", deadline_ns, err));
+        if (lab_has_store(up->spec, &up->spec->nodes[i]))
+            TRY(await_port(up, i, STORE_PORT, "store", deadline_ns, err));
     }
-    return status;
+    return STATUS_OK;
 }
 
-/* Under Patroni through HAProxy, which proves that way, too. */
+/* Under a manager through HAProxy, which proves that way, too. */
 static enum status await_quorum(struct up *up, int64_t deadline_ns, struct error *err)
 {
     const struct lab_spec *spec = up->spec;
     struct on_node at = {.up = up};
     const struct lab_node *primary = up_primary(spec, &at.index);
     int standbys = (int) lab_count(spec, ROLE_DATABASE) - 1;
-    const char *address = primary->address, *log = PATRONI_LOG;
+    const char *address = primary->address, *log;
     int port = (int) spec->port;
 
-    if (spec->ha.patroni) {
+    if (spec->ha.daemon != NULL) {
+        log = spec->ha.daemon->log;
         address = lab_first(spec, ROLE_PROXY)->address;
         port = HAPROXY_PORT;
     } else {
@@ -161,11 +156,10 @@ static enum status prove(void *argument, struct error *err)
 {
     struct up *up = argument;
     int64_t deadline_ns = deadline_in_ms(PROVE_MS);
-    enum status status = namespace_enter(up->supervisor, CLONE_NEWNET, err);
 
-    if (status == STATUS_OK)
-        status = await_services(up, deadline_ns, err);
-    return status == STATUS_OK ? await_quorum(up, deadline_ns, err) : status;
+    TRY(namespace_enter(up->supervisor, CLONE_NEWNET, err));
+    TRY(await_services(up, deadline_ns, err));
+    return await_quorum(up, deadline_ns, err);
 }
 
 static enum status await_all(struct up *up, struct error *err)
@@ -183,13 +177,12 @@ static enum status announce(struct up *up, struct error *err)
     const char *new_path = lab_path(up->arena, up->spec->name, "topology.yaml.new");
 
     topology_file_text(up->spec, up->programs, up->supervisor, &text);
-    enum status status = files_write(new_path, buffer_text(&text), 0600, FILES_ROOT, err);
-    if (status == STATUS_OK)
-        status = supervisor_ask(up->spec->name, json_pack("{s:s}", "request", "keep"), UP_ASK_MS,
-                                NULL, err);
-    if (status == STATUS_OK && rename(new_path, path) < 0)
-        status = error_system(err, "could not create %s", path);
-    return status;
+    TRY(files_write(new_path, buffer_text(&text), 0600, FILES_ROOT, err));
+    TRY(supervisor_ask(up->spec->name, json_pack("{s:s}", "request", "keep"), UP_ASK_MS, NULL,
+                       err));
+    if (rename(new_path, path) < 0)
+        return error_system(err, "could not create %s", path);
+    return STATUS_OK;
 }
 
 static const struct {
@@ -220,9 +213,7 @@ static enum status build(void *argument, struct error *err)
     int64_t last_ns = up->started_ns;
 
     for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
-        enum status status = steps[i].run(up, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(steps[i].run(up, err));
         int64_t now_ns = clock_boot_ns();
         fprintf(stderr, "%6.3f s  %s (%.0f ms)\n", (double) (now_ns - up->started_ns) / 1e9,
                 steps[i].done, (double) (now_ns - last_ns) / 1e6);
@@ -269,10 +260,8 @@ enum status lab_up(const struct lab_spec *spec, const struct lab_programs *progr
 
     preflight_archiver(arena, &settled);
     settled.storage = preflight_storage(spec, preflight_available_memory(), cgroup_version());
-    enum status status = lab_preflight(&settled, programs, err);
-    if (status == STATUS_OK)
-        status = lab_passwords_draw(&up.passwords, err);
-    if (status == STATUS_OK)
-        status = state_create(spec->name, &lock, err);
-    return status == STATUS_OK ? build_or_clear(&up, err) : status;
+    TRY(lab_preflight(&settled, programs, err));
+    TRY(lab_passwords_draw(&up.passwords, err));
+    TRY(state_create(spec->name, &lock, err));
+    return build_or_clear(&up, err);
 }

@@ -63,8 +63,4 @@ MUST_CHECK enum status up_create_primary(struct up *up, struct error *err);
 MUST_CHECK enum status up_make_standbys(struct up *up, struct error *err);
 MUST_CHECK enum status up_start_servers(struct up *up, struct error *err);
 
-/* Patroni, etcd and HAProxy: up_patroni.c. */
-MUST_CHECK enum status up_place_ha_files(const struct on_node *at, struct error *err);
-MUST_CHECK enum status up_start_patroni(struct up *up, struct error *err);
-
 #endif

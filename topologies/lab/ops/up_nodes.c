@@ -9,6 +9,8 @@
 #include "topologies/archive/archiver.h"
 #include "topologies/lab/node/supervisor.h"
 #include "topologies/lab/ops/up.h"
+#include "topologies/lab/services/etcd.h"
+#include "topologies/lab/services/haproxy.h"
 #include "topologies/lab/services/pooler.h"
 #include "topologies/lab/services/store.h"
 #include "topologies/lab/state.h"
@@ -17,20 +19,17 @@
 static enum status write_state(struct up *up, struct error *err)
 {
     struct lab_state state = {.started_ns = up->started_ns};
-    enum status status = process_identify(up->supervisor, &state.supervisor, err);
 
-    if (status == STATUS_OK)
-        status = clock_boot_id(state.boot_id, err);
-    return status == STATUS_OK ? state_write(up->spec->name, &state, err) : status;
+    TRY(process_identify(up->supervisor, &state.supervisor, err));
+    TRY(clock_boot_id(state.boot_id, err));
+    return state_write(up->spec->name, &state, err);
 }
 
 enum status up_start_switch(struct up *up, struct error *err)
 {
     struct process process = {.pidfd = -1};
-    enum status status = supervisor_start(up->spec, up->programs, &process, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(supervisor_start(up->spec, up->programs, &process, err));
     up->supervisor = process.pid;
     close(process.pidfd);
     return write_state(up, err);
@@ -69,9 +68,8 @@ static enum status note_pids(struct up *up, struct error *err)
 
 enum status up_boot_nodes(struct up *up, struct error *err)
 {
-    enum status status = up_on_nodes(up, ALL_BUT_POWER, "booting", boot_one, err);
-
-    return status == STATUS_OK ? note_pids(up, err) : status;
+    TRY(up_on_nodes(up, ALL_BUT_POWER, "booting", boot_one, err));
+    return note_pids(up, err);
 }
 
 static const char own_policy[] = "schema: ordeal/policy-1\ntarget: yes\n";
@@ -86,13 +84,12 @@ static enum status place(const struct on_node *at, const struct placed *files, s
                          struct file_owner postgres, struct error *err)
 {
     struct arena *arena = at->up->arena;
-    enum status status = STATUS_OK;
 
-    for (size_t i = 0; i < count && status == STATUS_OK; i++)
-        status = files_copy(lab_path(arena, at->up->spec->name, files[i].from),
-                            up_reach(at, files[i].to), files[i].mode,
-                            files[i].postgres ? postgres : FILES_ROOT, err);
-    return status;
+    for (size_t i = 0; i < count; i++)
+        TRY(files_copy(lab_path(arena, at->up->spec->name, files[i].from),
+                       up_reach(at, files[i].to), files[i].mode,
+                       files[i].postgres ? postgres : FILES_ROOT, err));
+    return STATUS_OK;
 }
 
 static enum status place_common(const struct on_node *at, struct file_owner postgres,
@@ -112,16 +109,12 @@ static enum status place_common(const struct on_node *at, struct file_owner post
     };
     const char *const folders[] = {NODE_PKI, NODE_SECRETS, NODE_AGENT};
     const mode_t modes[] = {0755, 0700, 0700};
-    enum status status = STATUS_OK;
 
-    for (size_t i = 0; i < 3 && status == STATUS_OK; i++)
-        status = files_folder(up_reach(at, folders[i]), modes[i], FILES_ROOT, err);
-    if (status == STATUS_OK)
-        status = place(at, files, sizeof(files) / sizeof(files[0]), postgres, err);
+    for (size_t i = 0; i < 3; i++)
+        TRY(files_folder(up_reach(at, folders[i]), modes[i], FILES_ROOT, err));
+    TRY(place(at, files, sizeof(files) / sizeof(files[0]), postgres, err));
     /* whoever brings up a lab owns its nodes */
-    return status == STATUS_OK ? files_write(up_reach(at, NODE_AGENT "/policy.yaml"), own_policy,
-                                             0600, FILES_ROOT, err)
-                               : status;
+    return files_write(up_reach(at, NODE_AGENT "/policy.yaml"), own_policy, 0600, FILES_ROOT, err);
 }
 
 static enum status place_settings(const struct on_node *at, struct file_owner postgres,
@@ -131,10 +124,8 @@ static enum status place_settings(const struct on_node *at, struct file_owner po
     OWNED_BUFFER struct buffer text = BUFFER(UP_TEXT_MAX);
 
     lab_postgres_settings(at->up->spec, up_node(at), &text);
-    enum status status = files_write(up_reach(at, NODE_POSTGRES "/ordeal.conf"), buffer_text(&text),
-                                     0600, postgres, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(files_write(up_reach(at, NODE_POSTGRES "/ordeal.conf"), buffer_text(&text), 0600, postgres,
+                    err));
     return files_write(
         up_reach(at, NODE_POSTGRES "/replication.pgpass"),
         arena_printf(arena, "*:*:*:" USER_REPLICATION ":%s\n", at->up->passwords.replication.text),
@@ -156,29 +147,23 @@ static enum status place_postgres(const struct on_node *at, struct file_owner po
     const char *const folders[] = {NODE_POSTGRES, NODE_DATA,
                                    arena_printf(arena, NODE_DATA "/%d", version),
                                    arena_printf(arena, NODE_DATA "/%d/log", version)};
-    enum status status = STATUS_OK;
 
-    for (size_t i = 0; i < 4 && status == STATUS_OK; i++)
-        status = files_folder(up_reach(at, folders[i]), i == 0 ? 0700 : 0755, postgres, err);
-    if (status == STATUS_OK)
-        status = place(at, files, sizeof(files) / sizeof(files[0]), postgres, err);
-    return status == STATUS_OK ? place_settings(at, postgres, err) : status;
+    for (size_t i = 0; i < 4; i++)
+        TRY(files_folder(up_reach(at, folders[i]), i == 0 ? 0700 : 0755, postgres, err));
+    TRY(place(at, files, sizeof(files) / sizeof(files[0]), postgres, err));
+    return place_settings(at, postgres, err);
 }
 
 static enum status place_pooler(const struct on_node *at, struct file_owner postgres,
                                 struct error *err)
 {
     OWNED_BUFFER struct buffer settings = BUFFER(UP_TEXT_MAX), users = BUFFER(UP_TEXT_MAX);
-    enum status status = files_folder(up_reach(at, NODE_POOLER), 0700, postgres, err);
 
+    TRY(files_folder(up_reach(at, NODE_POOLER), 0700, postgres, err));
     lab_pooler_settings(at->up->spec, &settings);
     lab_pooler_users(&at->up->passwords, &users);
-    if (status == STATUS_OK)
-        status =
-            files_write(up_reach(at, POOLER_SETTINGS), buffer_text(&settings), 0600, postgres, err);
-    return status == STATUS_OK
-               ? files_write(up_reach(at, POOLER_USERS), buffer_text(&users), 0600, postgres, err)
-               : status;
+    TRY(files_write(up_reach(at, POOLER_SETTINGS), buffer_text(&settings), 0600, postgres, err));
+    return files_write(up_reach(at, POOLER_USERS), buffer_text(&users), 0600, postgres, err);
 }
 
 static enum status place_store(const struct on_node *at, struct error *err)
@@ -193,16 +178,13 @@ static enum status place_store(const struct on_node *at, struct error *err)
     const char *const folders[] = {NODE_STORE, NODE_STORE "/buckets",
                                    arena_printf(arena, NODE_STORE "/buckets/%s", bucket.bucket)};
     OWNED_BUFFER struct buffer environment = BUFFER(UP_TEXT_MAX);
-    enum status status = STATUS_OK;
 
-    for (size_t i = 0; i < 3 && status == STATUS_OK; i++)
-        status = files_folder(up_reach(at, folders[i]), 0700, FILES_ROOT, err);
-    if (status == STATUS_OK)
-        status = place(at, files, sizeof(files) / sizeof(files[0]), FILES_ROOT, err);
+    for (size_t i = 0; i < 3; i++)
+        TRY(files_folder(up_reach(at, folders[i]), 0700, FILES_ROOT, err));
+    TRY(place(at, files, sizeof(files) / sizeof(files[0]), FILES_ROOT, err));
     lab_store_environment(&at->up->passwords, &environment);
-    return status == STATUS_OK ? files_write(up_reach(at, STORE_ENVIRONMENT),
-                                             buffer_text(&environment), 0600, FILES_ROOT, err)
-                               : status;
+    return files_write(up_reach(at, STORE_ENVIRONMENT), buffer_text(&environment), 0600, FILES_ROOT,
+                       err);
 }
 
 static enum status place_archive(const struct on_node *at, struct file_owner postgres,
@@ -226,25 +208,43 @@ static enum status place_archive(const struct on_node *at, struct file_owner pos
                        buffer_text(&config), 0600, postgres, err);
 }
 
+static enum status place_haproxy(const struct on_node *at, struct error *err)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(UP_TEXT_MAX);
+
+    lab_haproxy_config(at->up->spec, &text);
+    return files_write(up_reach(at, HAPROXY_CONFIG), buffer_text(&text), 0644, FILES_ROOT, err);
+}
+
+static enum status place_etcd(const struct on_node *at, struct error *err)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(UP_TEXT_MAX);
+
+    lab_etcd_config(at->up->spec, up_node(at), &text);
+    TRY(files_folder(up_reach(at, NODE_ETCD), 0700, FILES_ROOT, err));
+    return files_write(up_reach(at, ETCD_CONFIG), buffer_text(&text), 0644, FILES_ROOT, err);
+}
+
 static enum status furnish_one(void *argument, struct error *err)
 {
     const struct on_node *at = argument;
     struct file_owner postgres;
-    enum status status = files_owner("postgres", &postgres, err);
 
-    if (status == STATUS_OK)
-        status = place_common(at, postgres, err);
-    if (status == STATUS_OK && (up_node(at)->roles & ROLE_DATABASE) != 0)
-        status = place_postgres(at, postgres, err);
-    if (status == STATUS_OK && lab_has_pooler(at->up->spec, up_node(at)))
-        status = place_pooler(at, postgres, err);
-    if (status == STATUS_OK && lab_has_store(at->up->spec, up_node(at)))
-        status = place_store(at, err);
-    if (status == STATUS_OK && at->up->spec->archive.archiver != NULL)
-        status = place_archive(at, postgres, err);
-    if (status == STATUS_OK && at->up->spec->ha.patroni)
-        status = up_place_ha_files(at, err);
-    return status == STATUS_OK ? up_sync(up_reach(at, NODE_SYSTEM), err) : status;
+    TRY(files_owner("postgres", &postgres, err));
+    TRY(place_common(at, postgres, err));
+    if ((up_node(at)->roles & ROLE_DATABASE) != 0)
+        TRY(place_postgres(at, postgres, err));
+    if (lab_has_pooler(at->up->spec, up_node(at)))
+        TRY(place_pooler(at, postgres, err));
+    if (lab_has_store(at->up->spec, up_node(at)))
+        TRY(place_store(at, err));
+    if (at->up->spec->archive.archiver != NULL)
+        TRY(place_archive(at, postgres, err));
+    if ((up_node(at)->roles & ROLE_PROXY) != 0)
+        TRY(place_haproxy(at, err));
+    if ((up_node(at)->roles & ROLE_DCS) != 0)
+        TRY(place_etcd(at, err));
+    return up_sync(up_reach(at, NODE_SYSTEM), err);
 }
 
 enum status up_furnish(struct up *up, struct error *err)
@@ -254,12 +254,10 @@ enum status up_furnish(struct up *up, struct error *err)
 
 enum status up_start_agents(struct up *up, struct error *err)
 {
-    enum status status = STATUS_OK;
-
-    for (size_t i = 0; i < up->spec->node_count && status == STATUS_OK; i++)
-        status = supervisor_ask(
+    for (size_t i = 0; i < up->spec->node_count; i++)
+        TRY(supervisor_ask(
             up->spec->name,
             json_pack("{s:s, s:s}", "request", "agent", "node", up->spec->nodes[i].name), UP_ASK_MS,
-            NULL, err);
-    return status;
+            NULL, err));
+    return STATUS_OK;
 }

@@ -14,11 +14,9 @@
 static enum status create_one(void *argument, struct error *err)
 {
     const struct on_node *at = argument;
-    enum status status = namespace_enter(at->up->pids[at->index], NAMESPACE_INSIDE, err);
 
-    return status == STATUS_OK
-               ? lab_postgres_create(at->up->spec, up_node(at), &at->up->passwords, err)
-               : status;
+    TRY(namespace_enter(at->up->pids[at->index], NAMESPACE_INSIDE, err));
+    return lab_postgres_create(at->up->spec, up_node(at), &at->up->passwords, err);
 }
 
 enum status up_create_primary(struct up *up, struct error *err)
@@ -63,19 +61,14 @@ static enum status make_standby(const struct on_node *at, const struct lab_node 
     const char *data = up_reach(at, lab_data(arena, at->up->spec));
     OWNED_BUFFER struct buffer text = BUFFER(UP_TEXT_MAX);
     struct file_owner postgres;
-    enum status status = drop_slots(at, err);
 
-    if (!at->up->spec->ha.patroni)
+    TRY(drop_slots(at, err));
+    if (at->up->spec->ha.daemon == NULL)
         lab_postgres_follow(at->up->spec, up_node(at), primary, &text);
-    if (status == STATUS_OK)
-        status = files_owner("postgres", &postgres, err);
-    if (status == STATUS_OK)
-        status =
-            files_write(arena_printf(arena, "%s/standby.signal", data), "", 0600, postgres, err);
-    if (status == STATUS_OK)
-        status = files_write(arena_printf(arena, "%s/postgresql.auto.conf", data),
-                             buffer_text(&text), 0600, postgres, err);
-    return status;
+    TRY(files_owner("postgres", &postgres, err));
+    TRY(files_write(arena_printf(arena, "%s/standby.signal", data), "", 0600, postgres, err));
+    return files_write(arena_printf(arena, "%s/postgresql.auto.conf", data), buffer_text(&text),
+                       0600, postgres, err);
 }
 
 /* What was copied was not synced: a power cut right after `up` must not find it missing. */
@@ -84,46 +77,40 @@ static enum status start_one(void *argument, struct error *err)
     const struct on_node *at = argument;
     struct on_node from = {.up = at->up};
     const struct lab_node *primary = up_primary(at->up->spec, &from.index);
-    enum status status = STATUS_OK;
 
-    if (up_node(at) != primary)
-        status = copy_data(&from, at, err);
-    if (status == STATUS_OK && up_node(at) != primary)
-        status = make_standby(at, primary, err);
-    if (status == STATUS_OK)
-        status = up_sync(up_reach(at, NODE_DATA), err);
-    if (status == STATUS_OK)
-        status = up_sync(up_reach(at, NODE_SYSTEM), err);
-    return status;
+    if (up_node(at) != primary) {
+        TRY(copy_data(&from, at, err));
+        TRY(make_standby(at, primary, err));
+    }
+    TRY(up_sync(up_reach(at, NODE_DATA), err));
+    return up_sync(up_reach(at, NODE_SYSTEM), err);
 }
 
 static enum status split_wal(const struct on_node *at, struct error *err)
 {
-    enum status status = lab_postgres_move_wal(at->up->spec, err);
-
-    if (status == STATUS_OK)
-        status = up_sync(NODE_WAL, err);
-    return status == STATUS_OK ? up_sync(NODE_DATA, err) : status;
+    TRY(lab_postgres_move_wal(at->up->spec, err));
+    TRY(up_sync(NODE_WAL, err));
+    return up_sync(NODE_DATA, err);
 }
 
 static enum status run_one(void *argument, struct error *err)
 {
     const struct on_node *at = argument;
-    enum status status = namespace_enter(at->up->pids[at->index], NAMESPACE_INSIDE, err);
 
-    if (status == STATUS_OK && up_node(at)->wal_bytes > 0)
-        status = split_wal(at, err);
-    if (status != STATUS_OK || at->up->spec->ha.patroni)
-        return status;
+    TRY(namespace_enter(at->up->pids[at->index], NAMESPACE_INSIDE, err));
+    if (up_node(at)->wal_bytes > 0)
+        TRY(split_wal(at, err));
+    if (at->up->spec->ha.daemon != NULL)
+        return STATUS_OK;
     return lab_postgres_start(at->up->spec, up_node(at), err);
 }
 
 static enum status open_archive(void *argument, struct error *err)
 {
     const struct on_node *at = argument;
-    enum status status = namespace_enter(at->up->pids[at->index], NAMESPACE_INSIDE, err);
 
-    return status == STATUS_OK ? lab_postgres_open_archive(at->up->spec, err) : status;
+    TRY(namespace_enter(at->up->pids[at->index], NAMESPACE_INSIDE, err));
+    return lab_postgres_open_archive(at->up->spec, err);
 }
 
 enum status up_open_archive(struct up *up, struct error *err)
@@ -146,7 +133,6 @@ enum status up_make_standbys(struct up *up, struct error *err)
 
 enum status up_start_servers(struct up *up, struct error *err)
 {
-    enum status status = up_on_nodes(up, ROLE_DATABASE, "starting PostgreSQL on", run_one, err);
-
-    return status == STATUS_OK && up->spec->ha.patroni ? up_start_patroni(up, err) : status;
+    TRY(up_on_nodes(up, ROLE_DATABASE, "starting PostgreSQL on", run_one, err));
+    return up->spec->ha.daemon != NULL ? up->spec->ha.daemon->start(up, err) : STATUS_OK;
 }

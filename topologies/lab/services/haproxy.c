@@ -3,8 +3,6 @@
 
 #include <sys/resource.h>
 
-#include "topologies/lab/services/patroni.h"
-
 /* Room for a connection storm: HAProxy needs two descriptors for each client, and some more. */
 static int most_clients(void)
 {
@@ -32,14 +30,14 @@ void lab_haproxy_config(const struct lab_spec *spec, struct buffer *text)
                   "    timeout server 24h\n"
                   "listen primary\n"
                   "    bind :%d\n"
-                  "    option httpchk OPTIONS /primary\n"
+                  "    option httpchk OPTIONS %s\n"
                   "    http-check expect status 200\n"
                   "    default-server inter %d fastinter %d rise %d fall 3 on-marked-down "
                   "shutdown-sessions\n",
-                  most_clients(), HAPROXY_PORT, HAPROXY_INTER_MS, HAPROXY_FASTINTER_MS,
-                  HAPROXY_RISE);
+                  most_clients(), HAPROXY_PORT, spec->ha.daemon->primary_path, HAPROXY_INTER_MS,
+                  HAPROXY_FASTINTER_MS, HAPROXY_RISE);
     for (size_t i = 0; i < spec->node_count; i++)
         if ((spec->nodes[i].roles & ROLE_DATABASE) != 0)
             buffer_printf(text, "    server %s %s:%d check port %d\n", spec->nodes[i].name,
-                          spec->nodes[i].address, (int) spec->port, PATRONI_PORT);
+                          spec->nodes[i].address, (int) spec->port, spec->ha.daemon->api_port);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* HAProxy on the node with the role proxy: it asks Patroni's REST API who the primary is. */
+/* HAProxy on the node with the role proxy: it asks the manager's REST API who the primary is. */
 #ifndef ORDEAL_TOPOLOGIES_LAB_HAPROXY_H
 #define ORDEAL_TOPOLOGIES_LAB_HAPROXY_H
 

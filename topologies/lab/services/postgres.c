@@ -39,15 +39,10 @@ static enum status draw(struct lab_password *ret_password, struct error *err)
 
 enum status lab_passwords_draw(struct lab_passwords *ret_passwords, struct error *err)
 {
-    enum status status = draw(&ret_passwords->admin, err);
-
-    if (status == STATUS_OK)
-        status = draw(&ret_passwords->load, err);
-    if (status == STATUS_OK)
-        status = draw(&ret_passwords->replication, err);
-    if (status == STATUS_OK)
-        status = draw(&ret_passwords->store, err);
-    return status;
+    TRY(draw(&ret_passwords->admin, err));
+    TRY(draw(&ret_passwords->load, err));
+    TRY(draw(&ret_passwords->replication, err));
+    return draw(&ret_passwords->store, err);
 }
 
 /* ---- texts ---- */
@@ -159,7 +154,7 @@ void lab_postgres_settings(const struct lab_spec *spec, const struct lab_node *n
                   "# Written by `ordeal lab up`, for this node alone; included from "
                   "postgresql.conf.\nlisten_addresses = '*'\nport = %d\n",
                   (int) spec->port);
-    if (spec->ha.patroni) /* it writes this setting and the list of standbys itself */
+    if (spec->ha.daemon != NULL) /* it writes this setting and the list of standbys itself */
         json_object_del(parameters, "restore_command");
     else
         put_sync_names(spec, node, text);
@@ -286,20 +281,16 @@ static enum status write_config(const char *data, struct error *err)
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_BUFFER struct buffer hba = BUFFER(TEXT_MAX), ident = BUFFER(TEXT_MAX);
     struct file_owner owner;
-    enum status status = files_owner(OS_USER, &owner, err);
 
+    TRY(files_owner(OS_USER, &owner, err));
     lab_postgres_hba(&hba);
     lab_postgres_ident(&ident);
-    if (status == STATUS_OK)
-        status = files_append(arena_printf(arena, "%s/postgresql.conf", data),
-                              "\ninclude '" NODE_POSTGRES "/ordeal.conf'\n", err);
-    if (status == STATUS_OK)
-        status = files_write(arena_printf(arena, "%s/pg_hba.conf", data), buffer_text(&hba), 0600,
-                             owner, err);
-    if (status == STATUS_OK)
-        status = files_write(arena_printf(arena, "%s/pg_ident.conf", data), buffer_text(&ident),
-                             0600, owner, err);
-    return status;
+    TRY(files_append(arena_printf(arena, "%s/postgresql.conf", data),
+                     "\ninclude '" NODE_POSTGRES "/ordeal.conf'\n", err));
+    TRY(files_write(arena_printf(arena, "%s/pg_hba.conf", data), buffer_text(&hba), 0600, owner,
+                    err));
+    return files_write(arena_printf(arena, "%s/pg_ident.conf", data), buffer_text(&ident), 0600,
+                       owner, err);
 }
 
 /* A single-user server goes on after an error and exits 0: its stderr says what it was. */
@@ -330,9 +321,9 @@ static enum status run_first_sql(const char *bin, const char *data, const char *
                           "synchronous_standby_names=",
                           "postgres",
                           NULL};
-    enum status status = run_as_postgres(argv, sql, cgroup, INITDB_TIMEOUT_MS, &result, err);
 
-    return status == STATUS_OK ? find_error(&result.errors, err) : status;
+    TRY(run_as_postgres(argv, sql, cgroup, INITDB_TIMEOUT_MS, &result, err));
+    return find_error(&result.errors, err);
 }
 
 /*
@@ -359,10 +350,9 @@ static enum status use_member_space(const char *bin, const char *data, const cha
                           "-D",
                           data,
                           NULL};
-    enum status status = run_first_sql(bin, data, cgroup, sql, err);
 
-    return status == STATUS_OK ? run_as_postgres(argv, NULL, cgroup, INITDB_TIMEOUT_MS, NULL, err)
-                               : status;
+    TRY(run_first_sql(bin, data, cgroup, sql, err));
+    return run_as_postgres(argv, NULL, cgroup, INITDB_TIMEOUT_MS, NULL, err);
 }
 
 enum status lab_postgres_create(const struct lab_spec *spec, const struct lab_node *primary,
@@ -372,16 +362,13 @@ enum status lab_postgres_create(const struct lab_spec *spec, const struct lab_no
     OWNED_BUFFER struct buffer sql = BUFFER(TEXT_MAX);
     const char *bin = lab_bin(arena, spec), *data = lab_data(arena, spec);
     const char *cgroup = lab_cgroup(arena, spec->name, primary->name, "postgres");
-    enum status status = init_data(bin, data, spec->stock, cgroup, err);
 
-    if (status == STATUS_OK)
-        status = write_config(data, err);
+    TRY(init_data(bin, data, spec->stock, cgroup, err));
+    TRY(write_config(data, err));
     lab_postgres_first_sql(spec, primary, passwords, &sql);
-    if (status == STATUS_OK && spec->member_space > 0)
-        status = use_member_space(bin, data, cgroup, spec->member_space, err);
-    if (status == STATUS_OK)
-        status = run_first_sql(bin, data, cgroup, buffer_text(&sql), err);
-    return status;
+    if (spec->member_space > 0)
+        TRY(use_member_space(bin, data, cgroup, spec->member_space, err));
+    return run_first_sql(bin, data, cgroup, buffer_text(&sql), err);
 }
 
 static enum status run_archiver(const struct lab_spec *spec, const char *const *words,
@@ -399,10 +386,10 @@ static enum status run_archiver(const struct lab_spec *spec, const char *const *
 enum status lab_postgres_open_archive(const struct lab_spec *spec, struct error *err)
 {
     const struct archiver *archiver = spec->archive.archiver;
-    enum status status =
-        archiver->open != NULL ? run_archiver(spec, archiver->open, err) : STATUS_OK;
 
-    return status == STATUS_OK ? run_archiver(spec, archiver->backup, err) : status;
+    if (archiver->open != NULL)
+        TRY(run_archiver(spec, archiver->open, err));
+    return run_archiver(spec, archiver->backup, err);
 }
 
 enum status lab_postgres_move_wal(const struct lab_spec *spec, struct error *err)
@@ -411,16 +398,15 @@ enum status lab_postgres_move_wal(const struct lab_spec *spec, struct error *err
     const char *wal = arena_printf(arena, "%s/pg_wal", lab_data(arena, spec));
     const char *argv[] = {"mv", wal, NODE_WAL "/", NULL};
     struct file_owner owner;
-    enum status status = files_owner(OS_USER, &owner, err);
 
-    if (status == STATUS_OK) /* Patroni removes pg_wal when it rebuilds a member */
-        status = files_folder(NODE_WAL, 0755, owner, err);
-    if (status == STATUS_OK)
-        status = process_run(&(struct process_spec){.argv = argv, .timeout_ms = START_TIMEOUT_MS},
-                             NULL, err);
-    if (status == STATUS_OK && symlink(NODE_WAL "/pg_wal", wal) != 0)
-        status = error_system(err, "could not create symbolic link %s", wal);
-    return status;
+    TRY(files_owner(OS_USER, &owner, err));
+    /* A manager may remove pg_wal when it rebuilds a member. */
+    TRY(files_folder(NODE_WAL, 0755, owner, err));
+    TRY(process_run(&(struct process_spec){.argv = argv, .timeout_ms = START_TIMEOUT_MS}, NULL,
+                    err));
+    if (symlink(NODE_WAL "/pg_wal", wal) != 0)
+        return error_system(err, "could not create symbolic link %s", wal);
+    return STATUS_OK;
 }
 
 enum status lab_postgres_start(const struct lab_spec *spec, const struct lab_node *node,

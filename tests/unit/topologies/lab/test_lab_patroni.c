@@ -10,9 +10,9 @@
 #include "tests/unit/topologies/ha/patroni_answers.h"
 #include "topologies/ha/patroni/patroni_config.h"
 #include "topologies/lab/ops/topology_file.h"
+#include "topologies/lab/patroni/patroni.h"
 #include "topologies/lab/services/etcd.h"
 #include "topologies/lab/services/haproxy.h"
-#include "topologies/lab/services/patroni.h"
 
 #define DATABASE(name, zone)                                                                       \
     "  - {name: " name ", zone: " zone ", roles: database, volumes: {system: 320MiB, data: "       \
@@ -141,7 +141,7 @@ START_TEST(every_shipped_lab_takes_patroni)
     for (size_t i = 0; i < found.gl_pathc; i++) {
         const struct lab_spec *spec = load(found.gl_pathv[i], "patroni");
 
-        ck_assert(spec->ha.patroni && lab_count(spec, ROLE_PROXY) == 1);
+        ck_assert(spec->ha.daemon != NULL && lab_count(spec, ROLE_PROXY) == 1);
         assert_dcs_survives_a_zone(spec);
         assert_keeps_promise(spec);
     }
@@ -163,7 +163,8 @@ START_TEST(services_are_placed_only_where_the_file_does_not)
     spec = load(lab_file("", TWO CLIENT), "patroni");
     ck_assert_str_eq(names_with(spec, ROLE_DCS), "n1 n2 c1");
     spec = load("topologies/lab-node.yaml", NULL);
-    ck_assert(!spec->ha.patroni && lab_count(spec, ROLE_DCS) + lab_count(spec, ROLE_PROXY) == 0);
+    ck_assert(spec->ha.daemon == NULL &&
+              lab_count(spec, ROLE_DCS) + lab_count(spec, ROLE_PROXY) == 0);
     ck_assert(topology_of(spec)->endpoint.managed);
     ck_assert(!topology_of(load("topologies/lab-node.yaml", "observe"))->endpoint.managed);
 }

@@ -15,7 +15,7 @@
 #include "tests/support/suite.h"
 #include "tests/unit/topologies/ha/ha_fake.h"
 #include "tests/unit/topologies/ha/ha_post.h"
-#include "topologies/lab/services/watchdog.h"
+#include "topologies/lab/patroni/patroni.h"
 
 static struct arena *arena;
 static int device, log_file;

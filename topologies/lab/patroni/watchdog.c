@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "topologies/lab/services/watchdog.h"
+#include "topologies/lab/patroni/patroni.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -65,10 +65,8 @@ enum status watchdog_start(struct arena *arena, struct loop *loop, struct error 
 {
     struct watchdog *watchdog = arena_alloc(arena, sizeof *watchdog);
     struct file_owner postgres;
-    enum status status = files_owner("postgres", &postgres, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(files_owner("postgres", &postgres, err));
     if (mkfifo(WATCHDOG_DEVICE, 0600) != 0 ||
         chown(WATCHDOG_DEVICE, postgres.uid, postgres.gid) != 0)
         return error_system(err, "could not create " WATCHDOG_DEVICE);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* The files of etcd, HAProxy and Patroni, and Patroni's first start. */
-#include <poll.h>
+#include "topologies/lab/patroni/patroni.h"
+
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,53 +11,28 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/namespace.h"
-#include "topologies/lab/files.h"
+#include "lib/pg/pg_processes.h"
 #include "topologies/lab/ops/tasks.h"
 #include "topologies/lab/ops/up.h"
-#include "topologies/lab/services/etcd.h"
-#include "topologies/lab/services/haproxy.h"
-#include "topologies/lab/services/patroni.h"
 
 enum { MEMBERS_MS = 60000, TRY_MS = 1000, POLL_MS = 200 };
 
-enum status up_place_ha_files(const struct on_node *at, struct error *err)
-{
-    OWNED_BUFFER struct buffer etcd = BUFFER(UP_TEXT_MAX), haproxy = BUFFER(UP_TEXT_MAX);
-    const struct lab_node *node = up_node(at);
-    enum status status = STATUS_OK;
-
-    if ((node->roles & ROLE_PROXY) != 0) {
-        lab_haproxy_config(at->up->spec, &haproxy);
-        status =
-            files_write(up_reach(at, HAPROXY_CONFIG), buffer_text(&haproxy), 0644, FILES_ROOT, err);
-    }
-    if (status != STATUS_OK || (node->roles & ROLE_DCS) == 0)
-        return status;
-    lab_etcd_config(at->up->spec, node, &etcd);
-    status = files_folder(up_reach(at, NODE_ETCD), 0700, FILES_ROOT, err);
-    return status == STATUS_OK
-               ? files_write(up_reach(at, ETCD_CONFIG), buffer_text(&etcd), 0644, FILES_ROOT, err)
-               : status;
-}
-
-/* The node's init starts Patroni as soon as its configuration exists. JSON is YAML. */
+/* The file appears at once, because the node's init then starts Patroni. JSON is YAML. */
 static enum status configure(const struct on_node *at, struct error *err)
 {
     OWNED_JSON json_t *config = lab_patroni_config(at->up->spec, up_node(at), &at->up->passwords);
     OWNED_MEMORY char *text = json_dumps(config, JSON_INDENT(2));
     const char *draft = up_reach(at, PATRONI_CONFIG ".new");
     struct file_owner postgres;
-    enum status status = files_owner("postgres", &postgres, err);
 
     if (text == NULL)
         return error_set(err, STATUS_INVALID, "the Patroni settings are not valid UTF-8");
-    if (status == STATUS_OK)
-        status = files_folder(up_reach(at, NODE_PATRONI), 0700, postgres, err);
-    if (status == STATUS_OK)
-        status = files_write(draft, text, 0600, postgres, err);
-    if (status == STATUS_OK && rename(draft, up_reach(at, PATRONI_CONFIG)) != 0)
-        status = error_system(err, "could not create " PATRONI_CONFIG);
-    return status == STATUS_OK ? up_sync(up_reach(at, NODE_SYSTEM), err) : status;
+    TRY(files_owner("postgres", &postgres, err));
+    TRY(files_folder(up_reach(at, NODE_PATRONI), 0700, postgres, err));
+    TRY(files_write(draft, text, 0600, postgres, err));
+    if (rename(draft, up_reach(at, PATRONI_CONFIG)) != 0)
+        return error_system(err, "could not create " PATRONI_CONFIG);
+    return up_sync(up_reach(at, NODE_SYSTEM), err);
 }
 
 struct awaited {
@@ -91,9 +66,9 @@ static enum status await_members(void *argument, struct error *err)
         .member = &(struct fault_peer){
             .name = node->name, .address = node->address, .application_name = node->name}};
     int64_t deadline_ns = deadline_in_ms(MEMBERS_MS);
-    enum status status = namespace_enter(awaited->leader.up->supervisor, CLONE_NEWNET, err);
 
-    while (status == STATUS_OK && !deadline_passed(deadline_ns)) {
+    TRY(namespace_enter(awaited->leader.up->supervisor, CLONE_NEWNET, err));
+    do {
         OWNED_JSON json_t *cluster = NULL;
         struct error ignored = {0};
 
@@ -101,10 +76,7 @@ static enum status await_members(void *argument, struct error *err)
                 STATUS_OK &&
             has_members(cluster, awaited))
             return STATUS_OK;
-        poll(NULL, 0, POLL_MS);
-    }
-    if (status != STATUS_OK)
-        return status;
+    } while (wait_more(deadline_ns, POLL_MS));
     error_set(err, STATUS_TIMEOUT,
               "after %d s Patroni does not have %d running members, %d synchronous",
               MEMBERS_MS / 1000, awaited->members, awaited->synchronous);
@@ -114,20 +86,33 @@ static enum status await_members(void *argument, struct error *err)
 }
 
 /* The first database node alone, until it leads: all have the same data, and any could win. */
-enum status up_start_patroni(struct up *up, struct error *err)
+static enum status start(struct up *up, struct error *err)
 {
     struct awaited awaited = {.leader.up = up, .members = 1};
     const struct lab_node *primary = up_primary(up->spec, &awaited.leader.index);
     const struct task task = {arena_printf(up->arena, "waiting for Patroni on %s", primary->name),
                               await_members, &awaited};
-    enum status status = configure(&awaited.leader, err);
 
-    if (status == STATUS_OK)
-        status = tasks_run(&task, 1, NULL, up->deadline_ns, err);
-    for (size_t i = awaited.leader.index + 1; i < up->spec->node_count && status == STATUS_OK; i++)
+    TRY(configure(&awaited.leader, err));
+    TRY(tasks_run(&task, 1, NULL, up->deadline_ns, err));
+    for (size_t i = awaited.leader.index + 1; i < up->spec->node_count; i++)
         if ((up->spec->nodes[i].roles & ROLE_DATABASE) != 0)
-            status = configure(&(struct on_node){.up = up, .index = i}, err);
+            TRY(configure(&(struct on_node){.up = up, .index = i}, err));
     awaited.members = (int) lab_count(up->spec, ROLE_DATABASE);
     awaited.synchronous = lab_patroni_synchronous(up->spec);
-    return status == STATUS_OK ? tasks_run(&task, 1, NULL, up->deadline_ns, err) : status;
+    return tasks_run(&task, 1, NULL, up->deadline_ns, err);
 }
+
+const struct lab_manager lab_patroni = {
+    .name = "patroni",
+    .title = "Patroni",
+    .argv = (const char *const[]){PATRONI_PROGRAM, (PATRONI_CONFIG), NULL},
+    .environment = (const char *const[]){"LC_ALL=C.UTF-8", PG_OWN_OOM_SCORES, NULL},
+    .config = PATRONI_CONFIG,
+    .log = PATRONI_LOG,
+    .promise_ms = 45000, /* with the lab's settings it needs up to 30 s to replace a lost node */
+    .api_port = PATRONI_PORT,
+    .primary_path = "/primary",
+    .start = start,
+    .start_watchdog = watchdog_start,
+};

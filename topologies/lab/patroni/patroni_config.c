@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-#include "topologies/lab/services/patroni.h"
-
+/* The content of patroni.yml. */
 #include <string.h>
 
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
 #include "lib/data/json.h"
+#include "topologies/lab/patroni/patroni.h"
 #include "topologies/lab/services/etcd.h"
-#include "topologies/lab/services/watchdog.h"
 
 /* As a reader of YAML would take the word. */
 static json_t *typed(const char *text)
