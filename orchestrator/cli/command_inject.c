@@ -73,11 +73,8 @@ static enum status resolve_peers(struct inject *inject, const char *param, struc
 
     if (target.mode == TARGET_ONE)
         target.mode = TARGET_ALL;
-    enum status status =
-        target_peers(inject->arena, &target, &scope, &inject->single.nodes, &names, err);
-    if (status != STATUS_OK)
-        return status;
-    if (json_object_get(inject->params, "dcs-hosts") == NULL)
+    TRY(target_peers(inject->arena, &target, &scope, &inject->single.nodes, &names, err));
+    if (!values_has((struct values){inject->params}, "dcs-hosts"))
         target_add_dcs_hosts(&target, inject->single.fault->params, inject->params);
     json_object_set_new(inject->params, param, names);
     return STATUS_OK;
@@ -124,24 +121,20 @@ static enum status read_pair(struct inject *inject, const char *pair, struct err
     }
     if (param->type == PARAM_NODES)
         return read_peers(inject, param, equals + 1, err);
-    enum status status = param_parse(param, equals + 1, &value, err);
-    if (status == STATUS_OK)
-        json_object_set_new(inject->params, key, value);
-    return status;
+    TRY(param_parse(param, equals + 1, &value, err));
+    json_object_set_new(inject->params, key, value);
+    return STATUS_OK;
 }
 
 static enum status read_params(struct inject *inject, struct error *err)
 {
-    enum status status = STATUS_OK;
     const char *pair;
 
     if (inject->target.process != NULL)
         json_object_set_new(inject->params, "process", json_string(inject->target.process));
-    for (size_t i = 0;
-         status == STATUS_OK && (pair = invocation_repeated(inject->invocation, "with", i)) != NULL;
-         i++)
-        status = read_pair(inject, pair, err);
-    return status;
+    for (size_t i = 0; (pair = invocation_repeated(inject->invocation, "with", i)) != NULL; i++)
+        TRY(read_pair(inject, pair, err));
+    return STATUS_OK;
 }
 
 /* ---- all of it ---- */
@@ -177,52 +170,42 @@ static enum status prepare(struct inject *inject, struct error *err)
                                             .argument = inject};
     struct topology *topology = NULL;
     const char *text = invocation_option(inject->invocation, "target");
-    enum status status = find_fault(inject, err);
 
-    if (status == STATUS_OK && text == NULL)
-        status = error_set(err, STATUS_USAGE, "--target is missing");
-    if (status == STATUS_OK && invocation_repeated(inject->invocation, "target", 1) != NULL)
-        status = error_set(err, STATUS_USAGE,
-                           "--target can be given only once; write --target node=n1,node=n2");
-    if (status == STATUS_OK)
-        status = read_hold(inject, err);
-    if (status == STATUS_OK)
-        status = files_topology(inject->arena, inject->invocation, &topology, err);
+    TRY(find_fault(inject, err));
+    if (text == NULL)
+        return error_set(err, STATUS_USAGE, "--target is missing");
+    if (invocation_repeated(inject->invocation, "target", 1) != NULL)
+        return error_set(err, STATUS_USAGE,
+                         "--target can be given only once; write --target node=n1,node=n2");
+    TRY(read_hold(inject, err));
+    TRY(files_topology(inject->arena, inject->invocation, &topology, err));
     inject->single.topology = topology;
-    if (status == STATUS_OK)
-        status = target_parse(inject->arena, text, topology, &inject->target, err);
-    if (status == STATUS_OK)
-        status = split_link(inject, err);
-    if (status == STATUS_OK)
-        status = files_connect_with(inject->arena, topology, "inject", &options,
-                                    &inject->single.cluster, err);
-    return status;
+    TRY(target_parse(inject->arena, text, topology, &inject->target, err));
+    TRY(split_link(inject, err));
+    return files_connect_with(inject->arena, topology, "inject", &options, &inject->single.cluster,
+                              err);
 }
 
 static enum status resolve(struct inject *inject, struct error *err)
 {
     struct target_scope scope = {
         .topology = inject->single.topology, .state = &inject->state, .random = &inject->random};
-    enum status status = files_members(inject->arena, inject->single.topology,
-                                       inject->single.cluster, &inject->state, err);
 
-    if (status == STATUS_OK && usage_matters(&inject->target))
+    TRY(files_members(inject->arena, scope.topology, inject->single.cluster, &inject->state, err));
+    if (usage_matters(&inject->target))
         scope.connections = usage_ask(inject->arena, inject->single.cluster, scope.topology);
-    if (status == STATUS_OK)
-        status = target_resolve(inject->arena, &inject->target, &scope, &inject->single.nodes, err);
-    if (status == STATUS_OK && inject->far.role != NULL)
-        status = resolve_peers(inject, "peers", inject->far, err);
-    if (status == STATUS_OK)
-        status = read_params(inject, err);
-    return status;
+    TRY(target_resolve(inject->arena, &inject->target, &scope, &inject->single.nodes, err));
+    if (inject->far.role != NULL)
+        TRY(resolve_peers(inject, "peers", inject->far, err));
+    return read_params(inject, err);
 }
 
 static enum status carry_out(struct inject *inject, struct error *err)
 {
-    struct loop *loop = cluster_loop(inject->single.cluster);
-
-    loop_on_signal(loop, SIGINT, on_signal, inject);
-    loop_on_signal(loop, SIGTERM, on_signal, inject);
+    TRY(prepare(inject, err));
+    TRY(resolve(inject, err));
+    loop_on_signal(cluster_loop(inject->single.cluster), SIGINT, on_signal, inject);
+    loop_on_signal(cluster_loop(inject->single.cluster), SIGTERM, on_signal, inject);
     return single_fault_carry_out(&inject->single, err);
 }
 
@@ -236,12 +219,8 @@ static int run_inject(const struct invocation *invocation)
                             .random = (uint64_t) clock_boot_ns(),
                             .single = {.arena = arena, .params = params}};
     struct error err = {0};
-    enum status status = prepare(&inject, &err);
+    enum status status = carry_out(&inject, &err);
 
-    if (status == STATUS_OK)
-        status = resolve(&inject, &err);
-    if (status == STATUS_OK)
-        status = carry_out(&inject, &err);
     cluster_free(inject.single.cluster);
     if (inject.single.topology != NULL)
         hint_add_topology(&err, inject.single.topology->file);
@@ -250,7 +229,7 @@ static int run_inject(const struct invocation *invocation)
         return EXIT_NOT_RECOVERED;
     if (exit_code != EXIT_PASS)
         return exit_code;
-    return single_fault_bit(&inject.single) ? EXIT_PASS : EXIT_INCONCLUSIVE;
+    return single_fault_took_effect(&inject.single) ? EXIT_PASS : EXIT_INCONCLUSIVE;
 }
 
 static const struct command_option options[] = {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/engine/engine.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -85,11 +86,9 @@ void engine_journal_members(struct engine *engine, const struct ha_state *state,
 enum status engine_members(struct engine *engine, struct arena *arena, struct ha_state *ret_state,
                            struct error *err)
 {
-    enum status status = ha_await(&engine->ha, arena, ret_state, err);
-
-    if (status == STATUS_OK)
-        engine_journal_members(engine, ret_state, true);
-    return status;
+    TRY(ha_await(&engine->ha, arena, ret_state, err));
+    engine_journal_members(engine, ret_state, true);
+    return STATUS_OK;
 }
 
 /* ---- what the run is told ---- */
@@ -100,7 +99,7 @@ static void on_halted(struct engine *engine, const struct topology_node *node, c
 {
     struct error reason = {0};
 
-    if (!engine->changed || json_object_get(engine->halted, node->name) != NULL)
+    if (engine->stage == STAGE_UNTOUCHED || values_has((struct values){engine->halted}, node->name))
         return; /* the preflight asks by itself */
     json_object_set_new(engine->halted, node->name, json_true());
     owners_halt_reason(node->name, halted, &reason);
@@ -114,13 +113,14 @@ static void on_notification(void *argument, const struct topology_node *node, co
                             const json_t *params)
 {
     struct engine *engine = argument;
+    const char *output = values_text((struct values){params}, "output");
 
     if (strcmp(method, "fault.undone") == 0)
-        injection_notified(engine, node, params);
+        injections_notified(engine, node, REPLY_OF(engine->arena, fault_undone, params));
     else if (strcmp(method, "node.halted") == 0)
         on_halted(engine, node, params);
     else if (strcmp(method, "job.done") == 0)
-        logs_keep_output(engine, node->name, json_text(params, "output", ""));
+        logs_keep_output(engine, node->name, output != NULL ? output : "");
     else if (strcmp(method, "user-load.status") == 0)
         user_loads_notified(engine, node, params);
     else
@@ -155,12 +155,6 @@ static void on_clock(void *argument, const struct topology_node *node, int64_t o
                             (json_int_t) cluster_wall_ahead_ms(engine->cluster, node->name)));
 }
 
-static void on_heartbeat(void *argument, const struct topology_node *node, int64_t took_ns,
-                         int64_t guardian_ns)
-{
-    injection_heartbeat(argument, node, took_ns, guardian_ns);
-}
-
 static void on_ha_event(void *argument, const char *event, const char *node, json_t *details)
 {
     struct engine *engine = argument;
@@ -189,9 +183,10 @@ static void on_progress_tick(void *argument)
 }
 
 /* The first reason stands. */
-void engine_outcome(struct engine *engine, const char *outcome, const struct error *reason)
+void engine_outcome(struct engine *engine, enum run_outcome outcome, const struct error *reason)
 {
-    if (engine->reason.message[0] != '\0')
+    assert(outcome == OUTCOME_REFUSED || outcome == OUTCOME_ABORTED);
+    if (engine_aborted(engine))
         return;
     engine->outcome = outcome;
     engine->reason = *reason;
@@ -200,13 +195,13 @@ void engine_outcome(struct engine *engine, const char *outcome, const struct err
 
 void engine_abort(struct engine *engine, const struct error *reason)
 {
-    engine_outcome(engine, "aborted", reason);
+    engine_outcome(engine, OUTCOME_ABORTED, reason);
     cluster_abort(engine->cluster, reason);
 }
 
 bool engine_aborted(const struct engine *engine)
 {
-    return engine->reason.message[0] != '\0';
+    return engine->outcome != OUTCOME_COMPLETED;
 }
 
 bool engine_hurried(const struct engine *engine)
@@ -216,12 +211,13 @@ bool engine_hurried(const struct engine *engine)
 
 bool engine_completed(const struct engine *engine)
 {
-    return strcmp(engine->outcome, "completed") == 0;
+    return engine->outcome == OUTCOME_COMPLETED;
 }
 
 void engine_leavable(struct engine *engine, bool yes)
 {
-    engine->leavable = yes;
+    assert(engine->stage == (yes ? STAGE_CLEANUP : STAGE_OPTIONAL_CLEANUP));
+    engine->stage = yes ? STAGE_OPTIONAL_CLEANUP : STAGE_CLEANUP;
     if (yes && engine_hurried(engine))
         cluster_unshield(engine->cluster);
     else if (!yes)
@@ -232,7 +228,8 @@ static const char *signal_words(const struct engine *engine)
 {
     if (engine_hurried(engine))
         return "exiting as soon as all faults are undone";
-    return engine->winding_up ? "cleanup is already in progress" : "undoing active faults";
+    return engine->stage >= STAGE_CLEANUP ? "cleanup is already in progress"
+                                          : "undoing active faults";
 }
 
 /* The first ends the run in order; the second gives up all that undoes nothing. */
@@ -242,16 +239,17 @@ static void on_signal(void *argument, int signal)
     struct error reason = {0};
 
     engine->signals++;
+    engine->injector.hurried = engine_hurried(engine);
     error_set(&reason, STATUS_ABORTED, "interrupted by %s",
               signal == SIGINT    ? "SIGINT"
               : signal == SIGTERM ? "SIGTERM"
                                   : "SIGHUP");
     journal_event(engine->journal, EVENT_run_interrupted, json_pack("{s:b}", "died", false));
     journal_note(engine->journal, "%s; %s", reason.message, signal_words(engine));
-    if (engine->changed)
-        engine_outcome(engine, "aborted", &reason);
+    if (engine->stage != STAGE_UNTOUCHED)
+        engine_outcome(engine, OUTCOME_ABORTED, &reason);
     cluster_abort(engine->cluster, &reason);
-    if (engine_hurried(engine) && engine->leavable)
+    if (engine_hurried(engine) && engine->stage == STAGE_OPTIONAL_CLEANUP)
         cluster_unshield(engine->cluster);
 }
 
@@ -325,7 +323,7 @@ struct engine *engine_new(const struct engine_options *options)
     engine->members = json_object();
     engine->fingerprints = json_object();
     engine->halted = json_object();
-    engine->outcome = "completed";
+    engine->outcome = OUTCOME_COMPLETED;
     engine->clean = true;
     engine->progress =
         progress_new(stderr, &(struct progress_options){.scenario = engine->scenario->name,
@@ -348,14 +346,6 @@ struct engine *engine_new(const struct engine_options *options)
 void engine_free(struct engine *engine)
 {
     program_output_keeper((struct program_keeper){0});
-    for (struct injection *injection = engine->injections; injection != NULL;
-         injection = injection->next) {
-        json_decref(injection->params);
-        json_decref(injection->result);
-        json_decref(injection->witness);
-        json_decref(injection->standbys);
-        json_decref(injection->doubted);
-    }
     exercise_free(engine->exercise);
     json_decref(engine->standbys);
     json_decref(engine->members);
@@ -374,10 +364,11 @@ enum status engine_connect(struct engine *engine, struct error *err)
                                       .events = {.notification = on_notification,
                                                  .connection = on_connection,
                                                  .clock = on_clock,
-                                                 .heartbeat = on_heartbeat},
+                                                 .heartbeat = injections_heartbeat},
                                       .argument = engine};
     /* a node that the dead run took away is waited for once it was told to come back */
-    int64_t patience_ms = engine->resumed && engine->changed ? RESUME_MS : CONNECT_MS;
+    int64_t patience_ms =
+        engine->resumed && engine->stage != STAGE_UNTOUCHED ? RESUME_MS : CONNECT_MS;
     enum status status = cluster_new(engine->topology, &options, &engine->cluster, err);
 
     logs_keep_own_output(engine);
@@ -419,27 +410,18 @@ static enum status begin(struct engine *engine, struct error *err)
 {
     expect_duration(engine);
     engine_phase(engine, "preflight");
-    enum status status = fit_topology(engine, err);
-
-    if (status != STATUS_OK)
-        return status;
-    status = engine_connect(engine, err);
+    TRY(fit_topology(engine, err));
+    enum status status = engine_connect(engine, err);
     if (status != STATUS_OK) {
         preflight_refuse(engine, "connect", NULL, err->hint, "%s", err->message);
         return status;
     }
-    status = cluster_wait(engine->cluster, clocks_known, engine, deadline_in_ms(CONNECT_MS), err);
-    if (status == STATUS_OK)
-        status = preflight_run(engine, err);
-    if (status == STATUS_OK)
-        status = fit_settings(engine, err);
-    if (status == STATUS_OK)
-        status = settings_check(engine, err);
-    if (status == STATUS_OK)
-        status = stop_queries_check(engine, err);
-    if (status == STATUS_OK)
-        status = residue_before(engine, err);
-    return status;
+    TRY(cluster_wait(engine->cluster, clocks_known, engine, deadline_in_ms(CONNECT_MS), err));
+    TRY(preflight_run(engine, err));
+    TRY(fit_settings(engine, err));
+    TRY(settings_check(engine, err));
+    TRY(stop_queries_check(engine, err));
+    return residue_before(engine, err);
 }
 
 static enum status work(struct engine *engine, struct error *err)
@@ -448,31 +430,19 @@ static enum status work(struct engine *engine, struct error *err)
     engine_phase(engine, "prepare");
     units_watch(engine);
     samples_begin(engine);
-    enum status status = collect_slots(engine, err);
-
-    if (status == STATUS_OK)
-        status = settings_begin(engine, err);
+    TRY(collect_slots(engine, err));
+    TRY(settings_begin(engine, err));
     /* Before the load: while all of its clients log in, a server answers nobody else in time. A
        driver that routes opens the endpoint here, and the load finds it open. */
-    if (status == STATUS_OK) {
-        status = engine->ha.driver->begin(&engine->ha, err);
-        engine->ha_begun = status == STATUS_OK;
-    }
-    if (status == STATUS_OK)
-        status = load_prepare(engine, engine->first_writer, err);
-    if (status == STATUS_OK) /* with the tables, since no later WAL may reach the archive */
-        status = archive_begin(engine, err);
-    if (status == STATUS_OK)
-        status = load_begin(engine, engine->first_writer, err);
-    if (status == STATUS_OK)
-        status = user_loads_begin(engine, err);
-    if (status == STATUS_OK)
-        status = load_baseline(engine, err);
-    if (status == STATUS_OK)
-        status = user_loads_working(engine, err);
-    if (status == STATUS_OK)
-        status = method_run(engine, err);
-    return status;
+    TRY(engine->ha.driver->begin(&engine->ha, err));
+    engine->ha_begun = true;
+    TRY(load_prepare(engine, engine->first_writer, err));
+    TRY(archive_begin(engine, err)); /* with the tables, since no later WAL may reach the archive */
+    TRY(load_begin(engine, engine->first_writer, err));
+    TRY(user_loads_begin(engine, err));
+    TRY(load_baseline(engine, err));
+    TRY(user_loads_working(engine, err));
+    return method_run(engine, err);
 }
 
 static void conduct(struct engine *engine)
@@ -481,12 +451,13 @@ static void conduct(struct engine *engine)
     enum status status = begin(engine, &error);
 
     if (status != STATUS_OK) {
-        engine_outcome(engine, status == STATUS_ABORTED ? "aborted" : "refused", &error);
+        engine_outcome(engine, status == STATUS_ABORTED ? OUTCOME_ABORTED : OUTCOME_REFUSED,
+                       &error);
     } else {
-        engine->changed = true;
+        engine->stage = STAGE_WORKING;
         stop_queries_begin(engine);
         if (work(engine, &error) != STATUS_OK)
-            engine_outcome(engine, "aborted", &error);
+            engine_outcome(engine, OUTCOME_ABORTED, &error);
         stop_queries_end(engine);
         engine_wind_up(engine);
     }
@@ -535,11 +506,10 @@ bool engine_take_signals(void)
 /* Every fault step that it has was skipped: nothing was sent, nothing failed. */
 static bool all_skipped(const struct engine *engine)
 {
-    for (const struct injection *injection = engine->injections; injection != NULL;
-         injection = injection->next)
-        if (injection->sent || injection->failed)
+    EACH_INJECTION (injection, engine)
+        if (injection->state != INJECTION_SKIPPED)
             return false;
-    return engine->skipped && engine->switchovers == 0 && strcmp(engine->outcome, "completed") == 0;
+    return engine->skipped && engine->switchovers == 0 && engine_completed(engine);
 }
 
 /* A verdict that says more than "could not be done" stands: fail, aborted, not recovered. */
@@ -570,7 +540,6 @@ static enum status run_blocked(const struct engine_options *options,
     engine->journal = NULL;
     int exit_code = engine_report(engine);
     *ret_result = (struct engine_result){.exit_code = exit_code,
-                                         .outcome = engine->outcome,
                                          .interrupted = engine->signals > 0,
                                          .unsupported = engine_unsupported(engine, exit_code),
                                          .unrecoverable = engine->unrecoverable};
@@ -578,7 +547,7 @@ static enum status run_blocked(const struct engine_options *options,
     return STATUS_OK;
 }
 
-/* Before the first event and after the last one a signal waits: it never ends a run unsaid. */
+/* Signals are deferred before the first event and after the last, so that each one is reported. */
 enum status engine_run(const struct engine_options *options, struct engine_result *ret_result,
                        struct error *err)
 {

@@ -39,10 +39,9 @@ struct engine_options {
 /* How a run ended. */
 struct engine_result {
     int exit_code;
-    const char *outcome; /* completed, refused, aborted */
-    bool interrupted;    /* a signal asked for an end, be it during the report: no further run */
-    bool unsupported;    /* nothing was done, only because this cluster cannot do it */
-    bool unrecoverable;  /* nor could it recover: a profile skips it, optional or not */
+    bool interrupted;   /* a signal asked for an end, be it during the report: no further run */
+    bool unsupported;   /* nothing was done, only because this cluster cannot do it */
+    bool unrecoverable; /* nor could it recover: a profile skips it, optional or not */
 };
 
 /*

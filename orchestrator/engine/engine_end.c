@@ -27,7 +27,7 @@ static void recover(struct engine *engine)
     if (recovery_run(engine, &error) == STATUS_OK)
         return;
     journal_note(engine->journal, "recovery: %s", error.message);
-    if (strcmp(engine->outcome, "aborted") == 0)
+    if (engine->outcome == OUTCOME_ABORTED)
         engine->clean = false;
 }
 
@@ -36,7 +36,7 @@ void engine_wind_up(struct engine *engine)
 {
     struct error error = {0};
 
-    engine->winding_up = true;
+    engine->stage = STAGE_CLEANUP;
     cluster_shield(engine->cluster);
     recover(engine);
     if (engine->ha_begun)
@@ -92,8 +92,8 @@ static void close_sessions(struct engine *engine)
 
 static void journal_end(struct engine *engine)
 {
-    json_t *end = json_pack("{s:s, s:b, s:b}", "outcome", engine->outcome, "clean", engine->clean,
-                            "changed", engine->changed);
+    json_t *end = json_pack("{s:s, s:b, s:b}", "outcome", run_outcome_words[engine->outcome],
+                            "clean", engine->clean, "changed", engine->stage != STAGE_UNTOUCHED);
 
     if (engine->refusals > 0 && engine->refusals == engine->refusals_of_scenario)
         json_object_set_new(end, "unsupported", json_true());
@@ -113,8 +113,9 @@ void engine_close(struct engine *engine)
         cluster_shield(engine->cluster);
         close_sessions(engine);
     }
-    if (engine->changed && engine->clean && journal_failure(engine->journal, &error) != STATUS_OK)
-        engine_outcome(engine, "aborted", &error);
+    if (engine->stage != STAGE_UNTOUCHED && engine->clean &&
+        journal_failure(engine->journal, &error) != STATUS_OK)
+        engine_outcome(engine, OUTCOME_ABORTED, &error);
     journal_end(engine);
     progress_end(engine->progress);
     journal_leave_loop(engine->journal);
@@ -128,9 +129,9 @@ static int code_of(const struct engine *engine)
 {
     if (!engine->clean)
         return EXIT_NOT_RECOVERED;
-    if (strcmp(engine->outcome, "refused") == 0)
+    if (engine->outcome == OUTCOME_REFUSED)
         return EXIT_REFUSED;
-    return strcmp(engine->outcome, "aborted") == 0 ? EXIT_ABORTED : EXIT_PASS;
+    return engine->outcome == OUTCOME_ABORTED ? EXIT_ABORTED : EXIT_PASS;
 }
 
 /* The engine may know more than a journal that could not be written to its end. */
@@ -159,7 +160,8 @@ int engine_report(const struct engine *engine)
     /* a refusal by the preflight has been printed with its hint already */
     if (engine->reason.message[0] != '\0' &&
         strcmp(engine->reason.message, engine->refusal.message) != 0) {
-        fprintf(stderr, "ordeal: %s: %s\n", engine->outcome, engine->reason.message);
+        fprintf(stderr, "ordeal: %s: %s\n", run_outcome_words[engine->outcome],
+                engine->reason.message);
         if (engine->reason.hint[0] != '\0')
             fprintf(stderr, "  hint: %s\n", engine->reason.hint);
     }

@@ -96,13 +96,12 @@ static bool all_ended(const struct engine *engine)
 
 /* ---- watching ---- */
 
-static size_t count_bitten(const struct engine *engine)
+static size_t count_injected(const struct engine *engine)
 {
     size_t count = 0;
 
-    for (const struct injection *injection = engine->injections; injection != NULL;
-         injection = injection->next)
-        count += injection->result != NULL || injection->booting;
+    EACH_INJECTION (injection, engine)
+        count += injection->result != NULL || injection->state == INJECTION_REBOOTING;
     return count;
 }
 
@@ -126,7 +125,7 @@ static void survey_again(void *argument)
     if (engine->surveying)
         return;
     engine->surveying = true;
-    engine->faults_before_survey = count_bitten(engine);
+    engine->faults_before_survey = count_injected(engine);
     survey_start(engine->cluster, engine->topology, SURVEY_MS, on_survey, engine);
 }
 
@@ -146,8 +145,7 @@ static void unwatch(struct engine *engine)
     stop_probes_end(engine);
     for (size_t i = 0; i < engine->scenario->step_count; i++) {
         loop_remove(loop, engine->steps[i].timer);
-        if (engine->steps[i].state != STEP_ENDED)
-            engine->steps[i].state = STEP_ENDED; /* callbacks that still come do nothing */
+        engine->steps[i].state = STEP_ENDED; /* callbacks that still come do nothing */
     }
 }
 
@@ -172,46 +170,34 @@ static enum status attend(struct engine *engine, char last[1024], struct error *
 
 static bool expects_failover(const struct engine *engine)
 {
-    for (size_t i = 0; i < engine->scenario->step_count; i++) {
-        const char *expected = engine->steps[i].step->expect_failover;
-
-        if (!engine->steps[i].declined && expected != NULL && strcmp(expected, "yes") == 0)
+    for (size_t i = 0; i < engine->scenario->step_count; i++)
+        if (!engine->steps[i].declined && engine->steps[i].step->expect.failover == FAILOVER_YES)
             return true;
-    }
     return false;
 }
 
 /* The last one that is expected is waited for, when something was injected that could cause it. */
 static bool failover_pending(const struct engine *engine)
 {
-    return expects_failover(engine) && count_bitten(engine) + engine->switchovers > 0 &&
+    return expects_failover(engine) && count_injected(engine) + engine->switchovers > 0 &&
            !load_moved(engine);
-}
-
-static enum status turn(struct engine *engine, char last[1024], struct error *err)
-{
-    enum status status = attend(engine, last, err);
-
-    if (status == STATUS_OK)
-        status = cluster_pause(engine->cluster, ATTEND_MS, err);
-    if (status == STATUS_OK && engine->failed.code != STATUS_OK) {
-        *err = engine->failed;
-        status = engine->failed.code;
-    }
-    if (status == STATUS_OK)
-        status = journal_failure(engine->journal, err);
-    return status;
 }
 
 static enum status turn_until(struct engine *engine, bool (*over)(const struct engine *engine),
                               int64_t deadline_ns, struct error *err)
 {
     char last[1024] = "";
-    enum status status = STATUS_OK;
 
-    while (status == STATUS_OK && !over(engine) && !deadline_passed(deadline_ns))
-        status = turn(engine, last, err);
-    return status;
+    while (!over(engine) && !deadline_passed(deadline_ns)) {
+        TRY(attend(engine, last, err));
+        TRY(cluster_pause(engine->cluster, ATTEND_MS, err));
+        if (engine->failed.code != STATUS_OK) {
+            *err = engine->failed;
+            return err->code;
+        }
+        TRY(journal_failure(engine->journal, err));
+    }
+    return STATUS_OK;
 }
 
 /* writes: return. Acknowledgements that were under way at the fault do not count. */
@@ -220,7 +206,7 @@ static bool return_pending(const struct engine *engine)
     for (size_t i = 0; i < engine->scenario->step_count; i++) {
         const struct step_run *run = &engine->steps[i];
 
-        if (run->effective_ns != 0 && strcmp(run->step->expect_writes, "return") == 0 &&
+        if (run->effective_ns != 0 && run->step->expect.writes == WRITES_RETURN &&
             load_last_ack_ns(engine) < run->effective_ns + UNDER_WAY_MS * NS_PER_MS)
             return true;
     }
@@ -255,20 +241,14 @@ static int64_t failover_deadline_ns(const struct engine *engine)
 
 static enum status attend_steps(struct engine *engine, struct error *err)
 {
-    enum status status = turn_until(engine, all_ended, INT64_MAX, err);
-
-    if (status == STATUS_OK) {
-        progress_activity(engine->progress, "waiting for failover");
-        status = turn_until(engine, failover_done, failover_deadline_ns(engine), err);
-    }
-    if (status == STATUS_OK && failover_pending(engine))
+    TRY(turn_until(engine, all_ended, INT64_MAX, err));
+    progress_activity(engine->progress, "waiting for failover");
+    TRY(turn_until(engine, failover_done, failover_deadline_ns(engine), err));
+    if (failover_pending(engine))
         journal_note(engine->journal, "the expected failover was not seen within %" PRId64 " ms",
                      engine->limits.failover_ms);
-    if (status == STATUS_OK) {
-        progress_activity(engine->progress, "settling");
-        status = turn_until(engine, never, deadline_in_ms(engine->scenario->settle_ms), err);
-    }
-    return status;
+    progress_activity(engine->progress, "settling");
+    return turn_until(engine, never, deadline_in_ms(engine->scenario->settle_ms), err);
 }
 
 int64_t method_planned_ms(const struct engine *engine)
@@ -305,53 +285,46 @@ static enum status await_operator(struct engine *engine, struct error *err)
 {
     struct load_mark older = load_mark(engine), newer = older;
     int64_t length_ms = engine->scenario->baseline_ms;
-    enum status status = STATUS_OK;
 
     exercise_ask(engine->exercise);
     watch(engine);
-    while (status == STATUS_OK && !exercise_may_start(engine)) {
-        status = turn_until(engine, exercise_may_start, deadline_in_ms(length_ms), err);
+    while (!exercise_may_start(engine)) {
+        TRY(turn_until(engine, exercise_may_start, deadline_in_ms(length_ms), err));
         if (!exercise_may_start(engine)) {
             older = newer;
             newer = load_mark(engine);
         }
     }
-    if (status == STATUS_OK && older.at_ns != newer.at_ns)
+    if (older.at_ns != newer.at_ns)
         load_journal_baseline(engine, older);
-    return status;
+    return STATUS_OK;
 }
 
-static enum status start_steps(struct engine *engine, struct error *err)
+static enum status run_steps(struct engine *engine, struct error *err)
 {
     struct ha_state *state = arena_alloc(engine->arena, sizeof *state);
-    enum status status = hold_back(engine, err);
 
-    if (status == STATUS_OK)
-        status = engine_members(engine, engine->arena, state, err);
-    if (status != STATUS_OK)
-        return status;
+    if (engine->exercise != NULL)
+        TRY(await_operator(engine, err));
+    TRY(hold_back(engine, err));
+    TRY(engine_members(engine, engine->arena, state, err));
     engine->at_start = state;
     engine_phase(engine, "method");
     if (engine->exercise != NULL) {
         exercise_start(engine->exercise);
-        return STATUS_OK;
+    } else {
+        engine->method_ns = deadline_in_ms(engine->options->delay_ms);
+        steps_advance(engine);
+        watch(engine);
     }
-    engine->method_ns = deadline_in_ms(engine->options->delay_ms);
-    steps_advance(engine);
-    watch(engine);
-    return STATUS_OK;
+    return attend_steps(engine, err);
 }
 
 enum status method_run(struct engine *engine, struct error *err)
 {
     make_steps(engine);
     connections_begin(engine);
-    enum status status = engine->exercise != NULL ? await_operator(engine, err) : STATUS_OK;
-
-    if (status == STATUS_OK)
-        status = start_steps(engine, err);
-    if (status == STATUS_OK)
-        status = attend_steps(engine, err);
+    enum status status = run_steps(engine, err);
     unwatch(engine);
     return status;
 }

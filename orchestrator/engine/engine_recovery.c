@@ -23,12 +23,27 @@ static void say(void *argument, const char *line)
     progress_say(argument, line);
 }
 
-struct boots *engine_boots(struct engine *engine)
+static void on_boot_awaited(void *argument, bool waiting)
 {
-    if (engine->boots == NULL)
-        engine->boots =
-            boots_new(engine->arena, engine->cluster, engine->topology, say, engine->progress);
-    return engine->boots;
+    struct engine *engine = argument;
+
+    engine->recovery.booted = true;
+    engine_leavable(engine, waiting);
+}
+
+const struct injector *engine_injector(struct engine *engine)
+{
+    if (engine->injector.boots == NULL)
+        engine->injector =
+            (struct injector){.arena = engine->arena,
+                              .cluster = engine->cluster,
+                              .topology = engine->topology,
+                              .boots = boots_new(engine->arena, engine->cluster, engine->topology,
+                                                 say, engine->progress),
+                              .hurried = engine_hurried(engine),
+                              .awaits_boot = on_boot_awaited,
+                              .argument = engine};
+    return &engine->injector;
 }
 
 /*
@@ -54,7 +69,7 @@ static void power_on_silent(struct engine *engine)
         if (cluster_call(engine->cluster, power->name, "power", params, POWER_MS, NULL, &error) !=
             STATUS_OK)
             journal_note(engine->journal, "could not power on %s: %s", node->name, error.message);
-        boots_begin(engine_boots(engine), node);
+        boots_begin(engine_injector(engine)->boots, node);
     }
 }
 
@@ -63,23 +78,22 @@ static void recover_nodes(struct engine *engine)
 {
     for (size_t i = 0; i < engine->topology->node_count; i++) {
         const char *name = engine->topology->nodes[i].name;
-        json_t *result = NULL;
+        const struct recover_reply *reply;
         struct error error = {0};
 
         if (!cluster_connected(engine->cluster, name))
             continue;
-        if (cluster_call(engine->cluster, name, "recover", engine_params(engine), UNDO_MS, &result,
-                         &error) != STATUS_OK)
+        if (CLUSTER_CALL(engine->arena, engine->cluster, name, recover, engine_params(engine),
+                         UNDO_MS, &reply, &error) != STATUS_OK) {
             journal_note(engine->journal, "could not undo the faults on %s: %s", name,
                          error.message);
-        for (size_t j = 0; j < json_array_size(json_object_get(result, "failed")); j++) {
-            const json_t *failed = json_array_get(json_object_get(result, "failed"), j);
-
-            engine->clean = false;
-            journal_note(engine->journal, "could not undo fault %s on %s: %s",
-                         json_text(failed, "uid", "?"), name, json_text(failed, "message", ""));
+            continue;
         }
-        json_decref(result);
+        EACH (failed, reply->failed) {
+            engine->clean = false;
+            journal_note(engine->journal, "could not undo fault %s on %s: %s", failed->uid, name,
+                         failed->message);
+        }
     }
 }
 
@@ -189,10 +203,8 @@ static enum status confirm(struct engine *engine, int64_t began_ns, const struct
         struct ha_state state;
         struct error why = {0};
         int64_t looked_ns = clock_boot_ns();
-        enum status status = engine->ha.driver->state(&engine->ha, arena, &state, err);
 
-        if (status != STATUS_OK)
-            return status;
+        TRY(engine->ha.driver->state(&engine->ha, arena, &state, err));
         keep_primary(engine, &state);
         bool recovered = is_recovered(engine, &state, &why);
         if (recovered && overdue != NULL) {
@@ -216,9 +228,7 @@ static enum status confirm(struct engine *engine, int64_t began_ns, const struct
                                     ha_awaits_answer(&state) ? "" : engine->ha.driver->whose));
             return error_set(err, STATUS_TIMEOUT, "the cluster has not recovered: %s", why.message);
         }
-        status = cluster_pause(engine->cluster, LOOK_MS, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(cluster_pause(engine->cluster, LOOK_MS, err));
     }
 }
 
@@ -250,7 +260,7 @@ void recovery_reach_nodes(struct engine *engine)
 
     power_on_silent(engine);
     engine_leavable(engine, true);
-    if (boots_await(engine_boots(engine), NULL, &error) != STATUS_OK)
+    if (boots_await(engine_injector(engine)->boots, NULL, &error) != STATUS_OK)
         journal_note(engine->journal, "%s", error.message);
     engine_leavable(engine, false);
 }
@@ -268,10 +278,8 @@ static int64_t undo_everything(struct engine *engine)
 {
     int64_t began_ns = clock_boot_ns();
     bool booting = !all_connected(engine);
-    struct error error = {0};
 
-    if (injections_undo_all(engine, &error) != STATUS_OK)
-        engine->clean = false;
+    injections_undo_all(engine);
     switchovers_end(engine);
     booting = booting || engine->recovery.booted || !all_connected(engine);
     units_release(engine, NULL);
@@ -286,9 +294,8 @@ static int64_t undo_everything(struct engine *engine)
 int64_t recovery_load_ms(const struct scenario *scenario)
 {
     const json_t *checks = scenario->checks;
-    bool percentiles =
-        json_object_get(json_object_get(checks, "failover-time"), "brownout-max") != NULL ||
-        check_needing(checks, CHECK_NEEDS_LONG_LOAD) != NULL;
+    bool percentiles = values_has((struct values){checks}, "failover-time.brownout-max") ||
+                       check_needing(checks, CHECK_NEEDS_LONG_LOAD) != NULL;
 
     return percentiles ? BROWNOUT_LOAD_MS : AFTER_LOAD_MS;
 }
@@ -296,7 +303,7 @@ int64_t recovery_load_ms(const struct scenario *scenario)
 /* A run that was aborted measures nothing more on the cluster that is back. */
 static enum status load_the_recovered(struct engine *engine, struct error *err)
 {
-    if (!engine_completed(engine) || engine->load_count == 0 || !engine->loads[0].running)
+    if (engine_aborted(engine) || engine->load_count == 0 || !engine->loads[0].running)
         return STATUS_OK;
     enum status status = cluster_pause(engine->cluster, recovery_load_ms(engine->scenario), err);
     journal_event(engine->journal, EVENT_calm_end, json_object());
@@ -325,11 +332,11 @@ enum status recovery_run(struct engine *engine, struct error *err)
 
     engine_phase(engine, "recovery");
     int64_t began_ns = undo_everything(engine);
-    if (!engine_completed(engine)) /* nothing more is measured, and they may slow the recovery */
+    if (engine_aborted(engine)) /* nothing more is measured, and they may slow the recovery */
         user_loads_end(engine);
     enum status status = come_back(engine, began_ns, err);
     units_end(engine);
-    injections_end_boots(engine);
+    injections_end(engine);
     user_loads_end(engine);
     if (load_end(engine, &error) != STATUS_OK)
         journal_note(engine->journal, "%s", error.message);

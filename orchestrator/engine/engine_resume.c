@@ -64,14 +64,15 @@ static void be_that_run(struct engine *engine, const struct record *record)
     snprintf(engine->run, sizeof engine->run, "%s", record->start->run);
     snprintf(engine->prefix, sizeof engine->prefix, "%s", record->start->prefix);
     engine->resumed = true;
-    engine->changed = engine->prepared = had_phase(record, PHASE_PREPARE);
+    engine->prepared = had_phase(record, PHASE_PREPARE);
+    engine->stage = engine->prepared ? STAGE_WORKING : STAGE_UNTOUCHED;
     for (size_t i = 0; i < engine->load_count; i++)
         engine->loads[i].running = loaded;
     RECORD_EACH (record, preflight, found)
         if (strcmp(found->finding, FINDING_ASYNCHRONOUS) == 0)
             preflight_accept_asynchronous(engine);
     user_loads_resume(engine, record);
-    if (engine->changed)
+    if (engine->prepared)
         read_fingerprints(engine);
 }
 
@@ -110,95 +111,41 @@ bool engine_may_be_active(const struct record *record, const char *uid)
     return true;
 }
 
-/* The node whose agent holds the record of a fault. */
-static const char *agent_of(const struct engine *engine, const struct event_fault_inject *event)
+static void journal_outcome(struct engine *engine, const struct event_fault_inject *sent,
+                            enum event_kind kind, json_t *members)
 {
-    const struct fault *fault = fault_find(event->fault);
-    const struct topology_node *power = topology_first(engine->topology, ROLE_POWER);
+    json_t *event = json_pack("{s:s, s:s, s:s, s:s}", "uid", sent->uid, "step", sent->step, "fault",
+                              sent->fault, "node", sent->node);
 
-    if (fault != NULL && fault->executor == EXECUTE_POWER && power != NULL)
-        return power->name;
-    return event->node;
+    json_object_update(event, members);
+    json_decref(members);
+    journal_event(engine->journal, kind, event);
 }
 
-static json_t *same_fault(const struct event_fault_inject *event)
+/* Undoes the fault, unless its agent is away and may still be waited for. */
+static bool settle_fault(struct engine *engine, const struct record *record,
+                         const struct event_fault_inject *sent, bool last_chance)
 {
-    return json_pack("{s:s, s:s, s:s, s:s}", "uid", event->uid, "step", event->step, "fault",
-                     event->fault, "node", event->node);
-}
+    const struct topology_node *node = topology_node(engine->topology, sent->node);
 
-static void journal_undone(struct engine *engine, const struct event_fault_inject *event,
-                           const char *agent, const json_t *result)
-{
-    json_t *undone = same_fault(event);
-
-    json_object_set_new(undone, "clock", json_string(agent));
-    json_object_set_new(undone, "undone_ns", json_integer(json_number(result, "undone_ns", 0)));
-    json_object_set_new(undone, "by", json_string(json_text(result, "by", "unknown")));
-    json_object_set_new(undone, "state", json_string(json_text(result, "state", "unknown")));
-    json_object_set_new(undone, "text", json_string(json_text(result, "text", "")));
-    journal_event(engine->journal, EVENT_fault_undone, undone);
-}
-
-/* It never came to a record: nothing was done. */
-static void journal_failed(struct engine *engine, const struct event_fault_inject *event,
-                           const struct error *error)
-{
-    json_t *failed = same_fault(event);
-
-    json_object_set_new(failed, "error", json_from_error(error));
-    journal_event(engine->journal, EVENT_fault_failed, failed);
-}
-
-static void ask_about(struct engine *engine, const struct record *record,
-                      const struct event_fault_inject *event)
-{
-    const char *uid = event->uid;
-    const char *agent = agent_of(engine, event);
-    OWNED_JSON json_t *params = engine_params(engine), *result = NULL;
-    struct error error = {0};
-
-    json_object_set_new(params, "uid", json_string(uid));
-    const struct topology_node *node = topology_node(engine->topology, event->node);
-    bool by_power = node != NULL && strcmp(agent, node->name) != 0;
-    enum status status;
-    if (by_power)
-        boots_begin(engine_boots(engine), node);
-    do
-        status = cluster_call(engine->cluster, agent, "fault.undo", json_incref(params), UNDO_MS,
-                              &result, &error);
-    while (by_power && !engine_hurried(engine) &&
-           boots_delay_undo(engine_boots(engine), node, status, &error));
-    if (status == STATUS_OK) {
-        journal_undone(engine, event, agent, result);
-    } else if (status == STATUS_NOT_FOUND) {
-        if (!has_failed(record, uid))
-            journal_failed(engine, event, &error);
-    } else {
-        journal_note(engine->journal, "could not undo %s on %s: %s", uid, agent, error.message);
+    if (node == NULL) {
+        journal_note(engine->journal, "could not undo %s: the topology has no node %s", sent->uid,
+                     sent->node);
         engine->clean = false;
+        return true;
     }
-}
-
-/* Of the nodes that answer, or of those that did not; true when there are others. */
-static bool settle_those(struct engine *engine, const struct record *record, json_t *asked,
-                         bool last)
-{
-    bool others = false;
-
-    RECORD_EACH (record, fault_inject, event) {
-        const char *uid = event->uid;
-
-        if (!engine_may_be_active(record, uid) || json_object_get(asked, uid) != NULL)
-            continue;
-        if (!last && !cluster_connected(engine->cluster, agent_of(engine, event))) {
-            others = true;
-            continue;
-        }
-        json_object_set_new(asked, uid, json_true());
-        ask_about(engine, record, event);
-    }
-    return others;
+    struct injection *injection = injection_new(engine_injector(engine), fault_find(sent->fault),
+                                                sent->uid, node, json_object(), sent->hold_ms);
+    if (!last_chance && !cluster_connected(engine->cluster, injection->agent->name))
+        return false;
+    injection->state = INJECTION_UNCERTAIN;
+    engine_undo(engine, injection);
+    if (injection->state == INJECTION_UNDONE)
+        journal_outcome(engine, sent, EVENT_fault_undone, injection_undone_json(injection));
+    if (injection->state == INJECTION_NOT_BEGUN && !has_failed(record, sent->uid))
+        journal_outcome(engine, sent, EVENT_fault_failed,
+                        json_pack("{s:o}", "error", json_from_error(&injection->error)));
+    return true;
 }
 
 /*
@@ -207,12 +154,16 @@ static bool settle_those(struct engine *engine, const struct record *record, jso
  */
 static void settle_faults(struct engine *engine, const struct record *record)
 {
-    OWNED_JSON json_t *asked = json_object();
+    OWNED_JSON json_t *postponed = json_object();
 
-    if (!settle_those(engine, record, asked, false))
-        return;
-    recovery_reach_nodes(engine);
-    settle_those(engine, record, asked, true);
+    RECORD_EACH (record, fault_inject, sent)
+        if (engine_may_be_active(record, sent->uid) && !settle_fault(engine, record, sent, false))
+            json_object_set_new(postponed, sent->uid, json_true());
+    if (json_object_size(postponed) > 0)
+        recovery_reach_nodes(engine);
+    RECORD_EACH (record, fault_inject, sent)
+        if (json_object_del(postponed, sent->uid) == 0)
+            settle_fault(engine, record, sent, true);
 }
 
 /* ---- its HA manager ---- */
@@ -240,11 +191,11 @@ static void settle(struct engine *engine, const struct record *record)
     if (engine_connect(engine, &error) != STATUS_OK) {
         journal_note(engine->journal, "%s", error.message);
         /* a node that the run took away comes back with the recovery, and is audited after it */
-        engine->clean = engine->cluster != NULL && engine->changed;
+        engine->clean = engine->cluster != NULL && engine->prepared;
     }
-    if (engine->cluster == NULL || !engine->changed)
+    if (engine->cluster == NULL || !engine->prepared)
         return;
-    engine->winding_up = true;
+    engine->stage = STAGE_CLEANUP;
     cluster_shield(engine->cluster);
     settle_faults(engine, record);
     recovery_reach_nodes(engine);
@@ -275,7 +226,7 @@ static enum status resume_recorded(const struct engine_options *options,
     }
     be_that_run(engine, record);
     error_set(&reason, STATUS_ABORTED, "the orchestrator died; `ordeal recover` finished the run");
-    engine_outcome(engine, "aborted", &reason);
+    engine_outcome(engine, OUTCOME_ABORTED, &reason);
     journal_event(engine->journal, EVENT_run_interrupted, json_pack("{s:b}", "died", true));
     journal_note(engine->journal, "`ordeal recover` continues the run from here");
     settle(engine, record);
@@ -283,7 +234,6 @@ static enum status resume_recorded(const struct engine_options *options,
     journal_close(engine->journal);
     engine->journal = NULL;
     *ret_result = (struct engine_result){.exit_code = engine_report(engine),
-                                         .outcome = engine->outcome,
                                          .interrupted = engine->signals > 0};
     engine_free(engine);
     return STATUS_OK;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Insides of a run, shared by the files engine*.c, preflight.c, step.c and injection.c. Nobody else
- * includes this but the test of these insides.
+ * Insides of a run, shared by the files engine*.c, step*.c, preflight.c and control/, and by
+ * their tests.
  */
 #ifndef ORDEAL_ORCHESTRATOR_ENGINE_STATE_H
 #define ORDEAL_ORCHESTRATOR_ENGINE_STATE_H
@@ -17,16 +17,18 @@
 #include "orchestrator/record/journal.h"
 #include "orchestrator/scenario/owners.h"
 #include "orchestrator/scenario/survey.h"
-#include "topologies/cluster/boots.h"
 #include "topologies/ha/ha.h"
 
-struct facts;
 struct record;
 
-enum { LOAD_SAMPLES = 16, STATE_MS = 3000, UNDO_MS = 60000, POWER_MS = 90000 };
+enum { LOAD_SAMPLES = 16, STATE_MS = 3000, POWER_MS = 90000 };
 
-struct open_stop {
-    int64_t false_since_ns; /* 0: it holds */
+/* What a signal does depends on this. */
+enum engine_stage {
+    STAGE_UNTOUCHED, /* no node was changed */
+    STAGE_WORKING,
+    STAGE_CLEANUP,         /* nothing stops it */
+    STAGE_OPTIONAL_CLEANUP /* a part that undoes nothing, and that a second signal cuts short */
 };
 
 struct engine {
@@ -61,7 +63,7 @@ struct engine {
         json_t *rebuilds;          /* for each member that did not recover: how to rebuild it */
     } recovery;
 
-    struct boots *boots;      /* see engine_boots() */
+    struct injector injector; /* see engine_injector() */
     struct node_units *units; /* for each node; NULL before units_watch() */
     loop_handle units_timer;
 
@@ -69,7 +71,8 @@ struct engine {
     struct connections_poll *connections_polls;
 
     struct step_run *steps;
-    struct injection *injections;
+    struct injection *injections;    /* of the steps */
+    struct injection *settings;      /* of --set, one for each database node */
     int64_t method_ns;               /* start of the method, 0 before */
     const struct ha_state *at_start; /* the roles then; NULL before */
     bool surveying;
@@ -88,16 +91,14 @@ struct engine {
 
     json_t *fingerprints; /* before, per node */
     json_t *halted;       /* names of nodes whose lever was pulled during the run */
-    const char *outcome;
+    enum engine_stage stage;
+    enum run_outcome outcome;
     struct error reason;  /* why refused or aborted */
     struct error refusal; /* the first finding of the preflight that refuses the run */
     size_t refusals, refusals_of_scenario; /* the latter would not hold for other scenarios */
     bool asynchronous;                     /* a certifying run found the replication so */
     int signals;        /* that asked for an end: after the second nothing but undoing goes on */
     bool resumed;       /* the end of a run whose orchestrator died: its clocks are not ours */
-    bool winding_up;    /* undoing has begun: nothing stops it any more */
-    bool leavable;      /* a part of the winding up that undoes nothing */
-    bool changed;       /* something on a node was changed */
     bool clean;         /* every node confirmed */
     bool refused_lack;  /* only for what the topology or its HA driver lacks */
     bool unrecoverable; /* refused because the cluster could not recover from the scenario */
@@ -112,7 +113,7 @@ struct engine *engine_new(const struct engine_options *options);
 void engine_free(struct engine *engine);
 /* Dials every node, heeds signals; STATUS_OK when all of them answer. */
 MUST_CHECK enum status engine_connect(struct engine *engine, struct error *err);
-void engine_outcome(struct engine *engine, const char *outcome, const struct error *reason);
+void engine_outcome(struct engine *engine, enum run_outcome outcome, const struct error *reason);
 /* From a callback: ends the run as aborted. The first reason counts. */
 void engine_abort(struct engine *engine, const struct error *reason);
 bool engine_aborted(const struct engine *engine);
@@ -127,8 +128,8 @@ int64_t engine_data_limit_ms(const struct engine *engine, int64_t base_ms);
 /* {"run": ...}, for methods that change a node. */
 json_t *engine_params(const struct engine *engine);
 bool engine_hurried(const struct engine *engine);   /* by a second signal: undo, and nothing else */
-bool engine_completed(const struct engine *engine); /* nobody ended it before its end so far */
-/* The parts of the winding up that a second signal cuts short begin and end here. */
+bool engine_completed(const struct engine *engine); /* neither refused nor aborted so far */
+/* Enters or leaves STAGE_OPTIONAL_CLEANUP. */
 void engine_leavable(struct engine *engine, bool yes);
 /* A step or a full disk ends the method; the first reason counts. */
 void engine_fail(struct engine *engine, const struct error *reason);
@@ -162,12 +163,11 @@ void steps_ha_event(struct engine *engine, enum event_kind event); /* starts tho
 MUST_CHECK enum status recovery_run(struct engine *engine, struct error *err);
 /* How long the workload goes on after the cluster has recovered. */
 int64_t recovery_load_ms(const struct scenario *scenario);
-struct boots *engine_boots(struct engine *engine);
+const struct injector *engine_injector(struct engine *engine);
 void recovery_reach_nodes(struct engine *engine); /* powered on where they are silent */
 
 /* ---- engine_settings.c: what options->settings asks for, if anything ---- */
-MUST_CHECK enum status settings_check(struct engine *engine,
-                                      struct error *err); /* changes nothing */
+MUST_CHECK enum status settings_check(struct engine *engine, struct error *err);
 MUST_CHECK enum status settings_begin(struct engine *engine, struct error *err);
 void settings_end(struct engine *engine);
 

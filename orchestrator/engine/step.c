@@ -3,7 +3,7 @@
  * One step of a method: begins when its time has come, resolves its targets by a fresh look at the
  * cluster, acts, ends. Everything runs in callbacks of the loop.
  */
-#include <string.h>
+#include <assert.h>
 #include <sys/param.h>
 
 #include "lib/base/owned.h"
@@ -78,8 +78,9 @@ static void schedule_all(const struct step_run *run, const struct target_nodes *
 }
 
 /* The step's own nodes, and those on which a fault of another step is active or on its way. */
-static const char *expected_writes(const struct step_run *run, const struct target_nodes *nodes,
-                                   const struct ha_state *state)
+static enum expect_writes expected_writes(const struct step_run *run,
+                                          const struct target_nodes *nodes,
+                                          const struct ha_state *state)
 {
     const struct engine *engine = run->engine;
     struct target_nodes taken = {.nodes =
@@ -87,18 +88,18 @@ static const char *expected_writes(const struct step_run *run, const struct targ
                                                  sizeof(struct topology_node *))};
 
     if (nodes == NULL)
-        return "any";
+        return WRITES_ANY;
     for (size_t i = 0; i < nodes->count; i++)
         taken.nodes[taken.count++] = nodes->nodes[i];
     bool certain = true;
-    for (const struct injection *other = engine->injections; other != NULL; other = other->next) {
+    EACH_INJECTION (other, engine) {
         if (other->over || target_includes(&taken, other->node))
             continue;
         taken.nodes[taken.count++] = other->node;
         certain = certain && outlook_stops_replication(other->run->step);
     }
-    const char *writes = outlook_writes(run->step, &engine->ha, state, &taken);
-    return !certain && strcmp(writes, "stall") == 0 ? "any" : writes;
+    enum expect_writes writes = outlook_writes(run->step, &engine->ha, state, &taken);
+    return !certain && writes == WRITES_STALL ? WRITES_ANY : writes;
 }
 
 /* The survey for a step does not ask the HA manager, so its settings are those of the start. */
@@ -123,7 +124,7 @@ static json_t *blast_radius_json(const struct step_run *run, const struct target
         faults[count] = (struct active_fault){
             nodes->nodes[count],
             outlook_impact_on(run->step, engine->topology, nodes->nodes[count]), params};
-    for (const struct injection *other = engine->injections; other != NULL; other = other->next) {
+    EACH_INJECTION (other, engine) {
         if (other->over)
             continue;
         faults = arena_grow(arena, faults, count, count + 1, sizeof *faults);
@@ -161,9 +162,10 @@ static void journal_begin(struct step_run *run, const struct target_nodes *nodes
         json_object_set_new(event, "blast_radius", blast_radius_json(run, nodes, params, state));
     if (is_relative(run))
         json_object_set_new(event, "relative", json_true());
-    if (strcmp(run->step->expect_writes, "auto") == 0)
-        json_object_set_new(event, "expect",
-                            json_pack("{s:s}", "writes", expected_writes(run, nodes, state)));
+    if (run->step->expect.writes == WRITES_AUTO)
+        json_object_set_new(
+            event, "expect",
+            json_pack("{s:s}", "writes", expect_writes_words[expected_writes(run, nodes, state)]));
     journal_event(run->engine->journal, EVENT_step_start, event);
 }
 
@@ -211,7 +213,7 @@ static void fail_step(struct step_run *run, const struct error *error)
 /* With the manager's daemon hung, nothing restarts PostgreSQL: the node is as good as lost. */
 static bool manager_hangs(const struct engine *engine, const struct topology_node *node)
 {
-    for (const struct injection *other = engine->injections; other != NULL; other = other->next)
+    EACH_INJECTION (other, engine)
         if (other->node == node && !other->over &&
             outlook_failure(other->run->step, other->params, engine->topology, node) ==
                 FAILURE_MANAGER)
@@ -267,8 +269,7 @@ static void inject_all(struct step_run *run, const struct target_nodes *nodes, j
         json_object_set_new(params, "process", json_string(process));
     run->unused = usage_lack(target, scope, nodes);
     /* with another member down, any member may decide the quorum */
-    for (const struct injection *other = run->engine->injections; other != NULL;
-         other = other->next)
+    EACH_INJECTION (other, run->engine)
         if (!other->over && (other->node->roles & nodes->nodes[0]->roles & ROLE_DCS) != 0 &&
             (outlook_impact(run->step) & outlook_impact(other->run->step) & IMPACT_DCS) != 0)
             run->unused = NULL;
@@ -372,7 +373,7 @@ static void survey_soon(struct step_run *run)
 /* `nodes`: its targets, or NULL if it has none yet. A step that overlaps another keeps its time. */
 static bool awaits_boot(struct step_run *run, const struct target_nodes *nodes)
 {
-    const struct boots *boots = engine_boots(run->engine);
+    const struct boots *boots = engine_injector(run->engine)->boots;
     bool booting = nodes == NULL && boots_pending(boots, NULL);
 
     for (size_t i = 0; nodes != NULL && i < nodes->count; i++)
@@ -448,8 +449,7 @@ static void on_pause_over(void *argument)
 /* Else one fault after the other would take every member down. */
 static void release_earlier_units(const struct step_run *run)
 {
-    for (const struct injection *other = run->engine->injections; other != NULL;
-         other = other->next)
+    EACH_INJECTION (other, run->engine)
         if (other->over && run->step->timing != STEP_AT_STEP)
             units_release(run->engine, other->node);
 }
@@ -460,6 +460,7 @@ void step_begin(void *argument)
     struct engine *engine = run->engine;
     const char *lack = outlook_lack(run->step, engine->topology, engine->ha.driver);
 
+    assert(run->state == STEP_SCHEDULED);
     run->state = STEP_RUNNING;
     run->started_ns = clock_boot_ns();
     if (run->step->kind == STEP_POWER || run->step->kind == STEP_PAUSE)

@@ -3,8 +3,6 @@
  * A planned switchover, requested from the HA manager. It is journaled like a one-shot fault, so
  * that the checks accept it as the cause of an outage and of a failover.
  */
-#include <string.h>
-
 #include "lib/data/json.h"
 #include "orchestrator/engine/engine_state.h"
 
@@ -58,18 +56,16 @@ enum status switchover_start(struct step_run *run, const struct topology_node *t
     struct engine *engine = run->engine;
     struct switchover *switchover = arena_alloc(engine->arena, sizeof *switchover);
     int64_t error_ns;
-    enum status status = cluster_clock(engine->cluster, engine->loads[0].node->name,
-                                       &switchover->offset_ns, &error_ns, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(cluster_clock(engine->cluster, engine->loads[0].node->name, &switchover->offset_ns,
+                      &error_ns, err));
     switchover->run = run;
     switchover->from = state->primary;
     switchover->uid = arena_printf(engine->arena, "%s-s%zu-0", engine->prefix, run->index + 1);
     run->switchover = switchover;
     engine->switchovers++;
     step_journal_exposure(engine, switchover->uid, step_standbys_json(state));
-    if (strcmp(run->step->expect_failover, "yes") == 0)
+    if (run->step->expect.failover == FAILOVER_YES)
         load_expect_move(engine, &run->writer);
     run->effective_ns = switchover->requested_ns = clock_boot_ns();
     steps_advance(engine);

@@ -46,32 +46,28 @@ static void write_action(const struct briefing *briefing, struct buffer *text)
 
 /* ---- the expected effect ---- */
 
-static const char *phrase(const char *const table[][2], const char *word)
-{
-    while ((*table)[0] != NULL && strcmp((*table)[0], word) != 0)
-        table++;
-    return (*table)[1];
-}
-
 static const char *effect_text(const struct briefing *briefing)
 {
-    static const char *const failovers[][2] = {{"yes", "another node becomes the primary"},
-                                               {"no", "no failover"},
-                                               {NULL, "a failover is allowed"}};
-    static const char *const writes[][2] = {{"continue", "writes continue"},
-                                            {"stall", "writes stall until the fault ends"},
-                                            {"may-stall", "writes may stall until the fault ends"},
-                                            {"return", "writes return within the limit"},
-                                            {NULL, "writes may be interrupted, within the limit"}};
+    static const char *const failovers[] = {[FAILOVER_ANY] = "a failover is allowed",
+                                            [FAILOVER_YES] = "another node becomes the primary",
+                                            [FAILOVER_NO] = "no failover"};
+    static const char *const writes[] = {
+        [WRITES_ANY] = "writes may be interrupted, within the limit",
+        [WRITES_CONTINUE] = "writes continue",
+        [WRITES_STALL] = "writes stall until the fault ends",
+        [WRITES_MAY_STALL] = "writes may stall until the fault ends",
+        [WRITES_RETURN] = "writes return within the limit"};
     const struct step *step = step_of(briefing);
-    const char *expected = step->expect_writes;
+    enum expect_writes expected = step->expect.writes;
 
     if (step->kind == STEP_PAUSE)
         return "nothing changes";
-    if (strcmp(expected, "auto") == 0 && briefing->nodes->count > 0)
-        expected = outlook_writes(step, briefing->ha, briefing->state, briefing->nodes);
-    return arena_printf(briefing->arena, "%s; %s", phrase(failovers, step->expect_failover),
-                        phrase(writes, expected));
+    if (expected == WRITES_AUTO)
+        expected = briefing->nodes->count > 0
+                       ? outlook_writes(step, briefing->ha, briefing->state, briefing->nodes)
+                       : WRITES_ANY;
+    return arena_printf(briefing->arena, "%s; %s", failovers[step->expect.failover],
+                        writes[expected]);
 }
 
 /* ---- its place among the other steps ---- */

@@ -14,6 +14,7 @@
 #include "faults/fault.h"
 #include "lib/data/yaml.h"
 #include "orchestrator/prometheus/query.h"
+#include "orchestrator/record/events.h"
 #include "orchestrator/scenario/probe.h"
 #include "orchestrator/scenario/scenario_limits.h"
 #include "orchestrator/scenario/target.h"
@@ -55,10 +56,13 @@ struct step {
     size_t reference; /* index of the other step */
     int64_t offset_ms;
     const char *or_at; /* it starts earlier if the "election" or "promotion" does; or NULL */
-    const char *expect_failover; /* "yes", "no", "any" */
-    const char *expect_writes;   /* "continue", "stall", "may-stall", "return", "auto", "any" */
+    struct run_expect expect;
+    const char *expect_failover, *expect_writes; /* the same in words */
     bool optional;
 };
+
+/* Sets `expect` from the words. */
+void step_read_expectations(struct step *step);
 
 /* The checks whose `max` may be a named duration. */
 enum { LIMITED_CHECKS = 2 };

@@ -67,6 +67,21 @@ const struct yaml_field scenario_expect_fields[] = {
     {.type = YAML_END},
 };
 
+static int value_of(const char *const *words, const char *word)
+{
+    int value = 1;
+
+    while (strcmp(words[value], word) != 0)
+        value++;
+    return value;
+}
+
+void step_read_expectations(struct step *step)
+{
+    step->expect = (struct run_expect){value_of(expect_failover_words, step->expect_failover),
+                                       value_of(expect_writes_words, step->expect_writes)};
+}
+
 /* ---- faults ---- */
 
 static const struct fault *find_fault(struct scenario_reading *reading, const struct yaml_node *at,
@@ -451,6 +466,7 @@ static void read_step(struct scenario_reading *reading, struct step *step,
     step->expect_writes = "any";
     if (fields->expect != NULL)
         yaml_read(fields->expect, scenario_expect_fields, step, reading->errors);
+    step_read_expectations(step);
     read_timing(reading, step, fields);
     if (fields->fault != NULL) {
         step->kind = STEP_FAULT;

@@ -268,8 +268,8 @@ bool outlook_stops_replication(const struct step *step)
            cuts_links(step);
 }
 
-const char *outlook_writes(const struct step *step, const struct ha *ha,
-                           const struct ha_state *state, const struct target_nodes *taken)
+enum expect_writes outlook_writes(const struct step *step, const struct ha *ha,
+                                  const struct ha_state *state, const struct target_nodes *taken)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     size_t remaining = 0, synchronous = 0;
@@ -279,10 +279,10 @@ const char *outlook_writes(const struct step *step, const struct ha *ha,
 
     if (step->kind != STEP_FAULT || state->primary == NULL ||
         quorum_parse(arena, state->sync_set, &set, &ignored) != STATUS_OK)
-        return "any";
+        return WRITES_ANY;
     for (size_t i = 0; i < taken->count; i++)
         if (taken->nodes[i] == state->primary || (taken->nodes[i]->roles & ROLE_DATABASE) == 0)
-            return "any";
+            return WRITES_ANY;
     for (size_t i = 0; i < state->count; i++) {
         const struct ha_member *member = &state->members[i];
 
@@ -295,11 +295,12 @@ const char *outlook_writes(const struct step *step, const struct ha *ha,
         synchronous += member->streaming && quorum_names(&set, member->node->application_name);
     }
     if (synchronous >= set.k)
-        return waits || takes_dcs_quorum(step, ha, taken) ? "any" : "continue";
+        return waits || takes_dcs_quorum(step, ha, taken) ? WRITES_ANY : WRITES_CONTINUE;
     if (!outlook_stops_replication(step))
-        return "any";
+        return WRITES_ANY;
     /* a manager that owns the setting may lower its number, down to one */
     size_t needed = ha_owns_setting(ha->driver, "synchronous_standby_names") ? 1 : set.k;
-    return remaining < needed && strcmp(ha->topology->promise.durability, "quorum") == 0 ? "stall"
-                                                                                         : "any";
+    return remaining < needed && strcmp(ha->topology->promise.durability, "quorum") == 0
+               ? WRITES_STALL
+               : WRITES_ANY;
 }

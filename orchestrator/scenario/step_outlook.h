@@ -50,8 +50,8 @@ const char *outlook_failure_name(enum fault_failure failure);
  * `writes: auto`: "continue", "stall" or "any". `taken` are the nodes that the step acts on and
  * those on which another fault is active.
  */
-const char *outlook_writes(const struct step *step, const struct ha *ha,
-                           const struct ha_state *state, const struct target_nodes *taken);
+enum expect_writes outlook_writes(const struct step *step, const struct ha *ha,
+                                  const struct ha_state *state, const struct target_nodes *taken);
 /* Does a standby stop confirming commits under this step's fault? */
 bool outlook_stops_replication(const struct step *step);
 

@@ -37,7 +37,7 @@ static void on_decision(void *argument, enum decision decision, const char *why)
     struct exercise *exercise = argument;
     const struct engine *engine = exercise->engine;
 
-    if (engine->winding_up || engine->cluster == NULL || engine_aborted(engine))
+    if (engine->stage >= STAGE_CLEANUP || engine->cluster == NULL || engine_aborted(engine))
         dialog_say(exercise->dialog, "No further step starts: the run is already ending.");
     else
         gate_decide(&exercise->gate, decision, why);
@@ -59,7 +59,7 @@ static void journal_status(struct engine *engine)
         json_object_set_new(status, "p50_us", json_integer(engine->loads[0].p50_us));
         json_object_set_new(status, "p99_us", json_integer(view.p99_us));
     }
-    if (engine->standbys != NULL && !engine->winding_up)
+    if (engine->standbys != NULL && engine->stage < STAGE_CLEANUP)
         json_object_set(status, "standbys", engine->standbys);
     journal_event(engine->journal, EVENT_load_status, status);
 }
@@ -100,7 +100,7 @@ static void notice_suspension(struct exercise *exercise)
     struct error reason = {0};
 
     exercise->ticked_ns = now_ns;
-    if (away_ms < SUSPENDED_MS || !engine->changed || engine->stopping)
+    if (away_ms < SUSPENDED_MS || engine->stage == STAGE_UNTOUCHED || engine->stopping)
         return;
     error_set(&reason, STATUS_ABORTED, "ordeal was suspended for %" PRId64 " s", away_ms / 1000);
     error_hint(&reason, "The agents undo all faults when ordeal is silent for %d s.",
@@ -114,7 +114,7 @@ static void on_tick(void *argument)
     struct exercise *exercise = argument;
 
     notice_suspension(exercise);
-    if (engine_aborted(exercise->engine) || exercise->engine->winding_up)
+    if (engine_aborted(exercise->engine) || exercise->engine->stage >= STAGE_CLEANUP)
         gate_end(&exercise->gate);
     gate_poll(&exercise->gate);
     if (!gate_is_starting(&exercise->gate))

@@ -5,6 +5,10 @@
 
 enum { POLL_MS = 200 };
 
+struct open_stop {
+    int64_t false_since_ns; /* 0: it holds */
+};
+
 void stop_run(struct engine *engine, const char *probe, json_t *value, const struct error *reason)
 {
     if (engine_aborted(engine)) {

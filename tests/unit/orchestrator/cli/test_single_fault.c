@@ -16,7 +16,7 @@
 #include "orchestrator/cli/single_fault.h"
 #include "tests/support/suite.h"
 
-enum { NODES = 2, POSTS_MAX = 8, HOLD_MS = 1 };
+enum { NODES = 2, POSTS_MAX = 16, HOLD_MS = 1 };
 
 struct post {
     const char *node, *method;
@@ -36,8 +36,9 @@ static struct post posts[POSTS_MAX];
 static size_t post_count, answered;
 static int64_t at_ns[NODES];
 static char log_text[1024]; /* "inject n1, inject n2, undo n1, " */
-static const char *failing_node, *failing_method;
-static bool interrupted, shielded, everybody_idle, was_reset;
+static const char *failing_node, *failing_method, *interrupting_method;
+static enum status failure = STATUS_FAILED;
+static bool interrupted, shielded, everybody_idle, was_reset, reboots;
 static int complaints, undos_while_booting;
 
 /* ---- cluster.h and command.h ---- */
@@ -49,25 +50,38 @@ static size_t index_of(const char *node)
 
 static json_t *result_of(const char *method)
 {
-    if (strcmp(method, "node.permits") == 0)
-        return json_object();
-    if (strcmp(method, "fault.supported") == 0)
-        return json_pack("{s:b}", "supported", true);
-    if (strcmp(method, "fault.undo") == 0)
-        return json_pack("{s:s, s:s}", "state", "absent", "text", "gone");
     const char *state = everybody_idle ? "absent" : "active";
-    return json_pack("{s:{s:s}, s:s}", "effect", "state", state, "state", state);
+
+    if (strcmp(method, "node.permits") == 0)
+        return json_pack("{s:[]}", "refusals");
+    if (strcmp(method, "units.watch") == 0)
+        return json_pack("{s:[], s:[]}", "units", "started");
+    if (strcmp(method, "fault.supported") == 0)
+        return json_pack("{s:b, s:s, s:s}", "supported", true, "reason", "", "hint", "");
+    if (strcmp(method, "fault.undo") == 0)
+        return json_pack("{s:s, s:s, s:{}, s:i, s:s}", "state", "absent", "text", "gone", "numbers",
+                         "undone_ns", 2, "by", "agent");
+    if (strcmp(method, "fault.observe") == 0)
+        return json_pack("{s:s, s:s, s:{}, s:{s:i}}", "state", state, "text", "", "numbers",
+                         "record", "begun_ns", 1);
+    ck_assert_str_eq(method, "fault.inject");
+    return json_pack("{s:s, s:{}, s:{s:s, s:s, s:{}}, s:i, s:n, s:n}", "uid", "u", "record",
+                     "effect", "state", state, "text", "", "numbers", "f0_ns", 1, "f1_ns",
+                     "silenced_ns");
 }
 
 static enum status answer(const char *node, const char *method, json_t **ret_result,
                           struct error *err)
 {
+    interrupted |= interrupting_method != NULL && strcmp(method, interrupting_method) == 0;
+    if (strcmp(method, "fault.inject") == 0 && reboots)
+        was_reset = true;
     if (failing_node != NULL && strcmp(node, failing_node) == 0 &&
         strcmp(method, failing_method) == 0)
-        return error_set(err, STATUS_FAILED, "%s fails on %s", method, node);
+        return error_set(err, failure, "%s fails on %s", method, node);
     if (strcmp(method, "fault.undo") == 0 && undos_while_booting-- > 0)
         return error_set(err, STATUS_FAILED, "node n1 " POWER_OFF_SILENT);
-    if (strcmp(method, "fault.undo") == 0 && was_reset)
+    if (strcmp(method, reboots ? "fault.inject" : "fault.undo") == 0 && was_reset)
         return error_set(err, STATUS_UNREACHABLE, "the connection is lost");
     *ret_result = result_of(method);
     return STATUS_OK;
@@ -116,6 +130,17 @@ enum status cluster_call(struct cluster *cluster, const char *node, const char *
     return answer(node, method, ret_result, err);
 }
 
+enum status cluster_call_typed(struct arena *arena, struct cluster *cluster, const char *node,
+                               const struct protocol_method *method, json_t *params,
+                               int64_t timeout_ms, void *ret_reply, struct error *err)
+{
+    OWNED_JSON json_t *result = NULL;
+
+    TRY(cluster_call(cluster, node, method->name, params, timeout_ms, &result, err));
+    *(const void **) ret_reply = protocol_reply(arena, method, result);
+    return STATUS_OK;
+}
+
 void cluster_call_all(struct cluster *cluster, struct cluster_request *requests, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -134,6 +159,8 @@ void cluster_post(struct cluster *cluster, const char *node, const char *method,
 {
     (void) cluster;
     (void) timeout_ms;
+    if (answered == post_count)
+        answered = post_count = 0;
     ck_assert_int_lt(post_count, POSTS_MAX);
     if (strcmp(method, "fault.inject") == 0)
         at_ns[index_of(node)] = json_number(params, "at_ns", 0);
@@ -150,13 +177,13 @@ enum status cluster_wait(struct cluster *cluster, bool (*done)(void *argument), 
     (void) cluster;
     (void) deadline_ns;
     while (status == STATUS_OK && answered < post_count) {
-        const struct post *post = &posts[answered++];
+        const struct post post = posts[answered++];
         OWNED_JSON json_t *result = NULL;
         struct error error = {0};
 
-        note(post->method, post->node);
-        enum status outcome = answer(post->node, post->method, &result, &error);
-        post->done(post->argument, outcome, result, &error);
+        note(post.method, post.node);
+        enum status outcome = answer(post.node, post.method, &result, &error);
+        post.done(post.argument, outcome, result, &error);
         status = may_block(err);
     }
     if (status != STATUS_OK)
@@ -187,7 +214,7 @@ struct loop *cluster_loop(struct cluster *cluster)
 bool cluster_connected(const struct cluster *cluster, const char *node)
 {
     (void) cluster;
-    return node != NULL;
+    return node != NULL && !(reboots && was_reset);
 }
 
 const char *cluster_address(const struct cluster *cluster, const char *node)
@@ -225,7 +252,7 @@ static enum status carry_out(const char *fault, size_t count, struct error *err)
                                    .hold_ms = HOLD_MS};
     enum status status = single_fault_carry_out(&single, err);
     if (status == STATUS_OK)
-        ck_assert_int_eq(single_fault_bit(&single), !everybody_idle);
+        ck_assert_int_eq(single_fault_took_effect(&single), !everybody_idle);
     return status;
 }
 
@@ -314,24 +341,47 @@ START_TEST(one_that_fails_ends_all)
 }
 END_TEST
 
-static void interrupt(void *argument, enum status status, const json_t *result,
-                      const struct error *error)
-{
-    (void) argument;
-    (void) status;
-    (void) result;
-    (void) error;
-    interrupted = true;
-}
-
 /* The signal comes while both are being injected: what begins after it is undone, too. */
 START_TEST(undone_after_what_is_on_its_way)
 {
     struct error err = {0};
 
-    posts[post_count++] = (struct post){"n1", "load.status", interrupt, NULL};
+    interrupting_method = "fault.inject";
     ck_assert_int_eq(carry_out("process.freeze", NODES, &err), STATUS_ABORTED);
     ck_assert_str_eq(log_text, "inject n1, inject n2, undo n1, undo n2, ");
+}
+END_TEST
+
+START_TEST(nothing_is_sent_after_a_signal)
+{
+    struct error err = {0};
+
+    interrupting_method = "units.watch";
+    ck_assert_int_eq(carry_out("process.freeze", 1, &err), STATUS_ABORTED);
+    ck_assert_str_eq(log_text, "");
+}
+END_TEST
+
+START_TEST(an_injected_fault_without_a_record_is_unclean)
+{
+    struct error err = {0};
+
+    failing_node = "n1";
+    failing_method = "fault.undo";
+    failure = STATUS_NOT_FOUND;
+    ck_assert_int_eq(carry_out("process.freeze", 1, &err), STATUS_OK);
+    ck_assert(single.unclean);
+}
+END_TEST
+
+START_TEST(the_next_boot_reports_a_reboot)
+{
+    struct error err = {0};
+
+    reboots = true;
+    ck_assert_msg(carry_out("node.reboot", 1, &err) == STATUS_OK, "%s", err.message);
+    ck_assert_str_eq(log_text, "inject n1, observe n1, ");
+    ck_assert(!single.unclean);
 }
 END_TEST
 
@@ -360,4 +410,6 @@ TEST_MAIN("single fault", 10, NULL, NULL, all_begin_at_one_instant,
           a_node_has_its_boot_time_to_return, the_undo_is_repeated_after_a_watchdog_reset,
           one_alone_does_not_wait, nothing_begins_when_one_cannot,
           an_agent_whose_fault_does_harm_is_refused, one_that_fails_ends_all,
-          undone_after_what_is_on_its_way, one_that_cannot_be_undone, one_that_does_not_bite)
+          undone_after_what_is_on_its_way, nothing_is_sent_after_a_signal,
+          an_injected_fault_without_a_record_is_unclean, the_next_boot_reports_a_reboot,
+          one_that_cannot_be_undone, one_that_does_not_bite)

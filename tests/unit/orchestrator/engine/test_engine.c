@@ -28,7 +28,7 @@ enum { WAIT_MS = 5000, NOBODY_PORT = 1 };
 
 START_TEST(refused_for_want_of_power)
 {
-    struct engine engine = {.outcome = "refused", .refused_lack = true};
+    struct engine engine = {.outcome = OUTCOME_REFUSED, .refused_lack = true};
 
     ck_assert(engine_unsupported(&engine, EXIT_REFUSED));
     ck_assert(!engine_unsupported(&engine, EXIT_NOT_RECOVERED));
@@ -41,7 +41,7 @@ START_TEST(only_inconclusive_is_skipped)
 {
     static const int others[] = {EXIT_PASS, EXIT_FAIL, EXIT_REFUSED, EXIT_ABORTED,
                                  EXIT_NOT_RECOVERED};
-    struct engine engine = {.outcome = "completed", .skipped = true};
+    struct engine engine = {.outcome = OUTCOME_COMPLETED, .skipped = true};
 
     ck_assert(engine_unsupported(&engine, EXIT_INCONCLUSIVE));
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
@@ -51,18 +51,19 @@ END_TEST
 
 START_TEST(something_was_done_or_failed)
 {
-    struct injection second = {0}, first = {.next = &second};
-    struct engine engine = {.outcome = "completed", .skipped = true, .injections = &first};
+    struct injection second = {.state = INJECTION_SKIPPED},
+                     first = {.state = INJECTION_SKIPPED, .next = &second};
+    struct engine engine = {.outcome = OUTCOME_COMPLETED, .skipped = true, .injections = &first};
 
     ck_assert(engine_unsupported(&engine, EXIT_INCONCLUSIVE));
-    second.failed = true; /* the other one was skipped */
+    second.state = INJECTION_NOT_SENT; /* the other one was skipped */
     ck_assert(!engine_unsupported(&engine, EXIT_INCONCLUSIVE));
-    second = (struct injection){.sent = true};
+    second.state = INJECTION_NOT_BEGUN;
     ck_assert(!engine_unsupported(&engine, EXIT_INCONCLUSIVE));
-    second = (struct injection){0};
-    engine.outcome = "aborted";
+    second.state = INJECTION_SKIPPED;
+    engine.outcome = OUTCOME_ABORTED;
     ck_assert(!engine_unsupported(&engine, EXIT_INCONCLUSIVE));
-    engine.outcome = "completed";
+    engine.outcome = OUTCOME_COMPLETED;
     engine.skipped = false; /* inconclusive for another reason */
     ck_assert(!engine_unsupported(&engine, EXIT_INCONCLUSIVE));
 }
@@ -180,6 +181,7 @@ static void setup(void)
         .arena = arena_new(),
         .run = "r-1",
         .prefix = "e",
+        .outcome = OUTCOME_COMPLETED,
         .progress = progress_new(stderr, &(struct progress_options){.scenario = "test"})};
     ck_assert_msg(journal_open(folder, on_event, NULL, &engine.journal, &err) == STATUS_OK, "%s",
                   err.message);
@@ -193,11 +195,6 @@ static void teardown(void)
 
     journal_leave_loop(engine.journal);
     cluster_free(engine.cluster);
-    for (struct injection *each = engine.injections; each != NULL; each = each->next) {
-        json_decref(each->params);
-        json_decref(each->witness);
-        json_decref(each->standbys);
-    }
     journal_close(engine.journal);
     progress_free(engine.progress);
     arena_free(engine.arena);
@@ -262,20 +259,24 @@ START_TEST(an_agent_that_hangs_while_it_injects_is_told)
 {
     const struct step step = {.name = "oom", .fault = fault_find("memory.oom")};
     struct step_run run = {.engine = &engine, .step = &step, .state = STEP_RUNNING, .open = 1};
-    struct injection oom = {
-        .run = &run, .uid = "e-s1-1", .node = &nodes[0], .agent = &nodes[0], .sent = true};
+    struct injection oom = {.run = &run,
+                            .uid = "e-s1-1",
+                            .node = &nodes[0],
+                            .agent = &nodes[0],
+                            .fault = step.fault,
+                            .state = INJECTION_SENT};
 
     engine.injections = &oom;
     journal_event(engine.journal, EVENT_run_start, json_pack("{s:i}", "version", 1));
-    injection_heartbeat(&engine, &nodes[0], 10 * NS_PER_SECOND, 7 * NS_PER_SECOND);
-    injection_heartbeat(&engine, &nodes[1], 20 * NS_PER_SECOND, 20 * NS_PER_SECOND);
+    injections_heartbeat(&engine, &nodes[0], 10 * NS_PER_SECOND, 7 * NS_PER_SECOND);
+    injections_heartbeat(&engine, &nodes[1], 20 * NS_PER_SECOND, 20 * NS_PER_SECOND);
     ck_assert(!is_heard("e-s1-1"));
-    oom.result = json_object();
-    injection_heartbeat(&engine, &nodes[0], NS_PER_MS, -1);
+    oom.result = &(struct fault_inject_reply){0};
+    oom.state = INJECTION_HAPPENED;
+    injections_heartbeat(&engine, &nodes[0], NS_PER_MS, -1);
     ck_assert(is_heard("e-s1-1"));
-    injection_heartbeat(&engine, &nodes[0], 30 * NS_PER_SECOND, 30 * NS_PER_SECOND);
+    injections_heartbeat(&engine, &nodes[0], 30 * NS_PER_SECOND, 30 * NS_PER_SECOND);
     ck_assert(is_heard("e-s1-1"));
-    json_decref(oom.result);
     engine.injections = NULL;
 }
 END_TEST
@@ -284,38 +285,32 @@ END_TEST
 START_TEST(one_node_is_not_permitted)
 {
     const struct step step = {
-        .name = "crash", .fault = fault_find("node.crash"), .expect_failover = "yes"};
+        .name = "crash", .fault = fault_find("node.crash"), .expect.failover = FAILOVER_YES};
     struct step_run run = {.engine = &engine,
                            .step = &step,
                            .state = STEP_RUNNING,
                            .open = 2,
                            .asking = 1,
                            .writer.timeline = 7};
-    struct injection able = {.run = &run,
-                             .uid = "e-s1-1",
-                             .node = &nodes[0],
-                             .agent = &nodes[2],
-                             .params = json_object(),
-                             .witness = json_array(),
-                             .standbys = json_array(),
-                             .able = true};
     const struct ha_state state = {0};
     struct error err = {0};
 
     ck_assert_ptr_nonnull(step.fault);
-    engine.injections = &able;
+    struct injection *able =
+        injection_new(engine_injector(&engine), step.fault, "e-s1-1", &nodes[0], json_object(), 0);
+    able->run = &run;
+    able->standbys = json_own(engine.arena, json_array());
+    able->state = INJECTION_READY;
+    engine.injections = able;
     injection_start(&run, &nodes[1], json_object(), &state);
+    able->changed = engine.injections->changed;
     ck_assert_msg(cluster_wait(engine.cluster, has_ended, &run, deadline_in_ms(WAIT_MS), &err) ==
                       STATUS_OK,
                   "%zu open, %zu asking: %s", run.open, run.asking, err.message);
     ck_assert_uint_eq(run.asking, 0);
-    ck_assert_msg(able.sent, "the node that can do it was left out");
+    ck_assert_msg(life_cycle_was_sent(able->state), "the node that can do it was left out");
     ck_assert_uint_eq(engine.left.timeline, 7);
-    ck_assert(engine.injections != &able && engine.injections->failed);
-    engine.injections->next = NULL; /* that one is not on the heap */
-    json_decref(able.params);
-    json_decref(able.witness);
-    json_decref(able.standbys);
+    ck_assert_int_eq(engine.injections->state, INJECTION_NOT_SENT);
 }
 END_TEST
 
@@ -419,8 +414,9 @@ static size_t switched_on_by(bool acts)
     struct error err = {0};
 
     engine.ha.driver = &driver;
-    engine.outcome = "aborted";
+    engine.outcome = OUTCOME_ABORTED;
     engine.signals = 2;
+    engine.stage = STAGE_CLEANUP;
     switched_on = 0;
     cluster_abort(engine.cluster, &reason);
     cluster_shield(engine.cluster);

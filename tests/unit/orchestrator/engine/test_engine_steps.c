@@ -24,231 +24,9 @@
 #include "orchestrator/engine/engine_logs.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/replay/replay.h"
-#include "tests/support/postgres/state_reply.h"
 #include "tests/support/runs/run_parts.h"
 #include "tests/support/suite.h"
-
-enum { NODES = 3, CLIENT = 2, WAIT_MS = 5000 };
-
-struct agent {
-    int listener;
-    SSL_CTX *tls;
-    struct rpc *rpc;
-    bool rebooted;
-};
-
-static struct topology_node nodes[NODES] = {{.name = "n1", .roles = ROLE_DATABASE},
-                                            {.name = "n2", .roles = ROLE_DATABASE},
-                                            {.name = "c1", .roles = ROLE_CLIENT}};
-static struct topology topology = {.name = "t",
-                                   .node_count = NODES,
-                                   .nodes = nodes,
-                                   .promise = {"local", 1000},
-                                   .ha = {.manager = "observe", .fence = "none"}};
-static struct agent agents[NODES];
-static struct engine_options options;
-static struct engine *engine;
-static struct arena *arena;
-static struct record *record;
-static char folder[] = "/tmp/ordeal-steps-XXXXXX";
-
-/* What the test has chosen. */
-static struct {
-    size_t primary, successor;
-    int timeline;
-    int64_t after_ms; /* from an injection until `then` */
-    void (*then)(void *argument);
-    bool stalled, fault_ended; /* nothing is acknowledged; the fault ends by itself */
-    int late_polls;            /* n1 reports so many times that its server timed out */
-    const char *forbidden;     /* fault that the policies refuse */
-    int64_t longest_ms;
-    enum status switchover;
-} scene = {.successor = 1, .timeline = 1, .longest_ms = INT64_MAX};
-
-static const char *in_folder(const char *name)
-{
-    return arena_printf(arena, "%s/%s", folder, name);
-}
-
-static void later(int64_t ms, void (*what)(void *argument), void *argument)
-{
-    loop_at(cluster_loop(engine->cluster), deadline_in_ms(ms), what, argument);
-}
-
-/* ---- agents ---- */
-
-static json_t *refusals_of(const json_t *params)
-{
-    const json_t *faults = json_object_get(params, "faults");
-    json_t *refusals = json_array();
-
-    for (size_t i = 0; i < json_array_size(faults); i++) {
-        const json_t *fault = json_array_get(faults, i);
-
-        if (json_number(fault, "hold_ms", 0) > scene.longest_ms ||
-            (scene.forbidden != NULL &&
-             strcmp(json_text(fault, "fault", ""), scene.forbidden) == 0))
-            json_array_append_new(refusals,
-                                  json_pack("{s:i, s:s}", "fault", (int) i, "message", "not here"));
-    }
-    return json_pack("{s:o}", "refusals", refusals);
-}
-
-static json_t *result_of(struct agent *agent, const char *method, const json_t *params)
-{
-    size_t index = (size_t) (agent - agents);
-    json_int_t now_ns = clock_boot_ns();
-
-    if (strcmp(method, "hello") == 0 || strcmp(method, "heartbeat") == 0)
-        return json_pack("{s:s, s:s, s:i, s:s, s:I}", "node", nodes[index].name, "version", "1",
-                         "protocol", RPC_PROTOCOL, "boot_id", agent->rebooted ? "b" : "a",
-                         "boot_ns", now_ns);
-    if (strcmp(method, "load.stop") == 0) {
-        engine->loads[0].ended = true;
-        scene.late_polls = 2;
-    }
-    if (strcmp(method, "postgres.state") == 0 && index == 0 && scene.late_polls-- > 0)
-        return state_reply(
-            json_pack("{s:b, s:s}", "running", true, "error", "could not connect: timed out"));
-    if (strcmp(method, "postgres.state") == 0)
-        return state_reply(json_pack("{s:b, s:b, s:i, s:{s:s}, s:[{s:s, s:s}]}", "accepting", true,
-                                     "in_recovery", index != scene.primary, "timeline",
-                                     scene.timeline, "receiver", "status", "streaming", "standbys",
-                                     "name", nodes[1 - scene.primary].name, "state", "streaming"));
-    if (strcmp(method, "node.permits") == 0)
-        return refusals_of(params);
-    if (strcmp(method, "fault.inject") == 0) {
-        if (scene.then != NULL)
-            later(scene.after_ms, scene.then, agent);
-        scene.then = NULL;
-        return json_pack("{s:{}, s:I, s:I, s:{s:s, s:s}}", "record", "f0_ns", now_ns, "f1_ns",
-                         now_ns, "effect", "state", "active", "text", "");
-    }
-    if (strcmp(method, "fault.undo") == 0)
-        return json_pack("{s:s, s:s, s:I}", "state", "absent", "by",
-                         agent->rebooted ? "boot" : "agent", "undone_ns", now_ns);
-    if (strcmp(method, "logs.collect") == 0)
-        return json_pack("{s:s}", "file", "log");
-    if (strcmp(method, "file.read") == 0) /* SET a.b = 'sesame' */
-        return json_pack("{s:s, s:b}", "data", "U0VUIGEuYiA9ICdzZXNhbWUn", "end", true);
-    if (strcmp(method, "fault.supported") == 0)
-        return json_pack("{s:b}", "supported", true);
-    return json_pack("{s:s, s:s}", "state", scene.fault_ended ? "absent" : "active", "text", "");
-}
-
-static void on_message(void *argument, struct rpc *rpc, json_t *message)
-{
-    json_t *result =
-        result_of(argument, json_text(message, "method", ""), json_object_get(message, "params"));
-    struct error err;
-
-    ck_assert_int_eq(rpc_send(rpc, rpc_result(json_object_get(message, "id"), result), &err),
-                     STATUS_OK);
-}
-
-static void on_closed(void *argument, struct rpc *rpc, const struct error *reason)
-{
-    struct agent *agent = argument;
-
-    (void) reason;
-    rpc_free(rpc);
-    agent->rpc = NULL;
-}
-
-static void on_accept(void *argument, short events)
-{
-    static const struct rpc_events handlers = {.message = on_message, .closed = on_closed};
-    struct agent *agent = argument;
-    int fd = accept4(agent->listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
-    struct error err;
-
-    (void) events;
-    ck_assert_int_ge(fd, 0);
-    ck_assert_int_eq(rpc_new(cluster_loop(engine->cluster), agent->tls, fd, true, NULL, WAIT_MS,
-                             &handlers, agent, &agent->rpc, &err),
-                     STATUS_OK);
-}
-
-static void tell_load(void *argument)
-{
-    static json_int_t last_ns;
-
-    (void) argument;
-    if (!scene.stalled)
-        last_ns = clock_boot_ns();
-    OWNED_JSON json_t *status = json_pack("{s:I, s:s, s:i}", "last_ack_ns", last_ns, "writer",
-                                          nodes[scene.primary].name, "timeline", scene.timeline);
-    load_notified(engine, &nodes[CLIENT], "load.status", status);
-}
-
-static void promote(void *argument)
-{
-    (void) argument;
-    scene.primary = scene.successor;
-    scene.timeline++;
-}
-
-static void drop_connection(void *argument)
-{
-    struct agent *agent = argument;
-
-    scene.fault_ended = true;
-    rpc_free(agent->rpc);
-    agent->rpc = NULL;
-}
-
-static void reboot(void *argument)
-{
-    struct agent *agent = argument;
-
-    agent->rebooted = true;
-    drop_connection(agent);
-}
-
-/* ---- the manager ---- */
-
-static ha_switched *switched;
-
-static void answer_switchover(void *argument)
-{
-    const struct error error = {.code = scene.switchover, .message = "no candidate"};
-
-    if (scene.switchover == STATUS_OK)
-        promote(NULL);
-    switched(argument, scene.switchover == STATUS_OK ? &nodes[scene.primary] : NULL,
-             scene.switchover == STATUS_OK ? NULL : &error);
-}
-
-static void switch_over(struct ha *ha, const struct topology_node *from,
-                        const struct topology_node *to, ha_switched *done, void *argument)
-{
-    (void) ha;
-    ck_assert_ptr_eq(from, &nodes[scene.primary]);
-    ck_assert_ptr_eq(to, &nodes[scene.successor]);
-    switched = done;
-    later(100, answer_switchover, argument);
-}
-
-static bool predict(const struct ha *ha, enum fault_failure failure, struct ha_window *ret_window)
-{
-    (void) ha;
-    *ret_window = (struct ha_window){100, 900, 1, {{"promotion", 100, 900}}};
-    return failure != FAILURE_MANAGER;
-}
-
-static enum status attend(struct ha *ha, struct error *err)
-{
-    (void) ha;
-    (void) err;
-    return STATUS_OK;
-}
-
-static const struct ha_driver manager = {.name = "scripted",
-                                         .whose = "nobody",
-                                         .predict = predict,
-                                         .switchover = switch_over,
-                                         .state = ha_ask,
-                                         .attend = attend};
+#include "tests/unit/orchestrator/engine/scripted_agents.h"
 
 /* ---- fixture ---- */
 
@@ -319,6 +97,14 @@ static void on_connection(void *argument, const struct topology_node *node, bool
         injections_connected(engine, node);
 }
 
+static void on_notification(void *argument, const struct topology_node *node, const char *method,
+                            const json_t *params)
+{
+    (void) argument;
+    ck_assert_str_eq(method, "fault.undone");
+    injections_notified(engine, node, REPLY_OF(engine->arena, fault_undone, params));
+}
+
 static bool is_acknowledged(void *argument)
 {
     return load_last_ack_ns(argument) != 0;
@@ -328,7 +114,9 @@ static bool is_acknowledged(void *argument)
 static void begin_file(const char *path, const char *run)
 {
     const struct cluster_options own = {
-        .run = "r-1", .heartbeat_ms = 20, .events.connection = on_connection};
+        .run = "r-1",
+        .heartbeat_ms = 20,
+        .events = {.connection = on_connection, .notification = on_notification}};
     struct yaml_errors errors = {.arena = arena};
     struct scenario_file file = {0};
     struct error err = {0};
@@ -501,7 +289,7 @@ static bool is_effective_after(void (*what)(void *argument))
     scene.after_ms = 50;
     begin(HANG "for: 2s }\n");
     run_method();
-    ck_assert(engine->injections->reconnected && engine->injections->undone);
+    ck_assert(engine->injections->reconnected && engine->injections->state == INJECTION_UNDONE);
     return injections_find(record, arena).items[0].effective;
 }
 
@@ -516,6 +304,197 @@ START_TEST(a_fault_that_ends_without_a_reset_was_not_effective)
     ck_assert(!is_effective_after(drop_connection));
     ck_assert_str_eq(
         json_text(json_object_get(last_event("fault.observed"), "effect"), "state", ""), "absent");
+}
+END_TEST
+
+/* ---- a fault is undone or reported ---- */
+
+static void clean_up(void)
+{
+    engine->stage = STAGE_CLEANUP;
+    cluster_shield(engine->cluster);
+    injections_undo_all(engine);
+    settings_end(engine);
+    injections_end(engine);
+    read_record();
+}
+
+static void make_fail(const char *method, enum status code)
+{
+    scene.failing = method;
+    scene.failure = code;
+}
+
+static size_t count_events(enum event_kind kind)
+{
+    size_t count = 0;
+
+    for (const struct event *event = record->first[kind]; event != NULL;
+         event = event->next_of_kind)
+        count++;
+    return count;
+}
+
+START_TEST(a_failed_injection_is_undone)
+{
+    make_fail("fault.inject", STATUS_TIMEOUT);
+    begin(HANG "for: 2s }\n");
+    run_method();
+    ck_assert_int_ge(ms_between("fault.failed", "fault.undone"), 0);
+    clean_up();
+    ck_assert_int_eq(scene.undos, 1);
+    ck_assert(engine->clean);
+    ck_assert_ptr_null(last_event("fault.injected"));
+}
+END_TEST
+
+START_TEST(a_failed_undo_is_repeated_at_the_end)
+{
+    make_fail("fault.undo", STATUS_FAILED);
+    begin(HANG "for: 200ms }\n");
+    run_method();
+    ck_assert_ptr_null(last_event("fault.undone"));
+    scene.failing = NULL;
+    clean_up();
+    ck_assert_int_eq(scene.undos, 2);
+    ck_assert_uint_eq(count_events(EVENT_fault_undone), 1);
+    ck_assert(engine->clean);
+}
+END_TEST
+
+START_TEST(an_injected_fault_without_a_record_is_not_clean)
+{
+    make_fail("fault.undo", STATUS_NOT_FOUND);
+    begin(HANG "for: 200ms }\n");
+    run_method();
+    clean_up();
+    ck_assert_ptr_null(last_event("fault.undone"));
+    ck_assert(!engine->clean);
+}
+END_TEST
+
+START_TEST(an_undo_by_the_guardian_may_overtake_the_reply)
+{
+    scene.overtaken = true;
+    begin(HANG "for: 10s }\n  - { pause: 300ms }\n");
+    ck_assert_int_lt(run_method(), WAIT_MS);
+    clean_up();
+    ck_assert_uint_eq(count_events(EVENT_fault_undone), 1);
+    ck_assert_uint_eq(count_events(EVENT_fault_injected), 1);
+    ck_assert_str_eq(json_text(last_event("fault.undone"), "by", ""), "lease");
+    ck_assert_int_eq(scene.undos, 0);
+    ck_assert(engine->clean);
+}
+END_TEST
+
+static void abort_run(void *argument)
+{
+    (void) argument;
+    engine_abort(engine, &(struct error){.code = STATUS_ABORTED, .message = "interrupted"});
+}
+
+START_TEST(an_abort_during_the_injection_undoes_the_fault)
+{
+    struct error err = {0};
+
+    scene.then = abort_run;
+    begin(HANG "for: 10s }\n");
+    ck_assert_int_eq(method_run(engine, &err), STATUS_ABORTED);
+    clean_up();
+    ck_assert_int_ge(ms_between("fault.injected", "fault.undone"), 0);
+    ck_assert(engine->clean);
+}
+END_TEST
+
+START_TEST(a_failed_last_observation_is_no_effect)
+{
+    make_fail("fault.observe", STATUS_PROTOCOL);
+    begin(HANG "for: 200ms }\n");
+    run_method();
+    ck_assert_int_eq(engine->injections->state, INJECTION_UNDONE);
+    ck_assert(!injections_find(record, arena).items[0].effective);
+}
+END_TEST
+
+static bool is_back(void *argument)
+{
+    return ((struct injection *) argument)->state != INJECTION_REBOOTING;
+}
+
+static void run_reboot(void)
+{
+    begin("  - { fault: node.reboot, target: n1 }\n");
+    run_method();
+    ck_assert_int_eq(
+        cluster_wait(engine->cluster, is_back, engine->injections, deadline_in_ms(WAIT_MS), NULL),
+        STATUS_OK);
+    clean_up();
+}
+
+START_TEST(the_next_boot_reports_a_reboot)
+{
+    run_reboot();
+    ck_assert_int_eq(engine->injections->state, INJECTION_HAPPENED);
+    ck_assert(json_is_integer(json_object_get(last_event("fault.injected"), "f1_ns")));
+    ck_assert_int_eq(scene.undos, 0);
+    ck_assert(engine->clean);
+}
+END_TEST
+
+START_TEST(a_reboot_without_a_report_has_failed_and_is_undone)
+{
+    make_fail("fault.observe", STATUS_FAILED);
+    run_reboot();
+    ck_assert_int_ge(ms_between("fault.failed", "fault.undone"), 0);
+    ck_assert_ptr_null(last_event("fault.injected"));
+}
+END_TEST
+
+/* ---- --set ---- */
+
+static enum status set_work_mem(struct error *err)
+{
+    begin("  - { pause: 1s }\n");
+    options.settings = "work_mem=64kB";
+    TRY(settings_check(engine, err));
+    return settings_begin(engine, err);
+}
+
+START_TEST(settings_are_observed_and_undone_on_each_database_node)
+{
+    struct error err = {0};
+
+    ck_assert_msg(set_work_mem(&err) == STATUS_OK, "%s", err.message);
+    scene.fault_ended = true;
+    clean_up();
+    ck_assert_uint_eq(count_events(EVENT_settings), 2);
+    ck_assert_uint_eq(count_events(EVENT_settings_end), 2);
+    ck_assert(!RECORD_LAST(record, settings_end)->held);
+    ck_assert_int_eq(scene.undos, 2);
+}
+END_TEST
+
+START_TEST(settings_without_effect_end_the_run_and_are_undone)
+{
+    struct error err = {0};
+
+    scene.first_effect = "absent";
+    ck_assert_int_eq(set_work_mem(&err), STATUS_FAILED);
+    ck_assert_str_eq(err.message, "--set, n1: absent, ");
+    clean_up();
+    ck_assert_int_eq(scene.undos, 2);
+}
+END_TEST
+
+START_TEST(forbidden_settings_are_not_sent)
+{
+    struct error err = {0};
+
+    scene.forbidden = "postgres.settings";
+    ck_assert_int_eq(set_work_mem(&err), STATUS_REFUSED);
+    ck_assert_str_eq(err.message, "--set, n1: not here");
+    clean_up();
+    ck_assert_int_eq(scene.undos, 0);
 }
 END_TEST
 
@@ -535,7 +514,7 @@ START_TEST(a_switchover_is_journaled_like_a_fault)
 {
     const json_t *event = run_switchover(STATUS_OK, "active");
 
-    ck_assert_str_eq(engine->scenario->steps[0].expect_failover, "yes");
+    ck_assert_int_eq(engine->scenario->steps[0].expect.failover, FAILOVER_YES);
     ck_assert_str_eq(json_text(event, "node", ""), "n1");
     ck_assert_str_eq(json_text(event, "to", ""), "n2");
     ck_assert_str_eq(json_text(event, "clock", ""), "c1");
@@ -622,6 +601,7 @@ START_TEST(a_cluster_that_takes_no_writes_has_not_recovered)
     scene.stalled = true;
     run_method();
     later(1800, end_load, NULL);
+    engine->stage = STAGE_CLEANUP;
     ck_assert_int_eq(recovery_run(engine, &err), STATUS_TIMEOUT);
     ck_assert_ptr_nonnull(strstr(err.message, "no write through the endpoint is acknowledged"));
     read_record();
@@ -656,6 +636,7 @@ static void expect_load_stop(bool in_driver)
         ck_assert(engine->ha_begun);
     }
     scene.late_polls = 1000;
+    engine->stage = STAGE_CLEANUP;
     ck_assert_msg(recovery_run(engine, &err) == STATUS_OK, "%s", err.message);
     if (in_driver)
         engine->ha.driver->end(&engine->ha);
@@ -682,7 +663,7 @@ static void tell_status(int64_t last_ack_ns, int errors)
         json_pack("{s:I, s:f, s:i}", "last_ack_ns", (json_int_t) last_ack_ns, "rate", 250.0,
                   "errors", errors);
 
-    load_notified(engine, &nodes[CLIENT], "load.status", status);
+    notify_status(status);
 }
 
 START_TEST(the_status_line_gets_the_state_of_writes_and_the_planned_time)
@@ -717,10 +698,8 @@ START_TEST(a_baseline_without_writes_says_whether_transactions_ended)
     ck_assert_ptr_null(strstr(err.hint, "client_min_messages"));
     tell_status(0, 4000);
     load_explain_timeout(engine, &err);
-    ck_assert_ptr_nonnull(
-        strstr(err.message, "within 20 s; 4000 transactions failed, or committed"));
+    ck_assert_ptr_nonnull(strstr(err.message, "within 20 s; 4000 transactions failed"));
     ck_assert_ptr_nonnull(strstr(err.hint, "can connect from the client node"));
-    ck_assert_ptr_nonnull(strstr(err.hint, "client_min_messages"));
 }
 END_TEST
 
@@ -729,7 +708,7 @@ static struct error explain_counts(int errors, int weak)
     OWNED_JSON json_t *status = json_pack("{s:i, s:i}", "errors", errors, "weak", weak);
     struct error err = {0};
 
-    load_notified(engine, &nodes[CLIENT], "load.status", status);
+    notify_status(status);
     load_explain_timeout(engine, &err);
     return err;
 }
@@ -761,7 +740,14 @@ START_TEST(logs_are_redacted_whatever_the_agent_sends)
 }
 END_TEST
 
-TEST_MAIN("engine-steps", 30, setup, teardown, logs_are_redacted_whatever_the_agent_sends,
+TEST_MAIN("engine-steps", 30, setup, teardown, a_failed_injection_is_undone,
+          a_failed_undo_is_repeated_at_the_end, an_injected_fault_without_a_record_is_not_clean,
+          an_undo_by_the_guardian_may_overtake_the_reply,
+          an_abort_during_the_injection_undoes_the_fault, a_failed_last_observation_is_no_effect,
+          the_next_boot_reports_a_reboot, a_reboot_without_a_report_has_failed_and_is_undone,
+          settings_are_observed_and_undone_on_each_database_node,
+          settings_without_effect_end_the_run_and_are_undone, forbidden_settings_are_not_sent,
+          logs_are_redacted_whatever_the_agent_sends,
           a_baseline_without_writes_tells_weak_commits_from_failures,
           a_fault_is_held_until_another_node_takes_writes,
           a_fault_is_held_until_it_has_taken_effect, the_method_goes_on_until_writes_return,

@@ -105,7 +105,7 @@ START_TEST(defaults)
     ck_assert_str_eq(scenario->steps[0].name, "step-1");
     ck_assert_str_eq(json_text(scenario->steps[0].params, "process", ""), "postmaster");
     ck_assert_str_eq(json_text(scenario->steps[0].params, "signal", ""), "kill");
-    ck_assert_str_eq(scenario->steps[0].expect_failover, "any");
+    ck_assert_int_eq(scenario->steps[0].expect.failover, FAILOVER_ANY);
     ck_assert_ptr_nonnull(json_object_get(scenario->checks, "durability"));
     ck_assert_ptr_null(json_object_get(scenario->checks, "latency")); /* that wants a name */
 }

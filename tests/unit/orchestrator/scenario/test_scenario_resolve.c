@@ -251,8 +251,8 @@ static const char *writes(const struct ha_driver *driver, const char *sync_set, 
     const struct target_nodes taken = targets_of(step);
 
     state.sync_set = sync_set;
-    return outlook_writes(step, &(struct ha){.driver = driver, .topology = &topology}, &state,
-                          &taken);
+    return expect_writes_words[outlook_writes(
+        step, &(struct ha){.driver = driver, .topology = &topology}, &state, &taken)];
 }
 
 START_TEST(expected_writes_follow_the_sync_set)
@@ -271,9 +271,9 @@ START_TEST(expected_writes_follow_the_sync_set)
     ck_assert_str_eq(writes(&plain, "FIRST 1 (n3, two)", "n3"), "any");
     const struct step *harmless = step_of("fault: cpu.burn, for: 5s, target: [n2, n3]");
     const struct target_nodes both = targets_of(harmless);
-    ck_assert_str_eq(outlook_writes(harmless, &(struct ha){.driver = &plain, .topology = &topology},
+    ck_assert_int_eq(outlook_writes(harmless, &(struct ha){.driver = &plain, .topology = &topology},
                                     &state, &both),
-                     "any");
+                     WRITES_ANY);
     topology.promise.durability = "no-loss";
     ck_assert_str_eq(writes(&plain, "ANY 1 (two, n3)", "[n2, n3]"), "any");
     ck_assert_str_eq(writes(&manager, "", "[n2, n3]"), "continue");
