@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -95,7 +94,7 @@ static int run_flusher(void *argument)
         flush(writer);
         if (finish)
             return flushed_all(state) ? 0 : 1;
-        poll(NULL, 0, LEDGER_FLUSH_MS);
+        sleep_ms(LEDGER_FLUSH_MS);
     }
 }
 

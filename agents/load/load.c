@@ -2,7 +2,6 @@
 #include "agents/load/load.h"
 
 #include <poll.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -48,8 +47,7 @@ struct load {
     loop_handle status_timer, finish_timer;
     size_t state_count;
     struct load_state states[WINDOW + 1]; /* the oldest first */
-    void (*on_end)(void *argument);
-    void *argument;
+    void (*on_end)(void);
 };
 
 static void free_load(struct load *load)
@@ -170,27 +168,17 @@ static void tell_status(void *argument)
 
 /* --- load.ended ------------------------------------------------------------------------------ */
 
-static json_t *ended_worker(const char *name, bool complete, const char *error)
+/* NULL if the ledger of an earlier agent is complete: only the file can say whether it has an end.
+ */
+static const char *file_problem(const char *path, struct error *err)
 {
-    return json_pack("{s:s, s:b, s:o?}", "file", name, "complete", complete, "error",
-                     complete || error == NULL ? NULL : json_lossy_string(error));
-}
-
-/* A ledger of an earlier agent: only the file itself can say whether it has an end. */
-static json_t *ended_file(const char *spool, const char *client_node, unsigned number)
-{
-    char name[256];
-    char path[4096];
     struct ledger ledger = {0};
-    struct error err = {0};
 
-    snprintf(name, sizeof(name), "%s-worker-%u.ledger", client_node, number);
-    snprintf(path, sizeof(path), "%s/%s", spool, name);
-    if (ledger_open(path, &ledger, &err) != STATUS_OK)
-        return ended_worker(name, false, err.message);
-    json_t *ended = ended_worker(name, ledger.ended, "the worker did not exit cleanly");
+    if (ledger_open(path, &ledger, err) != STATUS_OK)
+        return err->message;
+    bool ended = ledger.ended;
     ledger_close(&ledger);
-    return ended;
+    return ended ? NULL : "the worker did not exit cleanly";
 }
 
 static const struct load_counters *own_worker(const struct load *load, unsigned number)
@@ -203,6 +191,7 @@ static const struct load_counters *own_worker(const struct load *load, unsigned 
 
 json_t *load_ended(const struct load *load, const char *spool, const char *client_node)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     json_t *ledgers = json_array();
     unsigned last = load_last_worker(spool, client_node);
 
@@ -213,18 +202,18 @@ json_t *load_ended(const struct load *load, const char *spool, const char *clien
 
     for (unsigned number = 1; number <= last; number++) {
         const struct load_counters *counters = own_worker(load, number);
-        json_t *ended;
-        if (counters == NULL) {
-            ended = ended_file(spool, client_node, number);
-        } else {
-            char name[256];
-            snprintf(name, sizeof(name), "%s-worker-%u.ledger", client_node, number);
-            ended = ended_worker(name, atomic_load(&counters->complete),
-                                 counters->error[0] != '\0' ? counters->error
-                                                            : "the worker was killed");
-        }
-        all = all && json_is_true(json_object_get(ended, "complete"));
-        json_array_append_new(ledgers, ended);
+        const char *name = arena_printf(arena, "%s-worker-%u.ledger", client_node, number);
+        const char *problem = NULL;
+        struct error error = {0};
+
+        if (counters == NULL)
+            problem = file_problem(arena_printf(arena, "%s/%s", spool, name), &error);
+        else if (!atomic_load(&counters->complete))
+            problem = counters->error[0] != '\0' ? counters->error : "the worker was killed";
+        all = all && problem == NULL;
+        json_array_append_new(
+            ledgers, json_pack("{s:s, s:b, s:o?}", "file", name, "complete", problem == NULL,
+                               "error", problem == NULL ? NULL : json_lossy_string(problem)));
     }
     return json_pack("{s:i, s:b, s:o}", "workers", (int) json_array_size(ledgers), "complete", all,
                      "ledgers", ledgers);
@@ -234,8 +223,7 @@ json_t *load_ended(const struct load *load, const char *spool, const char *clien
 
 static void finish_if_over(struct load *load)
 {
-    void (*on_end)(void *) = load->on_end;
-    void *argument = load->argument;
+    void (*on_end)(void) = load->on_end;
 
     if (load->alive > 0 || !(load->stopping || load->orphan))
         return;
@@ -243,7 +231,7 @@ static void finish_if_over(struct load *load)
         agent_notify(load->agent, "load.ended",
                      load_ended(load, load->spool, load->plan.client_node));
     free_load(load);
-    on_end(argument);
+    on_end();
 }
 
 static void on_worker_ended(void *argument, short events)
@@ -352,22 +340,19 @@ static void keep_texts(struct load *load)
 }
 
 static enum status plan_session(struct load *load, const struct session *session,
-                                const struct load_request *request, struct error *err)
+                                const struct load_start_request *request, struct error *err)
 {
     struct load_plan *plan = &load->plan;
-    enum status status = STATUS_OK;
 
     if (!session->has_database)
         return error_set(err, STATUS_INVALID, "the topology has no database for the workload");
     plan->run = arena_strdup(load->arena, session->run);
     plan->client_node = arena_strdup(load->arena, session->node);
     plan->managed = session->endpoint_managed;
-    for (size_t i = 0; i < session->peer_count && status == STATUS_OK; i++)
-        status = add_node(load, session, &session->peers[i], err);
-    if (status == STATUS_OK && session->endpoint_address != NULL)
-        status = add_address(plan, session, err);
-    if (status != STATUS_OK)
-        return status;
+    for (size_t i = 0; i < session->peer_count; i++)
+        TRY(add_node(load, session, &session->peers[i], err));
+    if (session->endpoint_address != NULL)
+        TRY(add_address(plan, session, err));
     keep_texts(load);
     for (size_t i = 0; i < session->endpoint_count; i++) {
         int node = load_plan_node(plan, session->endpoint[i].name);
@@ -392,8 +377,8 @@ static enum status make_shared(struct load *load, struct error *err)
 }
 
 enum status load_start(struct agent *agent, const struct session *session,
-                       const struct load_request *request, void (*on_end)(void *argument),
-                       void *argument, struct load **ret_load, struct error *err)
+                       const struct load_start_request *request, void (*on_end)(void),
+                       struct load **ret_load, struct error *err)
 {
     struct load *load = calloc(1, sizeof(*load));
 
@@ -402,7 +387,6 @@ enum status load_start(struct agent *agent, const struct session *session,
     load->arena = arena_new();
     load->agent = agent;
     load->on_end = on_end;
-    load->argument = argument;
     load->spool = arena_strdup(load->arena, session->spool);
     enum status status = plan_session(load, session, request, err);
     if (status == STATUS_OK)

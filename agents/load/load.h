@@ -14,12 +14,11 @@
 struct load;
 
 /*
- * Start the workers. `on_end(argument)` is called when the last one has ended after load_stop() or
+ * Start the workers. `on_end()` is called when the last one has ended after load_stop() or
  * load_orphan(), with the load already freed.
  */
 MUST_CHECK enum status load_start(struct agent *agent, const struct session *session,
-                                  const struct load_request *request,
-                                  void (*on_end)(void *argument), void *argument,
+                                  const struct load_start_request *request, void (*on_end)(void),
                                   struct load **ret_load, struct error *err);
 /* Names of the ledgers in the spool: a new array of strings. */
 json_t *load_files(const struct load *load);

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* Methods load.* of the agent (docs/protocol.md). */
-#include <jansson.h>
+/* Methods load.* of the agent (lib/protocol/load.def). */
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "agents/load/load.h"
-#include "agents/load/speed.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 /* A node carries one load at a time, and an agent is one process. */
 static struct load *current;
@@ -24,9 +22,8 @@ void load_watch_route(void (*call)(const char *node))
     call(routed);
 }
 
-static void on_end(void *argument)
+static void on_end(void)
 {
-    (void) argument;
     current = NULL;
 }
 
@@ -46,23 +43,10 @@ static void follow_session(struct agent *agent)
     in_session = true;
 }
 
-static const json_t *object_or_null(const json_t *params, const char *name)
-{
-    const json_t *value = json_object_get(params, name);
-
-    return json_is_null(value) ? NULL : value;
-}
-
 static enum status start(const struct method_call *call, json_t **ret_result, struct error *err)
 {
-    OWNED_JSON json_t *known_route =
-        routed[0] != '\0' ? json_pack("{s:b, s:s}", "open", 1, "host", routed) : NULL;
-    struct load_request request = {.workload = object_or_null(call->params, "workload"),
-                                   .probes = object_or_null(call->params, "probes"),
-                                   .route = object_or_null(call->params, "route"),
-                                   .login_timeout_ms =
-                                       json_number(call->params, "login_timeout_ms", 0),
-                                   .seed = (uint64_t) json_number(call->params, "seed", 1)};
+    const struct load_first_route known_route = {.open = routed[0] != '\0', .host = routed};
+    struct load_start_request request = *(const struct load_start_request *) call->request;
 
     if (current != NULL && !load_is_orphan(current))
         return error_set(err, STATUS_CONFLICT, "the workload is already running on %s",
@@ -72,10 +56,8 @@ static enum status start(const struct method_call *call, json_t **ret_result, st
         current = NULL;
     }
     if (request.route == NULL)
-        request.route = known_route;
-    enum status status =
-        load_start(call->agent, call->session, &request, on_end, NULL, &current, err);
-    if (status != STATUS_OK)
+        request.route = &known_route;
+    if (load_start(call->agent, call->session, &request, on_end, &current, err) != STATUS_OK)
         return error_context(err, "could not start the workload");
     follow_session(call->agent);
     *ret_result = json_pack("{s:o}", "files", load_files(current));
@@ -84,19 +66,16 @@ static enum status start(const struct method_call *call, json_t **ret_result, st
 
 static enum status route(const struct method_call *call, json_t **ret_result, struct error *err)
 {
-    const char *host =
-        json_flag(call->params, "open", false) ? json_text(call->params, "host", "") : NULL;
+    const struct load_route_request *request = call->request;
+    const char *host = !request->open ? NULL : request->host != NULL ? request->host : "";
 
     if (!call->session->endpoint_managed)
         return error_set(err, STATUS_INVALID,
                          "the endpoint is not managed by Ordeal: clients try all of its hosts");
     if (host != NULL && session_peer(call->session, host) == NULL)
         return error_set(err, STATUS_INVALID, "no node \"%s\" in this topology", host);
-    if (current != NULL && !load_is_orphan(current)) {
-        enum status status = load_route(current, host, err);
-        if (status != STATUS_OK)
-            return status;
-    }
+    if (current != NULL && !load_is_orphan(current))
+        TRY(load_route(current, host, err));
     snprintf(routed, sizeof(routed), "%s", host != NULL ? host : "");
     if (route_watcher != NULL)
         route_watcher(routed);
@@ -105,9 +84,7 @@ static enum status route(const struct method_call *call, json_t **ret_result, st
     return STATUS_OK;
 }
 
-/* --- load.stop without a load: what an earlier agent left in the spool -------------------------
- */
-
+/* load.stop without a load reports what an earlier agent left in the spool, after its reply. */
 struct leftover {
     struct agent *agent;
     json_t *ended;
@@ -143,25 +120,80 @@ static enum status stop(const struct method_call *call, json_t **ret_result, str
     return STATUS_OK;
 }
 
-static const struct method_param start_params[] = {{"run", 's', true},
-                                                   {"workload", 'o', false},
-                                                   {"probes", 'o', false},
-                                                   {"route", 'o', false},
-                                                   {"seed", 'i', false},
-                                                   {"login_timeout_ms", 'i', false},
-                                                   {0}};
-static const struct method_param measure_params[] = {{"run", 's', true}, {"host", 's', true}, {0}};
-static const struct method_param route_params[] = {
-    {"run", 's', true}, {"open", 'b', true}, {"host", 's', false}, {0}};
-static const struct method_param stop_params[] = {{"run", 's', true}, {0}};
+/* --- load.measure ----------------------------------------------------------------------------- */
+
+/* Under a CPU quota, a few statements could all fit into the time that is left of one period. */
+enum { FEW_STATEMENTS = 100, MANY_STATEMENTS = 1000, LONG_MS = 500 };
+enum { ROUNDS = 3, ENOUGH_MS = 5000 }; /* after which no further round begins */
+
+struct speed {
+    int64_t login_ns, statement_ns;
+};
+
+static enum status time_query(PGconn *connection, const char *sql, int64_t deadline_ns,
+                              int64_t *ret_ns, struct error *err)
+{
+    int64_t begun_ns = clock_boot_ns();
+
+    TRY(pg_query(connection, sql, deadline_ns, NULL, err));
+    *ret_ns = clock_boot_ns() - begun_ns;
+    return STATUS_OK;
+}
+
+static enum status time_statements(PGconn *connection, int count, int64_t deadline_ns,
+                                   int64_t *ret_ns, struct error *err)
+{
+    OWNED_BUFFER struct buffer statements = BUFFER(MANY_STATEMENTS * 128);
+
+    for (int i = 0; i < count; i++)
+        buffer_puts(&statements, "SELECT relname FROM pg_catalog.pg_class WHERE oid = 0;");
+    return time_query(connection, buffer_text(&statements), deadline_ns, ret_ns, err);
+}
+
+/* The statements share one round trip, which is taken off: a distant server is not a slow one. */
+static enum status measure_once(const struct pg_target *target, int64_t deadline_ns,
+                                struct speed *best, struct error *err)
+{
+    OWNED_PG PGconn *connection = NULL;
+    int64_t begun_ns = clock_boot_ns(), trip_ns = 0, all_ns = 0;
+    int count = FEW_STATEMENTS;
+
+    TRY(pg_connect(target, deadline_ns, &connection, err));
+    best->login_ns = MIN(best->login_ns, clock_boot_ns() - begun_ns);
+    TRY(time_query(connection, "SELECT 1", deadline_ns, &trip_ns, err));
+    TRY(time_statements(connection, count, deadline_ns, &all_ns, err));
+    if (all_ns - trip_ns < LONG_MS * NS_PER_MS) {
+        count = MANY_STATEMENTS;
+        TRY(time_statements(connection, count, deadline_ns, &all_ns, err));
+    }
+    best->statement_ns = MIN(best->statement_ns, MAX(all_ns - trip_ns, 0) / count);
+    return STATUS_OK;
+}
+
+/* The fastest round counts, so that a busy moment does not pass for a slow server. */
+static enum status measure(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    const struct load_measure_request *request = call->request;
+    const struct fault_peer *peer = session_peer(call->session, request->host);
+    int64_t enough_ns = deadline_in_ms(ENOUGH_MS);
+    struct speed best = {INT64_MAX, INT64_MAX};
+
+    if (peer == NULL || !call->session->has_database)
+        return error_set(err, STATUS_INVALID, "no database node \"%s\" in this topology",
+                         request->host);
+    struct pg_target target = session_target(call->session, peer->address, SESSION_WORKLOAD);
+    for (int i = 0; i < ROUNDS && (i == 0 || !deadline_passed(enough_ns)); i++)
+        TRY(measure_once(&target, call->deadline_ns, &best, err));
+    *ret_result = json_pack("{s:I, s:I}", "login_ms", (json_int_t) (best.login_ns / NS_PER_MS),
+                            "statement_us", (json_int_t) (best.statement_ns / 1000));
+    return STATUS_OK;
+}
 
 extern const struct method load_methods[];
-const struct method load_methods[] = {{.name = "load.start", .params = start_params, .call = start},
-                                      {.name = "load.route", .params = route_params, .call = route},
-                                      {.name = "load.stop", .params = stop_params, .call = stop},
-                                      {.name = "load.measure",
-                                       .job = true,
-                                       .timeout_ms = 25000,
-                                       .params = measure_params,
-                                       .call = speed_measure},
-                                      {0}};
+const struct method load_methods[] = {
+    {.name = "load.start", .call = start},
+    {.name = "load.route", .call = route},
+    {.name = "load.stop", .call = stop},
+    {.name = "load.measure", .timeout_ms = 25000, .call = measure},
+    {0},
+};

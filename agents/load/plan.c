@@ -2,17 +2,19 @@
 #include "agents/load/plan.h"
 
 #include <dirent.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/data/ledger_server.h"
-#include "lib/data/param.h"
 
 enum {
     PROBE_PAYLOAD = 8,
+    DRAIN_MS = 5000,
+    COMMIT_TIMEOUT_MS = 10000,
+    RATE_MAX = 1000000,
     LOGIN_TIMEOUT_MS = 1000,
     NEW_INTERVAL_MS = 500, /* endpoint: a new connection this often */
     NEW_BACKLOG = 8,
@@ -24,46 +26,25 @@ enum {
     DIRECT_NEW_SLOTS = 5      /* so that a connection may take its whole second */
 };
 
-static const struct param workload_params[] = {
-    {"kind", PARAM_CHOICE, .choices = "ledger", .fallback = "ledger", .help = "kind of workload"},
-    {"clients", PARAM_INTEGER, .fallback = "16", .minimum = 1, .maximum = LOAD_CLIENTS_MAX,
-     .help = "number of connections that write concurrently"},
-    {"rate", PARAM_RATE, .fallback = "100/s", .minimum = 0, .maximum = 1000000,
-     .help = "transactions per second across all clients; 0 means unlimited"},
-    {"rows", PARAM_INTEGER, .fallback = "1", .minimum = 1, .maximum = 1000,
-     .help = "rows inserted per transaction"},
-    {"payload", PARAM_SIZE, .fallback = "64B", .minimum = 0, .maximum = 1048576,
-     .help = "bytes of text per row"},
-    {"first_client", PARAM_INTEGER, .fallback = "1", .minimum = 1,
-     .maximum = LOAD_FIRST_PROBE - LOAD_CLIENTS_MAX, .help = "number of the first client"},
-    {"drain", PARAM_DURATION, .fallback = "5s", .minimum = 0, .maximum = 600000,
-     .help = "how long to wait for transactions in flight when the workload stops"},
-    {"commit_timeout", PARAM_DURATION, .fallback = "10s", .minimum = 100, .maximum = 3600000,
-     .help = "how long to wait for a commit before recording it as in doubt"},
-    {0}};
+/* A number of the request, with its default and its range. */
+struct setting {
+    const char *name;
+    struct opt_int *given;
+    int64_t fallback, least, most;
+};
 
-static const struct param probe_params[] = {
-    {"interval_ms", PARAM_INTEGER, .fallback = "50", .minimum = 1, .maximum = 60000,
-     .help = "interval between writes through the endpoint"},
-    {"connections", PARAM_INTEGER, .fallback = "8", .minimum = 1, .maximum = 64,
-     .help = "warm connections per host, which share these writes"},
-    {"direct_interval_ms", PARAM_INTEGER, .fallback = "100", .minimum = 1, .maximum = 60000,
-     .help = "interval between direct writes to each database node"},
-    {"first_client", PARAM_INTEGER, .fallback = "1000000", .minimum = LOAD_FIRST_PROBE,
-     .maximum = 2000000000, .help = "number of the first probe"},
-    {"nodes", PARAM_NODES,
-     .help = "database nodes to write to directly; default: the endpoint's hosts"},
-    {0}};
-
-static enum status complete(const char *what, const struct param *params, const json_t *given,
-                            struct arena *arena, json_t **ret_values, struct error *err)
+static enum status complete(const char *what, const struct setting *setting, struct error *err)
 {
-    json_t *values = json_deep_copy(given);
+    for (; setting->name != NULL; setting++) {
+        int64_t value = setting->given->known ? setting->given->value : setting->fallback;
 
-    json_own(arena, values);
-    if (param_complete(params, values, err) != STATUS_OK)
-        return error_context(err, "%s", what);
-    *ret_values = values;
+        if (value < setting->least || value > setting->most)
+            return error_set(err, STATUS_INVALID,
+                             "%s: parameter %s: %" PRId64 " is not between %" PRId64
+                             " and %" PRId64,
+                             what, setting->name, value, setting->least, setting->most);
+        setting->given->value = value;
+    }
     return STATUS_OK;
 }
 
@@ -108,27 +89,48 @@ static struct load_worker_plan *add_worker(struct load_plan *plan)
     return &plan->workers[plan->worker_count++];
 }
 
-static enum status plan_workload(struct load_plan *plan, const json_t *values, struct error *err)
+static enum status complete_workload(struct load_workload *workload, struct error *err)
 {
+    const struct setting settings[] = {
+        {"clients", &workload->clients, 16, 1, LOAD_CLIENTS_MAX},
+        {"rows", &workload->rows, 1, 1, 1000},
+        {"payload", &workload->payload, 64, 0, 1048576},
+        {"first_client", &workload->first_client, 1, 1, LOAD_FIRST_PROBE - LOAD_CLIENTS_MAX},
+        {"drain", &workload->drain, DRAIN_MS, 0, 600000},
+        {"commit_timeout", &workload->commit_timeout, COMMIT_TIMEOUT_MS, 100, 3600000},
+        {0}};
+
+    if (!workload->rate.known)
+        workload->rate.value = 100;
+    if (workload->rate.value < 0 || workload->rate.value > RATE_MAX)
+        return error_set(err, STATUS_INVALID,
+                         "workload: parameter rate: %g is not between 0 and %d",
+                         workload->rate.value, RATE_MAX);
+    return complete("workload", settings, err);
+}
+
+static enum status plan_workload(struct load_plan *plan, struct load_workload workload,
+                                 struct error *err)
+{
+    TRY(complete_workload(&workload, err));
     struct load_group group = {.role = LEDGER_WORKLOAD,
-                               .of = (size_t) json_number(values, "clients", 0),
-                               .rate = json_number_value(json_object_get(values, "rate")),
-                               .rows = (unsigned) json_number(values, "rows", 0),
-                               .payload = (unsigned) json_number(values, "payload", 0),
+                               .of = (size_t) workload.clients.value,
+                               .rate = workload.rate.value,
+                               .rows = (unsigned) workload.rows.value,
+                               .payload = (unsigned) workload.payload.value,
                                .node = -1};
-    uint32_t first = (uint32_t) json_number(values, "first_client", 0);
 
     if ((uint64_t) group.rows * (group.payload + 128) > LOAD_STATEMENT_MAX)
         return error_set(
             err, STATUS_INVALID,
             "workload: a statement with %u rows of %u bytes exceeds the limit of %d bytes",
             group.rows, group.payload, LOAD_STATEMENT_MAX);
-    plan->drain_ms = json_number(values, "drain", 0);
-    plan->commit_timeout_ms = json_number(values, "commit_timeout", 0);
+    plan->drain_ms = workload.drain.value;
+    plan->commit_timeout_ms = workload.commit_timeout.value;
     while (group.offset < group.of) {
         size_t left = group.of - group.offset;
         group.clients = left < LOAD_CLIENTS_PER_WORKER ? left : LOAD_CLIENTS_PER_WORKER;
-        group.first_client = first + (uint32_t) group.offset;
+        group.first_client = (uint32_t) workload.first_client.value + (uint32_t) group.offset;
         struct load_worker_plan *worker = add_worker(plan);
         worker->group_count = 1;
         worker->groups[0] = group;
@@ -168,18 +170,18 @@ static void plan_direct(const struct load_plan *plan, struct load_worker_plan *k
 
 /* The ticks come first: a moved endpoint is theirs to see before anybody connects to it. */
 static void plan_warm(const struct load_plan *plan, struct load_worker_plan *warm,
-                      const json_t *values, uint32_t *next)
+                      const struct load_probes *probes, uint32_t *next)
 {
     struct load_group group = {.role = LEDGER_ENDPOINT_OLD,
                                .pace = LOAD_TICK,
                                .clients = 1,
-                               .rate = per_second(json_number(values, "interval_ms", 0)),
+                               .rate = per_second(probes->interval_ms.value),
                                .node = -1};
 
     add_probe(warm, group, next);
     group.pace = LOAD_WARM;
     group.rate = 0;
-    group.clients = (size_t) json_number(values, "connections", 0);
+    group.clients = (size_t) probes->connections.value;
     group.backlog = (unsigned) group.clients;
     for (size_t i = 0; i < (plan->has_address ? 1 : plan->endpoint_count); i++) {
         group.node = plan->has_address ? plan->address : plan->endpoint[i];
@@ -206,29 +208,35 @@ static void plan_fresh(const struct load_plan *plan, struct load_worker_plan *ma
               next);
 }
 
-static enum status plan_probes(struct load_plan *plan, const json_t *values, unsigned last_worker,
-                               struct error *err)
+static enum status plan_probes(struct load_plan *plan, struct load_probes probes,
+                               unsigned last_worker, struct error *err)
 {
+    const struct setting settings[] = {
+        {"interval_ms", &probes.interval_ms, 50, 1, 60000},
+        {"connections", &probes.connections, 8, 1, 64},
+        {"direct_interval_ms", &probes.direct_interval_ms, 100, 1, 60000},
+        {"first_client", &probes.first_client, LOAD_FIRST_PROBE, LOAD_FIRST_PROBE, 2000000000},
+        {0}};
+
+    TRY(complete("probes", settings, err));
     /* tokens of an earlier start of the same run are never used again */
-    uint32_t next =
-        (uint32_t) json_number(values, "first_client", 0) + last_worker * LOAD_PROBES_PER_START;
+    uint32_t next = (uint32_t) probes.first_client.value + last_worker * LOAD_PROBES_PER_START;
     struct load_worker_plan *warm = add_worker(plan);
     struct load_worker_plan *kept = add_worker(plan);
     struct load_worker_plan *made = add_worker(plan);
-    int64_t interval_ms = json_number(values, "direct_interval_ms", 0);
-    const json_t *nodes = json_object_get(values, "nodes");
+    int64_t interval_ms = probes.direct_interval_ms.value;
 
     if (plan->login_timeout_ms > LOGIN_TIMEOUT_MS) { /* all logins at once would lock others out */
         warm->delay_ms = plan->login_timeout_ms;
         kept->delay_ms = 2 * plan->login_timeout_ms;
         made->delay_ms = 3 * plan->login_timeout_ms;
     }
-    plan_warm(plan, warm, values, &next);
+    plan_warm(plan, warm, &probes, &next);
     plan_fresh(plan, made, &next);
-    for (size_t i = 0; nodes == NULL && i < plan->endpoint_count; i++)
+    for (size_t i = 0; probes.nodes.items == NULL && i < plan->endpoint_count; i++)
         plan_direct(plan, kept, made, plan->endpoint[i], interval_ms, &next);
-    for (size_t i = 0; i < json_array_size(nodes) && i < LEDGER_NODES_MAX; i++) {
-        const char *name = json_string_value(json_array_get(nodes, i));
+    for (size_t i = 0; i < probes.nodes.count && i < LEDGER_NODES_MAX; i++) {
+        const char *name = probes.nodes.items[i];
         int node = load_plan_node(plan, name);
         if (node < 0)
             return error_set(err, STATUS_INVALID, "probes: no node %s in this topology", name);
@@ -267,56 +275,44 @@ unsigned load_last_worker(const char *spool, const char *client_node)
     return last;
 }
 
-static enum status plan_route(struct load_plan *plan, const json_t *route, struct error *err)
+static enum status plan_route(struct load_plan *plan, const struct load_first_route *route,
+                              struct error *err)
 {
-    const char *host = NULL;
-    int open = 0;
-
     plan->route = LOAD_ROUTE_CLOSED;
-    if (route == NULL)
+    if (route == NULL || !route->open)
         return STATUS_OK;
-    if (json_read(route, "route", err, "{s:b, s?s !}", "open", &open, "host", &host) != STATUS_OK)
-        return STATUS_INVALID;
-    if (!open)
-        return STATUS_OK;
-    plan->route = host != NULL ? load_plan_node(plan, host) : -1;
+    plan->route = route->host != NULL ? load_plan_node(plan, route->host) : -1;
     if (plan->route < 0)
         return error_set(err, STATUS_INVALID, "route: no node %s in this topology",
-                         host != NULL ? host : "(not specified)");
+                         route->host != NULL ? route->host : "(not specified)");
     return STATUS_OK;
 }
 
 enum status load_plan_fill(struct load_plan *plan, struct arena *arena,
-                           const struct load_request *request, const char *spool, struct error *err)
+                           const struct load_start_request *request, const char *spool,
+                           struct error *err)
 {
     unsigned last = load_last_worker(spool, plan->client_node);
-    enum status status = plan_route(plan, request->route, err);
-    json_t *values = NULL;
 
-    plan->seed = request->seed;
+    plan->seed = request->seed.known ? (uint64_t) request->seed.value : 1;
     plan->login_timeout_ms =
-        request->login_timeout_ms > 0 ? request->login_timeout_ms : LOGIN_TIMEOUT_MS;
-    plan->drain_ms = 5000;
-    plan->commit_timeout_ms = 10000;
+        request->login_timeout_ms.value > 0 ? request->login_timeout_ms.value : LOGIN_TIMEOUT_MS;
+    plan->drain_ms = DRAIN_MS;
+    plan->commit_timeout_ms = COMMIT_TIMEOUT_MS;
     if (plan->endpoint_count == 0 && !plan->has_address)
         return error_set(err, STATUS_INVALID, "the topology has no endpoint to write to");
-    if (status == STATUS_OK && request->workload != NULL) {
-        status = complete("workload", workload_params, request->workload, arena, &values, err);
-        if (status == STATUS_OK)
-            status = plan_workload(plan, values, err);
-    }
-    if (status == STATUS_OK && request->probes != NULL) {
-        status = complete("probes", probe_params, request->probes, arena, &values, err);
-        if (status == STATUS_OK)
-            status = plan_probes(plan, values, last, err);
-    }
-    if (status == STATUS_OK && plan->worker_count == 0)
-        status = error_set(err, STATUS_INVALID,
-                           "nothing to start: the request has neither a workload nor probes");
-    for (size_t i = 0; status == STATUS_OK && i < plan->worker_count; i++) {
+    TRY(plan_route(plan, request->route, err));
+    if (request->workload != NULL)
+        TRY(plan_workload(plan, *request->workload, err));
+    if (request->probes != NULL)
+        TRY(plan_probes(plan, *request->probes, last, err));
+    if (plan->worker_count == 0)
+        return error_set(err, STATUS_INVALID,
+                         "nothing to start: the request has neither a workload nor probes");
+    for (size_t i = 0; i < plan->worker_count; i++) {
         plan->workers[i].number = last + 1 + (unsigned) i;
         plan->workers[i].path = arena_printf(arena, "%s/%s-worker-%u.ledger", spool,
                                              plan->client_node, plan->workers[i].number);
     }
-    return status;
+    return STATUS_OK;
 }

@@ -10,11 +10,9 @@
 #ifndef ORDEAL_AGENTS_LOAD_PLAN_H
 #define ORDEAL_AGENTS_LOAD_PLAN_H
 
-#include <jansson.h>
-
-#include "lib/base/arena.h"
 #include "lib/data/ledger.h"
 #include "lib/pg/pg.h"
+#include "lib/protocol/protocol.h"
 
 enum {
     LOAD_CLIENTS_MAX = 4096,
@@ -78,19 +76,12 @@ struct load_plan {
     struct load_worker_plan workers[LOAD_WORKERS_MAX];
 };
 
-/* The part of load.start that concerns no session: see docs/protocol.md. */
-struct load_request {
-    const json_t *workload, *probes, *route; /* objects or NULL */
-    uint64_t seed;
-    int64_t login_timeout_ms; /* of a slow server, or 0 */
-};
-
 /*
  * Fill the rest of a plan whose run, client_node, nodes, endpoint and managed are set. Ledgers
  * go into the folder `spool`; numbers of workers go on behind the files that are there.
  */
 MUST_CHECK enum status load_plan_fill(struct load_plan *plan, struct arena *arena,
-                                      const struct load_request *request, const char *spool,
+                                      const struct load_start_request *request, const char *spool,
                                       struct error *err);
 /* Make `target` the endpoint. Call it after the last node is set, before load_plan_fill(). */
 MUST_CHECK enum status load_plan_address(struct load_plan *plan, struct pg_target target,

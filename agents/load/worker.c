@@ -331,8 +331,8 @@ static enum status work(struct worker *worker, int control, struct error *err)
 {
     int64_t start_ns = deadline_in_ms(worker->own->delay_ms);
 
-    while (!deadline_passed(start_ns) && atomic_load(&worker->shared->stop_ns) == 0)
-        poll(NULL, 0, BEAT_MS);
+    while (atomic_load(&worker->shared->stop_ns) == 0 && wait_more(start_ns, BEAT_MS))
+        continue;
     make_clients(worker);
     enum status status = open_ledger(worker, err);
     if (status != STATUS_OK)

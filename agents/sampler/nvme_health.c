@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/nvme_ioctl.h>
-#include <poll.h>
 #include <signal.h>
 #include <string.h>
 
@@ -129,7 +128,7 @@ static int reader_main(void *argument)
     while (send_sample(health)) {
         while (deadline_passed(due_ns))
             due_ns += NVME_HEALTH_MS * NS_PER_MS;
-        poll(NULL, 0, deadline_left_ms(due_ns));
+        sleep_ms(deadline_left_ms(due_ns));
     }
     return 0;
 }

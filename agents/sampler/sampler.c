@@ -24,8 +24,7 @@ struct sampler {
     bool stopping, killed;
     int64_t seen_ns; /* an orchestrator was connected */
     loop_handle watch, restart_timer, kill_timer, look_timer;
-    void (*on_end)(void *argument);
-    void *argument;
+    void (*on_end)(void);
 };
 
 /* Killed, and not reaped yet. */
@@ -50,8 +49,7 @@ static void free_sampler(struct sampler *sampler)
 
 static void finish(struct sampler *sampler)
 {
-    void (*on_end)(void *argument) = sampler->on_end;
-    void *argument = sampler->argument;
+    void (*on_end)(void) = sampler->on_end;
     bool tell = !sampler->killed;
 
     for (struct sampler **link = &dying; *link != NULL; link = &(*link)->next)
@@ -61,7 +59,7 @@ static void finish(struct sampler *sampler)
         }
     free_sampler(sampler);
     if (tell)
-        on_end(argument);
+        on_end();
 }
 
 static void restart(void *argument);
@@ -143,8 +141,7 @@ static void look(void *argument)
 }
 
 enum status sampler_start(struct agent *agent, const struct sampler_order *order,
-                          void (*on_end)(void *argument), void *argument,
-                          struct sampler **ret_sampler, struct error *err)
+                          void (*on_end)(void), struct sampler **ret_sampler, struct error *err)
 {
     struct sampler *sampler = calloc(1, sizeof *sampler);
 
@@ -154,8 +151,7 @@ enum status sampler_start(struct agent *agent, const struct sampler_order *order
                                 .order = *order,
                                 .process = {.pidfd = -1},
                                 .seen_ns = clock_boot_ns(),
-                                .on_end = on_end,
-                                .argument = argument};
+                                .on_end = on_end};
     sampler->order.control = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     enum status status = sampler->order.control < 0
                              ? error_system(err, "could not create an eventfd")

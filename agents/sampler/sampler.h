@@ -12,10 +12,10 @@
 
 struct sampler;
 
-/* `on_end(argument)` is called when it has ended for good, with the sampler already freed. */
+/* `on_end()` is called when it has ended for good, with the sampler already freed. */
 MUST_CHECK enum status sampler_start(struct agent *agent, const struct sampler_order *order,
-                                     void (*on_end)(void *argument), void *argument,
-                                     struct sampler **ret_sampler, struct error *err);
+                                     void (*on_end)(void), struct sampler **ret_sampler,
+                                     struct error *err);
 /* End in order; killed when that takes longer than a few seconds. */
 void sampler_stop(struct sampler *sampler);
 /* End now: the session, whose memory it reads, goes. */

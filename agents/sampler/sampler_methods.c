@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* Methods sample.start, .stop and .memory of the agent (docs/protocol.md). */
+/* Methods sample.start, .stop and .memory of the agent (lib/protocol/load.def). */
 #include "agents/sampler/sampler.h"
 
 #include "agents/sampler/nvme_health.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/pg/pg_memory.h"
 
 enum { PERIOD_MIN_MS = 10, PERIOD_MAX_MS = 60000, SURVEY_MS = 60000 };
@@ -16,9 +15,8 @@ static bool in_session;   /* the agent will tell us when it ends */
 static int64_t logins_ms; /* as the sampler was last told */
 static bool has_nvme;     /* when it was last started */
 
-static void on_end(void *argument)
+static void on_end(void)
 {
-    (void) argument;
     current = NULL;
 }
 
@@ -47,10 +45,10 @@ static json_t *files_of(const struct session *session)
     return files;
 }
 
-static enum status read_period(const json_t *params, const char *name, int64_t fallback,
+static enum status read_period(const char *name, struct opt_int given, int64_t fallback,
                                int64_t *ret_ms, struct error *err)
 {
-    int64_t ms = json_number(params, name, fallback);
+    int64_t ms = given.known ? given.value : fallback;
 
     if (ms < PERIOD_MIN_MS || ms > PERIOD_MAX_MS)
         return error_set(err, STATUS_INVALID, "%s: %lld is not between %d and %d", name,
@@ -59,39 +57,38 @@ static enum status read_period(const json_t *params, const char *name, int64_t f
     return STATUS_OK;
 }
 
-static enum status read_logins(const struct method_call *call, int64_t *ret_ms, struct error *err)
+static enum status read_order(const struct method_call *call, struct sampler_order *order,
+                              struct error *err)
 {
+    const struct sample_start_request *request = call->request;
+
+    order->processes =
+        request->processes || !values_has((struct values){call->params}, "processes");
+    TRY(read_period("period_ms", request->period_ms, SAMPLER_PERIOD_MS, &order->period_ms, err));
+    TRY(read_period("views_ms", request->views_ms, SAMPLER_VIEWS_MS, &order->views_ms, err));
+    TRY(read_period("memory_ms", request->memory_ms, SAMPLER_MEMORY_MS, &order->memory_ms, err));
+    if (request->logins_ms.value == 0)
+        return STATUS_OK;
     if (!call->session->has_database || call->session->endpoint_count == 0)
         return error_set(err, STATUS_INVALID, "logins_ms: there is no server to log in to");
-    return read_period(call->params, "logins_ms", 0, ret_ms, err);
+    return read_period("logins_ms", request->logins_ms, 0, &order->logins_ms, err);
 }
 
 /* Told again, as after a connection that was lost, it only answers. */
 static enum status start(const struct method_call *call, json_t **ret_result, struct error *err)
 {
-    struct sampler_order order = {.session = call->session,
-                                  .processes = json_flag(call->params, "processes", true)};
+    struct sampler_order order = {.session = call->session};
     bool already = current != NULL;
-    enum status status =
-        read_period(call->params, "period_ms", SAMPLER_PERIOD_MS, &order.period_ms, err);
 
-    if (status == STATUS_OK)
-        status = read_period(call->params, "views_ms", SAMPLER_VIEWS_MS, &order.views_ms, err);
-    if (status == STATUS_OK)
-        status = read_period(call->params, "memory_ms", SAMPLER_MEMORY_MS, &order.memory_ms, err);
-    if (status == STATUS_OK && json_number(call->params, "logins_ms", 0) != 0)
-        status = read_logins(call, &order.logins_ms, err);
-    if (status == STATUS_OK && already && sampler_stopping(current))
-        status = error_set(err, STATUS_CONFLICT, "the sampler on %s is shutting down",
-                           call->session->node);
-    if (status == STATUS_OK && !already) {
+    TRY(read_order(call, &order, err));
+    if (already && sampler_stopping(current))
+        return error_set(err, STATUS_CONFLICT, "the sampler on %s is shutting down",
+                         call->session->node);
+    if (!already) {
         order.nvme = has_nvme = nvme_health_has_drive(call->session);
-        status = sampler_start(call->agent, &order, on_end, NULL, &current, err);
-    }
-    if (status != STATUS_OK)
-        return status;
-    if (!already)
+        TRY(sampler_start(call->agent, &order, on_end, &current, err));
         logins_ms = order.logins_ms;
+    }
     if (!in_session)
         agent_on_session_end(call->agent, on_session_end, NULL);
     in_session = true;
@@ -128,9 +125,7 @@ static enum status survey(const struct method_call *call, json_t **ret_result, s
 
     if (!call->session->is_database)
         return error_set(err, STATUS_INVALID, "%s is not a database node", call->session->node);
-    enum status status = pg_memory_survey(call->session->database.data, sums, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(pg_memory_survey(call->session->database.data, sums, err));
     json_t *classes = json_object();
     for (int i = 0; i < PG_CLASSES; i++)
         if (sums[i].processes > 0)
@@ -142,21 +137,8 @@ static enum status survey(const struct method_call *call, json_t **ret_result, s
 
 extern const struct method sample_methods[];
 const struct method sample_methods[] = {
-    {.name = "sample.start",
-     .params = (const struct method_param[]){{"run", 's', true},
-                                             {"period_ms", 'i', false},
-                                             {"views_ms", 'i', false},
-                                             {"memory_ms", 'i', false},
-                                             {"logins_ms", 'i', false},
-                                             {"processes", 'b', false},
-                                             {0}},
-     .call = start},
-    {.name = "sample.stop",
-     .params = (const struct method_param[]){{"run", 's', true}, {0}},
-     .call = stop},
-    {.name = "sample.memory",
-     .job = true,
-     .timeout_ms = SURVEY_MS,
-     .params = (const struct method_param[]){{0}},
-     .call = survey},
-    {0}};
+    {.name = "sample.start", .call = start},
+    {.name = "sample.stop", .call = stop},
+    {.name = "sample.memory", .timeout_ms = SURVEY_MS, .call = survey},
+    {0},
+};

@@ -107,7 +107,7 @@ static void *write_streams(void *argument)
     struct worker *worker = argument;
 
     while (!atomic_load(&worker->ending)) {
-        poll(NULL, 0, WRITE_MS);
+        sleep_ms(WRITE_MS);
         if (worker->order->nvme)
             nvme_health_collect(&worker->nvme);
         for (int i = 0; i < SAMPLER_STREAMS; i++)

@@ -64,7 +64,7 @@ static enum status check_password_file(const struct launch *launch, const struct
 /* Another database user does not get the workload's password. */
 static enum status find_login(struct launch *launch, struct error *err)
 {
-    const struct load_spec *spec = launch->spec;
+    const struct user_load_spec *spec = launch->spec;
     const struct session *session = launch->session;
     struct pg_target target = session_target(session, NULL, SESSION_WORKLOAD);
 
@@ -157,14 +157,14 @@ static enum status put_root_certificate(const struct launch *launch, struct erro
 
 static enum status put_files(struct launch *launch, struct error *err)
 {
-    const struct load_spec *spec = launch->spec;
-    enum status status = put_passfile(launch, err);
+    const struct pgbench_spec *pgbench = launch->spec->pgbench;
 
-    for (size_t i = 0; i < spec->script_count && status == STATUS_OK; i++)
-        if (spec->scripts[i].sql != NULL)
-            status = put_file(launch, pgbench_script_file(launch->arena, spec, i),
-                              spec->scripts[i].sql, err);
-    return status == STATUS_OK ? put_root_certificate(launch, err) : status;
+    TRY(put_passfile(launch, err));
+    for (size_t i = 0; pgbench != NULL && i < pgbench->scripts.count; i++)
+        if (pgbench->scripts.items[i].sql != NULL)
+            TRY(put_file(launch, pgbench_script_file(launch->arena, pgbench, i),
+                         pgbench->scripts.items[i].sql, err));
+    return put_root_certificate(launch, err);
 }
 
 /* --- the program ------------------------------------------------------------------------------ */
@@ -187,25 +187,16 @@ static enum status find_command(struct launch *launch, const struct policy *poli
     struct process process;
     int wait_status = 0;
 
-    launch->program = launch->spec->command[0];
-    enum status status = process_fork(try_access, launch, &process, err);
-    if (status == STATUS_OK)
-        status = process_reap(&process, INT64_MAX, &wait_status, err);
-    if (status != STATUS_OK || wait_status == 0)
-        return status;
+    launch->program = launch->spec->command.items[0];
+    TRY(process_fork(try_access, launch, &process, err));
+    TRY(process_reap(&process, INT64_MAX, &wait_status, err));
+    if (wait_status == 0)
+        return STATUS_OK;
     errno = WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : EINTR;
-    status = error_system(err, "user %s cannot execute %s", launch->account, launch->program);
+    enum status status =
+        error_system(err, "user %s cannot execute %s", launch->account, launch->program);
     error_hint(err, "Install the program on this node, or set 'load-user' in %s.", policy->path);
     return status;
-}
-
-static enum status find_program(struct launch *launch, const struct policy *policy,
-                                const char *search_path, struct error *err)
-{
-    if (launch->spec->command != NULL)
-        return find_command(launch, policy, err);
-    return pgbench_find(launch->arena, launch->session->database.bin, search_path, launch->account,
-                        &launch->program, &launch->version, err);
 }
 
 enum status launch_prepare(struct launch *launch, const char *state_folder, struct error *err)
@@ -215,20 +206,18 @@ enum status launch_prepare(struct launch *launch, const char *state_folder, stru
 
     if (!launch->session->has_database)
         return error_set(err, STATUS_INVALID, "the topology has no database for the load");
-    enum status status = policy_load(launch->arena, state_folder, &policy, err);
-    if (status == STATUS_OK)
-        status = load_spec_allowed(launch->spec, &policy, err);
-    if (status == STATUS_OK && launch->spec->password_file != NULL)
-        status = check_password_file(launch, &policy, state_folder, err);
-    if (status == STATUS_OK)
-        status = find_account(launch, &policy, err);
-    if (status == STATUS_OK)
-        status = find_login(launch, err);
-    if (status == STATUS_OK)
-        status = isolate(launch, err);
-    if (status == STATUS_OK)
-        status = put_files(launch, err);
-    return status == STATUS_OK ? find_program(launch, &policy, search_path, err) : status;
+    TRY(policy_load(launch->arena, state_folder, &policy, err));
+    TRY(load_spec_allowed(launch->spec, &policy, err));
+    if (launch->spec->password_file != NULL)
+        TRY(check_password_file(launch, &policy, state_folder, err));
+    TRY(find_account(launch, &policy, err));
+    TRY(find_login(launch, err));
+    TRY(isolate(launch, err));
+    TRY(put_files(launch, err));
+    if (launch->spec->pgbench == NULL)
+        return find_command(launch, &policy, err);
+    return pgbench_find(launch->arena, launch->session->database.bin, search_path, launch->account,
+                        &launch->program, &launch->version, err);
 }
 
 /* --- starting it ------------------------------------------------------------------------------ */
@@ -278,11 +267,11 @@ enum status launch_start(const struct launch *launch, const char *route,
                          struct process *ret_process, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const struct load_spec *spec = launch->spec;
+    const struct user_load_spec *spec = launch->spec;
     const struct process_spec process = {
-        .argv = spec->command != NULL
-                    ? spec->command
-                    : pgbench_argv(arena, launch->program, spec, launch->target.database),
+        .argv = spec->pgbench == NULL
+                    ? spec->command.items
+                    : pgbench_argv(arena, launch->program, spec->pgbench, launch->target.database),
         .env = environment(arena, launch, route),
         .user = launch->account,
         .directory = HOME,

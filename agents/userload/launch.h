@@ -17,7 +17,7 @@ enum { LAUNCH_PASSWORD_SIZE = 512 };
 struct launch {
     struct arena *arena;
     const struct session *session;
-    const struct load_spec *spec;
+    const struct user_load_spec *spec;
     const char *account; /* the operating system user */
     uid_t uid;
     gid_t gid;

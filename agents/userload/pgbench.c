@@ -101,9 +101,10 @@ enum status pgbench_find(struct arena *arena, const char *bin, const char *searc
     return STATUS_NOT_FOUND;
 }
 
-const char *pgbench_script_file(struct arena *arena, const struct load_spec *spec, size_t index)
+const char *pgbench_script_file(struct arena *arena, const struct pgbench_spec *spec, size_t index)
 {
-    char *file = arena_printf(arena, "%zu-%.64s", index, path_base(spec->scripts[index].name));
+    char *file =
+        arena_printf(arena, "%zu-%.64s", index, path_base(spec->scripts.items[index].name));
 
     for (char *at = file; *at != '\0'; at++)
         if (!isalnum((unsigned char) *at) && strchr(".-", *at) == NULL)
@@ -119,9 +120,9 @@ static const char *conninfo(struct arena *arena, const char *database)
                         quote_conninfo(arena, database));
 }
 
-static const char *script_option(struct arena *arena, const struct load_spec *spec, size_t index)
+static const char *script_option(struct arena *arena, const struct pgbench_spec *spec, size_t index)
 {
-    const struct load_script *script = &spec->scripts[index];
+    const struct pgbench_script *script = &spec->scripts.items[index];
 
     if (script->sql == NULL)
         return arena_printf(arena, "--builtin=%s@%" PRId64, script->name, script->weight);
@@ -134,14 +135,10 @@ static const char *script_option(struct arena *arena, const struct load_spec *sp
  * SIGALRM: clients finish their transactions, and it prints its totals.
  */
 const char *const *pgbench_argv(struct arena *arena, const char *program,
-                                const struct load_spec *spec, const char *database)
+                                const struct pgbench_spec *spec, const char *database)
 {
-    size_t variables = 0;
-
-    while (spec->variables[variables] != NULL)
-        variables++;
-    const char **argv =
-        arena_array(arena, FIXED_ARGUMENTS + spec->script_count + variables, sizeof *argv);
+    const char **argv = arena_array(
+        arena, FIXED_ARGUMENTS + spec->scripts.count + spec->variables.count, sizeof *argv);
     const char **next = argv;
     *next++ = program;
     *next++ = "--no-vacuum";
@@ -154,9 +151,9 @@ const char *const *pgbench_argv(struct arena *arena, const char *program,
         *next++ = arena_printf(arena, "--rate=%f", spec->rate);
     if (spec->connect)
         *next++ = "--connect";
-    for (size_t i = 0; i < variables; i++)
-        *next++ = arena_printf(arena, "--define=%s", spec->variables[i]);
-    for (size_t i = 0; i < spec->script_count; i++)
+    EACH (variable, spec->variables)
+        *next++ = arena_printf(arena, "--define=%s", *variable);
+    for (size_t i = 0; i < spec->scripts.count; i++)
         *next++ = script_option(arena, spec, i);
     *next = conninfo(arena, database);
     return argv;

@@ -13,8 +13,8 @@ MUST_CHECK enum status pgbench_find(struct arena *arena, const char *bin, const 
                                     const char *account, const char **ret_program,
                                     const char **ret_version, struct error *err);
 /* The file of a script, in the working directory. pgbench names it in syntax errors. */
-const char *pgbench_script_file(struct arena *arena, const struct load_spec *spec, size_t index);
+const char *pgbench_script_file(struct arena *arena, const struct pgbench_spec *spec, size_t index);
 const char *const *pgbench_argv(struct arena *arena, const char *program,
-                                const struct load_spec *spec, const char *database);
+                                const struct pgbench_spec *spec, const char *database);
 
 #endif

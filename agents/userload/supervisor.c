@@ -35,7 +35,7 @@ enum {
 
 struct order {
     const struct method_call *call;
-    const struct load_spec *spec;
+    const struct user_load_spec *spec;
     bool check_only;
     int socket;
 };
@@ -118,7 +118,7 @@ static void take_line(struct supervisor *supervisor)
     if (news != TALLY_NOTHING)
         supervisor->changed_ns = clock_boot_ns();
     /* pgbench would go on with fewer clients */
-    if (news == TALLY_ABORT && supervisor->order->spec->command == NULL &&
+    if (news == TALLY_ABORT && supervisor->order->spec->pgbench != NULL &&
         supervisor->ask_ns == NEVER && supervisor->kill_ns == NEVER)
         supervisor->ask_ns = deadline_in_ms(ABORT_MS);
 }
@@ -241,7 +241,7 @@ static void program_ended(struct supervisor *supervisor, int wait_status)
 
 static void ask_to_stop(struct supervisor *supervisor)
 {
-    if (supervisor->order->spec->command == NULL)
+    if (supervisor->order->spec->pgbench != NULL)
         kill(supervisor->program, SIGALRM);
     else
         kill(-supervisor->program, SIGTERM);
@@ -309,21 +309,17 @@ static void on_tick(void *argument)
 
 static enum status run_load(struct supervisor *supervisor, struct error *err)
 {
-    enum status status = capture_output(supervisor, err);
-
-    if (status == STATUS_OK)
-        status = loop_new(&supervisor->loop, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(capture_output(supervisor, err));
+    TRY(loop_new(&supervisor->loop, err));
     /* pgbench always reports these; failed transactions only from version 15 */
-    supervisor->tally.transactions.known = supervisor->order->spec->command == NULL;
-    supervisor->tally.aborts.known = supervisor->order->spec->command == NULL;
+    supervisor->tally.transactions.known = supervisor->order->spec->pgbench != NULL;
+    supervisor->tally.aborts.known = supervisor->order->spec->pgbench != NULL;
     supervisor->socket_watch =
         loop_watch(supervisor->loop, supervisor->order->socket, POLLIN, on_order, supervisor);
     loop_watch(supervisor->loop, supervisor->output, POLLIN, on_output, supervisor);
     loop_on_signal(supervisor->loop, SIGCHLD, on_child, supervisor);
     loop_every(supervisor->loop, TICK_MS, on_tick, supervisor);
-    status = loop_run(supervisor->loop, err);
+    enum status status = loop_run(supervisor->loop, err);
     tell_status(supervisor);
     save_log(supervisor);
     return status;
@@ -361,7 +357,7 @@ static int supervise(void *argument)
     return status == STATUS_OK ? 0 : 1;
 }
 
-enum status load_supervisor_start(const struct method_call *call, const struct load_spec *spec,
+enum status load_supervisor_start(const struct method_call *call, const struct user_load_spec *spec,
                                   bool check_only, struct process *ret_process, int *ret_socket,
                                   struct error *err)
 {

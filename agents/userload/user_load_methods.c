@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Methods user-load.check, user-load.start and user-load.stop (docs/protocol.md). */
+/* Methods user-load.check, user-load.start and user-load.stop (lib/protocol/load.def). */
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
@@ -133,32 +133,23 @@ static void on_session_end(void *argument)
 
 /* --- the methods ------------------------------------------------------------------------------ */
 
-static enum status take_answer(int socket, json_t **ret_result, struct error *err)
+/* Everything that a start does, except starting the program. */
+static enum status check(const struct method_call *call, json_t **ret_result, struct error *err)
 {
-    OWNED_JSON json_t *message = load_supervisor_receive(socket);
+    const struct user_load_check_request *request = call->request;
+    OWNED_FD int socket = -1;
+    struct process process;
 
+    TRY(load_spec_check(&request->load, err));
+    TRY(load_supervisor_start(call, &request->load, true, &process, &socket, err));
+    TRY(process_reap(&process, call->deadline_ns, NULL, err));
+    OWNED_JSON json_t *message = load_supervisor_receive(socket);
     if (json_object_get(message, "error") != NULL)
         return json_to_error(json_object_get(message, "error"), err);
     if (json_object_get(message, "ready") == NULL)
         return error_set(err, STATUS_INTERNAL, "the load's supervisor exited without a result");
     *ret_result = json_incref(json_object_get(message, "ready"));
     return STATUS_OK;
-}
-
-/* Everything that a start does, except starting the program. */
-static enum status check(const struct method_call *call, json_t **ret_result, struct error *err)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_FD int socket = -1;
-    struct load_spec spec;
-    struct process process;
-    enum status status = load_spec_read(arena, json_object_get(call->params, "load"), &spec, err);
-
-    if (status == STATUS_OK)
-        status = load_supervisor_start(call, &spec, true, &process, &socket, err);
-    if (status == STATUS_OK)
-        status = process_reap(&process, call->deadline_ns, NULL, err);
-    return status == STATUS_OK ? take_answer(socket, ret_result, err) : status;
 }
 
 static enum status has_room(const char *name, struct error *err)
@@ -194,26 +185,22 @@ static void follow(struct agent *agent, const char *name, struct process process
 /* The supervisor applies the policy; user-load.stop reports a refusal. */
 static enum status start(const struct method_call *call, json_t **ret_result, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct load_spec spec;
+    const struct user_load_start_request *request = call->request;
     struct process process;
     int socket = -1;
-    enum status status = load_spec_read(arena, json_object_get(call->params, "load"), &spec, err);
 
-    if (status == STATUS_OK)
-        status = has_room(spec.name, err);
-    if (status == STATUS_OK)
-        status = load_supervisor_start(call, &spec, false, &process, &socket, err);
-    if (status != STATUS_OK)
-        return status;
-    follow(call->agent, spec.name, process, socket);
+    TRY(load_spec_check(&request->load, err));
+    TRY(has_room(request->load.name, err));
+    TRY(load_supervisor_start(call, &request->load, false, &process, &socket, err));
+    follow(call->agent, request->load.name, process, socket);
     *ret_result = json_object();
     return STATUS_OK;
 }
 
 static enum status stop(const struct method_call *call, json_t **ret_result, struct error *err)
 {
-    struct user_load *load = find(json_text(call->params, "name", ""));
+    const struct user_load_stop_request *request = call->request;
+    struct user_load *load = find(request->name);
 
     if (load == NULL)
         return error_set(err, STATUS_NOT_FOUND,
@@ -225,17 +212,10 @@ static enum status stop(const struct method_call *call, json_t **ret_result, str
     return STATUS_OK;
 }
 
-static const struct method_param load_params[] = {{"run", 's', true}, {"load", 'o', true}, {0}};
-static const struct method_param stop_params[] = {{"run", 's', true}, {"name", 's', true}, {0}};
-
 extern const struct method user_load_methods[];
 const struct method user_load_methods[] = {
-    {.name = "user-load.check",
-     .job = true,
-     .timeout_ms = CHECK_MS,
-     .params = load_params,
-     .call = check},
-    {.name = "user-load.start", .params = load_params, .call = start},
-    {.name = "user-load.stop", .params = stop_params, .call = stop},
+    {.name = "user-load.check", .timeout_ms = CHECK_MS, .call = check},
+    {.name = "user-load.start", .call = start},
+    {.name = "user-load.stop", .call = stop},
     {0},
 };

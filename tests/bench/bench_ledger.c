@@ -183,10 +183,11 @@ static double run_ledger(int round, double rate, void (*meanwhile)(int64_t until
 {
     static struct load_plan plan;
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *workload =
-        json_pack("{s:i, s:i, s:f, s:i}", "clients", clients, "payload", PAYLOAD, "rate", rate,
-                  "first_client", 1 + 1000 * round);
-    struct load_request request = {.workload = workload, .seed = 1};
+    const struct load_workload workload = {.clients = {clients, true},
+                                           .payload = {PAYLOAD, true},
+                                           .rate = {rate, true},
+                                           .first_client = {1 + 1000 * round, true}};
+    const struct load_start_request request = {.workload = &workload};
     struct error err = {0};
     struct process process;
 

@@ -104,8 +104,12 @@ void load_rig_fill_plan(const char *workload, const char *probes)
                          STATUS_OK);
     if (probes != NULL)
         ck_assert_int_eq(json_parse_text(probes, strlen(probes), &probes_json, NULL), STATUS_OK);
-    struct load_request request = {.workload = workload_json, .probes = probes_json, .seed = 7};
-    if (load_plan_fill(&load_rig_plan, load_rig_arena, &request, load_rig_spool, &err) != STATUS_OK)
+    OWNED_JSON json_t *params = json_pack("{s:s, s:i, s:O*, s:O*}", "run", "r", "seed", 7,
+                                          "workload", workload_json, "probes", probes_json);
+    struct load_start_request request;
+    if (schema_load(load_rig_arena, load_start_request_schema(), params, "load.start", true,
+                    &request, &err) != STATUS_OK ||
+        load_plan_fill(&load_rig_plan, load_rig_arena, &request, load_rig_spool, &err) != STATUS_OK)
         ck_abort_msg("%s", err.message);
     atomic_store(&load_rig_shared->route, load_rig_plan.route);
     atomic_store(&load_rig_shared->stop_ns, 0);

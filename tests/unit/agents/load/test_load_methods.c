@@ -14,6 +14,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/process.h"
+#include "tests/support/agents/direct_call.h"
 #include "tests/support/postgres/postgres_fixture.h"
 
 extern const struct method load_methods[];
@@ -41,6 +42,7 @@ void agent_notify(struct agent *of, const char *method, json_t *params)
 
     ck_assert(is_status || strcmp(method, "load.ended") == 0);
     ck_assert_ptr_nonnull(params);
+    assert_reply(method, params);
     json_t **place = is_status ? &of->status : &of->ended;
     json_decref(*place);
     *place = params;
@@ -104,11 +106,16 @@ static enum status try_call(const char *name, json_t *params, json_t **ret_resul
 {
     OWNED_JSON json_t *owned = params;
     struct method_call call = {.agent = &agent, .session = &session, .params = owned};
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct method *method = load_methods;
 
-    for (const struct method *method = load_methods; method->name != NULL; method++)
-        if (strcmp(method->name, name) == 0)
-            return method->call(&call, ret_result, err);
-    ck_abort_msg("no method %s", name);
+    /* direct_call() would link the real agent, too */
+    while (strcmp(method->name, name) != 0)
+        method++;
+    TRY(protocol_read_request(arena, protocol_find(name), owned, &call.request, err));
+    TRY(method->call(&call, ret_result, err));
+    assert_reply(name, *ret_result);
+    return STATUS_OK;
 }
 
 static json_t *call_method(const char *name, json_t *params)
@@ -275,6 +282,8 @@ START_TEST(refuses_wrong_parameters)
         {json_pack("{s:s}", "run", "r"), "neither a workload nor probes"},
         {json_pack("{s:s, s:{s:i}}", "run", "r", "workload", "clints", 4), "clints"},
         {json_pack("{s:s, s:{s:i}}", "run", "r", "workload", "clients", 0), "clients"},
+        {json_pack("{s:s, s:{s:f}}", "run", "r", "workload", "rate", -1.0), "rate"},
+        {json_pack("{s:s, s:{s:i}}", "run", "r", "probes", "connections", 65), "connections"},
         {json_pack("{s:s, s:{s:i, s:i}}", "run", "r", "workload", "rows", 1000, "payload", 1000000),
          "bytes"},
         {json_pack("{s:s, s:{s:[s]}}", "run", "r", "probes", "nodes", "n9"), "n9"},

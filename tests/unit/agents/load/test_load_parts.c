@@ -265,10 +265,10 @@ START_TEST(plan_cuts_clients_into_workers)
 {
     struct load_plan *plan = new_plan();
     struct error err = {0};
-    OWNED_JSON json_t *workload =
-        json_pack("{s:i, s:f, s:i}", "clients", 600, "rate", 1000.0, "first_client", 11);
-    OWNED_JSON json_t *probes = json_object();
-    struct load_request request = {.workload = workload, .probes = probes, .seed = 1};
+    const struct load_workload workload = {
+        .clients = {600, true}, .rate = {1000, true}, .first_client = {11, true}};
+    const struct load_start_request request = {.workload = &workload,
+                                               .probes = &(struct load_probes){0}};
 
     make_spool();
     make_file("c1-worker-2.ledger");

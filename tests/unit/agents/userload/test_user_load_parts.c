@@ -141,9 +141,12 @@ START_TEST(every_spelling_of_a_shell_command_is_found)
 }
 END_TEST
 
-static enum status read_spec(const char *text, struct load_spec *spec, struct error *err)
+static enum status read_spec(const char *text, struct user_load_spec *spec, struct error *err)
 {
-    return load_spec_read(arena, json_own(arena, json_loads(text, 0, NULL)), spec, err);
+    OWNED_JSON json_t *json = json_loads(text, 0, NULL);
+
+    TRY(schema_load(arena, user_load_spec_schema(), json, "load", true, spec, err));
+    return load_spec_check(spec, err);
 }
 
 START_TEST(bad_requests_are_refused)
@@ -152,7 +155,7 @@ START_TEST(bad_requests_are_refused)
         "{\"name\": \"../x\", \"command\": [\"/bin/true\"]}", "{\"name\": \"x\"}",
         "{\"name\": \"x\", \"command\": []}", "{\"name\": \"x\", \"command\": [\"/bin/true\", 1]}",
         "{\"name\": \"x\", \"pgbench\": {}}"};
-    struct load_spec spec;
+    struct user_load_spec spec;
 
     for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++)
         ck_assert_msg(read_spec(requests[i], &spec, NULL) == STATUS_INVALID, "%s", requests[i]);
@@ -161,7 +164,7 @@ END_TEST
 
 START_TEST(names_stay_names_on_the_command_line)
 {
-    struct load_spec spec;
+    struct user_load_spec spec;
     const char *line = "";
 
     ck_assert_int_eq(
@@ -171,8 +174,8 @@ START_TEST(names_stay_names_on_the_command_line)
                   "{\"name\": \"select-only\", \"weight\": 1}]}}",
                   &spec, NULL),
         STATUS_OK);
-    for (const char *const *word = pgbench_argv(arena, "pgbench", &spec, "it's"); *word != NULL;
-         word++)
+    for (const char *const *word = pgbench_argv(arena, "pgbench", spec.pgbench, "it's");
+         *word != NULL; word++)
         line = arena_printf(arena, "%s|%s", line, *word);
     ck_assert_msg(strstr(line, "|--client=4|--jobs=2|--protocol=prepared|--rate=0.500000|--connect|"
                                "--define=n=1|--file=0-a_b.sql@9|--builtin=select-only@1|"
