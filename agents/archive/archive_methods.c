@@ -1,104 +1,134 @@
 /* SPDX-License-Identifier: MIT */
 #include "agents/archive/archive_methods.h"
 
-#include <poll.h>
+#include <dirent.h>
+#include <fcntl.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agents/archive/backup_service.h"
 #include "agents/archive/scratch.h"
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
+#include "lib/pg/wal_segment.h"
 
 enum { MINUTE = 60000, HOUR = 60 * MINUTE, BUSY_MS = 1000, BACKLOG_POLL_MS = 200 };
-enum { TIMELINE_DIGITS = 8 };
+enum { CLEAN_POLL_MS = 10, TIMELINE_DIGITS = 8 };
 
-/* One short text, as that member of the result. */
-static enum status ask_server(const struct method_call *call, const char *member, const char *sql,
-                              json_t **ret_result, struct error *err)
+/* Of two segment names, whatever their timelines. */
+static int compare_positions(const char *name, const char *other)
+{
+    return strcmp(name + TIMELINE_DIGITS, other + TIMELINE_DIGITS);
+}
+
+static enum status ask_server(const struct method_call *call, const char *sql,
+                              char answer[WAL_NAME_SIZE], struct error *err)
 {
     OWNED_PG PGconn *connection = NULL;
-    char answer[64] = "";
-    enum status status =
-        postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err);
 
-    if (status == STATUS_OK)
-        status = pg_query_text(connection, sql, call->deadline_ns, answer, sizeof answer, err);
-    if (status == STATUS_OK)
-        *ret_result = json_pack("{s:s}", member, answer);
-    return status;
+    TRY(postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err));
+    return pg_query_text(connection, sql, call->deadline_ns, answer, WAL_NAME_SIZE, err);
 }
 
-enum status archive_switch(const struct method_call *call, json_t **ret_result, struct error *err)
+static enum status switch_wal(const struct method_call *call, json_t **ret_result,
+                              struct error *err)
 {
-    return ask_server(call, "lsn", "SELECT pg_switch_wal()", ret_result, err);
+    char lsn[WAL_NAME_SIZE] = "";
+
+    TRY(ask_server(call, "SELECT pg_switch_wal()", lsn, err));
+    *ret_result = json_pack("{s:s}", "lsn", lsn);
+    return STATUS_OK;
 }
 
-/* The oldest segment that waits to be archived; "" when none does. */
-static enum status oldest_waiting(const struct method_call *call, json_t **ret_result,
-                                  struct error *err)
-{
-    return ask_server(call, "oldest",
-                      "SELECT coalesce((SELECT left(name, 24) FROM pg_ls_archive_statusdir()"
-                      " WHERE name ~ '^[0-9A-F]{24}[.]ready$'"
-                      " ORDER BY substr(name, 9) COLLATE \"C\" LIMIT 1), '')",
-                      ret_result, err);
-}
-
-static bool waits_up_to(const json_t *result, const char *last)
-{
-    const char *oldest = json_text(result, "oldest", "");
-
-    return strlen(oldest) > TIMELINE_DIGITS && strlen(last) > TIMELINE_DIGITS &&
-           strcmp(oldest + TIMELINE_DIGITS, last + TIMELINE_DIGITS) <= 0;
-}
-
-/* Gives the server `wait_ms` to archive all segments up to `last`. */
 static enum status backlog(const struct method_call *call, json_t **ret_result, struct error *err)
 {
-    int64_t until_ns = deadline_in_ms(json_number(call->params, "wait_ms", 0));
+    static const char sql[] =
+        "SELECT coalesce((SELECT left(name, 24) FROM pg_ls_archive_statusdir()"
+        " WHERE name ~ '^[0-9A-F]{24}[.]ready$'"
+        " ORDER BY substr(name, 9) COLLATE \"C\" LIMIT 1), '')";
+    const struct archive_backlog_request *request = call->request;
+    bool waits = request->last != NULL && strlen(request->last) > TIMELINE_DIGITS;
+    int64_t until_ns = deadline_in_ms(request->wait_ms.value);
+    char oldest[WAL_NAME_SIZE] = "";
 
-    for (;;) {
-        enum status status = oldest_waiting(call, ret_result, err);
-        if (status != STATUS_OK || deadline_passed(until_ns) ||
-            !waits_up_to(*ret_result, json_text(call->params, "last", "")))
-            return status;
-        json_decref(*ret_result);
-        *ret_result = NULL;
-        poll(NULL, 0, BACKLOG_POLL_MS);
-    }
+    do
+        TRY(ask_server(call, sql, oldest, err));
+    while (waits && oldest[0] != '\0' && compare_positions(oldest, request->last) <= 0 &&
+           wait_more(until_ns, BACKLOG_POLL_MS));
+    *ret_result = json_pack("{s:s}", "oldest", oldest);
+    return STATUS_OK;
 }
 
-/* Somebody else's may be on its way: there is one at a time. */
-static enum status make_backup(const struct method_call *call, const char *const *argv,
-                               struct process_result *result, struct error *err)
+/* False: it is not whole, or was taken for a new segment meanwhile. */
+static bool sum_file(const char *path, const char *name, size_t segment_bytes, uint32_t *ret_crc)
 {
-    int64_t busy = json_number(call->params, "busy", 0);
+    struct wal_segment segment;
+    OWNED_ARENA struct arena *arena = arena_new();
+    unsigned char *content = arena_alloc(arena, segment_bytes);
+    OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
 
-    for (;;) {
-        enum status status =
-            postgres_run(call->session, argv, NULL, call->deadline_ns, result, err);
-        if (status == STATUS_PROTOCOL && result->output.overflow)
-            return STATUS_OK; /* an archiver may log a line for each file */
-        if (status != STATUS_FAILED || busy == 0 || result->exit_code != busy ||
-            deadline_passed(call->deadline_ns))
-            return status;
-        process_result_done(result);
-        poll(NULL, 0, BUSY_MS); /* the pace of asking */
-    }
+    if (fd < 0 || read(fd, content, segment_bytes) != (ssize_t) segment_bytes ||
+        wal_segment_check(name, content, segment_bytes, &segment, NULL) != STATUS_OK)
+        return false;
+    *ret_crc = wal_segment_sum(&segment, content);
+    return true;
 }
 
-enum status archive_backup(const struct method_call *call, json_t **ret_result, struct error *err)
+/* An archived segment may be sound and still be another server's, so it is compared with these. */
+static enum status sum_wal(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_RESULT struct process_result result = {0};
+    const struct archive_wal_request *request = call->request;
+    const char *first = request->first, *last = request->last;
+    uint64_t segment_bytes = (uint64_t) request->segment_bytes;
+    const char *folder = arena_printf(arena, "%s/pg_wal", call->session->database.data);
+    OWNED_DIR DIR *entries = opendir(folder);
+
+    if (strlen(first) != WAL_NAME_SIZE - 1 || strlen(last) != WAL_NAME_SIZE - 1)
+        return error_set(err, STATUS_INVALID,
+                         "archive.wal: \"%s\" to \"%s\" is not a valid range of WAL segments",
+                         first, last);
+    if (entries == NULL)
+        return error_system(err, "could not open %s", folder);
+    json_t *segments = json_object();
+    for (const struct dirent *entry; (entry = readdir(entries)) != NULL;) {
+        const char *name = entry->d_name;
+        uint32_t timeline, crc;
+        uint64_t lsn;
+        if (wal_name_parse(name, segment_bytes, &timeline, &lsn) &&
+            compare_positions(name, first) >= 0 && compare_positions(name, last) <= 0 &&
+            sum_file(arena_printf(arena, "%s/%s", folder, name), name, segment_bytes, &crc))
+            json_object_set_new(segments, name, json_integer(crc));
+    }
+    *ret_result = json_pack("{s:o}", "segments", segments);
+    return STATUS_OK;
+}
+
+/* An archiver takes one backup at a time, and the owner's may be running. */
+static enum status make_backup(const struct method_call *call, struct error *err)
+{
+    const struct archive_backup_request *request = call->request;
+
+    for (;;) {
+        OWNED_RESULT struct process_result result = {0};
+        enum status status =
+            postgres_run(call->session, request->argv.items, NULL, call->deadline_ns, &result, err);
+        if (status == STATUS_PROTOCOL && result.output.overflow)
+            return STATUS_OK; /* an archiver may log a line for each file */
+        if (status != STATUS_FAILED || request->busy.value == 0 ||
+            result.exit_code != request->busy.value || !wait_more(call->deadline_ns, BUSY_MS))
+            return status;
+    }
+}
+
+static enum status back_up(const struct method_call *call, json_t **ret_result, struct error *err)
+{
     int64_t begun_ns = clock_boot_ns();
     enum status status = backup_service_begin(call->session, err);
 
     if (status == STATUS_OK)
-        status = make_backup(call, json_argv(arena, json_object_get(call->params, "argv")), &result,
-                             err);
+        status = make_backup(call, err);
     backup_service_end(call->session);
     if (status != STATUS_OK)
         return error_context(err, "could not take a base backup of %s", call->session->node);
@@ -107,17 +137,14 @@ enum status archive_backup(const struct method_call *call, json_t **ret_result, 
     return STATUS_OK;
 }
 
-/* What it prints, as it is. */
 static enum status ask_archiver(const struct method_call *call, json_t **ret_result,
                                 struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
+    const struct archive_ask_request *request = call->request;
     OWNED_RESULT struct process_result result = {0};
-    enum status status =
-        postgres_run(call->session, json_argv(arena, json_object_get(call->params, "argv")), NULL,
-                     call->deadline_ns, &result, err);
 
-    if (status != STATUS_OK)
+    if (postgres_run(call->session, request->argv.items, NULL, call->deadline_ns, &result, err) !=
+        STATUS_OK)
         return error_context(err, "could not query the archiver");
     *ret_result = json_pack("{s:s}", "text", buffer_text(&result.output));
     return *ret_result != NULL
@@ -125,101 +152,29 @@ static enum status ask_archiver(const struct method_call *call, json_t **ret_res
                : error_set(err, STATUS_PROTOCOL, "the archiver's output is not valid text");
 }
 
-/*
- * What a job of ours has left that was killed at its deadline, or had no time to tidy up.
- */
 static enum status clean(const struct method_call *call, json_t **ret_result, struct error *err)
 {
-    const char *folder = json_text(call->params, "folder", ""), *name = strrchr(folder, '/');
-    struct error failed = {0};
+    const struct archive_clean_request *request = call->request;
+    const char *name = strrchr(request->folder, '/');
 
     if (name == NULL || strncmp(name, "/ordeal-", 8) != 0)
         return error_set(err, STATUS_INVALID,
-                         "archive.clean: directory %s was not created by Ordeal", folder);
-    while (scratch_remove(call->session, folder, call->deadline_ns, &failed) != STATUS_OK)
-        if (!postgres_wait_turn(call->deadline_ns)) {
-            *err = failed;
-            return failed.code;
-        }
+                         "archive.clean: directory %s was not created by Ordeal", request->folder);
+    while (scratch_remove(call->session, request->folder, call->deadline_ns, err) != STATUS_OK)
+        if (!wait_more(call->deadline_ns, CLEAN_POLL_MS))
+            return err->code;
     *ret_result = json_object();
     return STATUS_OK;
 }
 
-static const struct method_param clean_params[] = {
-    {"run", 's', true}, {"folder", 's', true}, {"timeout_ms", 'i', false}, {0}};
-static const struct method_param backup_params[] = {
-    {"run", 's', true}, {"argv", 'a', true}, {"busy", 'i', false}, {"timeout_ms", 'i', false}, {0}};
-static const struct method_param switch_params[] = {
-    {"run", 's', true}, {"timeout_ms", 'i', false}, {0}};
-static const struct method_param backlog_params[] = {{"run", 's', true},
-                                                     {"last", 's', false},
-                                                     {"wait_ms", 'i', false},
-                                                     {"timeout_ms", 'i', false},
-                                                     {0}};
-static const struct method_param wal_params[] = {
-    {"run", 's', true},  {"segment_bytes", 'i', true}, {"first", 's', true},
-    {"last", 's', true}, {"timeout_ms", 'i', false},   {0}};
-static const struct method_param scan_params[] = {{"run", 's', true},
-                                                  {"folder", 's', true},
-                                                  {"store", 'a', false},
-                                                  {"fetch", 's', false},
-                                                  {"names", 'a', true},
-                                                  {"missing", 'i', false},
-                                                  {"stranger", 's', false},
-                                                  {"segment_bytes", 'i', true},
-                                                  {"first", 's', true},
-                                                  {"wait_ms", 'i', true},
-                                                  {"sums", 'o', false},
-                                                  {"timeout_ms", 'i', false},
-                                                  {0}};
-static const struct method_param restore_params[] = {
-    {"run", 's', true},         {"argv", 'a', true},
-    {"data", 's', true},        {"restore_command", 's', true},
-    {"places", 'a', false},     {"libraries", 'a', false},
-    {"target", 'o', false},     {"examine", 'b', false},
-    {"rate", 'i', false},       {"within_ms", 'i', true},
-    {"timeout_ms", 'i', false}, {0}};
-
 const struct method archive_methods[] = {
-    {.name = "archive.backup",
-     .job = true,
-     .timeout_ms = HOUR,
-     .params = backup_params,
-     .call = archive_backup},
-    {.name = "archive.ask",
-     .job = true,
-     .timeout_ms = HOUR,
-     .params = backup_params,
-     .call = ask_archiver},
-    {.name = "archive.switch",
-     .job = true,
-     .timeout_ms = MINUTE,
-     .params = switch_params,
-     .call = archive_switch},
-    {.name = "archive.backlog",
-     .job = true,
-     .timeout_ms = MINUTE,
-     .params = backlog_params,
-     .call = backlog},
-    {.name = "archive.wal",
-     .job = true,
-     .timeout_ms = HOUR,
-     .params = wal_params,
-     .call = archive_wal},
-    {.name = "archive.scan",
-     .job = true,
-     .timeout_ms = HOUR,
-     .params = scan_params,
-     .call = archive_scan},
-    {.name = "archive.restore",
-     .job = true,
-     .timeout_ms = HOUR,
-     .params = restore_params,
-     .call = archive_restore},
-    {.name = "archive.clean",
-     .job = true,
-     .timeout_ms = MINUTE,
-     .params = clean_params,
-     .call = clean},
+    {.name = "archive.backup", .timeout_ms = HOUR, .call = back_up},
+    {.name = "archive.ask", .timeout_ms = HOUR, .call = ask_archiver},
+    {.name = "archive.switch", .timeout_ms = MINUTE, .call = switch_wal},
+    {.name = "archive.backlog", .timeout_ms = MINUTE, .call = backlog},
+    {.name = "archive.wal", .timeout_ms = HOUR, .call = sum_wal},
+    {.name = "archive.scan", .timeout_ms = HOUR, .call = archive_scan},
+    {.name = "archive.restore", .timeout_ms = HOUR, .call = archive_restore},
+    {.name = "archive.clean", .timeout_ms = MINUTE, .call = clean},
     {0},
 };

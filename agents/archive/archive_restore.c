@@ -6,13 +6,12 @@
  * folder, and it dies with this job.
  */
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "agents/archive/archive_examine.h"
 #include "agents/archive/archive_methods.h"
 #include "agents/archive/private_places.h"
 #include "agents/archive/restored_server.h"
@@ -29,19 +28,27 @@
 #include "lib/data/json.h"
 #include "lib/os/program_output.h"
 
-enum { TEXT_MAX = 16384, LOOK_MS = 50, CLEAN_MS = 20000, STOP_MS = 5000 };
+enum { TEXT_MAX = 16384, POLL_MS = 50, CLEAN_MS = 20000, STOP_MS = 5000 };
+enum { COPY_REMOVAL_MS = 65000 };
 enum { LEAST_ROOM = 32 * 1024 * 1024 }; /* two segments of WAL */
 
+struct restore {
+    struct arena *arena;
+    const struct archive_restore_request *request;
+    const struct session *session; /* that of the restored server */
+    int64_t deadline_ns;
+    json_t *reply;
+};
+
 /* The restored server as the other methods know one. */
-static struct session on_the_side(struct arena *arena, const struct method_call *call)
+static struct session on_the_side(const struct method_call *call, const char *data)
 {
     struct session session = *call->session;
     struct session_database *database = &session.database;
 
     session.node = "restore";
     session.is_database = true;
-    database->data = arena_strdup(arena, json_text(call->params, "data", ""));
-    session.address = database->data;
+    session.address = database->data = data;
     database->start = database->stop = NULL;
     database->ssl_root = NULL;
     database->superuser_password_file = database->replication_password_file = NULL;
@@ -56,27 +63,34 @@ static void put_setting(struct buffer *text, const char *name, const char *value
 }
 
 /* Without a target it reads all that there is. */
-static void put_target(struct buffer *text, const json_t *target)
+static void put_target(struct buffer *text, const struct restore_target *target)
 {
-    const char *lsn = json_text(target, "lsn", NULL), *time = json_text(target, "time", NULL);
-
     put_setting(text, "recovery_target_timeline", "latest");
-    if (lsn != NULL)
-        put_setting(text, "recovery_target_lsn", lsn);
-    if (time != NULL)
-        put_setting(text, "recovery_target_time", time);
-    if (lsn != NULL || time != NULL)
-        put_setting(text, "recovery_target_action", "promote");
+    if (target == NULL)
+        return;
+    if (target->lsn != NULL)
+        put_setting(text, "recovery_target_lsn", target->lsn);
+    if (target->time != NULL)
+        put_setting(text, "recovery_target_time", target->time);
+    put_setting(text, "recovery_target_action", "promote");
+}
+
+static enum status put_file(const struct restore *restore, const char *name, const char *text,
+                            struct error *err)
+{
+    const char *path = arena_printf(restore->arena, "%s/%s", restore->request->data, name);
+
+    return postgres_write_file(restore->session, path, text, strlen(text), err);
 }
 
 /*
  * What a backup brings along of its server's settings holds there, not here. A subscription of this
  * copy would take changes from the publisher that are meant for the cluster.
  */
-static enum status configure(const struct method_call *call, const struct session *session,
-                             struct error *err)
+static enum status configure(const struct restore *restore, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
+    const struct session *session = restore->session;
+    struct arena *arena = restore->arena;
     OWNED_BUFFER struct buffer text = BUFFER(TEXT_MAX);
     static const char let_in[] = "local all all trust\nlocal replication all trust\n";
     const char *data = session->database.data;
@@ -87,56 +101,38 @@ static enum status configure(const struct method_call *call, const struct sessio
                   session->database.port);
     put_setting(&text, "unix_socket_directories", quote_identifier(arena, data));
     put_setting(&text, "hba_file", arena_printf(arena, "%s/restore_hba.conf", data));
-    restored_server_settings(&text, call, session);
+    restored_server_settings(&text, session, restore->request->libraries, restore->deadline_ns);
     unlink(arena_printf(arena, "%s/standby.signal", data)); /* of a backup taken on a standby */
-    put_setting(&text, "restore_command", json_text(call->params, "restore_command", ""));
-    put_target(&text, json_object_get(call->params, "target"));
-    enum status status = postgres_write_file(session, arena_printf(arena, "%s/restore.conf", data),
-                                             buffer_text(&text), text.length, err);
-    if (status == STATUS_OK)
-        status = postgres_write_file(session, arena_printf(arena, "%s/restore_hba.conf", data),
-                                     let_in, strlen(let_in), err);
-    if (status == STATUS_OK)
-        status = postgres_write_file(session, arena_printf(arena, "%s/postgresql.auto.conf", data),
-                                     "", 0, err);
-    if (status == STATUS_OK)
-        status = postgres_write_file(session, arena_printf(arena, "%s/recovery.signal", data), "",
-                                     0, err);
-    return status;
+    put_setting(&text, "restore_command", restore->request->restore_command);
+    put_target(&text, restore->request->target);
+    TRY(put_file(restore, "restore.conf", buffer_text(&text), err));
+    TRY(put_file(restore, "restore_hba.conf", let_in, err));
+    TRY(put_file(restore, "postgresql.auto.conf", "", err));
+    return put_file(restore, "recovery.signal", "", err);
+}
+
+/* The directory must be empty, or an earlier restore would be taken for this one. */
+static enum status fetch(const struct restore *restore, struct error *err)
+{
+    const struct archive_restore_request *request = restore->request;
+
+    TRY(scratch_create(restore->session, request->data, restore->deadline_ns, err));
+    TRY(postgres_files_create(restore->session, scratch_annex(restore->arena, request->data), err));
+    return private_places_run(restore->session, request->places, request->argv.items,
+                              restore->deadline_ns, err);
 }
 
 /* WAL-G leaves these out of a backup if they are symbolic links, and the server needs them. */
-static enum status create_omitted(const struct session *session, struct error *err)
+static enum status create_omitted(const struct restore *restore, struct error *err)
 {
     static const char *const names[] = {"pg_wal",    "pg_dynshmem",  "pg_notify",   "pg_replslot",
                                         "pg_serial", "pg_snapshots", "pg_stat_tmp", "pg_subtrans"};
-    OWNED_ARENA struct arena *arena = arena_new();
-    enum status status = STATUS_OK;
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0] && status == STATUS_OK; i++)
-        status = postgres_files_create(
-            session, arena_printf(arena, "%s/%s", session->database.data, names[i]), err);
-    return status;
-}
-
-/* A folder must be empty, or an earlier restore would be taken for this one. */
-static enum status fetch(const struct method_call *call, const struct session *session,
-                         struct error *err)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    const char *const *argv = json_argv(arena, json_object_get(call->params, "argv"));
-    const char *data = session->database.data;
-    enum status status = scratch_create(session, data, call->deadline_ns, err);
-
-    if (status == STATUS_OK)
-        status = postgres_files_create(session, scratch_annex(arena, data), err);
-    if (status == STATUS_OK)
-        status = private_places_run(session, json_object_get(call->params, "places"), argv,
-                                    call->deadline_ns, err);
-    if (status != STATUS_OK)
-        return error_context(err, "could not fetch the latest backup");
-    status = restored_tablespaces_relocate(session, err);
-    return status == STATUS_OK ? create_omitted(session, err) : status;
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        TRY(postgres_files_create(
+            restore->session,
+            arena_printf(restore->arena, "%s/%s", restore->request->data, names[i]), err));
+    return STATUS_OK;
 }
 
 static const char *end_of_log(struct arena *arena, const struct session *session)
@@ -203,34 +199,32 @@ static enum status await(const struct session *session, struct process *server, 
             return postgres_connect(session, NULL, NULL, deadline_ns, &connection, err);
         if (process_reap(server, clock_boot_ns(), &ended, NULL) == STATUS_OK)
             return explain(session, err);
-        if (deadline_passed(deadline_ns))
+        if (!wait_more(deadline_ns, POLL_MS))
             return error_set(err, STATUS_TIMEOUT, "the restored server is still in recovery");
-        poll(NULL, 0, LOOK_MS); /* the pace of asking */
     }
 }
 
-static enum status read_it(const struct method_call *call, const struct session *session,
-                           json_t **ret_result, struct error *err)
+static enum status read_content(const struct restore *restore, struct error *err)
 {
-    struct method_call asked = *call;
-    OWNED_JSON json_t *tokens = NULL, *state = NULL;
-    OWNED_JSON json_t *params = json_pack("{s:b}", "index", false); /* that is for amcheck */
+    OWNED_JSON json_t *tokens = NULL, *described = NULL;
+    enum status status =
+        postgres_read_tokens(restore->session, false, restore->deadline_ns, &tokens, err);
 
-    asked.session = session;
-    asked.params = params;
-    enum status status = postgres_tokens(&asked, &tokens, err);
-    if (status == STATUS_NOT_FOUND) { /* the archive ends before this run's tables were made */
-        error_clear(err);
-        status = STATUS_OK;
-    }
-    if (status == STATUS_OK)
-        status = postgres_state(&asked, &state, err);
-    if (status == STATUS_OK)
-        *ret_result = json_pack("{s:O*, s:O*, s:O, s:O}", "file", json_object_get(tokens, "file"),
-                                "tokens", json_object_get(tokens, "tokens"), "timeline",
-                                json_object_get(state, "timeline"), "history",
-                                json_object_get(state, "history"));
-    return status;
+    if (status != STATUS_NOT_FOUND) /* the archive may end before this run's tables were made */
+        TRY(status);
+    error_clear(err);
+    TRY(postgres_describe(restore->session, deadline_left_ms(restore->deadline_ns),
+                          restore->deadline_ns, &described, err));
+    const struct postgres_state_reply *state = REPLY_OF(restore->arena, postgres_state, described);
+    if (!state->accepting) /* pg_controldata may still have the timeline of the backup */
+        return error_set(err, STATUS_UNREACHABLE,
+                         "the restored server did not report its timeline");
+    json_object_update_new(restore->reply, json_pack("{s:O*, s:O*, s:I, s:o}", "file",
+                                                     json_object_get(tokens, "file"), "tokens",
+                                                     json_object_get(tokens, "tokens"), "timeline",
+                                                     (json_int_t) state->timeline.value, "history",
+                                                     values_member_json(state->source, "history")));
+    return STATUS_OK;
 }
 
 /* In order where there is time for it: shared memory goes only with a server that ends so. */
@@ -247,21 +241,25 @@ static void stop(struct process *server)
 }
 
 /* Its stderr is its log, which so has the errors of a server that cannot even start. */
-static enum status start(const struct session *session, const char *const *argv,
-                         struct process *ret_server, struct error *err)
+static enum status start(const struct session *session, struct process *ret_server,
+                         struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const char *path = arena_printf(arena, "%s/restore.log", session->database.data);
+    const char *data = session->database.data, *path = arena_printf(arena, "%s/restore.log", data);
+    const char *argv[] = {postgres_program(arena, session, "postgres"),
+                          "-D",
+                          data,
+                          "-c",
+                          arena_printf(arena, "config_file=%s/restore.conf", data),
+                          NULL};
 
     unlink(path);
     OWNED_FD int input = open("/dev/null", O_RDONLY | O_CLOEXEC);
     OWNED_FD int log = open(path, O_WRONLY | O_APPEND | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     uid_t uid = 0;
     gid_t gid = 0;
-    enum status status = postgres_owner(session, &uid, &gid, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(postgres_owner(session, &uid, &gid, err));
     if (input < 0 || log < 0 || fchown(log, uid, gid) != 0)
         return error_system(err, "could not create %s", path);
     return process_start_filtered(
@@ -269,88 +267,150 @@ static enum status start(const struct session *session, const char *const *argv,
         (const int[]){input, log, log}, restored_tablespaces_filter(), ret_server, err);
 }
 
-static enum status examine(const struct method_call *call, const struct session *session,
-                           json_t *result, struct error *err)
-{
-    struct method_call asked = *call;
-    json_t *list = json_array();
+/* --- checks of the restored server ------------------------------------------------------------ */
 
-    asked.session = session;
-    json_object_set_new(result, "examined", list);
-    return archive_examine_running(&asked, list, err);
+static void add_check(const struct restore *restore, json_t *check)
+{
+    json_array_append_new(json_object_get(restore->reply, "examined"), check);
 }
 
-static enum status run_it(const struct method_call *call, const struct session *session,
-                          json_t **ret_result, struct error *err)
+static void add_result(const struct restore *restore, const char *method, int64_t count,
+                       struct texts problems)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    const char *data = session->database.data;
-    const char *argv[] = {postgres_program(arena, session, "postgres"),
-                          "-D",
-                          data,
-                          "-c",
-                          arena_printf(arena, "config_file=%s/restore.conf", data),
-                          NULL};
-    struct process server = {.pidfd = -1};
-    int64_t begun_ns = clock_boot_ns();
-    enum status status = start(session, argv, &server, err);
+    add_check(restore,
+              json_pack("{s:s, s:b, s:I, s:o}", "method", method, "ok", problems.count == 0,
+                        "count", (json_int_t) count, "problems", json_from_argv(problems.items)));
+}
 
-    if (status != STATUS_OK)
-        return status;
-    status = await(session, &server, call->deadline_ns, err);
-    int64_t recovered_ns = clock_boot_ns();
-    bool wanted = json_flag(call->params, "examine", false);
-    if (status == STATUS_OK)
-        status = read_it(call, session, ret_result, err);
-    if (status == STATUS_OK)
-        quote_archiver(session, *ret_result);
-    if (status == STATUS_OK && wanted)
-        status = examine(call, session, *ret_result, err);
-    if (server.pidfd >= 0)
-        stop(&server);
-    if (status != STATUS_OK)
-        return status;
-    if (wanted) {
-        struct method_call asked = *call;
-        asked.session = session;
-        archive_examine_ended(&asked, json_object_get(*ret_result, "examined"));
+static void add_error(const struct restore *restore, const char *method, struct error *error)
+{
+    add_check(restore, json_pack("{s:s, s:o}", "method", method, "error", json_from_error(error)));
+    error_clear(error);
+}
+
+/* Unlike the other checks, this one fails the restore: a server that takes no writes is not back.
+ */
+static enum status write_once(const struct restore *restore, struct error *err)
+{
+    /* no DDL: libraries that watch it are not loaded */
+    static const char sql[] = "SELECT lo_unlink(lo_create(0))";
+    OWNED_PG PGconn *connection = NULL;
+
+    if (postgres_connect(restore->session, NULL, NULL, restore->deadline_ns, &connection, err) ==
+            STATUS_OK &&
+        pg_query(connection, sql, restore->deadline_ns, NULL, err) == STATUS_OK)
+        return STATUS_OK;
+    if (err->code == STATUS_DATABASE)
+        err->code = STATUS_FAILED;
+    return error_context(err, "could not write to the restored server");
+}
+
+static void check_new_backup(const struct restore *restore)
+{
+    /* its copy is removed afterward, however it ends */
+    int64_t removal_ms = MIN(deadline_left_ms(restore->deadline_ns) / 2, COPY_REMOVAL_MS);
+    const struct method_call call = {.session = restore->session,
+                                     .deadline_ns = restore->deadline_ns - removal_ms * NS_PER_MS};
+    OWNED_JSON json_t *json = NULL;
+    struct error error = {0};
+
+    if (postgres_verify(&call, &json, &error) != STATUS_OK) {
+        add_error(restore, "backup", &error);
+        return;
     }
-    json_object_set_new(*ret_result, "recovery_ms",
-                        json_integer((recovered_ns - begun_ns) / NS_PER_MS));
+    const struct postgres_verify_reply *backup = REPLY_OF(restore->arena, postgres_verify, json);
+    add_result(restore, "backup", backup->files, backup->problems);
+}
+
+static enum status check_running(const struct restore *restore, struct error *err)
+{
+    const char *database = restore->session->database.workload_database;
+    OWNED_JSON json_t *json = NULL;
+    struct error error = {0};
+
+    TRY(write_once(restore, err));
+    json_object_set_new(restore->reply, "examined", json_array());
+    add_result(restore, "write", 1, (struct texts){0, (const char *const[]){NULL}});
+    if (postgres_check_relations(restore->session, database != NULL ? database : "postgres", true,
+                                 restore->deadline_ns, &json, &error) != STATUS_OK) {
+        add_error(restore, "amcheck", &error);
+        check_new_backup(restore);
+        return STATUS_OK;
+    }
+    const struct postgres_amcheck_reply *amcheck = REPLY_OF(restore->arena, postgres_amcheck, json);
+    add_result(restore, "amcheck", amcheck->relations, amcheck->problems);
+    check_new_backup(restore);
+    EACH (omitted, amcheck->omitted) {
+        error_set(&error, STATUS_UNSUPPORTED, "%s", *omitted);
+        add_error(restore, "amcheck", &error);
+    }
     return STATUS_OK;
 }
 
-static enum status restore(const struct method_call *call, const struct session *session,
-                           json_t **ret_result, struct error *err)
+static void check_stopped(const struct restore *restore)
+{
+    OWNED_JSON json_t *json = NULL;
+    struct error error = {0};
+
+    if (postgres_check_pages(restore->session, "all", restore->deadline_ns, &json, &error) !=
+        STATUS_OK) {
+        add_error(restore, "checksums", &error);
+        return;
+    }
+    const struct postgres_checksums_reply *pages =
+        REPLY_OF(restore->arena, postgres_checksums, json);
+    add_result(restore, "checksums", pages->blocks, pages->problems);
+}
+
+/* --- the whole restore ------------------------------------------------------------------------ */
+
+static void put_ms_since(const struct restore *restore, const char *key, int64_t begun_ns)
+{
+    json_object_set_new(restore->reply, key,
+                        json_integer((clock_boot_ns() - begun_ns) / NS_PER_MS));
+}
+
+static enum status use_server(const struct restore *restore, struct process *server,
+                              struct error *err)
 {
     int64_t begun_ns = clock_boot_ns();
-    enum status status = fetch(call, session, err);
-    int64_t fetched_ns = clock_boot_ns();
 
-    if (status == STATUS_OK)
-        status = configure(call, session, err);
-    if (status == STATUS_OK)
-        status = run_it(call, session, ret_result, err);
-    if (status == STATUS_OK)
-        json_object_set_new(*ret_result, "fetch_ms",
-                            json_integer((fetched_ns - begun_ns) / NS_PER_MS));
+    TRY(start(restore->session, server, err));
+    TRY(await(restore->session, server, restore->deadline_ns, err));
+    put_ms_since(restore, "recovery_ms", begun_ns);
+    TRY(read_content(restore, err));
+    quote_archiver(restore->session, restore->reply);
+    return restore->request->examine ? check_running(restore, err) : STATUS_OK;
+}
+
+static enum status run(const struct restore *restore, struct error *err)
+{
+    struct process server = {.pidfd = -1};
+    int64_t begun_ns = clock_boot_ns();
+
+    if (fetch(restore, err) != STATUS_OK)
+        return error_context(err, "could not fetch the latest backup");
+    TRY(restored_tablespaces_relocate(restore->session, err));
+    TRY(create_omitted(restore, err));
+    put_ms_since(restore, "fetch_ms", begun_ns);
+    TRY(configure(restore, err));
+    enum status status = use_server(restore, &server, err);
+    if (server.pidfd >= 0)
+        stop(&server);
+    if (status == STATUS_OK && restore->request->examine)
+        check_stopped(restore);
     return status;
 }
 
-static enum status restore_at_rate(const struct method_call *call, const struct session *session,
-                                   json_t **ret_result, struct error *err)
+static enum status run_slowly(const struct restore *restore, struct error *err)
 {
-    int64_t rate = json_number(call->params, "rate", 0);
     struct slow_store store;
+    enum status status = slow_store_begin(restore->session, restore->request->rate.value,
+                                          restore->deadline_ns, &store, err);
 
-    if (rate <= 0)
-        return restore(call, session, ret_result, err);
-    enum status status = slow_store_begin(session, rate, call->deadline_ns, &store, err);
     if (status == STATUS_OK)
-        status = restore(call, session, ret_result, err);
-    int64_t bytes = slow_store_end(&store);
-    if (status == STATUS_OK)
-        json_object_set_new(*ret_result, "slowed_bytes", json_integer(bytes));
+        status = run(restore, err);
+    json_object_set_new(restore->reply, "slowed_bytes", json_integer(slow_store_end(&store)));
     return status;
 }
 
@@ -371,21 +431,23 @@ static enum status judge_room(const struct session *session, enum status status,
 enum status archive_restore(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    struct session session = on_the_side(arena, call);
-    struct method_call before_the_end = *call;
+    const struct archive_restore_request *request = call->request;
+    const struct session session = on_the_side(call, request->data);
+    const struct restore restore = {arena, request, &session, deadline_in_ms(request->within_ms),
+                                    json_own(arena, json_object())};
     struct error removal = {0};
+    enum status status = request->rate.value > 0 ? run_slowly(&restore, err) : run(&restore, err);
 
-    before_the_end.deadline_ns =
-        deadline_in_ms(json_number(call->params, "within_ms", deadline_left_ms(call->deadline_ns)));
-    enum status status = restore_at_rate(&before_the_end, &session, ret_result, err);
     status = judge_room(&session, status, err);
-    if (scratch_remove(&session, session.database.data, call->deadline_ns, &removal) != STATUS_OK) {
+    if (scratch_remove(&session, request->data, call->deadline_ns, &removal) != STATUS_OK) {
         log_error(&removal);
-        if (status == STATUS_OK && err != NULL)
+        if (status == STATUS_OK) {
             *err = removal;
-        status = status == STATUS_OK ? removal.code : status;
+            status = removal.code;
+        }
     }
-    return status == STATUS_OK
-               ? STATUS_OK
-               : error_context(err, "could not restore the backup on %s", call->session->node);
+    if (status != STATUS_OK)
+        return error_context(err, "could not restore the backup on %s", call->session->node);
+    *ret_result = json_incref(restore.reply);
+    return STATUS_OK;
 }

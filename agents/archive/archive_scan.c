@@ -6,14 +6,13 @@
  */
 #include <dirent.h>
 #include <limits.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sysexits.h>
 #include <unistd.h>
 
 #include "agents/archive/archive_methods.h"
-#include "agents/archive/scan_fetch.h"
+#include "agents/archive/scan_objects.h"
 #include "agents/archive/scratch.h"
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/clock.h"
@@ -22,7 +21,7 @@
 #include "lib/data/json.h"
 #include "lib/os/own_process.h"
 
-enum { DEPTH_MAX = 4, CLEAN_MS = 20000 };
+enum { DEPTH_MAX = 4, CLEAN_MS = 20000, STORE_WORDS = 3 };
 
 /* --- the folder ------------------------------------------------------------------------------- */
 
@@ -32,8 +31,8 @@ static bool walk(const struct scan *scan, const char *below, int depth,
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct dirent **entries = NULL;
-    int count =
-        scandir(arena_printf(arena, "%s/%s", scan->folder, below), &entries, NULL, alphasort);
+    int count = scandir(arena_printf(arena, "%s/%s", scan->request->folder, below), &entries, NULL,
+                        alphasort);
     bool enough = false;
 
     for (int i = 0; i < count; i++) {
@@ -69,24 +68,18 @@ static bool scan_object(void *argument, const char *object)
  */
 static enum status bring(const struct scan *scan, struct error *err)
 {
-    const json_t *store = json_object_get(scan->call->params, "store");
+    const struct archive_scan_request *request = scan->request;
+    const char *const *store = request->store.items;
     char program[PATH_MAX];
     OWNED_RESULT struct process_result result = {0};
 
     if (store == NULL)
         return STATUS_OK;
-    enum status status = own_program_beside(program, sizeof program, "ordeal-s3", err);
-    const char *const argv[] = {program,
-                                "copy",
-                                json_string_value(json_array_get(store, 0)),
-                                json_string_value(json_array_get(store, 1)),
-                                json_string_value(json_array_get(store, 2)),
-                                scan->first,
-                                scan->folder,
-                                NULL};
-    if (status == STATUS_OK)
-        status =
-            postgres_run(scan->call->session, argv, NULL, scan->call->deadline_ns, &result, err);
+    TRY(own_program_beside(program, sizeof program, "ordeal-s3", err));
+    const char *const argv[] = {program,  "copy",         store[0],        store[1],
+                                store[2], request->first, request->folder, NULL};
+    enum status status =
+        postgres_run(scan->call->session, argv, NULL, scan->call->deadline_ns, &result, err);
     return status == STATUS_FAILED && result.exit_code == EX_CONFIG ? STATUS_INVALID : status;
 }
 
@@ -107,11 +100,9 @@ static bool strike_off(void *argument, const char *object)
 static size_t count_missing(const struct scan *scan)
 {
     OWNED_JSON json_t *missing = json_object();
-    const json_t *name;
-    size_t i;
 
-    json_array_foreach(json_object_get(scan->call->params, "names"), i, name)
-        json_object_set_new(missing, json_string_value(name), json_true());
+    EACH (name, scan->request->names)
+        json_object_set_new(missing, *name, json_true());
     walk(scan, "", 0, strike_off, missing);
     return json_object_size(missing);
 }
@@ -123,9 +114,9 @@ static size_t count_missing(const struct scan *scan)
  */
 static enum status wait_for(const struct scan *scan, int64_t *ret_waited_ms, struct error *err)
 {
-    int64_t begun_ns = clock_boot_ns(), until_ns = deadline_in_ms(scan->wait_ms);
+    int64_t begun_ns = clock_boot_ns(), until_ns = deadline_in_ms(scan->request->wait_ms);
     int64_t any_ns = deadline_in_ms(scan_settle_ms(scan));
-    size_t wanted = json_array_size(json_object_get(scan->call->params, "names"));
+    size_t wanted = scan->request->names.count;
 
     for (;;) {
         struct error why = {0};
@@ -140,19 +131,17 @@ static enum status wait_for(const struct scan *scan, int64_t *ret_waited_ms, str
                 *err = why;
             return status;
         }
-        poll(NULL, 0, SCAN_POLL_MS);
+        sleep_ms(SCAN_POLL_MS);
     }
 }
 
 static enum status read_folder(struct scan *scan, int64_t *ret_waited_ms, struct error *err)
 {
-    enum status status = wait_for(scan, ret_waited_ms, err);
-
-    if (status == STATUS_OK && access(scan->folder, R_OK) != 0)
-        status = error_system(err, "could not read directory %s", scan->folder);
-    if (status == STATUS_OK)
-        walk(scan, "", 0, scan_object, scan);
-    return status;
+    TRY(wait_for(scan, ret_waited_ms, err));
+    if (access(scan->request->folder, R_OK) != 0)
+        return error_system(err, "could not read directory %s", scan->request->folder);
+    walk(scan, "", 0, scan_object, scan);
+    return STATUS_OK;
 }
 
 /* --- all of it -------------------------------------------------------------------------------- */
@@ -171,12 +160,9 @@ static enum status scan_all(struct scan *scan, json_t **ret_result, struct error
     scan->file = file;
     scan->arena = arena;
     scan->intact = json_own(arena, json_object());
-    enum status status =
-        scan->fetched ? scan_fetch_all(scan, &waited_ms, err) : read_folder(scan, &waited_ms, err);
-    if (status == STATUS_OK && fflush(file) != 0)
-        status = error_system(err, "could not write %s", path);
-    if (status != STATUS_OK)
-        return status;
+    TRY((scan->request->fetch != NULL ? scan_fetch_all : read_folder)(scan, &waited_ms, err));
+    if (fflush(file) != 0)
+        return error_system(err, "could not write %s", path);
     *ret_result = json_pack(
         "{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "file", name, "segments", scan->segments,
         "histories", scan->histories, "wrong", scan->wrong, "foreign", scan->foreign, "bytes",
@@ -185,9 +171,8 @@ static enum status scan_all(struct scan *scan, json_t **ret_result, struct error
 }
 
 /* A name becomes part of a path and of a shell command. */
-static enum status check_name(const json_t *name, struct error *err)
+static enum status check_name(const char *text, struct error *err)
 {
-    const char *text = json_is_string(name) ? json_string_value(name) : "";
     size_t digits = strspn(text, "0123456789ABCDEF");
 
     if (digits > 0 && (text[digits] == '\0' || strcmp(text + digits, ".history") == 0))
@@ -197,40 +182,36 @@ static enum status check_name(const json_t *name, struct error *err)
                      text);
 }
 
-static enum status check_names(const json_t *params, struct error *err)
+static enum status check_request(const struct archive_scan_request *request, struct error *err)
 {
-    const json_t *names = json_object_get(params, "names");
-    const json_t *stranger = json_object_get(params, "stranger");
-    enum status status = json_is_string(stranger) ? check_name(stranger, err) : STATUS_OK;
-
-    for (size_t i = 0; status == STATUS_OK && i < json_array_size(names); i++)
-        status = check_name(json_array_get(names, i), err);
-    return status;
+    if (request->stranger != NULL)
+        TRY(check_name(request->stranger, err));
+    EACH (name, request->names)
+        TRY(check_name(*name, err));
+    if (strlen(request->first) != WAL_NAME_SIZE - 1 || request->segment_bytes < SCAN_HISTORY_MAX)
+        return error_set(err, STATUS_INVALID, "archive.scan: \"%s\" is not a WAL segment name",
+                         request->first);
+    if (request->store.items != NULL && request->store.count != STORE_WORDS)
+        return error_set(err, STATUS_INVALID, "archive.scan: store must have %d items",
+                         STORE_WORDS);
+    return STATUS_OK;
 }
 
 enum status archive_scan(const struct method_call *call, json_t **ret_result, struct error *err)
 {
-    struct scan scan = {.call = call,
-                        .folder = json_text(call->params, "folder", ""),
-                        .first = json_text(call->params, "first", ""),
-                        .wait_ms = json_number(call->params, "wait_ms", 0),
-                        .fetched = json_object_get(call->params, "fetch") != NULL,
-                        .segment_bytes = (size_t) json_number(call->params, "segment_bytes", 0)};
-    bool copied = scan.fetched || json_object_get(call->params, "store") != NULL;
-    enum status status = check_names(call->params, err);
+    const struct archive_scan_request *request = call->request;
+    struct scan scan = {
+        .call = call, .request = request, .segment_bytes = (size_t) request->segment_bytes};
+    struct error removal = {0};
 
-    if (status != STATUS_OK)
-        return status;
-    if (strlen(scan.first) != WAL_NAME_SIZE - 1 || scan.segment_bytes < SCAN_HISTORY_MAX)
-        return error_set(err, STATUS_INVALID, "archive.scan: \"%s\" is not a WAL segment name",
-                         scan.first);
-    if (copied)
-        status = scratch_create(call->session, scan.folder, call->deadline_ns, err);
+    TRY(check_request(request, err));
+    if (request->fetch == NULL && request->store.items == NULL)
+        return scan_all(&scan, ret_result, err);
+    enum status status = scratch_create(call->session, request->folder, call->deadline_ns, err);
     if (status == STATUS_OK)
         status = scan_all(&scan, ret_result, err);
-    struct error removal = {0};
-    if (copied &&
-        scratch_remove(call->session, scan.folder, deadline_in_ms(CLEAN_MS), &removal) != STATUS_OK)
+    if (scratch_remove(call->session, request->folder, deadline_in_ms(CLEAN_MS), &removal) !=
+        STATUS_OK)
         log_error(&removal);
     return status;
 }

@@ -102,15 +102,14 @@ static enum status enter(const struct view *view, struct error *err)
         mount("tmpfs", view->root, "tmpfs", 0, "mode=755") != 0 ||
         mount(NULL, view->root, NULL, MS_UNBINDABLE, NULL) != 0)
         return error_system(err, "could not mount a tmpfs on %s", view->root);
-    enum status status = show_entries(view, "", false, err);
+    TRY(show_entries(view, "", false, err));
     json_object_foreach(view->directories, path, is_place)
     {
-        if (status == STATUS_OK)
-            status = add_directory(view, path, json_is_true(is_place), err);
+        TRY(add_directory(view, path, json_is_true(is_place), err));
     }
-    if (status == STATUS_OK && (chdir(view->root) != 0 || chroot(".") != 0))
+    if (chdir(view->root) != 0 || chroot(".") != 0)
         return error_system(err, "could not change the root directory to %s", view->root);
-    return status;
+    return STATUS_OK;
 }
 
 static enum status refuse(struct error *err)
@@ -139,26 +138,24 @@ static enum status run_inside(const struct view *view, const struct session *ses
     return status;
 }
 
-enum status private_places_run(const struct session *session, const json_t *places,
+enum status private_places_run(const struct session *session, struct texts places,
                                const char *const *argv, int64_t deadline_ns, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct view view = {.arena = arena, .directories = json_own(arena, json_object())};
 
-    if (json_array_size(places) == 0)
+    if (places.count == 0)
         return postgres_run(session, argv, NULL, deadline_ns, NULL, err);
-    for (const char *const *place = json_argv(arena, places); *place != NULL; place++) {
+    EACH (place, places) {
         if ((*place)[0] != '/')
             return error_set(err, STATUS_UNSUPPORTED,
                              "the backup has a tablespace at the relative path %s", *place);
         add_place(&view, tree_resolved(arena, *place));
     }
     view.root = tree_resolved(arena, tree_path(arena, session->spool, "private-root"));
-    enum status status = postgres_owner(session, &view.uid, &view.gid, err);
-    if (status == STATUS_OK)
-        status = tree_create(view.root, err);
-    if (status == STATUS_OK)
-        status = run_inside(&view, session, argv, deadline_ns, err);
+    TRY(postgres_owner(session, &view.uid, &view.gid, err));
+    TRY(tree_create(view.root, err));
+    enum status status = run_inside(&view, session, argv, deadline_ns, err);
     rmdir(view.root);
     return status;
 }

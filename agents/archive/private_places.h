@@ -7,12 +7,11 @@
 #ifndef ORDEAL_AGENTS_ARCHIVE_PRIVATE_PLACES_H
 #define ORDEAL_AGENTS_ARCHIVE_PRIVATE_PLACES_H
 
-#include <jansson.h>
-
 #include "agents/core/session.h"
+#include "lib/schema/schema.h"
 
-/* postgres_run(); without `places`, an array of absolute paths, there is no namespace. */
-MUST_CHECK enum status private_places_run(const struct session *session, const json_t *places,
+/* postgres_run(); without `places`, which are absolute paths, there is no namespace. */
+MUST_CHECK enum status private_places_run(const struct session *session, struct texts places,
                                           const char *const *argv, int64_t deadline_ns,
                                           struct error *err);
 

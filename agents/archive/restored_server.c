@@ -3,19 +3,14 @@
 
 #include <fnmatch.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
-#include "lib/data/json.h"
 #include "lib/os/program_error.h"
 
 enum { ORIGINS = 1000, MIB = 1024 * 1024 };
-
-static long at_least(long value, long least)
-{
-    return value > least ? value : least;
-}
 
 /*
  * With hot_standby off, PostgreSQL does not compare its limits with the primary's. It still needs
@@ -26,42 +21,39 @@ static void put_limits(struct buffer *text, const struct postgres_control *contr
     long segment_mib = control->segment_bytes / MIB;
 
     buffer_printf(text, "max_connections = 50\nmax_prepared_transactions = %ld\n",
-                  at_least(control->max_prepared_transactions, 200));
+                  MAX(control->max_prepared_transactions, 200));
     buffer_printf(text, "max_locks_per_transaction = %ld\n",
-                  at_least(control->max_locks_per_transaction, 64));
+                  MAX(control->max_locks_per_transaction, 64));
     buffer_printf(text, "min_wal_size = '%ldMB'\nmax_wal_size = '%ldMB'\n",
-                  at_least(2 * segment_mib, 80), at_least(4 * segment_mib, 1024));
+                  MAX(2 * segment_mib, 80), MAX(4 * segment_mib, 1024));
     buffer_printf(text, "%s = %d\n",
                   version >= 18 ? "max_active_replication_origins" : "max_replication_slots",
                   ORIGINS);
 }
 
 /* No background workers: a library's would run the cluster's jobs a second time. */
-static void put_libraries(struct buffer *text, struct arena *arena, const json_t *libraries)
+static void put_libraries(struct buffer *text, struct arena *arena, struct texts libraries)
 {
     const char *list = "";
 
-    for (size_t i = 0; i < json_array_size(libraries); i++) {
-        const char *name = json_string_value(json_array_get(libraries, i));
-        if (name != NULL)
-            list = arena_printf(arena, "%s%s%s", list, list[0] != '\0' ? "," : "",
-                                quote_identifier(arena, name));
-    }
+    EACH (name, libraries)
+        list = arena_printf(arena, "%s%s%s", list, list[0] != '\0' ? "," : "",
+                            quote_identifier(arena, *name));
     buffer_printf(text, "shared_preload_libraries = %s\nmax_worker_processes = 0\n",
                   quote_setting(arena, list));
 }
 
-void restored_server_settings(struct buffer *text, const struct method_call *call,
-                              const struct session *restored)
+void restored_server_settings(struct buffer *text, const struct session *restored,
+                              struct texts libraries, int64_t deadline_ns)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct postgres_control control = {0};
 
     /* the server itself says what is wrong with a control file */
-    if (postgres_control(arena, restored, call->deadline_ns, &control, NULL) != STATUS_OK)
+    if (postgres_control(arena, restored, deadline_ns, &control, NULL) != STATUS_OK)
         control = (struct postgres_control){0};
     put_limits(text, &control, restored->database.version);
-    put_libraries(text, arena, json_object_get(call->params, "libraries"));
+    put_libraries(text, arena, libraries);
     buffer_puts(text, "log_line_prefix = '%m [%p] %e '\nlc_messages = 'C'\n");
 }
 

@@ -5,9 +5,9 @@
 
 #include "agents/core/method.h"
 
-/* Append the settings that follow from the backup's control file and the call's `libraries`. */
-void restored_server_settings(struct buffer *text, const struct method_call *call,
-                              const struct session *restored);
+/* Append the settings that follow from the backup's control file and from `libraries`. */
+void restored_server_settings(struct buffer *text, const struct session *restored,
+                              struct texts libraries, int64_t deadline_ns);
 /*
  * What to do, if the log says that this node or Ordeal's configuration stopped the server; NULL if
  * the archive may be the cause.

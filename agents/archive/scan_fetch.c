@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-#include "agents/archive/scan_fetch.h"
-
+/* archive.scan through the archiver's restore_command. */
 #include <errno.h>
-#include <poll.h>
 #include <unistd.h>
 
+#include "agents/archive/scan_objects.h"
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 enum { FAILING_MS = 10000, COMPARISONS = 3 };
 enum { EXIT_CODE_MAX = 125 }; /* above it, the shell could not run the command or it was killed */
@@ -26,7 +24,7 @@ struct fetching {
 static enum status discard(const struct scan *scan, const char *name, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const char *path = arena_printf(arena, "%s/%s", scan->folder, name);
+    const char *path = arena_printf(arena, "%s/%s", scan->request->folder, name);
 
     return unlink(path) == 0 || errno == ENOENT ? STATUS_OK
                                                 : error_system(err, "could not remove %s", path);
@@ -38,8 +36,9 @@ static enum status fetch(struct fetching *fetching, const char *name, struct err
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_RESULT struct process_result result = {0};
     const struct method_call *call = fetching->scan->call;
-    const char *path = arena_printf(arena, "%s/%s", fetching->scan->folder, name);
-    const char *command = postgres_command(arena, json_text(call->params, "fetch", ""), path, name);
+    const struct archive_scan_request *request = call->request;
+    const char *path = arena_printf(arena, "%s/%s", request->folder, name);
+    const char *command = postgres_command(arena, request->fetch, path, name);
     const char *const argv[] = {"sh", "-c", command, NULL};
     enum status status = discard(fetching->scan, name, err);
 
@@ -47,7 +46,8 @@ static enum status fetch(struct fetching *fetching, const char *name, struct err
         status = postgres_run(call->session, argv, NULL, call->deadline_ns, &result, err);
     fetching->refused =
         status == STATUS_FAILED && result.exit_code > 0 && result.exit_code <= EXIT_CODE_MAX;
-    if (status == STATUS_FAILED && result.exit_code == json_number(call->params, "missing", 1))
+    if (status == STATUS_FAILED &&
+        result.exit_code == (request->missing.known ? request->missing.value : 1))
         return error_set(err, STATUS_NOT_FOUND, "%s is not in the archive", name);
     if (status == STATUS_OK && access(path, R_OK) != 0)
         return error_set(err, STATUS_FAILED, "the archiver reported success but did not fetch %s",
@@ -71,18 +71,16 @@ static enum status await(struct fetching *fetching, const char *name, struct err
             deadline_passed(status == STATUS_NOT_FOUND ? fetching->missing_ns : failing_ns) ||
             deadline_passed(fetching->scan->call->deadline_ns))
             return status;
-        poll(NULL, 0, SCAN_POLL_MS);
+        sleep_ms(SCAN_POLL_MS);
     }
 }
 
 static bool fetches_another(struct fetching *fetching)
 {
-    const json_t *names = json_object_get(fetching->scan->call->params, "names");
-    const char *other = fetching->last != NULL
-                            ? fetching->last
-                            : json_string_value(json_array_get(names, json_array_size(names) - 1));
+    const struct texts names = fetching->scan->request->names;
+    const char *other = fetching->last != NULL ? fetching->last : names.items[names.count - 1];
 
-    return other != NULL && fetch(fetching, other, NULL) == STATUS_OK &&
+    return fetch(fetching, other, NULL) == STATUS_OK &&
            discard(fetching->scan, other, NULL) == STATUS_OK;
 }
 
@@ -131,9 +129,9 @@ static enum status read_one(struct fetching *fetching, const char *name, struct 
 {
     for (;;) {
         OWNED_JSON json_t *line = NULL;
-        enum status status = examine(fetching, name, &line, err);
-        if (status != STATUS_OK || line == NULL)
-            return status;
+        TRY(examine(fetching, name, &line, err));
+        if (line == NULL)
+            return STATUS_OK;
         if (!scan_await_writer(fetching->scan, line)) {
             scan_put(fetching->scan, json_incref(line));
             return STATUS_OK;
@@ -144,7 +142,7 @@ static enum status read_one(struct fetching *fetching, const char *name, struct 
 /* A history file that this cluster does not have, and that a restore would follow. */
 static enum status read_stranger(struct fetching *fetching, struct error *err)
 {
-    const char *name = json_text(fetching->scan->call->params, "stranger", NULL);
+    const char *name = fetching->scan->request->stranger;
 
     fetching->missing_ns = clock_boot_ns();
     enum status status = name != NULL ? read_one(fetching, name, err) : STATUS_OK;
@@ -156,20 +154,19 @@ static enum status read_stranger(struct fetching *fetching, struct error *err)
 
 enum status scan_fetch_all(struct scan *scan, int64_t *ret_waited_ms, struct error *err)
 {
-    const json_t *names = json_object_get(scan->call->params, "names"), *one;
-    struct fetching fetching = {.scan = scan, .missing_ns = deadline_in_ms(scan->wait_ms)};
-    size_t i, came = 0;
+    const struct texts names = scan->request->names;
+    struct fetching fetching = {.scan = scan, .missing_ns = deadline_in_ms(scan->request->wait_ms)};
+    size_t came = 0;
     enum status status = STATUS_OK;
 
-    json_array_foreach(names, i, one)
-    {
-        status = read_one(&fetching, json_string_value(one), err);
+    EACH (name, names) {
+        status = read_one(&fetching, *name, err);
         if (status != STATUS_OK && status != STATUS_NOT_FOUND)
             return status;
         came += status == STATUS_OK;
     }
     if (came == 0)
         return status;
-    *ret_waited_ms = came == json_array_size(names) ? fetching.waited_ns / NS_PER_MS : -1;
+    *ret_waited_ms = came == names.count ? fetching.waited_ns / NS_PER_MS : -1;
     return read_stranger(&fetching, err);
 }

@@ -3,7 +3,6 @@
 
 #include <fcntl.h>
 #include <inttypes.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -48,7 +47,7 @@ static bool is_wanted_segment(const struct scan *scan, const char *name)
     uint64_t lsn;
 
     return wal_name_parse(name, scan->segment_bytes, &timeline, &lsn) &&
-           strcmp(name + TIMELINE_DIGITS, scan->first + TIMELINE_DIGITS) >= 0;
+           strcmp(name + TIMELINE_DIGITS, scan->request->first + TIMELINE_DIGITS) >= 0;
 }
 
 static enum status read_object(struct scan *scan, const char *object, size_t room,
@@ -57,7 +56,7 @@ static enum status read_object(struct scan *scan, const char *object, size_t roo
     char path[4096];
     struct stat info;
 
-    snprintf(path, sizeof path, "%s/%s", scan->folder, object);
+    snprintf(path, sizeof path, "%s/%s", scan->request->folder, object);
     OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0 || fstat(fd, &info) != 0)
         return error_system(err, "could not open %s", path);
@@ -134,7 +133,8 @@ static json_t *examine_segment(struct scan *scan, const char *object, const char
         status = wal_segment_check_after(open_before(scan, name), name, scan->content, length,
                                          &segment, &error);
     if (status != STATUS_OK)
-        return scan_problem(object, error.message, status == STATUS_PROTOCOL && !scan->fetched);
+        return scan_problem(object, error.message,
+                            status == STATUS_PROTOCOL && scan->request->fetch == NULL);
     if (segment.owed > 0)
         keep_open(scan, &segment);
     json_t *line = describe(&segment);
@@ -152,7 +152,8 @@ static json_t *examine_history(struct scan *scan, const char *object)
     if (status == STATUS_OK && text == NULL)
         status = error_set(&error, STATUS_PROTOCOL, "the file is not valid text");
     if (status != STATUS_OK)
-        return scan_problem(object, error.message, status == STATUS_PROTOCOL && !scan->fetched);
+        return scan_problem(object, error.message,
+                            status == STATUS_PROTOCOL && scan->request->fetch == NULL);
     return named(json_pack("{s:o}", "history", text), object);
 }
 
@@ -170,22 +171,17 @@ json_t *scan_examine(struct scan *scan, const char *object)
 
 static bool is_damaged(const struct scan *scan, const json_t *line)
 {
-    const json_t *name;
-    size_t i;
-
     if (json_object_get(line, "problem") == NULL || json_flag(line, "foreign", false))
         return false;
-    json_array_foreach(json_object_get(scan->call->params, "names"), i, name)
-    {
-        if (json_equal(name, json_object_get(line, "name")))
+    EACH (name, scan->request->names)
+        if (strcmp(*name, json_text(line, "name", "")) == 0)
             return true;
-    }
     return false;
 }
 
 int64_t scan_settle_ms(const struct scan *scan)
 {
-    return scan->wait_ms < SETTLE_MS ? scan->wait_ms : SETTLE_MS;
+    return scan->request->wait_ms < SETTLE_MS ? scan->request->wait_ms : SETTLE_MS;
 }
 
 /* WAL-G writes a file under its final name, and so does a standby with archive_mode = always. */
@@ -195,15 +191,12 @@ bool scan_await_writer(struct scan *scan, const json_t *line)
         return false;
     if (scan->settle_ns == 0)
         scan->settle_ns = deadline_in_ms(scan_settle_ms(scan));
-    if (deadline_passed(scan->settle_ns))
-        return false;
-    poll(NULL, 0, SCAN_POLL_MS);
-    return true;
+    return wait_more(scan->settle_ns, SCAN_POLL_MS);
 }
 
 static void note_intact(struct scan *scan, const json_t *line, const char *name)
 {
-    const json_t *sum = json_object_get(json_object_get(scan->call->params, "sums"), name);
+    const json_t *sum = json_object_get(scan->request->sums.json, name);
 
     if (json_object_get(line, "problem") != NULL)
         json_object_set_new(scan->intact, name, json_false());
@@ -229,11 +222,9 @@ void scan_put(struct scan *scan, json_t *line)
 
 int64_t scan_intact(const struct scan *scan)
 {
-    const json_t *name;
     int64_t count = 0;
-    size_t i;
 
-    json_array_foreach(json_object_get(scan->call->params, "names"), i, name) count +=
-        json_flag(scan->intact, json_string_value(name), false);
+    EACH (name, scan->request->names)
+        count += json_is_true(json_object_get(scan->intact, *name));
     return count;
 }

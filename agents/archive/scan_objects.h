@@ -12,10 +12,8 @@ enum { SCAN_HISTORY_MAX = 65536, SCAN_POLL_MS = 200 };
 
 struct scan {
     const struct method_call *call;
-    const char *folder, *first;
+    const struct archive_scan_request *request;
     size_t segment_bytes;
-    int64_t wait_ms; /* for objects that are not there yet */
-    bool fetched;    /* the archiver has unpacked them already */
     unsigned char *content;
     FILE *file;
     int64_t segments, histories, wrong, foreign, bytes;
@@ -41,5 +39,11 @@ bool scan_await_writer(struct scan *scan, const json_t *line);
 void scan_put(struct scan *scan, json_t *line);
 /* How many of the caller's names are intact, and equal to the server's copy if it has one. */
 int64_t scan_intact(const struct scan *scan);
+
+/*
+ * scan_fetch.c: fetches, examines and removes one object at a time, since there may be no room for
+ * all. STATUS_NOT_FOUND: the archiver has none of them. `ret_waited_ms` is -1 if some are missing.
+ */
+MUST_CHECK enum status scan_fetch_all(struct scan *scan, int64_t *ret_waited_ms, struct error *err);
 
 #endif

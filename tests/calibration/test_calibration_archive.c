@@ -10,12 +10,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agents/archive/archive_methods.h"
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg_processes.h"
+#include "tests/support/agents/direct_call.h"
 #include "tests/support/commands.h"
 #include "tests/support/postgres/throwaway_postgres.h"
 #include "tests/support/runs/run_judge.h"
@@ -124,19 +124,20 @@ static void teardown(void)
     throwaway_stop(&server);
 }
 
-static json_t *call(enum status (*method)(const struct method_call *, json_t **, struct error *))
+static json_t *call(const char *method, json_t *members)
 {
     struct session session = {
         .run = "r", .node = "n1", .spool = SPOOL, .database = {.data = server.data}};
     OWNED_JSON json_t *params =
-        json_pack("{s:s, s:s, s:i, s:s, s:s}", "run", "r", "folder", FOLDER, "segment_bytes",
-                  (int) SEGMENT, "first", FIRST, "last", LAST);
+        json_pack("{s:s, s:i, s:s}", "run", "r", "segment_bytes", (int) SEGMENT, "first", FIRST);
     struct method_call asked = {
         .session = &session, .params = params, .deadline_ns = deadline_in_ms(20000)};
     json_t *result = NULL;
     struct error err = {0};
 
-    ck_assert_msg(method(&asked, &result, &err) == STATUS_OK, "%s", err.message);
+    json_object_update_new(params, members);
+    ck_assert_msg(direct_call(method_find(method), asked, &result, &err) == STATUS_OK, "%s",
+                  err.message);
     return result;
 }
 
@@ -145,10 +146,12 @@ static struct run_builder *record(void)
 {
     struct session session = {.database = {.data = server.data}};
     struct run_builder *run = run_standard(&(struct run_plan){0});
-    json_t *timeline = run_find(run, "timeline"), *event = call(archive_scan);
+    json_t *timeline = run_find(run, "timeline"),
+           *event = call("archive.scan",
+                         json_pack("{s:s, s:[], s:i}", "folder", FOLDER, "names", "wait_ms", 0));
     json_object_del(event, "intact"); /* these two are not journaled */
     json_object_del(event, "damaged");
-    OWNED_JSON json_t *own = call(archive_wal);
+    OWNED_JSON json_t *own = call("archive.wal", json_pack("{s:s}", "last", LAST));
 
     json_object_set_new(timeline, "timeline", json_integer(2));
     json_object_set_new(timeline, "history", postgres_history(&session, 2));

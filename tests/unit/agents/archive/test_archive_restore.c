@@ -10,13 +10,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agents/archive/archive_methods.h"
 #include "agents/postgres/postgres_methods.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
 #include "lib/pg/pg_processes.h"
+#include "tests/support/agents/direct_call.h"
 #include "tests/support/commands.h"
 #include "tests/support/postgres/throwaway_postgres.h"
 #include "tests/support/suite.h"
@@ -97,10 +97,10 @@ static void teardown(void)
 
 static enum status restore(const char *target, json_t **ret_result)
 {
-    json_t *params =
-        json_pack("{s:s, s:[s, s, s, s, s, s], s:s, s:s, s:b}", "run", "r", "argv", PROGRAM,
-                  "--config", CONFIG, "backup-fetch", folder, "LATEST", "data", folder,
-                  "restore_command", CALL "wal-fetch %f %p", "examine", target == NULL);
+    json_t *params = json_pack("{s:s, s:[s, s, s, s, s, s], s:s, s:s, s:b, s:i}", "run", "r",
+                               "argv", PROGRAM, "--config", CONFIG, "backup-fetch", folder,
+                               "LATEST", "data", folder, "restore_command", CALL "wal-fetch %f %p",
+                               "examine", target == NULL, "within_ms", 180000);
     struct method_call call = {
         .session = &session, .params = params, .deadline_ns = deadline_in_ms(180000)};
 
@@ -109,7 +109,7 @@ static enum status restore(const char *target, json_t **ret_result)
     if (library != NULL)
         json_object_set_new(params, "libraries", json_pack("[s]", library));
     memset(&problem, 0, sizeof problem);
-    enum status status = archive_restore(&call, ret_result, &problem);
+    enum status status = direct_call(method_find("archive.restore"), call, ret_result, &problem);
     json_decref(params);
     ck_assert_int_ne(access(folder, F_OK), 0);
     return status;
@@ -261,14 +261,14 @@ END_TEST
 static enum status restore_in_place(void)
 {
     OWNED_JSON json_t *result = NULL;
-    OWNED_JSON json_t *params =
-        json_pack("{s:s, s:[s, s, s, s, s, s]}", "run", "r", "argv", PROGRAM, "--config", CONFIG,
-                  "backup-fetch", server.data, "LATEST");
+    OWNED_JSON json_t *params = json_pack("{s:s, s:[s, s, s, s, s, s], s:s}", "run", "r", "argv",
+                                          PROGRAM, "--config", CONFIG, "backup-fetch", server.data,
+                                          "LATEST", "restore_command", CALL "wal-fetch %f %p");
     struct method_call call = {
         .session = &session, .params = params, .deadline_ns = deadline_in_ms(40000)};
 
     memset(&problem, 0, sizeof problem);
-    return postgres_restore(&call, &result, &problem);
+    return direct_call(method_find("postgres.restore"), call, &result, &problem);
 }
 
 START_TEST(a_node_without_data_gets_them_back)

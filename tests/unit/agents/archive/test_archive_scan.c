@@ -10,10 +10,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agents/archive/archive_methods.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "tests/support/agents/direct_call.h"
 #include "tests/support/commands.h"
 #include "tests/support/postgres/throwaway_postgres.h"
 #include "tests/support/suite.h"
@@ -56,7 +56,7 @@ static enum status ask(json_t *params, struct error *err)
 
     json_decref(result);
     result = NULL;
-    return archive_scan(&call, &result, err);
+    return direct_call(method_find("archive.scan"), call, &result, err);
 }
 
 static json_int_t scan(const char *last)
@@ -243,13 +243,15 @@ START_TEST(a_name_is_neither_a_path_nor_a_command)
     must_shell("install -o postgres /dev/null /tmp/kept");
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         struct error err = {0};
-        OWNED_JSON json_t *params = json_pack(
-            "{s:s, s:i, s:s, s:s, s:[s]}", "folder", "/tmp/fetched", "segment_bytes", (int) SEGMENT,
-            "first", "000000010000000000000001", "fetch", "false %f", "names", names[i]);
+        OWNED_JSON json_t *params =
+            json_pack("{s:s, s:i, s:s, s:i, s:s, s:s, s:[s]}", "run", "r", "wait_ms", 0, "folder",
+                      "/tmp/fetched", "segment_bytes", (int) SEGMENT, "first",
+                      "000000010000000000000001", "fetch", "false %f", "names", names[i]);
         enum status status = ask(params, &err);
 
         ck_assert_int_eq(access("/tmp/kept", F_OK), 0);
         ck_assert_int_eq(status, STATUS_INVALID);
+        ck_assert_ptr_nonnull(strstr(err.message, "is not the name of"));
     }
 }
 END_TEST

@@ -11,7 +11,6 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
-#include "agents/archive/archive_methods.h"
 #include "agents/postgres/copy/data_layout.h"
 #include "agents/postgres/copy/replace.h"
 #include "agents/postgres/postgres_local.h"
@@ -20,6 +19,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg_processes.h"
+#include "tests/support/agents/direct_call.h"
 #include "tests/support/commands.h"
 #include "tests/support/postgres/postgres_version.h"
 #include "tests/support/postgres/throwaway_postgres.h"
@@ -71,9 +71,7 @@ static const char *output_of(const char *const *argv)
     return json_text(json_own(arena, result), "text", "");
 }
 
-static enum status call(enum status (*method)(const struct method_call *, json_t **,
-                                              struct error *),
-                        json_t *params, json_t **ret_result)
+static enum status call(const char *method, json_t *params, json_t **ret_result)
 {
     const struct method_call asked = {.session = &session,
                                       .params = json_own(arena, params),
@@ -81,7 +79,8 @@ static enum status call(enum status (*method)(const struct method_call *, json_t
     json_t *result = NULL;
 
     error_clear(&problem);
-    enum status status = method(&asked, &result, &problem);
+    json_object_set_new(params, "run", json_string("r"));
+    enum status status = direct_call(method_find(method), asked, &result, &problem);
     if (result != NULL)
         json_own(arena, result);
     if (ret_result != NULL)
@@ -180,7 +179,7 @@ static void add_tablespace(const char *name, const char *location)
 
 static enum status try_backup(void)
 {
-    return call(archive_backup,
+    return call("archive.backup",
                 json_pack("{s:o}", "argv", archiver_argv(use.archiver->backup, &use)), NULL);
 }
 
@@ -211,11 +210,12 @@ static enum status restore(json_t **ret_result)
     struct archive_use aside = use;
 
     aside.data = COPY;
-    json_t *params = json_pack("{s:s, s:b, s:s}", "data", COPY, "examine", 1, "restore_command",
+    json_t *params = json_pack("{s:i, s:s, s:b, s:s}", "within_ms", 180000, "data", COPY, "examine",
+                               1, "restore_command",
                                archiver_command(arena, use.archiver->restore_command, &aside));
     SUCCEEDS(archiver_fetch_aside(&aside, &(struct archiver_asker){ask, NULL}, params, &problem));
     must_shell(LISTING " >" HOME "/before", server.data);
-    enum status status = call(archive_restore, params, ret_result);
+    enum status status = call("archive.restore", params, ret_result);
     must_shell(LISTING " | diff " HOME "/before - >&2", server.data);
     must_shell("! ls -d " COPY "* >&2");
     return status;
@@ -369,11 +369,12 @@ END_TEST
 START_TEST(a_link_to_the_original_is_refused)
 {
     json_t *params =
-        json_pack("{s:s, s:[s, s, s, s]}", "data", COPY, "argv", "cp", "-aT", server.data, COPY);
+        json_pack("{s:i, s:s, s:s, s:[s, s, s, s]}", "within_ms", 180000, "restore_command",
+                  "false", "data", COPY, "argv", "cp", "-aT", server.data, COPY);
 
     add_tablespace("extra", EXTRA);
     archive_and_stop();
-    ck_assert_int_eq(call(archive_restore, params, NULL), STATUS_UNSUPPORTED);
+    ck_assert_int_eq(call("archive.restore", params, NULL), STATUS_UNSUPPORTED);
     ck_assert_msg(strstr(problem.message, EXTRA ", outside") != NULL, "%s", problem.message);
 }
 END_TEST
@@ -399,7 +400,7 @@ static void comes_back(const char *location, const char *data)
     snprintf(server.data, sizeof server.data, "%s", data);
     record_layout(&layout);
     must_shell("rm -r %s", server.data);
-    SUCCEEDS(call(postgres_restore,
+    SUCCEEDS(call("postgres.restore",
                   json_pack("{s:o, s:s}", "argv", archiver_argv(use.archiver->fetch, &use),
                             "restore_command",
                             archiver_command(arena, use.archiver->restore_command, &use)),

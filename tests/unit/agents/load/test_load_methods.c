@@ -56,6 +56,14 @@ void agent_on_session_end(struct agent *of, void (*call)(void *argument), void *
     of->argument = argument;
 }
 
+/* The real one is linked with all methods, and with the real agent. */
+enum status method_read(struct arena *arena, const struct method *method, struct method_call *call,
+                        struct error *err)
+{
+    return protocol_read_request(arena, protocol_find(method->name), call->params, &call->request,
+                                 err);
+}
+
 /* --- calls ------------------------------------------------------------------------------------ */
 
 static struct postgres_fixture *fixture;
@@ -106,16 +114,11 @@ static enum status try_call(const char *name, json_t *params, json_t **ret_resul
 {
     OWNED_JSON json_t *owned = params;
     struct method_call call = {.agent = &agent, .session = &session, .params = owned};
-    OWNED_ARENA struct arena *arena = arena_new();
-    const struct method *method = load_methods;
 
-    /* direct_call() would link the real agent, too */
-    while (strcmp(method->name, name) != 0)
-        method++;
-    TRY(protocol_read_request(arena, protocol_find(name), owned, &call.request, err));
-    TRY(method->call(&call, ret_result, err));
-    assert_reply(name, *ret_result);
-    return STATUS_OK;
+    for (const struct method *method = load_methods; method->name != NULL; method++)
+        if (strcmp(method->name, name) == 0)
+            return direct_call(method, call, ret_result, err);
+    ck_abort_msg("no method %s", name);
 }
 
 static json_t *call_method(const char *name, json_t *params)
