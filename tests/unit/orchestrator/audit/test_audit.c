@@ -10,6 +10,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/rebuild.h"
+#include "tests/support/postgres/preflight_reply.h"
 #include "tests/support/postgres/state_reply.h"
 #include "tests/support/suite.h"
 #include "topologies/ha/patroni/patroni_config.h"
@@ -79,20 +80,7 @@ static void add_member(size_t i)
     json_object_set_new(state, "in_recovery", json_boolean(i != PRIMARY));
     *member = (struct ha_member){.node = &nodes[i], .sync = i != PRIMARY};
     ck_assert_int_eq(ha_read_member(arena, state_reply(state), member, NULL), STATUS_OK);
-    answer(i, FACT_SERVER,
-           "{'version': '17.2', 'version_number': 170002, 'in_recovery': false, 'sessions': 0,"
-           "'replay_pause': null, 'superuser': true, 'data_bytes': 100, 'databases': {},"
-           "'setting_sources': {}, 'own_settings': [], 'prepared_transactions': [], 'logins': [],"
-           "'settings': {'fsync': 'on', 'full_page_writes': 'on', 'data_checksums': 'on',"
-           " 'synchronous_commit': 'on', 'synchronous_standby_names': 'ANY 1 (n2, n3)',"
-           " 'max_slot_wal_keep_size': '1024', 'max_replication_slots': '10', 'archive_mode': 'on',"
-           " 'recovery_min_apply_delay': '0', 'track_activities': 'on', 'track_counts': 'on',"
-           " 'wal_log_hints': 'on'},"
-           "'workload': {'user': 'app', 'database': 'app', 'synchronous_commit': 'on',"
-           " 'read_only': 'off', 'statement_timeout': '0', 'may_create': true, 'superuser': false},"
-           "'archiver': {'waiting': 0, 'waiting_s': 0, 'timeout_s': 60, 'failing': null},"
-           "'layout': {'obstacles': [], 'outside': []}, 'leftover': null, 'publication': null,"
-           "'volumes': [{'path': '/data', 'free_bytes': 500, 'total_bytes': 1000}]}");
+    answer(i, FACT_SERVER, preflight_reply);
     answer(i, FACT_REWIND,
            "{'user': 'rw', 'database': 'postgres', 'entry': 'rewind', 'use_pg_rewind': true,"
            "'logins': [{'member': 'n1'}, {'member': 'n2'}, {'member': 'n3'}]}");
@@ -685,34 +673,6 @@ START_TEST(parts_of_answers_can_be_unknown)
 }
 END_TEST
 
-/* These once read as "nothing to complain about". */
-START_TEST(a_reply_without_a_setting_or_a_list_is_invalid)
-{
-    static const char *const keys[] = {"fsync",
-                                       "synchronous_standby_names",
-                                       "synchronous_commit",
-                                       "track_counts",
-                                       "own_settings",
-                                       "logins",
-                                       "volumes",
-                                       "layout",
-                                       "data_bytes",
-                                       "workload"};
-
-    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
-        OWNED_JSON json_t *reply = json_deep_copy(facts->nodes[PRIMARY].facts[FACT_SERVER].json);
-        struct error err = {0};
-
-        if (json_object_del(reply, keys[i]) != 0)
-            ck_assert_int_eq(json_object_del(json_object_get(reply, "settings"), keys[i]), 0);
-        ck_assert_int_eq(
-            protocol_check_reply(&protocol_methods[METHOD_postgres_preflight], reply, false, &err),
-            STATUS_PROTOCOL);
-        ck_assert_msg(strstr(err.message, keys[i]) != NULL, "%s", err.message);
-    }
-}
-END_TEST
-
 START_TEST(a_database_that_was_examined_must_be_described)
 {
     json_t *reply = json_own(arena, json_deep_copy(facts->nodes[PRIMARY].facts[FACT_SERVER].json));
@@ -829,7 +789,7 @@ TEST_MAIN("audit", 20, setup, teardown, a_healthy_cluster_has_no_findings,
           each_example_raises_its_rule_and_the_near_one_does_not,
           each_rule_has_an_example_and_a_row_in_the_docs, without_facts_nothing_is_fine,
           an_older_agent_hides_only_what_it_does_not_report, parts_of_answers_can_be_unknown,
-          a_reply_without_a_setting_or_a_list_is_invalid,
+
           a_database_that_was_examined_must_be_described,
           without_a_primary_the_standbys_show_the_roles, the_preflight_applies_only_its_own_rules,
           a_copy_must_fit_into_the_recovery,

@@ -3,10 +3,9 @@
 #ifndef ORDEAL_TESTS_UNIT_HA_ACTIONS_H
 #define ORDEAL_TESTS_UNIT_HA_ACTIONS_H
 
-#include "lib/base/clock.h"
+#include "tests/unit/topologies/ha/ha_clock.h"
 #include "tests/unit/topologies/ha/ha_model.h"
 
-static int64_t fake_now_ns = 1000 * NS_PER_SECOND;
 static bool fake_dead;         /* the process under test: its last call is cut short, too */
 static const char *fake_route; /* where the endpoint is open */
 

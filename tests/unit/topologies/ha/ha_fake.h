@@ -8,10 +8,7 @@
 #ifndef ORDEAL_TESTS_UNIT_HA_FAKE_H
 #define ORDEAL_TESTS_UNIT_HA_FAKE_H
 
-#include <limits.h>
-
 #include "lib/base/buffer.h"
-#include "lib/base/clock.h"
 #include "lib/os/loop.h"
 #include "tests/unit/topologies/ha/ha_actions.h"
 #include "tests/unit/topologies/ha/ha_post.h"
@@ -29,62 +26,6 @@ static bool fake_aborted;
 static struct loop *fake_loop;
 static int fake_calls_left = -1; /* of a process that dies at the next one; -1: of one that lives */
 static bool fake_last_arrives;   /* the one at which it dies is carried out, and nobody hears */
-
-/* ---- clock.h ---- */
-
-int64_t clock_boot_ns(void)
-{
-    return fake_now_ns;
-}
-
-int64_t clock_wall_ns(void)
-{
-    return fake_now_ns;
-}
-
-int64_t clock_thread_cpu_ns(void)
-{
-    return 0;
-}
-
-int64_t clock_process_cpu_ns(void)
-{
-    return 0;
-}
-
-enum status clock_boot_id(char ret_boot_id[BOOT_ID_SIZE], struct error *err)
-{
-    (void) err;
-    snprintf(ret_boot_id, BOOT_ID_SIZE, "fake");
-    return STATUS_OK;
-}
-
-int deadline_left_ms(int64_t deadline_ns)
-{
-    int64_t left_ms = (deadline_ns - fake_now_ns + NS_PER_MS - 1) / NS_PER_MS;
-
-    return left_ms < 0 ? 0 : left_ms > INT_MAX ? INT_MAX : (int) left_ms;
-}
-
-void sleep_ms(int64_t ms)
-{
-    fake_now_ns += ms * NS_PER_MS;
-}
-
-bool wait_more(int64_t deadline_ns, int64_t interval_ms)
-{
-    int left_ms = deadline_left_ms(deadline_ns);
-
-    sleep_ms(interval_ms < left_ms ? interval_ms : left_ms);
-    return left_ms > 0;
-}
-
-void clock_wall_text(int64_t wall_ns, char text[WALL_TEXT_SIZE])
-{
-    snprintf(text, WALL_TEXT_SIZE, "%lld", (long long) wall_ns);
-}
-
-/* ---- cluster.h ---- */
 
 static inline enum status fake_failure(const struct cluster_request *request)
 {

@@ -174,11 +174,9 @@ static inline json_t *model_state(const struct model_node *node)
         json_object_set_new(state, "replay_lsn", model_lsn(node->lsn));
         json_object_set_new(state, "replay_paused", json_boolean(node->paused));
     }
-    if (node->source != NULL)
-        for (size_t i = 0; i < 3; i++)
-            if (strcmp(model_nodes[i].name, node->source) == 0)
-                json_object_set_new(state, "primary_conninfo_host",
-                                    json_string(model_nodes[i].address));
+    if (source != NULL)
+        json_object_set_new(state, "primary_conninfo_host",
+                            json_string(model_nodes[source - model].address));
     if (receiver)
         json_object_set_new(state, "receiver", json_pack("{s:s}", "status", "streaming"));
     return state_reply(state);
