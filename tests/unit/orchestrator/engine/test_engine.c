@@ -217,18 +217,14 @@ static bool has_ended(void *argument)
 
 START_TEST(a_step_waits_for_a_primary_that_recovers_or_is_promoted)
 {
-    OWNED_JSON json_t *up = json_pack("{s:b}", "running", 1);
-    OWNED_JSON json_t *frozen = json_pack("{s:b, s:b}", "running", 1, "frozen", 1);
-    OWNED_JSON json_t *down = json_pack("{s:b}", "running", 0);
-    struct ha_member members[] = {{.reachable = true, .state = down},
-                                  {.reachable = true, .state = up}};
+    struct ha_member members[] = {{.reachable = true}, {.reachable = true, .server.running = true}};
     struct ha_state state = {.count = 2, .members = members, .primary = &nodes[0]};
 
     ck_assert(step_may_wait(&state, 0));
     ck_assert_msg(!step_may_wait(&state, 30000), "for ever");
     members[1].running = true;
     ck_assert_msg(!step_may_wait(&state, 0), "it accepts already");
-    members[1] = (struct ha_member){.reachable = true, .state = frozen};
+    members[1] = (struct ha_member){.reachable = true, .server = {.running = true, .frozen = true}};
     ck_assert_msg(!step_may_wait(&state, 0), "it is frozen");
     state.primary = NULL;
     ck_assert_msg(step_may_wait(&state, 0), "somebody will be promoted");
