@@ -41,15 +41,12 @@ static enum status run_single(struct running *running, const struct scenario *sc
 {
     struct engine_options options;
     struct engine_result result = {0};
-    enum status status = options_of(running, scenario, &options, err);
 
-    if (status == STATUS_OK)
-        status = files_run_folder(running->arena, invocation_option(running->invocation, "output"),
-                                  scenario->name, &options.folder, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(options_of(running, scenario, &options, err));
+    TRY(files_run_folder(running->arena, invocation_option(running->invocation, "output"),
+                         scenario->name, &options.folder, err));
     fprintf(stderr, "run directory %s\n", options.folder);
-    status = engine_run(&options, &result, err);
+    enum status status = engine_run(&options, &result, err);
     if (status == STATUS_OK)
         *ret_exit_code = result.exit_code;
     fprintf(stderr, "run directory %s\n", options.folder);
@@ -64,17 +61,14 @@ static enum status run_several(struct running *running, const struct scenario_fi
 {
     const struct profile *profile = file->profile;
     const char *folder;
-    enum status status =
-        files_outer_folder(running->arena, invocation_option(running->invocation, "output"),
-                           profile != NULL ? profile->name : file->scenario->name, &folder, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(files_outer_folder(running->arena, invocation_option(running->invocation, "output"),
+                           profile != NULL ? profile->name : file->scenario->name, &folder, err));
     struct sequence sequence =
         profile != NULL ? sequence_of_profile(running->arena, profile, times, folder)
                         : sequence_of_repeats(running->arena, file->scenario, times, folder);
     fprintf(stderr, "run directory %s\n", folder);
-    status = sequence_run(
+    enum status status = sequence_run(
         &sequence, &(struct sequence_options){.prepare = options_of, .argument = running}, err);
     *ret_exit_code = sequence.exit_code;
     enum status printed = sequence_print(&sequence, running->json ? &sequence_json : &sequence_text,
@@ -88,32 +82,21 @@ static enum status run_several(struct running *running, const struct scenario_fi
 
 /* ---- the command ---- */
 
-static enum status read_settings(struct running *running, struct error *err)
-{
-    if (invocation_repeated(running->invocation, "set", 1) != NULL)
-        return error_set(err, STATUS_USAGE,
-                         "--set can be given only once; separate the settings with semicolons");
-    return files_settings(running->invocation, 0, &running->settings, err);
-}
-
 static enum status run_any(struct running *running, int *ret_exit_code, struct error *err)
 {
     struct scenario_file file = {0};
     struct topology *topology = NULL;
-    enum status status = read_settings(running, err);
 
-    if (status == STATUS_OK)
-        status = files_topology(running->arena, running->invocation, &topology, err);
-    if (status == STATUS_OK)
-        status = files_scenario(running->arena, invocation_argument(running->invocation, 0),
-                                topology, &file, err);
-    if (status != STATUS_OK)
-        return status;
+    if (invocation_repeated(running->invocation, "set", 1) != NULL)
+        return error_set(err, STATUS_USAGE,
+                         "--set can be given only once; separate the settings with semicolons");
+    TRY(files_settings(running->invocation, 0, &running->settings, err));
+    TRY(files_topology(running->arena, running->invocation, &topology, err));
+    TRY(files_scenario(running->arena, invocation_argument(running->invocation, 0), topology, &file,
+                       err));
     running->topology = topology;
     int64_t times = file.profile != NULL ? 0 : file.scenario->repeat;
-    status = files_number(running->invocation, "repeat", 1, REPEATS_MAX, &times, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(files_number(running->invocation, "repeat", 1, REPEATS_MAX, &times, err));
     if (file.profile != NULL || times > 1)
         return run_several(running, &file, times, ret_exit_code, err);
     return run_single(running, file.scenario, ret_exit_code, err);
