@@ -7,11 +7,13 @@
 #include "orchestrator/certificate/state.h"
 #include "orchestrator/certificate/verdict.h"
 
-/* All of it but `files`; the caller owns it. */
-json_t *certificate_json(const struct state *state, const struct profile *profile,
-                         const struct entries *entries, const struct signer *signer);
-/* Writes the page, adds `files` with the hashes of all that the directory holds then, and signs. */
-MUST_CHECK enum status certificate_issue(const char *directory, json_t *certificate,
+/* With empty `files`. The arena of the state owns it. */
+MUST_CHECK enum status certificate_create(const struct state *state, const struct profile *profile,
+                                          const struct entries *entries,
+                                          const struct signer *signer,
+                                          struct certificate *ret_certificate, struct error *err);
+/* Writes the page, sets `files` to the hashes of all that the directory holds then, and signs. */
+MUST_CHECK enum status certificate_issue(const char *directory, struct certificate *certificate,
                                          const struct signer *signer, struct error *err);
 /* Removes what certificate_issue() wrote, before the evidence changes. */
 MUST_CHECK enum status certificate_withdraw(const char *directory, struct error *err);

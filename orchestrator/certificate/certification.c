@@ -6,10 +6,8 @@
 
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
-#include "lib/data/json.h"
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/certificate/certificate.h"
-#include "orchestrator/certificate/files.h"
 
 enum { SECONDS_PER_DAY = 86400 };
 
@@ -59,10 +57,8 @@ static enum status read_run(struct certification *self, size_t index, const char
     struct entry *entry = &self->entries.items[index];
     struct part *part = &self->sequence.parts[index];
     struct result *result = NULL;
-    enum status status = result_evaluate(arena, part->folder, &result, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(result_evaluate(arena, part->folder, &result, err));
     entry_take(self->arena, entry, result);
     part_take(self->arena, part, result);
     part->exit_code = result->exit_code;
@@ -75,24 +71,14 @@ static enum status recover_run(struct certification *self, const char *folder, c
                                struct engine_result *ret_result, struct error *err)
 {
     const struct certification_options *options = self->options;
-    enum status status = options->require_idle(options->runs.argument, run, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(options->require_idle(options->runs.argument, run, err));
     fprintf(stderr, "cleaning up after the interrupted run %s\n", folder);
-    status = engine_resume(
+    enum status status = engine_resume(
         &(struct engine_options){.topology = options->topology, .folder = folder, .quiet = true},
         ret_result, err);
     self->not_recovered = ret_result->exit_code == EXIT_NOT_RECOVERED;
     return status;
-}
-
-static enum status check_recovered(const struct certification *self, const struct entry *entry,
-                                   bool interrupted, struct error *err)
-{
-    if (self->not_recovered)
-        return resumable(error_set(err, STATUS_FAILED, "%s: %s", entry->name, entry->reason), err);
-    return interrupted ? resumable(error_set(err, STATUS_ABORTED, "interrupted"), err) : STATUS_OK;
 }
 
 /* Finishes it first if its orchestrator died. */
@@ -101,28 +87,30 @@ static enum status take_run(struct certification *self, size_t index, struct err
     const char *folder = self->sequence.parts[index].folder, *died = NULL;
     struct entry *entry = &self->entries.items[index];
     struct engine_result recovery = {0};
-    enum status status = read_run(self, index, &died, err);
 
-    if (status == STATUS_OK && died != NULL)
-        status = recover_run(self, folder, died, &recovery, err);
-    if (status == STATUS_OK && died != NULL)
-        status = read_run(self, index, &died, err);
-    if (status == STATUS_OK && entry_is_final(entry))
-        status = state_keep_run(&self->state, relative_run(self, index), entry, err);
-    return status == STATUS_OK ? check_recovered(self, entry, recovery.interrupted, err) : status;
+    TRY(read_run(self, index, &died, err));
+    if (died != NULL) {
+        TRY(recover_run(self, folder, died, &recovery, err));
+        TRY(read_run(self, index, &died, err));
+    }
+    if (entry_is_final(entry))
+        TRY(state_keep_run(&self->state, relative_run(self, index), entry, err));
+    if (self->not_recovered)
+        return resumable(error_set(err, STATUS_FAILED, "%s: %s", entry->name, entry->reason), err);
+    if (recovery.interrupted)
+        return resumable(error_set(err, STATUS_ABORTED, "interrupted"), err);
+    return STATUS_OK;
 }
 
 static enum status take_earlier_runs(struct certification *self, struct error *err)
 {
-    enum status status = STATUS_OK;
-
-    for (size_t i = 0; status == STATUS_OK && i < self->entries.count; i++) {
+    for (size_t i = 0; i < self->entries.count; i++) {
         if (has_journal(self, self->sequence.parts[i].folder))
-            status = take_run(self, i, err);
+            TRY(take_run(self, i, err));
         else if (has_run(self, i))
             self->entries.items[i].reason = "interrupted before the run began";
     }
-    return status;
+    return STATUS_OK;
 }
 
 /* ---- new runs ---- */
@@ -145,26 +133,17 @@ static enum status run_scenario(struct certification *self, size_t index, struct
     struct sequence *sequence = &self->sequence;
     const struct entry *entry = &self->entries.items[index];
     const struct part *part = &sequence->parts[index];
-    enum status status = make_way(self, index, err);
 
+    TRY(make_way(self, index, err));
     sequence->count = index;
-    if (status == STATUS_OK)
-        status = sequence_run_next(sequence, &self->options->runs, err);
-    if (status == STATUS_OK)
-        status = take_run(self, index, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(sequence_run_next(sequence, &self->options->runs, err));
+    TRY(take_run(self, index, err));
     self->not_recovered = part->exit_code == EXIT_NOT_RECOVERED;
     if (part->interrupted || (!entry_is_final(entry) && part->exit_code == EXIT_ABORTED))
         return resumable(error_set(err, STATUS_ABORTED, "interrupted in %s", entry->name), err);
     if (self->not_recovered || !entry_is_final(entry))
         return resumable(error_set(err, STATUS_REFUSED, "%s: %s", entry->name, part->reason), err);
     return STATUS_OK;
-}
-
-static bool is_due(const struct entry *entry)
-{
-    return !entry_is_final(entry) && entry->state != ENTRY_LEFT_OUT;
 }
 
 static void leave_out(struct entries *entries)
@@ -179,18 +158,19 @@ static void leave_out(struct entries *entries)
 
 static enum status run_remaining(struct certification *self, struct error *err)
 {
-    enum status status = STATUS_OK;
     size_t kept = json_object_size(self->state.runs);
 
     if (self->state.resumed)
         fprintf(stderr, "resuming; %zu of %zu scenarios are finished\n", kept, self->entries.count);
-    for (size_t i = 0; status == STATUS_OK && i < self->entries.count; i++) {
+    for (size_t i = 0; i < self->entries.count; i++) {
+        const struct entry *entry = &self->entries.items[i];
+
         if (engine_take_signals())
             return resumable(error_set(err, STATUS_ABORTED, "interrupted"), err);
-        if (is_due(&self->entries.items[i]))
-            status = run_scenario(self, i, err);
+        if (!entry_is_final(entry) && entry->state != ENTRY_LEFT_OUT)
+            TRY(run_scenario(self, i, err));
     }
-    return status;
+    return STATUS_OK;
 }
 
 /* ---- the whole ---- */
@@ -203,7 +183,7 @@ static enum status examine(struct certification *self, struct error *err)
     enum status status = state_take_cluster(
         &self->state,
         doctor_examine(self->arena, options->topology, options->session, options->production), err);
-    self->entries.asynchronous = json_text(self->state.at_start, "asynchronous", NULL);
+    self->entries.asynchronous = self->state.saved.at_start.asynchronous;
     self->entries.withholds_promotion =
         ha_may(ha_of(options->topology, false), HA_REPOINT) && !options->topology->ha.allow_loss;
     return status;
@@ -246,23 +226,8 @@ static enum status prepare_signer(struct certification *self, struct error *err)
     return STATUS_REFUSED;
 }
 
-static enum status begin(struct certification *self, struct error *err)
-{
-    const struct certification_options *options = self->options;
-    enum status status = state_open(self->arena, options->directory, options->topology,
-                                    options->profile, &self->state, err);
-
-    if (status != STATUS_OK)
-        return status;
-    plan(self);
-    status = prepare_signer(self, err);
-    if (status == STATUS_OK)
-        status = take_earlier_runs(self, err);
-    return status == STATUS_OK ? examine(self, err) : status;
-}
-
 /* Those of the profile, and a junit.xml with the certificate's verdict. */
-static enum status write_reports(struct certification *self, const json_t *certificate,
+static enum status write_reports(struct certification *self, const struct certificate *certificate,
                                  struct error *err)
 {
     struct sequence *sequence = &self->sequence;
@@ -274,30 +239,25 @@ static enum status write_reports(struct certification *self, const json_t *certi
             part_skip(self->arena, &sequence->parts[i], entry->reason, false);
     }
     sequence->count = sequence->wanted;
-    sequence->exit_code = verdict_exit_code(certificate);
-    sequence->reason = json_text(certificate, "reason", "");
+    sequence->exit_code = certificate_exit_code(certificate);
+    sequence->reason = certificate->reason;
     mkdir(sequence->folder, 0755); /* for when nothing ran; a failure shows in the next step */
-    enum status status = sequence_write_reports(sequence, err);
+    TRY(sequence_write_reports(sequence, err));
     const struct junit_suite verdict =
         junit_of_exit_code(self->arena, "certificate", sequence->exit_code, sequence->reason);
-    return status == STATUS_OK ? junit_write(self->state.directory, "certificate", &verdict, 1, err)
-                               : status;
+    return junit_write(self->state.directory, "certificate", &verdict, 1, err);
 }
 
-static enum status issue(struct certification *self, json_t **ret_certificate, struct error *err)
+static enum status issue(struct certification *self, struct certificate *ret_certificate,
+                         struct error *err)
 {
     const struct state *state = &self->state;
-    json_t *certificate = json_own(self->arena, certificate_json(state, self->options->profile,
-                                                                 &self->entries, &self->signer));
-    enum status status = certificate_withdraw(state->directory, err);
 
-    if (status == STATUS_OK)
-        status = write_reports(self, certificate, err);
-    if (status == STATUS_OK)
-        status = certificate_issue(state->directory, certificate, &self->signer, err);
-    if (status == STATUS_OK)
-        *ret_certificate = certificate;
-    return status;
+    TRY(certificate_create(state, self->options->profile, &self->entries, &self->signer,
+                           ret_certificate, err));
+    TRY(certificate_withdraw(state->directory, err));
+    TRY(write_reports(self, ret_certificate, err));
+    return certificate_issue(state->directory, ret_certificate, &self->signer, err);
 }
 
 static bool has_failed_run(const struct certification *self)
@@ -309,14 +269,19 @@ static bool has_failed_run(const struct certification *self)
 }
 
 /* A failure is certified even if it has left the cluster unable to go on, or changed. */
-static enum status conduct(struct certification *self, json_t **ret_certificate, struct error *err)
+static enum status conduct(struct certification *self, struct certificate *ret_certificate,
+                           struct error *err)
 {
-    enum status status = begin(self, err);
+    const struct certification_options *options = self->options;
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(state_open(self->arena, options->directory, options->topology, options->profile,
+                   &self->state, err));
+    plan(self);
+    TRY(prepare_signer(self, err));
+    TRY(take_earlier_runs(self, err));
+    TRY(examine(self, err));
     leave_out(&self->entries);
-    status = run_remaining(self, err);
+    enum status status = run_remaining(self, err);
     if (status == STATUS_OK && !has_failed_run(self))
         status = examine(self, err);
     if (status == STATUS_OK || (status == STATUS_REFUSED && has_failed_run(self)))
@@ -326,7 +291,8 @@ static enum status conduct(struct certification *self, json_t **ret_certificate,
 
 /* Between runs a signal waits, so that it ends the certification at a known point. */
 enum status certification_run(struct arena *arena, const struct certification_options *options,
-                              json_t **ret_certificate, int *ret_exit_code, struct error *err)
+                              struct certificate *ret_certificate, int *ret_exit_code,
+                              struct error *err)
 {
     struct certification self = {.arena = arena, .options = options};
 
@@ -335,7 +301,7 @@ enum status certification_run(struct arena *arena, const struct certification_op
     if (self.not_recovered)
         *ret_exit_code = EXIT_NOT_RECOVERED;
     else if (status == STATUS_OK)
-        *ret_exit_code = verdict_exit_code(*ret_certificate);
+        *ret_exit_code = certificate_exit_code(ret_certificate);
     else
         *ret_exit_code =
             status == STATUS_ABORTED && has_failed_run(&self) ? EXIT_FAIL : exit_code_of(err->code);

@@ -3,6 +3,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_CERTIFICATION_H
 #define ORDEAL_ORCHESTRATOR_CERTIFICATE_CERTIFICATION_H
 
+#include "orchestrator/certificate/documents.h"
 #include "orchestrator/profile/sequence.h"
 
 struct certification_options {
@@ -24,7 +25,7 @@ struct certification_options {
  */
 MUST_CHECK enum status certification_run(struct arena *arena,
                                          const struct certification_options *options,
-                                         json_t **ret_certificate, int *ret_exit_code,
+                                         struct certificate *ret_certificate, int *ret_exit_code,
                                          struct error *err);
 
 #endif

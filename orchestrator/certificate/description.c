@@ -1,67 +1,55 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/certificate/description.h"
 
+#include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/protocol/protocol.h"
 #include "orchestrator/record/topology_json.h"
 #include "topologies/ha/quorum.h"
 
 /* ---- hosts ---- */
 
 /* Without its name, which may change at a reboot. */
-static const char *drive_text(struct arena *arena, const json_t *drive)
+static const char *drive_text(struct arena *arena, const struct host_drive *drive)
 {
-    const char *model = json_text(drive, "model", "");
-    bool cache = json_flag(drive, "volatile_cache", false);
-    bool flushed = json_text(drive, "write_through", NULL) == NULL;
-
-    return arena_printf(arena, "%s, %.1f GiB, %s", model[0] != '\0' ? model : "unknown model",
-                        (double) json_number(drive, "bytes", 0) / 0x1p30,
-                        !cache    ? "no volatile cache"
-                        : flushed ? "volatile cache"
-                                  : "volatile cache that is not flushed");
+    return arena_printf(arena, "%s, %.1f GiB, %s",
+                        drive->model[0] != '\0' ? drive->model : "unknown model",
+                        (double) drive->bytes / 0x1p30,
+                        !drive->volatile_cache         ? "no volatile cache"
+                        : drive->write_through == NULL ? "volatile cache"
+                                                       : "volatile cache that is not flushed");
 }
 
-static json_t *drives_json(struct arena *arena, const json_t *drives)
+static int compare_texts(const void *left, const void *right)
 {
-    json_t *sorted = json_array();
-
-    for (size_t i = 0; i < json_array_size(drives); i++) {
-        const char *text = drive_text(arena, json_array_get(drives, i));
-        size_t place = 0;
-
-        while (place < i && strcmp(json_string_value(json_array_get(sorted, place)), text) < 0)
-            place++;
-        json_array_insert_new(sorted, place, json_string(text));
-    }
-    return sorted;
+    return strcmp(*(const char *const *) left, *(const char *const *) right);
 }
 
-static json_t *volumes_json(struct arena *arena, const json_t *mounts)
+static json_t *volume_json(struct arena *arena, const struct host_mount *mount)
 {
-    json_t *volumes = json_object();
+    const char **drives = arena_array(arena, mount->drives.count + 1, sizeof *drives);
 
-    for (size_t i = 0; i < json_array_size(mounts); i++) {
-        const json_t *mount = json_array_get(mounts, i);
-
-        json_object_set_new(
-            volumes, i == 0 ? "data" : "wal",
-            json_pack("{s:o, s:o}", "mount",
-                      json_sprintf("%s (%s: %s)", json_text(mount, "point", "?"),
-                                   json_text(mount, "type", "?"), json_text(mount, "options", "")),
-                      "drives", drives_json(arena, json_object_get(mount, "drives"))));
-    }
-    return volumes;
+    for (size_t i = 0; i < mount->drives.count; i++)
+        drives[i] = drive_text(arena, &mount->drives.items[i]);
+    qsort(drives, mount->drives.count, sizeof *drives, compare_texts);
+    return json_pack("{s:o, s:o}", "mount",
+                     json_sprintf("%s (%s: %s)", mount->point,
+                                  mount->type != NULL ? mount->type : "?", mount->options),
+                     "drives", json_from_argv(drives));
 }
 
 static json_t *host_json(struct arena *arena, const struct fact *fact)
 {
     if (fact->state != FACT_KNOWN)
         return json_null();
-    json_t *host = volumes_json(arena, json_object_get(fact->json, "mounts"));
-    json_object_set_new(host, "kernel", json_string(json_text(fact->json, "kernel", "unknown")));
+    const struct node_facts_reply *reply = REPLY_OF(arena, node_facts, fact->json);
+    json_t *host = json_object();
+    EACH (mount, reply->mounts)
+        json_object_set_new(host, mount == reply->mounts.items ? "data" : "wal",
+                            volume_json(arena, mount));
+    json_object_set_new(host, "kernel", values_member_json(reply->source, "kernel"));
     return host;
 }
 
@@ -94,15 +82,14 @@ static json_t *server_json(const struct facts *facts, const struct fact *fact)
                                         "wal_sender_timeout",
                                         "wal_sync_method",
                                         "synchronous_standby_names"};
-    const json_t *settings = json_object_get(fact->json, "settings");
+    const struct values reply = {fact->json}, settings = values_in(reply, "settings");
     size_t count = sizeof names / sizeof names[0] - !nodes_keep_sync_sets(facts);
 
     if (fact->state != FACT_KNOWN)
         return json_null();
-    json_t *server = json_pack("{s:s}", "version", json_text(fact->json, "version", "unknown"));
+    json_t *server = json_pack("{s:o}", "version", values_member_json(reply, "version"));
     for (size_t i = 0; i < count; i++)
-        json_object_set_new(server, names[i],
-                            json_string(json_text(settings, names[i], "unknown")));
+        json_object_set_new(server, names[i], values_member_json(settings, names[i]));
     return server;
 }
 
@@ -139,9 +126,9 @@ static json_t *replication_json(const struct facts *facts)
     if (primary == NULL ||
         quorum_parse(facts->arena, facts->state.sync_set, &set, NULL) != STATUS_OK)
         return json_null();
-    json_t *json = json_pack("{s:s, s:s}", "system_identifier",
-                             json_text(primary->state, "system_identifier", "unknown"), "mode",
-                             facts_asynchronous(facts) != NULL ? "asynchronous" : "synchronous");
+    json_t *json =
+        json_pack("{s:s?, s:s}", "system_identifier", primary->answer.system_identifier, "mode",
+                  facts_asynchronous(facts) != NULL ? "asynchronous" : "synchronous");
     if (!nodes_keep_sync_sets(facts))
         json_object_set_new(json, "synchronous_standbys", json_integer((json_int_t) set.k));
     return json;
@@ -176,11 +163,12 @@ static json_t *ha_json(const struct facts *facts)
 json_t *description_of(const struct facts *facts)
 {
     const struct topology *topology = facts->topology;
-    OWNED_JSON json_t *recorded = topology_json(topology, facts->ha->driver);
+    const struct values recorded = {
+        json_own(facts->arena, topology_json(topology, facts->ha->driver))};
 
-    return json_pack("{s:s, s:O, s:O, s:o, s:o, s:s, s:o}", "name", topology->name, "promise",
-                     json_object_get(recorded, "promise"), "endpoint",
-                     json_object_get(recorded, "endpoint"), "ha", ha_json(facts), "replication",
+    return json_pack("{s:s, s:o, s:o, s:o, s:o, s:s, s:o}", "name", topology->name, "promise",
+                     values_member_json(recorded, "promise"), "endpoint",
+                     values_member_json(recorded, "endpoint"), "ha", ha_json(facts), "replication",
                      replication_json(facts), "archiver",
                      topology->archive.tool != NULL ? topology->archive.tool : "none", "nodes",
                      nodes_json(facts));

@@ -10,23 +10,24 @@
 #define ORDEAL_ORCHESTRATOR_CERTIFICATE_DESCRIPTION_H
 
 #include "orchestrator/audit/facts.h"
+#include "orchestrator/certificate/documents.h"
 
 /* The caller owns it. */
 json_t *description_of(const struct facts *facts);
 
 struct description_changes {
-    json_t *changed; /* "nodes.n1.settings.fsync: on -> off" */
-    json_t *unknown; /* the names of what is null now */
+    struct texts changed; /* "nodes.n1.postgresql.fsync: on -> off" */
+    struct texts unknown; /* the names of what is null now */
 };
 
-/* Ignores the keys that the release which wrote `before` did not know. The arena owns the arrays.
- */
-struct description_changes description_compare(struct arena *arena, const json_t *before,
-                                               const json_t *now);
-/* Its values by their paths, such as "nodes.n1.kernel"; an array is one value. The caller owns it.
- */
-json_t *description_flatten(const json_t *description);
-/* A value of it for people. */
-const char *description_text(struct arena *arena, const json_t *value);
+/* Ignores the keys that the release which wrote `before` did not know. */
+struct description_changes description_compare(struct arena *arena, struct values before,
+                                               struct values now);
+/* Its values by their paths, such as "host.kernel"; an array is one value. The arena owns it. */
+json_t *description_flatten(struct arena *arena, struct values description);
+/* A member for people. */
+const char *description_text(struct arena *arena, struct values object, const char *key);
+/* "a; b", or "none". */
+const char *description_list(struct arena *arena, struct texts items);
 
 #endif

@@ -2,6 +2,7 @@
 #include "orchestrator/certificate/entry.h"
 
 #include "lib/data/json.h"
+#include "orchestrator/certificate/documents.h"
 #include "orchestrator/profile/part.h"
 
 struct entry entry_of_scenario(const struct scenario *scenario)
@@ -139,18 +140,18 @@ void entry_take(struct arena *arena, struct entry *entry, const struct result *r
 
 json_t *entry_json(const struct entry *entry)
 {
-    static const char *const verdicts[] = {[ENTRY_NOT_RUN] = "not-run",
-                                           [ENTRY_LEFT_OUT] = "left-out",
-                                           [ENTRY_UNFINISHED] = "not-run",
-                                           [ENTRY_UNSUPPORTED] = "unsupported",
-                                           [ENTRY_INCONCLUSIVE] = "inconclusive",
-                                           [ENTRY_PASSED] = "pass",
-                                           [ENTRY_FAILED] = "fail"};
-    json_t *json =
-        json_pack("{s:o, s:o, s:s, s:o, s:s?, s:s?, s:n, s:n}", "name",
-                  json_lossy_string(entry->name), "title", json_lossy_string(entry->title),
-                  "verdict", verdicts[entry->state], "reason", json_lossy_string(entry->reason),
-                  "directory", entry->directory, "sha256", entry->sha256, "rto", "rpo");
+    static const enum test_verdict verdicts[] = {[ENTRY_NOT_RUN] = TEST_NOT_RUN,
+                                                 [ENTRY_LEFT_OUT] = TEST_LEFT_OUT,
+                                                 [ENTRY_UNFINISHED] = TEST_NOT_RUN,
+                                                 [ENTRY_UNSUPPORTED] = TEST_UNSUPPORTED,
+                                                 [ENTRY_INCONCLUSIVE] = TEST_INCONCLUSIVE,
+                                                 [ENTRY_PASSED] = TEST_PASS,
+                                                 [ENTRY_FAILED] = TEST_FAIL};
+    json_t *json = json_pack(
+        "{s:o, s:o, s:s, s:o, s:s?, s:s?, s:n, s:n}", "name", json_lossy_string(entry->name),
+        "title", json_lossy_string(entry->title), "verdict",
+        test_verdict_words[verdicts[entry->state]], "reason", json_lossy_string(entry->reason),
+        "directory", entry->directory, "sha256", entry->sha256, "rto", "rpo");
 
     json_object_update(json, entry->measured);
     return json;

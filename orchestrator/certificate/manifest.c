@@ -12,6 +12,8 @@
 #include "lib/base/utf8.h"
 #include "lib/data/json.h"
 
+enum { DIFFERENCES_SHOWN = 8 };
+
 /* ---- hashes ---- */
 
 static const char *hexadecimal(struct arena *arena, const unsigned char hash[SHA256_DIGEST_LENGTH])
@@ -84,7 +86,7 @@ static enum status add_file(struct arena *arena, const FTSENT *file, size_t pref
     if (make_printable(arena, name) && file->fts_info == FTS_F &&
         sha256_of_file(arena, file->fts_path, &sha256, err) != STATUS_OK)
         return STATUS_SYSTEM;
-    if (!json_is_null(json_object_get(manifest, name)))
+    if (sha256 == NULL || !values_has((struct values){manifest}, name))
         json_object_set_new(manifest, name, sha256 != NULL ? json_string(sha256) : json_null());
     return STATUS_OK;
 }
@@ -112,14 +114,12 @@ enum status manifest_read(struct arena *arena, const char *directory, json_t **r
 enum status manifest_create(struct arena *arena, const char *directory, json_t **ret_manifest,
                             struct error *err)
 {
-    enum status status = manifest_read(arena, directory, ret_manifest, err);
-    const char *name;
-    json_t *sha256;
-
-    if (status != STATUS_OK)
-        return status;
-    json_object_foreach(*ret_manifest, name, sha256) if (json_is_null(sha256)) return error_set(
-        err, STATUS_REFUSED, "%s/%s is not a regular file with a printable name", directory, name);
+    TRY(manifest_read(arena, directory, ret_manifest, err));
+    const struct values files = {*ret_manifest};
+    EACH_KEY (name, files)
+        if (values_text(files, name) == NULL)
+            return error_set(err, STATUS_REFUSED,
+                             "%s/%s is not a regular file with a printable name", directory, name);
     return STATUS_OK;
 }
 
@@ -130,11 +130,11 @@ static int compare_names(const void *left, const void *right)
 
 static const char **sorted_names(struct arena *arena, json_t *manifest)
 {
-    const char **names = arena_array(arena, json_object_size(manifest) + 1, sizeof *names), *name;
+    const char **names = arena_array(arena, json_object_size(manifest) + 1, sizeof *names);
     size_t count = 0;
-    json_t *sha256;
 
-    json_object_foreach(manifest, name, sha256) names[count++] = name;
+    EACH_KEY (name, (struct values){manifest})
+        names[count++] = name;
     qsort(names, count, sizeof *names, compare_names);
     return names;
 }
@@ -144,41 +144,45 @@ enum status manifest_sha256(struct arena *arena, const char *directory, const ch
 {
     OWNED_BUFFER struct buffer lines = BUFFER(SIZE_MAX / 4);
     json_t *manifest = NULL;
-    enum status status = manifest_create(arena, directory, &manifest, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(manifest_create(arena, directory, &manifest, err));
     for (const char **name = sorted_names(arena, manifest); *name != NULL; name++)
-        buffer_printf(&lines, "%s  %s\n", json_text(manifest, *name, ""), *name);
+        buffer_printf(&lines, "%s  %s\n", values_text((struct values){manifest}, *name), *name);
     *ret_sha256 = sha256_of_bytes(arena, buffer_text(&lines), lines.length);
     return STATUS_OK;
 }
 
 /* ---- differences ---- */
 
-static const char *difference(const json_t *before, const json_t *now)
+static const char *difference(struct values signed_files, struct values found, const char *name)
 {
+    const char *before = values_text(signed_files, name), *now = values_text(found, name);
+
     if (before == NULL)
-        return "was added";
+        return values_has(signed_files, name) ? "has no hash in \"files\"" : "was added";
     if (now == NULL)
-        return "is missing";
-    if (json_is_null(now))
-        return "was replaced by a link or a special file";
-    return json_equal(before, now) ? NULL : "was changed";
+        return values_has(found, name) ? "was replaced by a link or a special file" : "is missing";
+    return strcmp(before, now) == 0 ? NULL : "was changed";
 }
 
-json_t *manifest_differences(const json_t *signed_files, const json_t *found)
+enum status manifest_compare(struct values signed_files, struct values found, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    json_t *all = json_own(arena, json_deep_copy(found)), *list = json_array();
+    OWNED_BUFFER struct buffer text = BUFFER(1 << 20);
+    json_t *all = json_own(arena, values_json(found));
+    size_t count = 0;
 
-    json_object_update(all, json_own(arena, json_deep_copy(signed_files)));
+    json_object_update(all, json_own(arena, values_json(signed_files)));
     for (const char **name = sorted_names(arena, all); *name != NULL; name++) {
-        const char *what =
-            difference(json_object_get(signed_files, *name), json_object_get(found, *name));
+        const char *what = difference(signed_files, found, *name);
 
-        if (what != NULL)
-            json_array_append_new(list, json_sprintf("%s %s", *name, what));
+        if (what != NULL && ++count <= DIFFERENCES_SHOWN)
+            buffer_printf(&text, "%s%s %s", count > 1 ? "; " : "", *name, what);
     }
-    return list;
+    if (count == 0)
+        return STATUS_OK;
+    error_set(err, STATUS_REFUSED, "%s", buffer_text(&text));
+    if (count > DIFFERENCES_SHOWN)
+        error_detail(err, "%zu files differ in all", count);
+    return STATUS_REFUSED;
 }

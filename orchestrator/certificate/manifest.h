@@ -3,10 +3,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_MANIFEST_H
 #define ORDEAL_ORCHESTRATOR_CERTIFICATE_MANIFEST_H
 
-#include <jansson.h>
-
-#include "lib/base/arena.h"
-#include "lib/base/error.h"
+#include "orchestrator/certificate/documents.h"
 
 /* In hexadecimal. */
 const char *sha256_of_bytes(struct arena *arena, const void *bytes, size_t length);
@@ -22,7 +19,8 @@ MUST_CHECK enum status manifest_create(struct arena *arena, const char *director
 /* One hash for a directory: that of the output of sha256sum for its files, sorted by path. */
 MUST_CHECK enum status manifest_sha256(struct arena *arena, const char *directory,
                                        const char **ret_sha256, struct error *err);
-/* A sentence for each file that differs; the caller owns the array. */
-json_t *manifest_differences(const json_t *signed_files, const json_t *found);
+/* STATUS_REFUSED names the files that differ. */
+MUST_CHECK enum status manifest_compare(struct values signed_files, struct values found,
+                                        struct error *err);
 
 #endif

@@ -13,7 +13,6 @@
 #include "lib/data/json.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/certificate/description.h"
-#include "orchestrator/certificate/files.h"
 #include "orchestrator/certificate/manifest.h"
 
 static const char schema[] = "ordeal/certification-1";
@@ -32,81 +31,60 @@ static enum status begin_anew(struct error *err)
 
 /* ---- the file ---- */
 
+/* The version has no commit, so that a later build of the same release can resume. */
+static json_t *state_json(const struct state *state, struct values cluster, struct values at_start,
+                          json_t *warnings)
+{
+    return json_pack("{s:s, s:s, s:I, s:s, s:s, s:o, s:o, s:o, s:O, s:O}", "schema", schema,
+                     "ordeal", ORDEAL_VERSION, "started_s", (json_int_t) state->started, "topology",
+                     state->topology_sha256, "profile", state->profile_sha256, "cluster",
+                     values_json(cluster), "at_start", values_json(at_start), "warnings", warnings,
+                     "runs", state->runs, "unfinished", state->unfinished);
+}
+
 static enum status save(const struct state *state, struct error *err)
 {
-    OWNED_JSON json_t *json =
-        json_pack("{s:s, s:s, s:I, s:s, s:s, s:O, s:O, s:O, s:O, s:O}", "schema", schema, "ordeal",
-                  ORDEAL_VERSION, "started_s", (json_int_t) state->started, "topology",
-                  state->topology_sha256, "profile", state->profile_sha256, "cluster",
-                  state->cluster, "at_start", state->at_start, "warnings", state->warnings, "runs",
-                  state->runs, "unfinished", state->unfinished);
+    const struct saved_state *saved = &state->saved;
+    OWNED_JSON json_t *json = state_json(state, saved->description, saved->at_start_values,
+                                         json_from_argv(saved->warnings.items));
 
     return json_write_file(state_path(state, CERTIFICATE_STATE), json, err);
 }
 
-static enum status check_inputs(const struct state *state, const json_t *json, struct error *err)
-{
-    const char *version = json_text(json, "ordeal", "unknown");
-
-    if (strcmp(version, ORDEAL_VERSION) != 0)
-        return error_set(err, STATUS_REFUSED, "it was begun by Ordeal %s", version);
-    if (strcmp(json_text(json, "topology", ""), state->topology_sha256) != 0)
-        return error_set(err, STATUS_REFUSED, "the topology file has changed");
-    if (strcmp(json_text(json, "profile", ""), state->profile_sha256) != 0)
-        return error_set(err, STATUS_REFUSED, "the profile or one of its scenarios has changed");
-    return STATUS_OK;
-}
-
 static enum status check_runs(const struct state *state, struct error *err)
 {
-    const char *run, *found = NULL;
-    json_t *sha256;
+    EACH_KEY (run, state->saved.runs) {
+        const char *sha256 = values_text(state->saved.runs, run), *found = NULL;
 
-    json_object_foreach(state->runs, run, sha256)
-    {
+        if (sha256 == NULL)
+            return error_set(err, STATUS_INVALID, CERTIFICATE_STATE " has no hash of %s", run);
         if (access(state_path(state, run), F_OK) != 0)
             return error_set(err, STATUS_REFUSED, "the finished run %s is missing", run);
-        if (manifest_sha256(state->arena, state_path(state, run), &found, err) != STATUS_OK)
-            return STATUS_REFUSED;
-        if (strcmp(json_text(state->runs, run, ""), found) != 0)
+        TRY(manifest_sha256(state->arena, state_path(state, run), &found, err));
+        if (strcmp(sha256, found) != 0)
             return error_set(err, STATUS_REFUSED, "the files of the finished run %s have changed",
                              run);
     }
     return STATUS_OK;
 }
 
-static enum status read_members(struct state *state, const json_t *json, struct error *err)
-{
-    json_int_t started = 0;
-    enum status status =
-        json_read(json, CERTIFICATE_STATE, err, "{s:I, s:o, s:o, s:o, s:o, s:o}", "started_s",
-                  &started, "cluster", &state->cluster, "at_start", &state->at_start, "warnings",
-                  &state->warnings, "runs", &state->runs, "unfinished", &state->unfinished);
-
-    state->started = (time_t) started;
-    if (status == STATUS_OK &&
-        !(json_is_object(state->cluster) && json_is_object(state->at_start) &&
-          json_is_array(state->warnings) && json_is_object(state->runs) &&
-          json_is_object(state->unfinished) && started > 0 && started < INT64_C(1) << 36))
-        return error_set(err, STATUS_INVALID, CERTIFICATE_STATE " is damaged");
-    return status;
-}
-
 static enum status load(struct state *state, struct error *err)
 {
-    json_t *json = NULL;
-    enum status status = json_read_file(state_path(state, CERTIFICATE_STATE), &json, err);
+    const struct saved_state *saved = &state->saved;
+    OWNED_JSON json_t *json = NULL;
 
-    if (status == STATUS_OK)
-        status = read_members(state, json_own(state->arena, json), err);
-    if (status == STATUS_OK)
-        status = check_inputs(state, json, err);
-    if (status == STATUS_OK)
-        status = check_runs(state, err);
-    if (status == STATUS_OK)
-        return STATUS_OK;
-    error_context(err, "the certification in %s cannot be resumed", state->directory);
-    return begin_anew(err);
+    TRY(json_read_file(state_path(state, CERTIFICATE_STATE), &json, err));
+    TRY(saved_state_load(state->arena, json, &state->saved, err));
+    if (strcmp(saved->ordeal, ORDEAL_VERSION) != 0)
+        return error_set(err, STATUS_REFUSED, "it was started by Ordeal %s", saved->ordeal);
+    if (strcmp(saved->topology, state->topology_sha256) != 0)
+        return error_set(err, STATUS_REFUSED, "the topology file has changed");
+    if (strcmp(saved->profile, state->profile_sha256) != 0)
+        return error_set(err, STATUS_REFUSED, "the profile or one of its scenarios has changed");
+    state->started = (time_t) saved->started_s;
+    state->runs = json_own(state->arena, values_json(saved->runs));
+    state->unfinished = json_own(state->arena, values_json(saved->unfinished));
+    return check_runs(state, err);
 }
 
 /* ---- the directory ---- */
@@ -156,26 +134,28 @@ enum status state_open(struct arena *arena, const char *directory, const struct 
                           .profile_sha256 = profile_sha256(arena, topology, profile),
                           .runs = json_own(arena, json_object()),
                           .unfinished = json_own(arena, json_object())};
-    enum status status = sha256_of_file(arena, topology->file, &state.topology_sha256, err);
 
+    TRY(sha256_of_file(arena, topology->file, &state.topology_sha256, err));
     state.resumed = access(state_path(&state, CERTIFICATE_STATE), F_OK) == 0;
-    if (status == STATUS_OK && !state.resumed)
-        status = files_outer_folder(arena, directory, profile->name, &state.directory, err);
-    if (status == STATUS_OK)
-        status = lock(&state, err);
-    if (status == STATUS_OK && state.resumed)
-        status = load(&state, err);
-    if (status == STATUS_OK)
-        *ret_state = state;
-    return status;
+    if (!state.resumed)
+        TRY(files_outer_folder(arena, directory, profile->name, &state.directory, err));
+    TRY(lock(&state, err));
+    if (state.resumed && load(&state, err) != STATUS_OK) {
+        error_context(err, "the certification in %s cannot be resumed", state.directory);
+        return begin_anew(err);
+    }
+    *ret_state = state;
+    return STATUS_OK;
 }
 
 static bool is_state(const char *path)
 {
     OWNED_JSON json_t *json = NULL;
+    const char *found = json_read_file(path, &json, NULL) == STATUS_OK
+                            ? values_text((struct values){json}, "schema")
+                            : NULL;
 
-    return json_read_file(path, &json, NULL) == STATUS_OK &&
-           strcmp(json_text(json, "schema", ""), schema) == 0;
+    return found != NULL && strcmp(found, schema) == 0;
 }
 
 const char *state_runs(struct arena *arena, const char *directory)
@@ -227,38 +207,37 @@ static json_t *warnings_json(const struct diagnosis *diagnosis)
     return list;
 }
 
-static enum status begin(struct state *state, const struct diagnosis *diagnosis, json_t *cluster,
-                         struct error *err)
+static enum status begin(struct state *state, const struct diagnosis *diagnosis,
+                         struct values cluster, struct error *err)
 {
     const struct facts *facts = diagnosis->facts;
+    OWNED_JSON json_t *at_start = json_pack(
+        "{s:s, s:o, s:s?}", "primary", facts->state.primary->name, "synchronous_standby_names",
+        json_lossy_string(facts->state.sync_set), "asynchronous", facts_asynchronous(facts));
+    OWNED_JSON json_t *json =
+        state_json(state, cluster, (struct values){at_start}, warnings_json(diagnosis));
 
-    state->cluster = cluster;
-    state->warnings = json_own(state->arena, warnings_json(diagnosis));
-    state->at_start =
-        json_own(state->arena,
-                 json_pack("{s:s, s:o, s:s?}", "primary", facts->state.primary->name,
-                           "synchronous_standby_names", json_lossy_string(facts->state.sync_set),
-                           "asynchronous", facts_asynchronous(facts)));
+    TRY(saved_state_load(state->arena, json, &state->saved, err));
     return save(state, err);
 }
 
 enum status state_take_cluster(struct state *state, const struct diagnosis *diagnosis,
                                struct error *err)
 {
-    json_t *cluster = json_own(state->arena, description_of(diagnosis->facts));
-    const struct description_changes changes = description_compare(
-        state->arena, state->cluster != NULL ? state->cluster : cluster, cluster);
+    const struct values cluster = {json_own(state->arena, description_of(diagnosis->facts))};
+    bool begun = state->saved.description.json != NULL;
+    const struct description_changes changes =
+        description_compare(state->arena, begun ? state->saved.description : cluster, cluster);
 
-    if (check_ready(diagnosis, err) != STATUS_OK)
-        return STATUS_REFUSED;
-    if (json_array_size(changes.unknown) > 0)
+    TRY(check_ready(diagnosis, err));
+    if (changes.unknown.count > 0)
         return error_set(err, STATUS_REFUSED, "could not read these facts of the cluster: %s",
-                         description_text(state->arena, changes.unknown));
-    if (json_array_size(changes.changed) == 0)
-        return state->cluster == NULL ? begin(state, diagnosis, cluster, err) : STATUS_OK;
+                         description_list(state->arena, changes.unknown));
+    if (changes.changed.count == 0)
+        return begun ? STATUS_OK : begin(state, diagnosis, cluster, err);
     error_set(err, STATUS_REFUSED, "the cluster has changed since the certification in %s began",
               state->directory);
-    error_detail(err, "%s", description_text(state->arena, changes.changed));
+    error_detail(err, "%s", description_list(state->arena, changes.changed));
     return begin_anew(err);
 }
 
@@ -268,12 +247,10 @@ enum status state_keep_run(struct state *state, const char *run, struct entry *e
                            struct error *err)
 {
     entry->directory = run;
-    entry->sha256 = json_text(state->runs, run, NULL);
+    entry->sha256 = values_text((struct values){state->runs}, run);
     if (entry->sha256 != NULL)
         return STATUS_OK;
-    enum status status = manifest_sha256(state->arena, state_path(state, run), &entry->sha256, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(manifest_sha256(state->arena, state_path(state, run), &entry->sha256, err));
     json_object_set_new(state->runs, run, json_string(entry->sha256));
     return save(state, err);
 }
@@ -300,8 +277,8 @@ enum status state_set_aside(struct state *state, const char *run, const struct e
     json_object_set_new(state->unfinished, place,
                         json_pack("{s:o, s:o}", "scenario", json_lossy_string(entry->name),
                                   "reason", json_lossy_string(entry->reason)));
-    enum status status = save(state, err);
-    if (status == STATUS_OK && rename(state_path(state, run), state_path(state, place)) != 0)
+    TRY(save(state, err));
+    if (rename(state_path(state, run), state_path(state, place)) != 0)
         return error_system(err, "could not move %s", state_path(state, run));
-    return status;
+    return STATUS_OK;
 }

@@ -8,6 +8,7 @@
 
 #include <time.h>
 
+#include "orchestrator/certificate/documents.h"
 #include "orchestrator/certificate/entry.h"
 #include "orchestrator/doctor/doctor.h"
 
@@ -17,10 +18,8 @@ struct state {
     bool resumed; /* the file existed */
     time_t started;
     const char *topology_sha256, *profile_sha256;
-    json_t *cluster;  /* description_of() */
-    json_t *at_start; /* what may differ later: primary, synchronous_standby_names, asynchronous */
-    json_t *warnings; /* of the audit */
-    json_t *runs;     /* the hash of each final run, by its directory */
+    struct saved_state saved; /* as it was loaded, or first saved by state_take_cluster() */
+    json_t *runs;             /* the hash of each final run, by its directory */
     json_t *unfinished; /* scenario and reason of each run that was repeated, by its directory */
 };
 

@@ -2,11 +2,10 @@
 #include "orchestrator/certificate/verdict.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/base/exit_code.h"
+#include "orchestrator/certificate/documents.h"
 
 /* An optional scenario that the cluster cannot do leaves its part to the others. */
 static bool leaves_doubt(const struct entry *entry)
@@ -21,11 +20,6 @@ static const struct entry *first_failure(const struct entries *entries, unsigned
         if (entry->state == ENTRY_FAILED && (conditions == 0 || (entry->tested & conditions) != 0))
             return entry;
     return NULL;
-}
-
-bool verdict_is_failure(const struct entries *entries)
-{
-    return first_failure(entries, 0) != NULL || entries->asynchronous != NULL;
 }
 
 /* ---- parts ---- */
@@ -87,11 +81,13 @@ static const char *title_of(const struct entries *entries, const struct certific
 
 static json_t *part_verdict_json(const struct entries *entries, const struct certificate_part *part)
 {
-    const char *verdict = first_failure(entries, part->conditions) != NULL ? "fail" : "pass";
+    enum test_verdict verdict =
+        first_failure(entries, part->conditions) != NULL ? TEST_FAIL : TEST_PASS;
 
     return json_pack("{s:s, s:s, s:s, s:o}", "name", part->name, "title", title_of(entries, part),
-                     "verdict", is_tested(entries, part) ? verdict : "not-tested", "scenarios",
-                     testers_json(entries, part));
+                     "verdict",
+                     test_verdict_words[is_tested(entries, part) ? verdict : TEST_NOT_TESTED],
+                     "scenarios", testers_json(entries, part));
 }
 
 static json_t *parts_json(const struct entries *entries)
@@ -105,12 +101,21 @@ static json_t *parts_json(const struct entries *entries)
 
 /* ---- what was not tested ---- */
 
-static void add_gap(json_t *list, const char *kind, const char *name, const char *reason,
+struct gaps {
+    struct arena *arena;
+    json_t *list;
+    const char *accepted, *missing; /* their names, as in "swap, archive" */
+};
+
+static void add_gap(struct gaps *gaps, const char *kind, const char *name, const char *reason,
                     bool accepted)
 {
-    json_array_append_new(list, json_pack("{s:s, s:o, s:o, s:b}", "kind", kind, "name",
-                                          json_lossy_string(name), "reason",
-                                          json_lossy_string(reason), "accepted", accepted));
+    const char **names = accepted ? &gaps->accepted : &gaps->missing;
+
+    *names = arena_printf(gaps->arena, "%s%s%s", *names, **names != '\0' ? ", " : "", name);
+    json_array_append_new(gaps->list, json_pack("{s:s, s:o, s:o, s:b}", "kind", kind, "name",
+                                                json_lossy_string(name), "reason",
+                                                json_lossy_string(reason), "accepted", accepted));
 }
 
 /* Such a scenario is named in the reason of that part. */
@@ -122,32 +127,18 @@ static bool aims_at_untested(const struct entries *entries, const struct entry *
     return false;
 }
 
-static json_t *gaps_json(struct arena *arena, const struct entries *entries)
+static struct gaps find_gaps(struct arena *arena, const struct entries *entries)
 {
-    json_t *list = json_array();
+    struct gaps gaps = {arena, json_array(), "", ""};
 
     for (const struct certificate_part *part = certificate_parts(); part->name != NULL; part++)
         if (!is_tested(entries, part))
-            add_gap(list, "part", part->name, why_untested(arena, entries, part),
+            add_gap(&gaps, "part", part->name, why_untested(arena, entries, part),
                     is_waived(entries, part));
     EACH (entry, *entries)
         if (!entry_has_decided(entry) && !aims_at_untested(entries, entry))
-            add_gap(list, "scenario", entry->name, entry->reason, !leaves_doubt(entry));
-    return list;
-}
-
-/* "swap, archive"; "" if there is none. */
-static const char *gap_names(struct arena *arena, const json_t *gaps, bool accepted)
-{
-    OWNED_BUFFER struct buffer names = BUFFER(1 << 20);
-
-    for (size_t i = 0; i < json_array_size(gaps); i++) {
-        const json_t *gap = json_array_get(gaps, i);
-
-        if (json_flag(gap, "accepted", false) == accepted)
-            buffer_printf(&names, "%s%s", names.length > 0 ? ", " : "", json_text(gap, "name", ""));
-    }
-    return arena_strdup(arena, buffer_text(&names));
+            add_gap(&gaps, "scenario", entry->name, entry->reason, !leaves_doubt(entry));
+    return gaps;
 }
 
 /* ---- the whole ---- */
@@ -197,38 +188,22 @@ static const char *why_passed(struct arena *arena, const struct entries *entries
         accepted[0] == '\0' ? "every part was tested" : "not tested: ", accepted);
 }
 
-static json_t *conclusion(const char *verdict, const char *reason)
-{
-    return json_pack("{s:s, s:o}", "verdict", verdict, "reason", json_lossy_string(reason));
-}
-
-static json_t *conclude(struct arena *arena, const struct entries *entries, const json_t *gaps)
-{
-    const char *missing = gap_names(arena, gaps, false);
-
-    if (verdict_is_failure(entries))
-        return conclusion("FAIL", why_failed(arena, entries));
-    if (missing[0] != '\0')
-        return conclusion("INCOMPLETE", arena_printf(arena, "not tested: %s", missing));
-    if (count_passed(entries) == 0)
-        return conclusion("INCOMPLETE", "no scenario was run");
-    return conclusion("PASS", why_passed(arena, entries, gap_names(arena, gaps, true)));
-}
-
 json_t *verdict_json(struct arena *arena, const struct entries *entries)
 {
-    json_t *gaps = gaps_json(arena, entries), *json = conclude(arena, entries, gaps);
+    const struct gaps gaps = find_gaps(arena, entries);
+    enum certified verdict = CERTIFIED_INCOMPLETE;
+    const char *reason = "no scenario was run";
 
-    json_object_set_new(json, "parts", parts_json(entries));
-    json_object_set_new(json, "not_tested", gaps);
-    return json;
-}
-
-int verdict_exit_code(const json_t *certificate)
-{
-    const char *verdict = json_text(certificate, "verdict", "");
-
-    if (strcmp(verdict, "PASS") == 0)
-        return EXIT_PASS;
-    return strcmp(verdict, "FAIL") == 0 ? EXIT_FAIL : EXIT_INCONCLUSIVE;
+    if (first_failure(entries, 0) != NULL || entries->asynchronous != NULL) {
+        verdict = CERTIFIED_FAIL;
+        reason = why_failed(arena, entries);
+    } else if (gaps.missing[0] != '\0') {
+        reason = arena_printf(arena, "not tested: %s", gaps.missing);
+    } else if (count_passed(entries) > 0) {
+        verdict = CERTIFIED_PASS;
+        reason = why_passed(arena, entries, gaps.accepted);
+    }
+    return json_pack("{s:s, s:o, s:o, s:o}", "verdict", certified_words[verdict], "reason",
+                     json_lossy_string(reason), "parts", parts_json(entries), "not_tested",
+                     gaps.list);
 }

@@ -15,8 +15,5 @@ struct entries {
 
 /* The members verdict, reason, parts and not_tested of certificate.json; the caller owns them. */
 json_t *verdict_json(struct arena *arena, const struct entries *entries);
-bool verdict_is_failure(const struct entries *entries);
-/* Of a certificate: 0 for PASS, 1 for FAIL, else 2. */
-int verdict_exit_code(const json_t *certificate);
 
 #endif

@@ -3,15 +3,13 @@
 #ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_VERIFICATION_H
 #define ORDEAL_ORCHESTRATOR_CERTIFICATE_VERIFICATION_H
 
-#include <jansson.h>
 #include <time.h>
 
-#include "lib/base/arena.h"
-#include "lib/base/error.h"
+#include "orchestrator/certificate/documents.h"
 
 /* The arena owns the certificate. Nothing of it is read before its signature has been checked. */
 MUST_CHECK enum status verification_run(struct arena *arena, const char *directory,
-                                        const char *ca_file, time_t now, json_t **ret_certificate,
-                                        struct error *err);
+                                        const char *ca_file, time_t now,
+                                        struct certificate *ret_certificate, struct error *err);
 
 #endif

@@ -4,7 +4,6 @@
 
 #include <string.h>
 
-#include "lib/data/json.h"
 #include "topologies/ha/quorum.h"
 
 /* All but the fault itself and those that are timed from it, which wait for its effect. */
@@ -20,12 +19,9 @@ static unsigned possibly_before(const struct schedule *schedule, size_t index)
 
 static bool has_peer(const struct active_fault *fault, const struct topology_node *node)
 {
-    const json_t *peers = json_object_get(fault->params, "peers");
+    const struct values params = {fault->params};
 
-    for (size_t i = 0; i < json_array_size(peers); i++)
-        if (strcmp(json_string_value(json_array_get(peers, i)), node->name) == 0)
-            return true;
-    return peers == NULL;
+    return !values_has(params, "peers") || values_lists(params, "peers", node->name);
 }
 
 static enum standby_condition condition_of(const struct placement *placement, unsigned which,
@@ -103,9 +99,10 @@ static bool finds_peers(const struct placement *placement, const struct schedule
 {
     const struct topology *topology = placement->catalog->ha->topology;
     const struct active_fault *fault = &placement->faults[index];
-    size_t needed = strcmp(json_text(fault->params, "direction", ""), "in") == 0
-                        ? json_array_size(json_object_get(fault->params, "peers"))
-                        : 1;
+    const struct values params = {fault->params};
+    const char *direction = values_text(params, "direction");
+    bool incoming = direction != NULL && strcmp(direction, "in") == 0;
+    size_t needed = incoming ? values_count(values_in(params, "peers")) : 1;
     size_t answering = 0;
 
     for (const struct topology_node *peer = topology->nodes;

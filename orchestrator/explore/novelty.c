@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "lib/data/json.h"
+#include "lib/schema/values.h"
 
 /* A new state outweighs everything else. */
 static const double state_weight = 8, pairs_weight = 1, moments_weight = 1;
@@ -114,22 +114,25 @@ json_t *novelty_traits(const struct placement *placement, const struct schedule 
     return traits;
 }
 
+/* Counting this schedule. */
+static int64_t times_tried(const json_t *tried, const char *trait)
+{
+    return 1 + values_int((struct values){tried}, trait).value;
+}
+
 double novelty_score(const json_t *tried, json_t *traits)
 {
-    const char *trait;
-    json_t *weight;
+    const struct values weights = {traits};
     double score = 0;
 
-    json_object_foreach(traits, trait, weight) score +=
-        json_real_value(weight) / (double) (1 + json_integer_value(json_object_get(tried, trait)));
+    for (const char *trait = NULL; (trait = values_next_key(weights, trait)) != NULL;)
+        score += values_real(weights, trait).value / (double) times_tried(tried, trait);
     return score;
 }
 
 void novelty_count(json_t *tried, json_t *traits)
 {
-    const char *trait;
-    json_t *weight;
-
-    json_object_foreach(traits, trait, weight) json_object_set_new(
-        tried, trait, json_integer(1 + json_integer_value(json_object_get(tried, trait))));
+    for (const char *trait = NULL;
+         (trait = values_next_key((struct values){traits}, trait)) != NULL;)
+        json_object_set_new(tried, trait, json_integer(times_tried(tried, trait)));
 }

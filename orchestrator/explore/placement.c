@@ -26,7 +26,7 @@ bool placement_add(struct placement *placement, const struct schedule *schedule,
         return false;
     json_object_set_new(params, "peers", peers);
     target_add_dcs_hosts(&fault->peers, fault->choice->fault->params, params);
-    return json_array_size(json_object_get(params, "peers")) > 0;
+    return values_count(values_in((struct values){params}, "peers")) > 0;
 }
 
 struct blast_radius placement_radius(const struct placement *placement, unsigned which)

@@ -28,11 +28,10 @@ static void put_run(struct arena *arena, const struct part *part, struct buffer 
 
 static void put_spread(const struct sequence *sequence, struct buffer *out)
 {
-    OWNED_JSON json_t *spread = spread_json(sequence->arena, sequence->parts, sequence->count);
     OWNED_BUFFER struct buffer lines = BUFFER(REPORT_BYTES);
     char *rest = NULL;
 
-    spread_text(spread, &lines);
+    spread_text(sequence->arena, sequence->parts, sequence->count, &lines);
     buffer_puts(out, "\n");
     for (char *line = strtok_r(lines.data, "\n", &rest); line != NULL;
          line = strtok_r(NULL, "\n", &rest))

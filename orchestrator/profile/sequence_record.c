@@ -11,6 +11,11 @@
 #include "orchestrator/profile/sequence.h"
 #include "orchestrator/record/recorded_verdict.h"
 
+#define SCHEMA_FILE "orchestrator/profile/runs.def"
+#include "lib/schema/schema_structs.def"
+#define SCHEMA_FILE "orchestrator/profile/runs.def"
+#include "lib/schema/schema_tables.def"
+
 enum { MOST_RUNS = 100000 };
 
 static const char record_file[] = "runs.json", record_schema[] = "ordeal/runs-1";
@@ -81,80 +86,55 @@ static enum status evaluate_part(struct arena *arena, struct part *part, bool re
     return rewrite ? report_deliver(result, NULL, err) : STATUS_OK;
 }
 
-static enum status load_done(struct arena *arena, const json_t *done, bool rewrite,
-                             struct part *part, struct error *err)
-{
-    const char *skipped = NULL;
-    int interrupted = 0;
-    enum status status =
-        json_read(done, record_file, err, "{s:i, s:b, s:F, s?s}", "exit_code", &part->exit_code,
-                  "interrupted", &interrupted, "seconds", &part->seconds, "skipped", &skipped);
-
-    part->interrupted = interrupted;
-    if (status != STATUS_OK || skipped == NULL)
-        return status != STATUS_OK ? status : evaluate_part(arena, part, rewrite, err);
-    part_skip(arena, part, skipped, part->exit_code != EXIT_PASS);
-    return STATUS_OK;
-}
-
 /* A run that had begun when the orchestrator died is evaluated as far as it goes. */
-static enum status load_run(struct sequence *sequence, const json_t *run, size_t index,
+static enum status load_run(struct sequence *sequence, const struct listed_run *run, size_t index,
                             bool rewrite, struct error *err)
 {
     struct part *part = &sequence->parts[index];
-    const char *directory = "";
-    const json_t *done = NULL;
-    enum status status = json_read(run, record_file, err, "{s:s, s:s, s?o}", "scenario",
-                                   &part->name, "directory", &directory, "done", &done);
+    const struct listed_end *done = run->done;
 
-    if (status != STATUS_OK)
-        return status;
-    if (!isdigit((unsigned char) directory[0]) || strchr(directory, '/') != NULL ||
+    if (!isdigit((unsigned char) run->directory[0]) || strchr(run->directory, '/') != NULL ||
         (done != NULL && index > sequence->count))
         return error_set(err, STATUS_USAGE, "%s: run %zu is not valid", record_file, index + 1);
-    part->folder = path_in(sequence->arena, sequence->folder, directory);
+    part->name = run->scenario;
+    part->folder = path_in(sequence->arena, sequence->folder, run->directory);
     if (index > sequence->count || (done == NULL && !has_journal(sequence->arena, part->folder)))
         return STATUS_OK;
     sequence->count++;
-    return done != NULL ? load_done(sequence->arena, done, rewrite, part, err)
-                        : evaluate_part(sequence->arena, part, rewrite, err);
+    if (done != NULL) {
+        part->exit_code = (int) done->exit_code;
+        part->interrupted = done->interrupted;
+        part->seconds = done->seconds;
+    }
+    if (done == NULL || done->skipped == NULL)
+        return evaluate_part(sequence->arena, part, rewrite, err);
+    part_skip(sequence->arena, part, done->skipped, part->exit_code != EXIT_PASS);
+    return STATUS_OK;
 }
 
 /* ---- with a record ---- */
 
-static enum status read_record(struct sequence *sequence, const json_t **ret_runs,
-                               struct error *err)
-{
-    json_t *record = NULL;
-    const char *schema = "";
-    int repeats = 0;
-    enum status status =
-        json_read_file(path_in(sequence->arena, sequence->folder, record_file), &record, err);
-
-    if (status == STATUS_OK)
-        status =
-            json_read(json_own(sequence->arena, record), record_file, err,
-                      "{s:s, s:s, s?s, s:b, s:o, s:i, s?s}", "schema", &schema, "name",
-                      &sequence->name, "title", &sequence->title, "repeats", &repeats, "runs",
-                      ret_runs, "exit_code", &sequence->exit_code, "reason", &sequence->reason);
-    sequence->repeats = repeats;
-    if (status == STATUS_OK &&
-        (strcmp(schema, record_schema) != 0 || json_array_size(*ret_runs) == 0))
-        return error_set(err, STATUS_USAGE, "%s is not a list of runs in the format %s",
-                         record_file, record_schema);
-    return status;
-}
-
 /* A reason in the record explains its exit code, which only a worse run replaces. */
 static enum status load_recorded(struct sequence *sequence, bool rewrite, struct error *err)
 {
-    const json_t *runs = NULL;
-    enum status status = read_record(sequence, &runs, err);
+    struct arena *arena = sequence->arena;
+    OWNED_JSON json_t *json = NULL;
+    struct run_list list;
 
-    sequence->wanted = json_array_size(runs);
-    sequence->parts = arena_array(sequence->arena, sequence->wanted + 1, sizeof *sequence->parts);
-    for (size_t i = 0; status == STATUS_OK && i < sequence->wanted; i++)
-        status = load_run(sequence, json_array_get(runs, i), i, rewrite, err);
+    TRY(json_read_file(path_in(arena, sequence->folder, record_file), &json, err));
+    TRY(schema_load(arena, run_list_schema(), json, record_file, false, &list, err));
+    if (strcmp(list.schema, record_schema) != 0 || list.runs.count == 0)
+        return error_set(err, STATUS_USAGE, "%s is not a list of runs in the format %s",
+                         record_file, record_schema);
+    sequence->name = list.name;
+    sequence->title = list.title;
+    sequence->repeats = list.repeats;
+    sequence->exit_code = (int) list.exit_code;
+    sequence->reason = list.reason;
+    sequence->wanted = list.runs.count;
+    sequence->parts = arena_array(arena, sequence->wanted + 1, sizeof *sequence->parts);
+    for (size_t i = 0; i < sequence->wanted; i++)
+        TRY(load_run(sequence, &list.runs.items[i], i, rewrite, err));
     int worst = sequence_worst(sequence);
     if (sequence->reason == NULL || part_rank(worst) > part_rank(sequence->exit_code)) {
         if (worst != sequence->exit_code)
@@ -162,7 +142,7 @@ static enum status load_recorded(struct sequence *sequence, bool rewrite, struct
         sequence->exit_code = worst;
         sequence->reason = NULL;
     }
-    return status;
+    return STATUS_OK;
 }
 
 /* ---- without one ---- */

@@ -47,11 +47,9 @@ enum status sequence_write_reports(const struct sequence *sequence, struct error
 
 static void render_text(const struct sequence *sequence, struct buffer *out)
 {
-    OWNED_JSON json_t *spread = spread_json(sequence->arena, sequence->parts, sequence->count);
-
     part_table(sequence->parts, sequence->count, out);
     if (sequence->repeats)
-        spread_text(spread, out);
+        spread_text(sequence->arena, sequence->parts, sequence->count, out);
     buffer_puts(out, "\n");
     if (sequence->reason != NULL)
         buffer_printf(out, "%s\n", terminal_plain(arena_strdup(sequence->arena, sequence->reason)));

@@ -23,6 +23,6 @@ void spread_sort(double *values, size_t count);
 /* Nearest rank: the value that at least the given part of all values do not exceed. */
 double spread_percentile(const double *sorted, size_t count, double part);
 /* A line for each figure. */
-void spread_text(const json_t *spread, struct buffer *text);
+void spread_text(struct arena *arena, const struct part *parts, size_t count, struct buffer *text);
 
 #endif

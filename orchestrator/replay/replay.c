@@ -93,7 +93,7 @@ static void compare_surroundings(struct replay *replay)
     const struct topology *now = replay->topology;
     const struct run_topology *then = replay->record->topology;
 
-    compare_text(replay, "the version of Ordeal", replay->record->start->ordeal, ORDEAL_VERSION);
+    compare_text(replay, "the version of Ordeal", replay->record->start->ordeal, ordeal_version);
     compare_text(replay, "the topology", then->name, now->name);
     compare_text(replay, "the promised durability", promise_words[then->promise.durability],
                  now->promise.durability);
@@ -109,16 +109,13 @@ static void compare_surroundings(struct replay *replay)
 
 enum status replay_check(struct replay *replay, struct error *err)
 {
-    enum status status = record_require_intact(replay->record, err);
-
     replay->nodes = json_object();
     replay->differences = json_array();
+    TRY(record_require_intact(replay->record, err));
     EACH (step, replay->record->scenario->method)
-        if (status == STATUS_OK)
-            status = check_step(replay, step, err);
-    if (status == STATUS_OK)
-        compare_surroundings(replay);
-    return status;
+        TRY(check_step(replay, step, err));
+    compare_surroundings(replay);
+    return STATUS_OK;
 }
 
 /* ---- roles ---- */
@@ -165,20 +162,19 @@ static enum status swap_primary(struct replay *replay, const struct ha_state *st
 
 static const char *name_now(const struct replay *replay, const char *then)
 {
-    return json_text(replay->nodes, then, then);
+    const char *now = values_text((struct values){replay->nodes}, then);
+
+    return now != NULL ? now : then;
 }
 
-static const char *name_then(const struct replay *replay, const char *now)
+enum status replay_place(struct replay *replay, const struct ha_state *state, bool follow,
+                         struct error *err)
 {
-    return name_now(replay, now); /* a swap is its own inverse */
-}
-
-static enum status compare_roles(struct replay *replay, const struct ha_state *state,
-                                 struct error *err)
-{
+    if (follow)
+        TRY(swap_primary(replay, state, err));
     for (size_t i = 0; i < state->count; i++) {
         const char *now = state->members[i].node->name;
-        const char *then = name_then(replay, now);
+        const char *then = name_now(replay, now); /* a swap is its own inverse */
         const struct event_member *member = member_then(replay, then);
         const char *role = member == NULL ? "absent" : member_role_words[member->role];
 
@@ -196,14 +192,6 @@ static enum status compare_roles(struct replay *replay, const struct ha_state *s
                    state->members[i].sync ? "one" : "not");
     }
     return STATUS_OK;
-}
-
-enum status replay_place(struct replay *replay, const struct ha_state *state, bool follow,
-                         struct error *err)
-{
-    enum status status = follow ? swap_primary(replay, state, err) : STATUS_OK;
-
-    return status == STATUS_OK ? compare_roles(replay, state, err) : status;
 }
 
 /* ---- settings that an earlier version recorded ---- */
@@ -256,7 +244,8 @@ static void update_settings(const struct fault *fault, json_t *params)
     struct error ignored = {0};
 
     for (const struct param *param = fault->params; param->type != PARAM_END; param++) {
-        const char *text = param->settings ? json_text(params, param->name, NULL) : NULL;
+        const char *text =
+            param->settings ? values_text((struct values){params}, param->name) : NULL;
 
         if (text != NULL && fault_validate(fault, copy, &ignored) != STATUS_OK)
             json_object_set_new(params, param->name, json_string(requoted(arena, text)));
@@ -265,124 +254,101 @@ static void update_settings(const struct fault *fault, json_t *params)
 
 /* ---- the file ---- */
 
-static json_t *names_now(const struct replay *replay, const json_t *names)
+static json_t *names_now(const struct replay *replay, struct values names)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     json_t *list = json_array();
 
-    for (size_t i = 0; i < json_array_size(names); i++)
-        json_array_append_new(
-            list, json_string(name_now(replay, json_string_value(json_array_get(names, i)))));
+    for (const char *const *name = json_argv(arena, names.json); *name != NULL; name++)
+        json_array_append_new(list, json_string(name_now(replay, *name)));
     return list;
 }
 
-static json_t *with_file(const struct replay *replay, const struct fault *fault,
-                         const json_t *recorded)
+static bool has_word(struct values values, const char *key, const char *word)
 {
-    OWNED_JSON json_t *params = json_deep_copy(recorded);
+    return values_text(values, key) != NULL && strcmp(values_text(values, key), word) == 0;
+}
+
+/* A parameter that the fault no longer has is left out. */
+static json_t *with_file(const struct replay *replay, const struct run_step *step,
+                         struct values recorded)
+{
+    const struct fault *fault = fault_find(step->fault);
+    OWNED_JSON json_t *params = values_json(recorded);
     json_t *with = json_object();
-    const char *name;
-    json_t *value;
 
     update_settings(fault, params);
-    json_object_foreach(params, name, value)
-    {
-        const struct param *param = param_find(fault->params, name);
+    for (const struct param *param = fault->params; param->type != PARAM_END; param++) {
+        OWNED_JSON json_t *value = values_member_json((struct values){params}, param->name);
         OWNED_BUFFER struct buffer text = BUFFER(64 * 1024);
 
-        if (param == NULL)
-            continue; /* refused by the reader when it matters: a parameter that is gone is required
-                       */
+        if (!values_has(recorded, param->name))
+            continue;
         if (param->type == PARAM_NODES) {
-            json_object_set_new(with, name, names_now(replay, value));
+            json_object_set_new(with, param->name, names_now(replay, (struct values){value}));
             continue;
         }
         param_text(param, value, &text);
-        json_object_set_new(with, name, json_string(buffer_text(&text)));
+        json_object_set_new(with, param->name, json_string(buffer_text(&text)));
     }
-    return with;
-}
-
-static json_t *fault_with(const struct replay *replay, const json_t *step, const json_t *event)
-{
-    const json_t *recorded = json_object_get(step, "with");
-    const json_t *peers = json_object_get(recorded, "peers");
-    json_t *with = with_file(replay, fault_find(json_text(step, "fault", "")),
-                             json_object_get(event, "params"));
-
-    /* no list can say it: it may be empty, or hold the step's own nodes */
-    if (strcmp(json_text(peers, "role", ""), "dcs") == 0 &&
-        strcmp(json_text(peers, "mode", ""), "all") == 0 && json_object_get(peers, "zone") == NULL)
+    /* No list can replace this role: it may be empty, or hold the step's own nodes. */
+    if (has_word(step->with, "peers.role", "dcs") && has_word(step->with, "peers.mode", "all") &&
+        !values_has(step->with, "peers.zone"))
         json_object_set_new(with, "peers", json_string("dcs"));
     return with;
 }
 
-static void add_action(const struct replay *replay, const json_t *step, const json_t *event,
-                       json_t *file)
+static json_t *action_file(const struct replay *replay, const struct run_step *step,
+                           const struct event_step_start *event)
 {
-    const char *fault = json_text(step, "fault", NULL);
-    const json_t *to = json_object_get(json_object_get(event, "params"), "to");
+    const struct values to = values_in(event->params, "to");
+    json_t *duration = NULL;
 
-    if (json_object_get(step, "pause") != NULL) {
-        json_object_set_new(file, "pause", scenario_duration(json_number(step, "pause", 0)));
-        return;
-    }
-    if (json_object_get(step, "switchover") != NULL) {
-        json_object_set_new(file, "switchover",
-                            to != NULL ? json_pack("{s:o}", "to", names_now(replay, to))
-                                       : json_object());
-        return;
-    }
-    json_object_set_new(file, "target", names_now(replay, json_object_get(event, "targets")));
-    if (fault == NULL) {
-        json_object_set(file, "power", json_object_get(step, "power"));
-        return;
-    }
-    json_object_set_new(file, "fault", json_string(fault));
-    json_object_set_new(file, "with", fault_with(replay, step, event));
-    if (json_flag(step, "until-failover", false))
-        json_object_set_new(file, "for", json_string("until-failover"));
-    else if (json_object_get(step, "for") != NULL)
-        json_object_set_new(file, "for", scenario_duration(json_number(step, "for", 0)));
+    if (step->pause.known)
+        return json_pack("{s:o}", "pause", scenario_duration(step->pause.value));
+    if (step->switchover.json != NULL)
+        return json_pack("{s:{s:o*}}", "switchover", "to",
+                         to.json != NULL ? names_now(replay, to) : NULL);
+    json_t *target = names_now(replay, values_in(event->head.source, "targets"));
+    if (step->fault == NULL)
+        return json_pack("{s:o, s:s*}", "target", target, "power", step->power);
+    if (step->until_failover)
+        duration = json_string("until-failover");
+    else if (step->for_ms.known)
+        duration = scenario_duration(step->for_ms.value);
+    return json_pack("{s:o, s:s, s:o, s:o*}", "target", target, "fault", step->fault, "with",
+                     with_file(replay, step, event->params), "for", duration);
 }
 
 /* A step that waited for a failover or a switchover waits for it again. */
-static void add_timing(const json_t *step, const json_t *event, json_t *file)
+static json_t *step_file(const struct replay *replay, const struct run_step *step)
 {
-    const char *key = json_object_get(step, "at") != NULL ? "at" : "after";
-    const char *other = json_text(step, key, NULL);
+    const struct event_step_start *event = begun(replay, step->name);
+    const char *other = step->at != NULL ? step->at : step->after;
+    json_t *file = json_pack("{s:s, s:{s:s, s:s}, s:b}", "name", step->name, "expect", "failover",
+                             expect_failover_words[step->expect.failover], "writes",
+                             expect_writes_words[step->expect.writes], "optional", step->optional);
 
-    if (!json_flag(event, "relative", false))
-        json_object_set_new(file, "at", scenario_duration(json_number(event, "offset_ms", 0)));
+    if (!event->relative)
+        json_object_set_new(file, "at", scenario_duration(event->offset_ms));
     else if (other != NULL)
-        json_object_set_new(
-            file, key,
-            json_sprintf("%s + %lldms", other, (long long) json_number(step, "offset", 0)));
-}
-
-static json_t *step_file(const struct replay *replay, const json_t *step)
-{
-    const json_t *event = begun(replay, json_text(step, "name", ""))->head.source.json;
-    json_t *file =
-        json_pack("{s:O, s:O, s:O}", "name", json_object_get(step, "name"), "expect",
-                  json_object_get(step, "expect"), "optional", json_object_get(step, "optional"));
-
-    add_timing(step, event, file);
-    add_action(replay, step, event, file);
+        json_object_set_new(file, step->at != NULL ? "at" : "after",
+                            json_sprintf("%s + %lldms", other, (long long) step->offset.value));
+    json_object_update_new(file, action_file(replay, step, event));
     return file;
 }
 
 enum status replay_write(const struct replay *replay, const char *path, struct error *err)
 {
-    const json_t *start = replay->record->start->head.source.json;
-    OWNED_JSON json_t *file = scenario_file_json(json_object_get(start, "scenario"));
+    const struct event_run_start *start = replay->record->start;
+    OWNED_JSON json_t *file = scenario_file_json(values_in(start->head.source, "scenario").json);
     json_t *method = json_array();
-    const json_t *steps = values_in(replay->record->start->head.source, "scenario.method").json;
 
-    for (size_t i = 0; i < json_array_size(steps); i++)
-        json_array_append_new(method, step_file(replay, json_array_get(steps, i)));
+    EACH (step, start->scenario.method)
+        json_array_append_new(method, step_file(replay, step));
     json_object_set_new(file, "method", method);
-    if (json_number(start, "seed", -1) >= 0)
-        json_object_set(file, "seed", json_object_get(start, "seed"));
+    if (start->seed >= 0)
+        json_object_set_new(file, "seed", json_integer(start->seed));
     return json_write_file(path, file, err);
 }
 
@@ -390,27 +356,22 @@ enum status replay_write(const struct replay *replay, const char *path, struct e
 
 void replay_compare_scenario(struct replay *replay, const struct scenario *scenario)
 {
-    /* what is pinned differs from what was written, and nobody repeats a replay by itself */
-    static const char *const other[] = {"method", "name", "repeat"};
-    const json_t *then = json_object_get(replay->record->start->head.source.json, "scenario");
-    OWNED_JSON json_t *now = scenario_json(scenario);
-    OWNED_JSON json_t *rest = json_copy((json_t *) (uintptr_t) then);
-    const char *key;
-    json_t *value;
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct values then = values_in(replay->record->start->head.source, "scenario");
+    const struct values now = {json_own(arena, scenario_json(scenario))};
 
-    for (size_t i = 0; i < sizeof other / sizeof other[0]; i++) {
-        json_object_del(now, other[i]);
-        json_object_del(rest, other[i]);
-    }
-    json_object_foreach(rest, key, value)
-    {
-        OWNED_MEMORY char *was = json_dumps(value, JSON_ENCODE_ANY | JSON_COMPACT);
-        OWNED_MEMORY char *is =
-            json_dumps(json_object_get(now, key), JSON_ENCODE_ANY | JSON_COMPACT);
+    for (const char *key = NULL; (key = values_next_key(then, key)) != NULL;) {
+        const json_t *old = json_own(arena, values_member_json(then, key));
+        const json_t *new = json_own(arena, values_member_json(now, key));
 
-        if (!json_equal(value, json_object_get(now, key)))
-            differ(replay, "%s was %.200s and is now %.200s", key, was != NULL ? was : "?",
-                   is != NULL ? is : "absent");
+        /* A replay pins the method, has its own name, and runs once. */
+        if (json_equal(old, new) || strcmp(key, "method") == 0 || strcmp(key, "name") == 0 ||
+            strcmp(key, "repeat") == 0)
+            continue;
+        OWNED_MEMORY char *was = json_dumps(old, JSON_ENCODE_ANY | JSON_COMPACT);
+        OWNED_MEMORY char *is = json_dumps(new, JSON_ENCODE_ANY | JSON_COMPACT);
+        differ(replay, "%s was %.200s and is now %.200s", key, was != NULL ? was : "?",
+               is != NULL && values_has(now, key) ? is : "absent");
     }
 }
 
@@ -431,7 +392,7 @@ static void add_defaults(const struct fault *fault, json_t *params)
         struct error ignored;
 
         if (param->type != PARAM_NODES && param->fallback != NULL &&
-            json_object_get(params, param->name) == NULL &&
+            !values_has((struct values){params}, param->name) &&
             param_parse(param, param->fallback, &value, &ignored) == STATUS_OK)
             json_object_set_new(params, param->name, value);
     }
@@ -443,21 +404,24 @@ static void translate(const struct replay *replay, const char *line, struct buff
     char head[4][128] = {{0}}, node[128] = "";
     OWNED_JSON json_t *params = NULL;
     int length = 0;
-    const char *name;
-    json_t *value;
 
     if (sscanf(line, "%127s %127s %127s %127s %127s %n", head[0], head[1], head[2], head[3], node,
                &length) != 5) {
         buffer_puts(text, line);
         return;
     }
-    if (json_parse_text(line + length, strlen(line + length), &params, NULL) == STATUS_OK)
-        json_object_foreach(params, name, value) if (json_is_array(value))
-            json_object_set_new(params, name, names_now(replay, value));
-    if (params != NULL && strcmp(head[2], "inject") == 0 && fault_find(head[3]) != NULL)
-        add_defaults(fault_find(head[3]), params);
-    if (params != NULL && fault_find(head[3]) != NULL)
-        update_settings(fault_find(head[3]), params);
+    if (json_parse_text(line + length, strlen(line + length), &params, NULL) == STATUS_OK) {
+        const struct fault *fault = fault_find(head[3]);
+        const struct values all = {params};
+
+        for (const char *name = NULL; (name = values_next_key(all, name)) != NULL;)
+            if (values_in(all, name).json != NULL && !values_is_object(values_in(all, name)))
+                json_object_set_new(params, name, names_now(replay, values_in(all, name)));
+        if (fault != NULL && strcmp(head[2], "inject") == 0)
+            add_defaults(fault, params);
+        if (fault != NULL)
+            update_settings(fault, params);
+    }
     OWNED_MEMORY char *dump =
         json_dumps(params, JSON_COMPACT | JSON_SORT_KEYS | JSON_REAL_PRECISION(12));
     buffer_printf(text, "%s %s %s %s %s %s\n", head[0], head[1], head[2], head[3],
@@ -517,12 +481,9 @@ enum status replay_compare(const struct replay *replay, const char *folder, bool
     OWNED_ARENA struct arena *arena = arena_new();
     const struct replay unchanged = {0};
     struct schedule then = {0}, now = {0};
-    enum status status = read_schedule(arena, replay, replay->record->folder, &then, err);
 
-    if (status == STATUS_OK)
-        status = read_schedule(arena, &unchanged, folder, &now, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_schedule(arena, replay, replay->record->folder, &then, err));
+    TRY(read_schedule(arena, &unchanged, folder, &now, err));
     *ret_same = true;
     for (size_t i = 0; i < then.count || i < now.count; i++) {
         if (strcmp(line_at(&then, i), line_at(&now, i)) == 0)

@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* `ordeal certify` */
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/certificate/certification.h"
-#include "orchestrator/certificate/files.h"
 #include "orchestrator/certificate/parts.h"
 #include "orchestrator/certificate/render.h"
 #include "orchestrator/cli/files.h"
@@ -77,24 +75,20 @@ static enum status read_profile(struct certifying *self, struct error *err)
 static enum status read_options(struct certifying *self, struct error *err)
 {
     struct topology *topology = NULL;
-    enum status status = read_flags(self->invocation, &self->options, err);
 
-    if (status == STATUS_OK)
-        status = files_topology(self->arena, self->invocation, &topology, err);
+    TRY(read_flags(self->invocation, &self->options, err));
+    TRY(files_topology(self->arena, self->invocation, &topology, err));
     self->options.topology = topology;
-    if (status == STATUS_OK)
-        status = read_profile(self, err);
-    if (status == STATUS_OK)
-        status = files_run_id(self->arena, "certify", &self->options.session, err);
-    return status;
+    TRY(read_profile(self, err));
+    return files_run_id(self->arena, "certify", &self->options.session, err);
 }
 
-static void print_certificate(const struct certifying *self, const json_t *certificate)
+static void print_certificate(const struct certifying *self, const struct certificate *certificate)
 {
     OWNED_BUFFER struct buffer text = BUFFER(REPORT_BYTES);
 
     if (invocation_flag(self->invocation, "json")) {
-        files_print_json(certificate);
+        files_print_json(certificate->source);
         return;
     }
     certificate_text(certificate, &text);
@@ -109,14 +103,14 @@ static int run_certify(const struct invocation *invocation)
                               .options = {.days = DAYS_DEFAULT,
                                           .runs = {.prepare = options_of_run, .argument = &self},
                                           .require_idle = require_idle}};
-    json_t *certificate = NULL;
+    struct certificate certificate;
     struct error err = {0};
     int exit_code = EXIT_INTERNAL;
 
     if (read_options(&self, &err) != STATUS_OK)
         return command_fail(&err);
     if (certification_run(arena, &self.options, &certificate, &exit_code, &err) == STATUS_OK)
-        print_certificate(&self, certificate);
+        print_certificate(&self, &certificate);
     else
         command_fail(&err);
     return exit_code;

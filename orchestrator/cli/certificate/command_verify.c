@@ -4,29 +4,27 @@
 #include "lib/data/json.h"
 #include "orchestrator/certificate/description.h"
 #include "orchestrator/certificate/render.h"
-#include "orchestrator/certificate/verdict.h"
 #include "orchestrator/certificate/verification.h"
 #include "orchestrator/cli/files.h"
 #include "orchestrator/doctor/doctor.h"
 #include "orchestrator/reports/report.h"
 
-static void print_certificate(const json_t *certificate)
+static void print_certificate(const struct certificate *certificate)
 {
     OWNED_BUFFER struct buffer text = BUFFER(REPORT_BYTES);
 
     certificate_brief(certificate, &text);
     printf("%ssignature   valid, by %s; all %zu files are unchanged\n", buffer_text(&text),
-           json_text(json_object_get(certificate, "signer"), "name", "?"),
-           json_object_size(json_object_get(certificate, "files")));
+           certificate->signer.name, values_count(certificate->files));
     fflush(stdout);
 }
 
-static void print_texts(const char *title, const json_t *texts)
+static void print_texts(const char *title, struct texts texts)
 {
-    if (json_array_size(texts) > 0)
+    if (texts.count > 0)
         puts(title);
-    for (size_t i = 0; i < json_array_size(texts); i++)
-        printf("    %s\n", json_string_value(json_array_get(texts, i)));
+    EACH (text, texts)
+        printf("    %s\n", *text);
 }
 
 static void print_obstacle(const struct diagnosis *diagnosis)
@@ -42,17 +40,17 @@ static void print_obstacle(const struct diagnosis *diagnosis)
 }
 
 static bool is_unchanged(struct arena *arena, const struct diagnosis *diagnosis,
-                         const json_t *certificate)
+                         const struct certificate *certificate)
 {
     const struct description_changes changes =
-        description_compare(arena, json_object_get(certificate, "cluster"),
-                            json_own(arena, description_of(diagnosis->facts)));
+        description_compare(arena, certificate->description,
+                            (struct values){json_own(arena, description_of(diagnosis->facts))});
 
     print_texts("the cluster has CHANGED since it was tested:", changes.changed);
     print_texts("these facts of the cluster could NOT be read:", changes.unknown);
-    if (json_array_size(changes.unknown) > 0)
+    if (changes.unknown.count > 0)
         print_obstacle(diagnosis);
-    if (json_array_size(changes.changed) + json_array_size(changes.unknown) > 0)
+    if (changes.changed.count + changes.unknown.count > 0)
         return false;
     puts("the cluster is unchanged since it was tested");
     return true;
@@ -64,25 +62,23 @@ static enum status verify(struct arena *arena, const struct invocation *invocati
     const char *ca = invocation_option(invocation, "ca"), *session = NULL;
     bool compare = invocation_flag(invocation, "topology");
     struct topology *topology = NULL;
-    json_t *certificate = NULL;
+    struct certificate certificate;
 
     if (ca == NULL && !compare)
         return error_set(err, STATUS_USAGE,
                          "verify needs --ca FILE, or a topology that names the CA");
-    if (compare && (files_topology(arena, invocation, &topology, err) != STATUS_OK ||
-                    files_run_id(arena, "verify", &session, err) != STATUS_OK))
-        return err->code;
-    enum status status =
-        verification_run(arena, invocation_argument(invocation, 0),
-                         ca != NULL ? ca : topology->control.ca, time(NULL), &certificate, err);
-    if (status != STATUS_OK)
-        return status;
-    print_certificate(certificate);
+    if (compare) {
+        TRY(files_topology(arena, invocation, &topology, err));
+        TRY(files_run_id(arena, "verify", &session, err));
+    }
+    TRY(verification_run(arena, invocation_argument(invocation, 0),
+                         ca != NULL ? ca : topology->control.ca, time(NULL), &certificate, err));
+    print_certificate(&certificate);
     bool production = invocation_flag(invocation, "production");
     bool same =
         !compare ||
-        is_unchanged(arena, doctor_examine(arena, topology, session, production), certificate);
-    *ret_exit_code = verdict_exit_code(certificate);
+        is_unchanged(arena, doctor_examine(arena, topology, session, production), &certificate);
+    *ret_exit_code = certificate_exit_code(&certificate);
     if (!same && *ret_exit_code == EXIT_PASS)
         *ret_exit_code = EXIT_INCONCLUSIVE;
     return STATUS_OK;

@@ -173,11 +173,12 @@ static void undecide(struct entry *entry, enum entry_state state)
     entry->reason = "the cause";
 }
 
-static const json_t *expect(const struct entries *entries, int exit_code, const char *reason)
+static const json_t *expect(const struct entries *entries, const char *verdict, const char *reason)
 {
     const json_t *json = json_own(arena, verdict_json(arena, entries));
 
-    ck_assert_msg(verdict_exit_code(json) == exit_code, "%s", json_text(json, "reason", ""));
+    ck_assert_msg(strcmp(json_text(json, "verdict", ""), verdict) == 0, "%s",
+                  json_text(json, "reason", ""));
     expect_words(json_text(json, "reason", ""), reason);
     return json_array_get(json_object_get(json, "not_tested"), 0);
 }
@@ -186,13 +187,13 @@ START_TEST(an_untested_part_needs_without)
 {
     struct entries entries = complete();
 
-    ck_assert_ptr_null(expect(&entries, 0, "every part was tested"));
+    ck_assert_ptr_null(expect(&entries, "PASS", "every part was tested"));
     undecide(&entries.items[SWAP], ENTRY_UNSUPPORTED);
-    expect(&entries, 2, "not tested: swap");
+    expect(&entries, "INCOMPLETE", "not tested: swap");
     ck_assert_int_eq(parts_parse("oom", &entries.without, NULL), STATUS_OK);
-    expect(&entries, 2, "not tested: swap");
+    expect(&entries, "INCOMPLETE", "not tested: swap");
     ck_assert_int_eq(parts_parse("archive,swap", &entries.without, NULL), STATUS_OK);
-    const json_t *gap = expect(&entries, 0, "not tested: swap");
+    const json_t *gap = expect(&entries, "PASS", "not tested: swap");
     ck_assert_str_eq(json_text(gap, "reason", ""), "swap: the cause");
     ck_assert_int_eq(parts_parse("swap,", &entries.without, NULL), STATUS_USAGE);
 }
@@ -203,7 +204,7 @@ START_TEST(an_archive_without_a_restore_is_untested)
     struct entries entries = complete();
 
     entries.items[ARCHIVE].tested = TESTS_ARCHIVE;
-    expect(&entries, 2, "not tested: archive");
+    expect(&entries, "INCOMPLETE", "not tested: archive");
 }
 END_TEST
 
@@ -214,12 +215,13 @@ START_TEST(another_scenario_replaces_only_an_unsupported_one)
 
     *second = entries.items[NODE];
     undecide(second, ENTRY_UNSUPPORTED);
-    ck_assert_str_eq(json_text(expect(&entries, 0, "6 scenarios passed"), "kind", ""), "scenario");
+    ck_assert_str_eq(json_text(expect(&entries, "PASS", "6 scenarios passed"), "kind", ""),
+                     "scenario");
     second->state = ENTRY_INCONCLUSIVE;
-    expect(&entries, 2, "not tested: node-kill");
+    expect(&entries, "INCOMPLETE", "not tested: node-kill");
     second->aims = 0;
     second->name = "extra";
-    expect(&entries, 2, "not tested: extra");
+    expect(&entries, "INCOMPLETE", "not tested: extra");
 }
 END_TEST
 
@@ -229,12 +231,12 @@ START_TEST(a_failure_outranks_all)
 
     undecide(&entries.items[SWAP], ENTRY_UNSUPPORTED);
     entries.asynchronous = "the setting";
-    expect(&entries, 1, "asynchronous");
+    expect(&entries, "FAIL", "asynchronous");
     entries.asynchronous = NULL;
     entries.items[OOM].state = ENTRY_FAILED;
     entries.items[OOM].reason = "too slow";
     entries.without = ~0U;
-    expect(&entries, 1, "oom: too slow");
+    expect(&entries, "FAIL", "oom: too slow");
 }
 END_TEST
 
@@ -245,7 +247,7 @@ START_TEST(nothing_run_is_no_pass)
     EACH (entry, entries)
         undecide(entry, ENTRY_LEFT_OUT);
     entries.without = ~0U;
-    expect(&entries, 2, "no scenario was run");
+    expect(&entries, "INCOMPLETE", "no scenario was run");
 }
 END_TEST
 
@@ -262,23 +264,32 @@ START_TEST(changes_are_told_from_what_is_unknown)
         json_loads(
             "{\"nodes\": {\"n1\": {\"host\": null}, \"n10\": {\"host\": {\"kernel\": \"6.2\"}}}}",
             0, NULL));
-    const struct description_changes changes = description_compare(arena, before, now);
+    const struct description_changes changes =
+        description_compare(arena, (struct values){before}, (struct values){now});
 
-    ck_assert_str_eq(description_text(arena, changes.changed),
+    ck_assert_str_eq(description_list(arena, changes.changed),
                      "node n2 was removed; nodes.n10.host.kernel: 6.1 -> 6.2");
-    ck_assert_str_eq(description_text(arena, changes.unknown), "nodes.n1.host");
-    ck_assert_uint_eq(json_array_size(description_compare(arena, before, before).changed), 0);
+    ck_assert_str_eq(description_list(arena, changes.unknown), "nodes.n1.host");
+    ck_assert_uint_eq(
+        description_compare(arena, (struct values){before}, (struct values){before}).changed.count,
+        0);
 }
 END_TEST
 
 START_TEST(the_summary_has_no_control_characters)
 {
     OWNED_BUFFER struct buffer text = BUFFER(4096);
-    OWNED_JSON json_t *certificate =
-        json_pack("{s:s, s:[{s:s, s:s, s:s}]}", "reason", "a\x1b[2J", "scenarios", "name",
-                  "b\x1b[2J", "verdict", "fail", "reason", "c\x1b[2J");
+    const struct certified_scenario scenario = {
+        .name = "b\x1b[2J", .verdict = TEST_FAIL, .reason = "c\x1b[2J"};
+    const struct certificate certificate = {.verdict = CERTIFIED_FAIL,
+                                            .reason = "a\x1b[2J",
+                                            .started = "",
+                                            .expires = "",
+                                            .cluster.name = "",
+                                            .profile.name = "",
+                                            .scenarios = {1, &scenario}};
 
-    certificate_text(certificate, &text);
+    certificate_text(&certificate, &text);
     ck_assert_ptr_null(strchr(buffer_text(&text), '\x1b'));
     ck_assert_ptr_nonnull(strstr(buffer_text(&text), "c [2J"));
 }

@@ -5,11 +5,14 @@
 #include <stdlib.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/version.h"
 #include "lib/data/json.h"
+#include "orchestrator/certificate/certificate.h"
 #include "orchestrator/certificate/description.h"
 #include "orchestrator/certificate/render.h"
 #include "orchestrator/certificate/verification.h"
 #include "tests/support/commands.h"
+#include "tests/support/required_fields.h"
 #include "tests/support/runs/run_result.h"
 #include "tests/support/suite.h"
 
@@ -17,7 +20,7 @@ enum { JANUARY_2027 = 1798761600, APRIL_2027 = 1806537600 };
 
 static struct arena *arena;
 static char *directory;
-static json_t *certificate;
+static struct certificate certificate;
 static struct error err;
 
 static const char *inside(const char *name)
@@ -52,17 +55,94 @@ START_TEST(it_is_valid_until_it_expires)
 {
     OWNED_BUFFER struct buffer text = BUFFER(4096);
 
-    certificate_brief(certificate, &text);
+    certificate_brief(&certificate, &text);
     expect_words(buffer_text(&text), "INCOMPLETE  not tested: node-kill");
     ck_assert_int_eq(verify(APRIL_2027), STATUS_REFUSED);
     expect_words(err.message, "it expired on 2027-03-28");
 }
 END_TEST
 
+START_TEST(its_figures_are_shown)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(1 << 20);
+
+    certificate_text(&certificate, &text);
+    expect_words(buffer_text(&text), "2.641 s  0 commits");
+    certificate_html(&certificate, &text);
+    expect_words(buffer_text(&text), "<dd>0<dd>of 1157 acknowledged");
+    ck_assert_int_eq(certificate_exit_code(&certificate), 2);
+}
+END_TEST
+
+static json_t *saved_state(void)
+{
+    json_t *json = NULL;
+
+    ck_assert_int_eq(json_read_file(inside("certificate/state.json"), &json, NULL), STATUS_OK);
+    return json_own(arena, json);
+}
+
+START_TEST(its_state_loads_only_with_every_field)
+{
+    json_t *json = saved_state();
+    struct saved_state state;
+
+    for (const struct required_field *field =
+             required_fields(arena, saved_state_schema(), json, "", NULL);
+         field != NULL; field = field->next) {
+        OWNED_JSON json_t *value = json_incref(json_object_get(field->object, field->key));
+
+        for (int remove = 0; remove <= 1; remove++) {
+            required_field_spoil(field, remove);
+            ck_assert_int_eq(saved_state_load(arena, json, &state, &err), STATUS_INVALID);
+            expect_words(err.message, arena_printf(arena, "\"%s\" is", field->path));
+        }
+        json_object_set(field->object, field->key, value);
+    }
+    ck_assert_msg(saved_state_load(arena, json, &state, &err) == STATUS_OK, "%s", err.message);
+}
+END_TEST
+
+/* What is written today has all that the table requires, also for a scenario that did not run. */
+START_TEST(its_state_and_its_run_give_a_certificate_again)
+{
+    struct state state = {.arena = arena,
+                          .topology_sha256 = "",
+                          .profile_sha256 = "",
+                          .unfinished = json_own(arena, json_object())};
+    const struct certified_scenario *then = certificate.scenarios.items;
+    struct entry items[] = {{.name = then->name,
+                             .title = then->title,
+                             .directory = then->directory,
+                             .sha256 = then->sha256},
+                            {.name = "later", .title = "Later", .reason = "interrupted"}};
+    struct result *result = NULL;
+    struct certificate again;
+
+    ck_assert_int_eq(saved_state_load(arena, saved_state(), &state.saved, &err), STATUS_OK);
+    ck_assert_int_eq(
+        result_evaluate(arena, inside("certificate/runs/01-primary-kill"), &result, &err),
+        STATUS_OK);
+    entry_take(arena, &items[0], result);
+    ck_assert_msg(certificate_create(&state, &(struct profile){.name = "p", .title = "P"},
+                                     &(struct entries){.count = 2, .items = items},
+                                     &(struct signer){.name = "s", .ca_sha256 = ""}, &again,
+                                     &err) == STATUS_OK,
+                  "%s", err.message);
+    ck_assert_str_eq(again.ordeal, ordeal_version);
+    ck_assert(json_equal(again.description.json, certificate.description.json));
+    ck_assert_int_eq(again.scenarios.items[0].verdict, TEST_PASS);
+    ck_assert_int_eq(again.scenarios.items[0].acknowledged.value, then->acknowledged.value);
+    ck_assert_double_eq_tol(again.scenarios.items[0].rto->ms,
+                            in_ms(result->figures.availability.outage_ns), 0.001);
+    ck_assert_int_eq(again.scenarios.items[1].verdict, TEST_NOT_RUN);
+}
+END_TEST
+
 /* Merges `update`, JSON with single quotes, into the recorded cluster, and compares the two. */
 static void expect_changes(const char *update, const char *changed, const char *unknown)
 {
-    const json_t *recorded = json_object_get(certificate, "cluster");
+    const json_t *recorded = certificate.description.json;
     json_t *now = json_own(arena, json_deep_copy(recorded));
     char *text = arena_strdup(arena, update);
 
@@ -70,9 +150,10 @@ static void expect_changes(const char *update, const char *changed, const char *
         *at = '"';
     ck_assert_int_eq(json_object_update_recursive(now, json_own(arena, json_loads(text, 0, NULL))),
                      0);
-    const struct description_changes changes = description_compare(arena, recorded, now);
-    ck_assert_str_eq(description_text(arena, changes.changed), changed);
-    ck_assert_str_eq(description_text(arena, changes.unknown), unknown);
+    const struct description_changes changes =
+        description_compare(arena, certificate.description, (struct values){now});
+    ck_assert_str_eq(description_list(arena, changes.changed), changed);
+    ck_assert_str_eq(description_list(arena, changes.unknown), unknown);
 }
 
 START_TEST(what_a_later_release_adds_is_no_change)
@@ -105,10 +186,10 @@ START_TEST(its_topology_is_described_as_before)
                       STATUS_OK,
                   "%s", err.message);
     struct ha ha = {.topology = topology, .driver = ha_find(topology->ha.manager)};
-    const struct description_changes changes =
-        description_compare(arena, json_object_get(certificate, "cluster"),
-                            json_own(arena, description_of(facts_new(arena, &ha))));
-    ck_assert_str_eq(description_text(arena, changes.changed), "none");
+    const struct description_changes changes = description_compare(
+        arena, certificate.description,
+        (struct values){json_own(arena, description_of(facts_new(arena, &ha)))});
+    ck_assert_str_eq(description_list(arena, changes.changed), "none");
     ha.settings.values = json_own(arena, json_object());
     const json_t *without_slots = json_own(arena, description_of(facts_new(arena, &ha)));
     json_object_set_new(ha.settings.values, "permanent_slots", json_pack("[s]", "cdc"));
@@ -117,5 +198,6 @@ START_TEST(its_topology_is_described_as_before)
 END_TEST
 
 TEST_MAIN("released certificate", 120, setup, teardown, it_is_valid_until_it_expires,
-          what_a_later_release_adds_is_no_change, a_change_of_the_cluster_still_counts,
-          its_topology_is_described_as_before)
+          its_figures_are_shown, its_state_loads_only_with_every_field,
+          its_state_and_its_run_give_a_certificate_again, what_a_later_release_adds_is_no_change,
+          a_change_of_the_cluster_still_counts, its_topology_is_described_as_before)

@@ -11,10 +11,11 @@
 #include "lib/rpc/pem.h"
 #include "lib/rpc/pki_proxy.h"
 #include "orchestrator/certificate/certificate.h"
-#include "orchestrator/certificate/files.h"
+#include "orchestrator/certificate/documents.h"
 #include "orchestrator/certificate/render.h"
 #include "orchestrator/certificate/verification.h"
 #include "tests/support/pki.h"
+#include "tests/support/required_fields.h"
 #include "tests/support/runs/run_result.h"
 #include "tests/support/suite.h"
 
@@ -27,6 +28,8 @@ enum { FILES = sizeof files / sizeof files[0] };
 static struct arena *arena;
 static const char *directory;
 static struct error err;
+static struct signer orchestrator;
+static struct certificate issued;
 
 static const char *inside(const char *name)
 {
@@ -49,23 +52,58 @@ static struct tls_files files_of(const char *name)
         arena_strdup(arena, test_pki_path(arena_printf(arena, "%s.key", name)))};
 }
 
+/* A certificate with every member; $ stands for any text, and single quotes for double ones. */
+static const char example[] =
+    "{'schema': 'ordeal/certificate-1', 'ordeal': $, 'verdict': 'PASS', 'reason': $, 'started': $,"
+    " 'issued': $, 'expires': $, 'profile': {'name': $, 'title': $, 'sha256': $},"
+    " 'topology_sha256': $, 'promise': {'durability': 'quorum', 'failover_ms': 1}, 'archiver': $,"
+    " 'cluster': {'name': $, 'archiver': $, 'promise': {'durability': 'quorum', 'failover_ms': 1},"
+    "  'endpoint': {'hosts': [$], 'managed': true}, 'ha': {'manager': $, 'settings': {$: $}},"
+    "  'replication': {'system_identifier': $, 'mode': $}, 'nodes': {$: {'address': $, 'zone': $,"
+    "   'roles': ['database'], 'host': {}, 'postgresql': {$: $}}}},"
+    " 'at_start': {'primary': $, 'synchronous_standby_names': $, 'asynchronous': null},"
+    " 'parts': [{'name': $, 'title': $, 'verdict': 'pass', 'scenarios': [$]}],"
+    " 'not_tested': [{'kind': $, 'name': $, 'reason': $, 'accepted': true}],"
+    " 'scenarios': [{'name': $, 'title': $, 'verdict': 'pass', 'reason': $, 'directory': $,"
+    "  'sha256': $, 'run': $, 'started': $, 'acknowledged': 9, 'not_evaluated': [$],"
+    "  'warnings': [$], 'faults': [{'fault': $, 'node': $, 'took_effect': true, 'text': $}],"
+    "  'rto': {'ms': 1.5, 'resolution_ms': 1.5, 'limit_ms': 9, 'failover_ms': null,"
+    "   'outage': true, 'resumed': true}, 'rpo': {'transactions': 0, 'bytes': 0, 'ms': 0.0},"
+    "  'restore': {'took_ms': 1, 'unarchived': {'transactions': 1, 'bytes': 1, 'ms': 1.5}}}],"
+    " 'unfinished': {$: {'scenario': $, 'reason': $}}, 'warnings': [$], 'limitations': [$],"
+    " 'signer': {'name': $, 'ca_sha256': $}, 'files': {}}";
+
+static struct certificate example_with(const char *text)
+{
+    OWNED_BUFFER struct buffer json = BUFFER(1 << 16);
+    struct certificate certificate;
+
+    for (const char *at = example; *at != '\0'; at++) {
+        if (*at == '$')
+            buffer_printf(&json, "\"%s\"", text);
+        else
+            buffer_append(&json, *at == '\'' ? "\"" : at, 1);
+    }
+    ck_assert_msg(certificate_load(arena, json_own(arena, json_loads(buffer_text(&json), 0, NULL)),
+                                   &certificate, &err) == STATUS_OK,
+                  "%s", err.message);
+    return certificate;
+}
+
 static void issue_by(const struct signer *signer)
 {
-    OWNED_JSON json_t *certificate =
-        json_pack("{s:s, s:s}", "schema", CERTIFICATE_SCHEMA, "verdict", "PASS");
-
-    ck_assert_msg(certificate_issue(directory, certificate, signer, &err) == STATUS_OK, "%s",
+    issued = example_with("text");
+    ck_assert_msg(certificate_issue(directory, &issued, signer, &err) == STATUS_OK, "%s",
                   err.message);
 }
 
 static void issue(void)
 {
     const struct tls_files own = files_of("control");
-    struct signer signer;
 
-    ck_assert_msg(signer_create(arena, &own, time(NULL) + HOUR, &signer, &err) == STATUS_OK, "%s",
-                  err.message);
-    issue_by(&signer);
+    ck_assert_msg(signer_create(arena, &own, time(NULL) + HOUR, &orchestrator, &err) == STATUS_OK,
+                  "%s", err.message);
+    issue_by(&orchestrator);
 }
 
 static void setup(void)
@@ -86,7 +124,7 @@ static void teardown(void)
 
 static enum status verify(const char *ca, time_t now)
 {
-    json_t *certificate = NULL;
+    struct certificate certificate;
 
     return verification_run(arena, directory, test_pki_path(ca), now, &certificate, &err);
 }
@@ -141,6 +179,69 @@ START_TEST(an_added_file_is_refused)
     expect_refusal("runs/.hidden was added");
     append(inside("\033[2J\xff"), "");
     expect_refusal("?[2J? was added");
+}
+END_TEST
+
+static void overwrite(const char *name, const void *bytes, size_t length)
+{
+    OWNED_FILE FILE *file = fopen(inside(name), "w");
+
+    ck_assert(file != NULL && fwrite(bytes, 1, length, file) == length);
+}
+
+static void sign_again(void)
+{
+    OWNED_MEMORY char *text = json_document(issued.source);
+    unsigned char signature[SIGNATURE_BYTES];
+
+    ck_assert_int_eq(signer_sign(&orchestrator, text, strlen(text), signature, &err), STATUS_OK);
+    overwrite(CERTIFICATE_JSON, text, strlen(text));
+    overwrite(CERTIFICATE_SIGNATURE, signature, sizeof signature);
+}
+
+/* Spoils each required field of the object, and returns their number. */
+static size_t expect_required(const struct schema *schema, const json_t *object, const char *where)
+{
+    size_t count = 0;
+
+    for (const struct required_field *field =
+             required_fields(arena, schema, (json_t *) (uintptr_t) object, "", NULL);
+         field != NULL; field = field->next, count++) {
+        OWNED_JSON json_t *value = json_incref(json_object_get(field->object, field->key));
+
+        for (int remove = 0; remove <= 1; remove++) {
+            required_field_spoil(field, remove);
+            sign_again();
+            expect_refusal(where);
+            expect_words(err.message, arena_printf(arena, "%s\" is %s", field->path,
+                                                   remove ? "missing" : "not"));
+        }
+        json_object_set(field->object, field->key, value);
+    }
+    sign_again();
+    expect_valid();
+    return count;
+}
+
+START_TEST(a_signed_certificate_needs_every_required_field)
+{
+    const json_t *scenario = json_array_get(json_object_get(issued.source, "scenarios"), 0);
+    const json_t *node = values_in(issued.cluster.nodes, "text").json;
+
+    ck_assert_int_eq(certificate_exit_code(&issued), 0);
+    ck_assert_uint_gt(expect_required(certificate_schema(), issued.source, CERTIFICATE_JSON), 70);
+    ck_assert_uint_gt(expect_required(certified_run_schema(), scenario, "scenarios[0]"), 10);
+    ck_assert_uint_eq(expect_required(certified_node_schema(), node, "node text"), 3);
+    ck_assert_uint_eq(expect_required(certified_server_schema(), node, "node text"), 2);
+    ck_assert_uint_eq(expect_required(unfinished_run_schema(),
+                                      values_in(issued.unfinished, "text").json, ": text"),
+                      2);
+    json_object_set_new(json_object_get(issued.source, "files"), CERTIFICATE_HTML, json_null());
+    sign_again();
+    expect_refusal("certificate.html has no hash");
+    json_object_set_new(issued.source, "verdict", json_string("FINE"));
+    sign_again();
+    expect_refusal("\"verdict\" has the unknown value");
 }
 END_TEST
 
@@ -217,14 +318,10 @@ END_TEST
 START_TEST(markup_stays_text)
 {
     const char *b = "<b>";
-    OWNED_JSON json_t *certificate = json_pack(
-        "{s:s, s:{s:s, s:{s:{s:{s:s}}}}, s:[s], s:[{s:s, s:s, s:s, s:[{s:s}]}], s:[{s:s}]}",
-        "reason", b, "cluster", "name", b, "nodes", b, "postgresql", b, b, "warnings", b,
-        "scenarios", "name", b, "title", b, "directory", b, "faults", "text", b, "not_tested",
-        "reason", b);
+    const struct certificate certificate = example_with(b);
     OWNED_BUFFER struct buffer page = BUFFER(1 << 20);
 
-    certificate_html(certificate, &page);
+    certificate_html(&certificate, &page);
     ck_assert_ptr_null(strstr(buffer_text(&page), b));
     expect_words(buffer_text(&page), "Cluster &lt;b&gt;");
 }
@@ -232,5 +329,6 @@ END_TEST
 
 TEST_MAIN("verification", 120, setup, teardown, a_changed_file_is_refused,
           a_missing_file_or_a_link_is_refused, an_added_file_is_refused,
-          another_ca_and_a_later_date_are_refused, it_expires_with_the_orchestrator_at_the_latest,
-          an_agent_cannot_sign, an_earlier_pki_signs_and_openssl_agrees, markup_stays_text)
+          a_signed_certificate_needs_every_required_field, another_ca_and_a_later_date_are_refused,
+          it_expires_with_the_orchestrator_at_the_latest, an_agent_cannot_sign,
+          an_earlier_pki_signs_and_openssl_agrees, markup_stays_text)

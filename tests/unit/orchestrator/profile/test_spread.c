@@ -50,7 +50,7 @@ START_TEST(each_figure_has_a_line)
     OWNED_JSON json_t *spread = spread_json(arena, parts, RUNS);
     OWNED_BUFFER struct buffer text = BUFFER(1 << 16);
 
-    spread_text(spread, &text);
+    spread_text(arena, parts, RUNS, &text);
     ck_assert_str_eq(buffer_text(&text),
                      "failover time of 3 runs: min 700.0 ms, median 800.0 ms, p95 900.0 ms, max "
                      "900.0 ms\n"
@@ -84,8 +84,7 @@ START_TEST(runs_inside_their_window_are_counted)
         parts[i].predicted = true;
         parts[i].inside = i != 1;
     }
-    OWNED_JSON json_t *spread = spread_json(arena, parts, RUNS);
-    spread_text(spread, &text);
+    spread_text(arena, parts, RUNS, &text);
     ck_assert_ptr_nonnull(strstr(buffer_text(&text), "inside the predicted window: 2 of 3 runs\n"));
 }
 END_TEST

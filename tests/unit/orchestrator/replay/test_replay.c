@@ -250,7 +250,7 @@ static void record_run(void)
     json_array_append_new(events, json_pack("{s:i, s:s, s:s, s:s, s:o, s:I, s:{s:s, s:{s:i}, "
                                             "s:{s:s}, s:{s:s, s:s}, s:[{},{},{},{},{}]}}",
                                             "version", 1, "event", "run.start", "run", "R1",
-                                            "ordeal", ORDEAL_VERSION, "scenario", scenario, "seed",
+                                            "ordeal", ordeal_version, "scenario", scenario, "seed",
                                             (json_int_t) 7, "topology", "name", "test", "database",
                                             "version", 15, "promise", "durability", "quorum", "ha",
                                             "manager", "manual", "fence", "control", "nodes"));
@@ -326,6 +326,40 @@ START_TEST(nothing_is_left_open)
     replay_compare_scenario(&replay, scenario);
     OWNED_MEMORY char *differences = json_dumps(replay.differences, JSON_COMPACT);
     ck_assert_str_eq(differences, "[]");
+}
+END_TEST
+
+START_TEST(every_kind_of_step_is_pinned)
+{
+    json_t *file = NULL;
+
+    record_run();
+    json_t *steps =
+        json_object_get(json_object_get(json_array_get(events, 0), "scenario"), "method");
+    json_t *lot = json_array_get(steps, 0), *rest = json_array_get(steps, 1),
+           *cut = json_array_get(steps, 2);
+    json_object_del(lot, "fault");
+    json_object_set_new(lot, "power", json_string("on"));
+    json_object_del(rest, "pause");
+    json_object_set_new(rest, "switchover", json_object());
+    json_object_update_new(json_array_get(events, 2 + NODES),
+                           json_pack("{s:[s], s:{s:[s]}}", "targets", "n1", "params", "to", "n3"));
+    json_object_update_new(cut,
+                           json_pack("{s:b, s:i, s:{s:{s:s, s:s}}}", "until-failover", true,
+                                     "offset", 5, "with", "peers", "role", "dcs", "mode", "all"));
+    json_object_set_new(json_array_get(events, 3 + NODES), "relative", json_true());
+    load_record();
+    const char *path = arena_printf(arena, "%s/replay.yaml", folder);
+    ck_assert_int_eq(replay_check(&replay, NULL), STATUS_OK);
+    ck_assert_int_eq(replay_write(&replay, path, NULL), STATUS_OK);
+    ck_assert_int_eq(json_read_file(path, &file, NULL), STATUS_OK);
+    const struct values pins = values_in((struct values){json_own(arena, file)}, "method");
+    ck_assert_str_eq(values_text(values_at(pins, 0), "power"), "on");
+    ck_assert(values_lists(values_at(pins, 0), "target", "n4"));
+    ck_assert(values_lists(values_at(pins, 1), "switchover.to", "n3"));
+    ck_assert_str_eq(values_text(values_at(pins, 2), "for"), "until-failover");
+    ck_assert_str_eq(values_text(values_at(pins, 2), "after"), "lot + 5ms");
+    ck_assert_str_eq(values_text(values_at(pins, 2), "with.peers"), "dcs");
 }
 END_TEST
 
@@ -450,7 +484,8 @@ START_TEST(what_may_change_the_outcome_is_said)
     ck_assert_int_eq(replay_place(&replay, &state, false, &err), STATUS_OK);
     scenario = load(arena_printf(arena, "%s/s.yaml", folder));
     replay_compare_scenario(&replay, scenario);
-    expect_difference("the version of Ordeal was 0.0 and is now " ORDEAL_VERSION);
+    expect_difference(
+        arena_printf(arena, "the version of Ordeal was 0.0 and is now %s", ordeal_version));
     expect_difference("the promised durability was quorum and is now local");
     expect_difference("PostgreSQL was version 15 and is now 16");
     expect_difference("n2 was a synchronous standby, but n2 is not");
@@ -517,7 +552,7 @@ END_TEST
 
 TEST_MAIN("replay", 20, setup, teardown, every_shipped_scenario_reads_back_as_itself,
           every_key_reads_back, a_seed_gives_one_sequence_of_targets, nothing_is_left_open,
-          what_an_earlier_version_accepted_is_repeated, roles_are_followed_when_asked,
-          a_member_that_is_down_is_no_replay, what_cannot_be_repeated_is_refused,
-          what_may_change_the_outcome_is_said, schedules_are_compared_line_by_line,
-          nodes_that_are_named_otherwise_now_are_translated)
+          every_kind_of_step_is_pinned, what_an_earlier_version_accepted_is_repeated,
+          roles_are_followed_when_asked, a_member_that_is_down_is_no_replay,
+          what_cannot_be_repeated_is_refused, what_may_change_the_outcome_is_said,
+          schedules_are_compared_line_by_line, nodes_that_are_named_otherwise_now_are_translated)

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: MIT */
+/* The files in the directory of a certificate, and the structs of documents.def. */
+#ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_DOCUMENTS_H
+#define ORDEAL_ORCHESTRATOR_CERTIFICATE_DOCUMENTS_H
+
+#include "orchestrator/record/events.h"
+
+#define CERTIFICATE_SCHEMA "ordeal/certificate-1"
+
+#define CERTIFICATE_JSON "certificate.json"
+#define CERTIFICATE_SIGNATURE "certificate.sig"
+#define CERTIFICATE_HTML "certificate.html"
+#define CERTIFICATE_SIGNER "signer.crt"
+#define CERTIFICATE_STATE "state.json"
+#define CERTIFICATE_RUNS "runs"
+#define CERTIFICATE_UNFINISHED "unfinished"
+
+#define DOCUMENT(name, ...) OBJECT(name, json_t *source; __VA_ARGS__)
+#define SCHEMA_FILE "orchestrator/certificate/documents.def"
+#include "lib/schema/schema_structs.def"
+#undef DOCUMENT
+
+/* Iterates over the names in a map. */
+#define EACH_KEY(key, map) for (const char *key = NULL; (key = values_next_key(map, key)) != NULL;)
+
+/* The error names the first member that is missing or mistyped. The arena keeps `json`. */
+MUST_CHECK enum status certificate_load(struct arena *arena, json_t *json,
+                                        struct certificate *ret_certificate, struct error *err);
+MUST_CHECK enum status saved_state_load(struct arena *arena, const json_t *json,
+                                        struct saved_state *ret_state, struct error *err);
+int certificate_exit_code(const struct certificate *certificate);
+
+#endif
