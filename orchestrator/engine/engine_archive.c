@@ -5,6 +5,7 @@
  */
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "lib/base/owned.h"
@@ -19,16 +20,25 @@
 
 enum { LIST_MS = 30000, BACKLOG_MS = 10000, CLEAN_MS = 20000 };
 enum { RESTORE_END_MS = 10000 /* to stop the restored server */ };
+enum { RESTORE_CHECKS = 4 /* write, amcheck, backup and checksums */ };
 enum { BACKUP_MS = 10 * 60000, RESTORE_MS = 30 * 60000 };
 
-static const json_t *params_of(const struct engine *engine, const char *check)
+static struct values params_of(const struct engine *engine, const char *check)
 {
-    return json_object_get(engine->scenario->checks, check);
+    return values_in((struct values){engine->scenario->checks}, check);
 }
 
 static bool names(const struct engine *engine, const char *check)
 {
-    return params_of(engine, check) != NULL;
+    return values_has((struct values){engine->scenario->checks}, check);
+}
+
+/* False without the check `restore`. */
+static bool restore_has(const struct engine *engine, const char *param, const char *value)
+{
+    const char *given = values_text(params_of(engine, "restore"), param);
+
+    return given != NULL && strcmp(given, value) == 0;
 }
 
 static bool is_asked(const struct engine *engine)
@@ -56,12 +66,14 @@ static int64_t removal_ms(const struct engine *engine)
     return CLEAN_MS + engine->data_mib;
 }
 
+uint64_t archive_segment_bytes(const struct ha_member *primary)
+{
+    return (uint64_t) MAX(primary->answer.segment_bytes, WAL_SEGMENT_LEAST);
+}
+
 void archive_name_at(const struct ha_member *primary, uint64_t lsn, char name[WAL_NAME_SIZE])
 {
-    int64_t bytes = json_number(primary->state, "segment_bytes", 0);
-
-    wal_name(primary->timeline, lsn,
-             (uint64_t) (bytes < WAL_SEGMENT_LEAST ? WAL_SEGMENT_LEAST : bytes), name);
+    wal_name(primary->timeline, lsn, archive_segment_bytes(primary), name);
 }
 
 const struct topology_node *archive_reader(const struct engine *engine)
@@ -90,25 +102,27 @@ void archive_announce(struct engine *engine, const char *what, const char *node,
                         units_duration_text(within_ms, duration, sizeof duration));
 }
 
-enum status archive_ask(struct engine *engine, const char *node, json_t *argv, int64_t timeout_ms,
-                        json_t **ret_result, struct error *err)
+enum status archive_ask(struct engine *engine, struct arena *arena, const char *node, json_t *argv,
+                        int64_t timeout_ms, const char **ret_text, struct error *err)
 {
+    const struct archive_ask_reply *reply = NULL;
     json_t *params = json_pack("{s:s, s:I, s:o}", "run", engine->run, "timeout_ms",
                                (json_int_t) timeout_ms, "argv", argv);
 
-    return cluster_call(engine->cluster, node, "archive.ask", params,
-                        timeout_ms + ARCHIVE_ANSWER_MS, ret_result, err);
+    TRY(CLUSTER_CALL(arena, engine->cluster, node, archive_ask, params,
+                     timeout_ms + ARCHIVE_ANSWER_MS, &reply, err));
+    *ret_text = reply->text;
+    return STATUS_OK;
 }
 
 void archive_clean(struct engine *engine, const char *node, const char *folder)
 {
-    OWNED_JSON json_t *result = NULL;
     struct error error = {0};
 
     if (cluster_call(engine->cluster, node, "archive.clean",
                      json_pack("{s:s, s:s, s:I}", "run", engine->run, "folder", folder,
                                "timeout_ms", (json_int_t) removal_ms(engine)),
-                     removal_ms(engine) + ARCHIVE_ANSWER_MS, &result, &error) != STATUS_OK)
+                     removal_ms(engine) + ARCHIVE_ANSWER_MS, NULL, &error) != STATUS_OK)
         journal_note(engine->journal, "could not remove %s on %s: %s", folder, node, error.message);
 }
 
@@ -117,17 +131,15 @@ void archive_clean(struct engine *engine, const char *node, const char *folder)
 static enum status ask_backups(struct engine *engine, const struct archiver *archiver,
                                json_t *backups, struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     const struct archive_use use = archiver_use(engine->topology);
-    const char *node = archive_reader(engine)->name;
-    OWNED_JSON json_t *result = NULL;
-    int64_t within_ms = backup_ms(engine) < LIST_MS ? backup_ms(engine) : LIST_MS;
+    const char *node = archive_reader(engine)->name, *text = NULL;
+    int64_t within_ms = MIN(backup_ms(engine), LIST_MS);
 
     archive_announce(engine, "listing base backups on", node, within_ms);
-    enum status status =
-        archive_ask(engine, node, archiver_argv(archiver->list, &use), within_ms, &result, err);
-    if (status == STATUS_OK)
-        status = backup_list_read(archiver, json_text(result, "text", ""), backups, err);
-    return status;
+    TRY(archive_ask(engine, arena, node, archiver_argv(archiver->list, &use), within_ms, &text,
+                    err));
+    return backup_list_read(archiver, text, backups, err);
 }
 
 /* Before this run adds one of its own; the caller owns them. NULL: nobody knows. */
@@ -150,30 +162,30 @@ static json_t *list_backups(struct engine *engine, const struct archiver *archiv
 static void journal_version(struct engine *engine, const struct archiver *archiver)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *result = NULL;
     const struct archive_use use = archiver_use(engine->topology);
-    enum status status =
-        archive_ask(engine, archive_reader(engine)->name, archiver_argv(archiver->version, &use),
-                    LIST_MS, &result, NULL);
-    const char *said = status == STATUS_OK ? json_text(result, "text", "") : "";
+    const char *said = NULL;
 
+    if (archive_ask(engine, arena, archive_reader(engine)->name,
+                    archiver_argv(archiver->version, &use), LIST_MS, &said, NULL) != STATUS_OK)
+        said = "";
     journal_event(engine->journal, EVENT_archiver,
                   json_pack("{s:s, s:s, s:s*}", "name", archiver->name, "version",
                             archiver_version(arena, said), "files",
                             engine->topology->archive.files));
 }
 
-static bool restores_from(const struct engine *engine, const char *backup)
+/* A member of the newest backup (rank 1) or an older one; NULL if there are not so many. */
+static const char *backup_text(const json_t *backups, size_t rank, const char *key)
 {
-    return strcmp(json_text(params_of(engine, "restore"), "from", "own"), backup) == 0;
+    return values_text((struct values){archiver_newest(backups, rank)}, key);
 }
 
 /* Backups from before the run that its checks ask for: from where they look, and restore. */
 static enum status take_earlier(struct engine *engine, const json_t *backups,
                                 char first[WAL_NAME_SIZE], struct error *err)
 {
-    size_t looked = (size_t) json_number(params_of(engine, "archive"), "earlier", 0);
-    size_t wanted = looked == 0 && restores_from(engine, "earlier") ? 1 : looked;
+    size_t looked = (size_t) values_int(params_of(engine, "archive"), "earlier").value;
+    size_t wanted = looked == 0 && restore_has(engine, "from", "earlier") ? 1 : looked;
 
     if (wanted == 0)
         return STATUS_OK;
@@ -188,13 +200,13 @@ static enum status take_earlier(struct engine *engine, const json_t *backups,
         return STATUS_NOT_FOUND;
     }
     snprintf(engine->archive.oldest, sizeof engine->archive.oldest, "%s",
-             json_text(archiver_newest(backups, wanted), "name", ""));
-    if (restores_from(engine, "earlier"))
+             backup_text(backups, wanted, "name"));
+    if (restore_has(engine, "from", "earlier"))
         snprintf(engine->archive.backup, sizeof engine->archive.backup, "%s",
-                 json_text(archiver_newest(backups, 1), "name", ""));
+                 backup_text(backups, 1, "name"));
     if (looked == 0)
         return STATUS_OK;
-    const char *begin = json_text(archiver_newest(backups, looked), "first", "");
+    const char *begin = backup_text(backups, looked, "first");
     if (strlen(begin) != WAL_NAME_SIZE - 1)
         return error_set(err, STATUS_PROTOCOL,
                          "the archiver does not report the first WAL segment of its backups");
@@ -205,7 +217,7 @@ static enum status take_earlier(struct engine *engine, const json_t *backups,
 static bool is_among(const json_t *backups, const char *name)
 {
     for (size_t i = 0; i < json_array_size(backups); i++)
-        if (strcmp(json_text(json_array_get(backups, i), "name", ""), name) == 0)
+        if (strcmp(values_text(values_at((struct values){backups}, i), "name"), name) == 0)
             return true;
     return false;
 }
@@ -218,11 +230,9 @@ static enum status keep_name(struct engine *engine, const struct archiver *archi
                              const json_t *earlier, struct error *err)
 {
     OWNED_JSON json_t *backups = json_array();
-    enum status status = ask_backups(engine, archiver, backups, err);
-    const char *name = json_text(archiver_newest(backups, 1), "name", NULL);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(ask_backups(engine, archiver, backups, err));
+    const char *name = backup_text(backups, 1, "name");
     if (name == NULL || is_among(earlier, name))
         return error_set(err, STATUS_FAILED,
                          "%s reported a successful base backup, but lists no new complete backup",
@@ -235,11 +245,9 @@ static enum status back_up(struct engine *engine, const struct archiver *archive
                            const struct ha_member *primary, const json_t *earlier,
                            const char first[WAL_NAME_SIZE], struct error *err)
 {
-    const struct topology *topology = engine->topology;
-    const struct archive_use use = archiver_use(topology);
+    const struct archive_use use = archiver_use(engine->topology);
     const char *node = primary->node->name;
-    const char *timeout_s =
-        json_text(json_object_get(primary->state, "settings"), "archive_timeout", NULL);
+    const char *timeout_s = primary->answer.settings.archive_timeout;
     json_t *result = NULL;
     json_t *params = json_pack("{s:s, s:I, s:i, s:o}", "run", engine->run, "timeout_ms",
                                (json_int_t) backup_ms(engine), "busy", archiver->busy, "argv",
@@ -250,7 +258,7 @@ static enum status back_up(struct engine *engine, const struct archiver *archive
                                       backup_ms(engine) + ARCHIVE_ANSWER_MS, &result, err);
     if (status == STATUS_FAILED && archiver->advise != NULL)
         archiver->advise(err);
-    if (status == STATUS_OK && names(engine, "restore") && restores_from(engine, "own"))
+    if (status == STATUS_OK && restore_has(engine, "from", "own"))
         status = keep_name(engine, archiver, earlier, err);
     if (status == STATUS_OK) { /* without a backup there is nothing to look at in the end */
         json_object_set_new(result, "first", json_string(first));
@@ -277,17 +285,15 @@ enum status archive_begin(struct engine *engine, struct error *err)
     OWNED_JSON json_t *earlier = list_backups(engine, archiver);
     if (!is_asked(engine))
         return STATUS_OK;
-    enum status status = engine_members(engine, arena, &state, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(engine_members(engine, arena, &state, err));
     const struct ha_member *primary = ha_primary(&state);
     if (primary == NULL)
         return error_set(err, STATUS_FAILED, "there is no single primary to back up");
     archive_name_at(primary, primary->lsn, first);
-    status = take_earlier(engine, earlier, first, err);
-    if (status == STATUS_OK)
-        status = back_up(engine, archiver, primary, earlier, first, err);
-    return status == STATUS_OK ? STATUS_OK : error_context(err, "no fault was injected");
+    if (take_earlier(engine, earlier, first, err) != STATUS_OK ||
+        back_up(engine, archiver, primary, earlier, first, err) != STATUS_OK)
+        return error_context(err, "no fault was injected");
+    return STATUS_OK;
 }
 
 /* ---- during ---- */
@@ -305,36 +311,18 @@ void archive_look(struct engine *engine, const struct ha_state *state, size_t fa
         return;
     point->faults = faults;
     point->timeline = primary->timeline;
-    snprintf(point->lsn, sizeof point->lsn, "%s", json_text(primary->state, "lsn", ""));
-    snprintf(point->time, sizeof point->time, "%s", json_text(primary->state, "time", ""));
+    point->lsn = primary->server.lsn;
+    snprintf(point->time, sizeof point->time, "%s", primary->answer.time);
 }
 
 /* ---- after ---- */
 
-static const char *restored_to(const struct engine *engine)
+/* Of a primary that was cut off and replaced, only what lies before the fork can be restored. */
+static uint64_t reachable(const struct engine_archive *point, const struct ha_member *primary)
 {
-    return json_text(params_of(engine, "restore"), "at", "end");
-}
-
-static bool to_the_end(const struct engine *engine)
-{
-    return strcmp(restored_to(engine), "end") == 0;
-}
-
-/* Of a primary that was cut off and replaced, only what lies before the fork can be gone back to.
- */
-static const char *reachable(const struct engine_archive *point, const struct ha_member *primary)
-{
-    const json_t *entry;
-    size_t i;
-
-    json_array_foreach(json_object_get(primary->state, "history"), i, entry)
-    {
-        const char *end = json_text(entry, "lsn", "");
-        if (json_number(entry, "timeline", 0) == point->timeline &&
-            pg_lsn_parse(end) < pg_lsn_parse(point->lsn))
-            return end;
-    }
+    EACH (earlier, primary->server.history)
+        if (earlier->timeline == point->timeline && earlier->lsn < point->lsn)
+            return earlier->lsn;
     return point->lsn;
 }
 
@@ -343,18 +331,19 @@ static enum status find_target(const struct engine *engine, const struct ha_memb
                                json_t **ret_target, struct error *err)
 {
     const struct engine_archive *point = &engine->archive;
+    char at[PG_LSN_TEXT_SIZE];
 
     *ret_target = NULL;
-    if (to_the_end(engine))
+    if (restore_has(engine, "at", "end"))
         return STATUS_OK;
-    if (point->lsn[0] == '\0' || point->time[0] == '\0')
+    if (point->time[0] == '\0')
         return error_set(
             err, STATUS_NOT_FOUND,
             "no primary was seen after the last fault started, so there is no recovery target");
     /* "at": what the end is held against. By its time, the server stops before the first commit
        that is later; its clock was read after its position. */
-    const char *at = reachable(point, primary);
-    *ret_target = strcmp(restored_to(engine), "time") == 0
+    pg_lsn_text(reachable(point, primary), at);
+    *ret_target = restore_has(engine, "at", "time")
                       ? json_pack("{s:s, s:s}", "time", point->time, "at", at)
                       : json_pack("{s:s, s:s}", "lsn", at, "at", at);
     return STATUS_OK;
@@ -366,17 +355,17 @@ static enum status find_target(const struct engine *engine, const struct ha_memb
  */
 static json_t *server_before(struct engine *engine, const struct ha_member *primary)
 {
-    uint64_t bytes = (uint64_t) json_number(primary->state, "segment_bytes", WAL_SEGMENT_LEAST);
+    uint64_t bytes = archive_segment_bytes(primary);
     uint64_t archived = primary->lsn - primary->lsn % bytes, waiting;
     uint32_t timeline;
     char lsn[PG_LSN_TEXT_SIZE], archived_lsn[PG_LSN_TEXT_SIZE];
-    OWNED_JSON json_t *backlog = NULL;
+    const struct archive_backlog_reply *backlog = NULL;
     enum status status =
-        cluster_call(engine->cluster, primary->node->name, "archive.backlog",
+        CLUSTER_CALL(engine->arena, engine->cluster, primary->node->name, archive_backlog,
                      json_pack("{s:s, s:i}", "run", engine->run, "timeout_ms", (int) BACKLOG_MS),
                      BACKLOG_MS + ARCHIVE_ANSWER_MS, &backlog, NULL);
 
-    if (wal_name_parse(json_text(backlog, "oldest", ""), bytes, &timeline, &waiting) &&
+    if (status == STATUS_OK && wal_name_parse(backlog->oldest, bytes, &timeline, &waiting) &&
         waiting < archived)
         archived = waiting;
     pg_lsn_text(primary->lsn, lsn);
@@ -393,65 +382,76 @@ static bool met_partial_file(enum status status, const struct error *error)
     return status == STATUS_FAILED && strstr(error->message, "has wrong size") != NULL;
 }
 
-static enum status ask_reader(void *argument, json_t *argv, json_t **ret_result, struct error *err)
+static enum status ask_reader(void *argument, struct arena *arena, json_t *argv,
+                              const char **ret_text, struct error *err)
 {
     struct engine *engine = argument;
 
-    return archive_ask(engine, archive_reader(engine)->name, argv, archive_restore_ms(engine),
-                       ret_result, err);
+    return archive_ask(engine, arena, archive_reader(engine)->name, argv,
+                       archive_restore_ms(engine), ret_text, err);
 }
 
-/* All but `places`. */
-static json_t *restore_params(const struct engine *engine, const struct archive_use *use,
-                              json_t *target, int64_t timeout_ms)
+enum status archive_check_restored(const struct archive_restore_reply *reply, bool examined,
+                                   bool slowed, struct error *err)
 {
-    const struct topology *topology = engine->topology;
-    const json_t *check = params_of(engine, "restore");
-    json_t *params = archiver_restore(topology, use);
+    const char *missing = reply->file == NULL && reply->tokens.known           ? "file"
+                          : reply->file != NULL && !reply->tokens.known        ? "tokens"
+                          : examined && reply->examined.count < RESTORE_CHECKS ? "examined"
+                          : slowed && !reply->slowed_bytes.known               ? "slowed_bytes"
+                                                                               : NULL;
 
-    json_object_update_new(params, json_pack("{s:s, s:I, s:I, s:b, s:O*, s:O*}", "run", engine->run,
+    if (missing != NULL)
+        return error_set(err, STATUS_PROTOCOL, "archive.restore: invalid reply: \"%s\" is missing",
+                         missing);
+    return STATUS_OK;
+}
+
+static enum status ask_restore(struct engine *engine, const struct archive_use *use, json_t *target,
+                               const struct archive_restore_reply **ret_reply, struct error *err)
+{
+    int64_t timeout_ms = archive_restore_ms(engine) + RESTORE_END_MS + removal_ms(engine);
+    bool examine = values_is_true(params_of(engine, "restore"), "examine");
+    struct opt_int rate = values_int(params_of(engine, "restore"), "rate");
+    OWNED_JSON json_t *params = archiver_restore(engine->topology, use);
+
+    json_object_update_new(params, json_pack("{s:s, s:I, s:I, s:b, s:O*, s:o*}", "run", engine->run,
                                              "within_ms", (json_int_t) archive_restore_ms(engine),
                                              "timeout_ms", (json_int_t) timeout_ms, "examine",
-                                             json_flag(check, "examine", true), "target", target,
-                                             "rate", json_object_get(check, "rate")));
-    return params;
+                                             examine, "target", target, "rate",
+                                             rate.known ? json_integer(rate.value) : NULL));
+    TRY(archiver_fetch_aside(use, &(struct archiver_asker){ask_reader, engine}, params, err));
+    TRY(CLUSTER_CALL(engine->arena, engine->cluster, archive_reader(engine)->name, archive_restore,
+                     json_incref(params), timeout_ms + ARCHIVE_ANSWER_MS, ret_reply, err));
+    return archive_check_restored(*ret_reply, examine, rate.known, err);
 }
 
 /* False, and nothing is journaled, if `may_repeat` and it may have overtaken the archiver. */
 static bool try_restore(struct engine *engine, const struct ha_member *primary, bool may_repeat)
 {
-    const struct topology *topology = engine->topology;
-    const struct topology_node *node = archive_reader(engine);
-    OWNED_ARENA struct arena *arena = arena_new();
+    const char *node = archive_reader(engine)->name;
+    const struct archive_restore_reply *reply = NULL;
     struct error error = {0};
-    json_t *result = NULL;
-    int64_t timeout_ms = archive_restore_ms(engine) + RESTORE_END_MS + removal_ms(engine);
     OWNED_JSON json_t *target = NULL, *server = server_before(engine, primary);
-    const struct archive_use use = archiver_use_aside(arena, topology, engine->archive.backup);
+    const struct archive_use use =
+        archiver_use_aside(engine->arena, engine->topology, engine->archive.backup);
     enum status status = find_target(engine, primary, &target, &error);
 
-    archive_announce(engine, "restoring a backup on", node->name, archive_restore_ms(engine));
-    OWNED_JSON json_t *params = restore_params(engine, &use, target, timeout_ms);
+    archive_announce(engine, "restoring a backup on", node, archive_restore_ms(engine));
     if (status == STATUS_OK)
-        status = archiver_fetch_aside(&use, &(struct archiver_asker){ask_reader, engine}, params,
-                                      &error);
-    if (status == STATUS_OK)
-        status = cluster_call(engine->cluster, node->name, "archive.restore", json_incref(params),
-                              timeout_ms + ARCHIVE_ANSWER_MS, &result, &error);
+        status = ask_restore(engine, &use, target, &reply, &error);
     if (status != STATUS_OK)
-        archive_clean(engine, node->name, use.data);
+        archive_clean(engine, node, use.data);
     if (may_repeat && met_partial_file(status, &error))
         return false;
     /* STATUS_FAILED would say that the restore failed, not the copy of its result */
-    if (status == STATUS_OK && json_object_get(result, "file") != NULL &&
-        collect_file(engine, node->name, json_text(result, "file", ""), "ledger", &error) !=
-            STATUS_OK)
+    if (status == STATUS_OK && reply->file != NULL &&
+        collect_file(engine, node, reply->file, "ledger", &error) != STATUS_OK)
         status = error.code = STATUS_UNREACHABLE;
-    if (status == STATUS_OK)
-        json_object_update(result, server);
-    if (status == STATUS_OK && target != NULL)
+    json_t *result = status == STATUS_OK ? values_json(reply->source) : json_object();
+    json_object_update(result, server);
+    if (target != NULL)
         json_object_set(result, "target", target);
-    archive_journal(engine, EVENT_restore, node->name, status, result, &error);
+    archive_journal(engine, EVENT_restore, node, status, result, &error);
     return true;
 }
 
@@ -493,7 +493,7 @@ void archive_collect(struct engine *engine, const struct ha_member *primary)
     const struct archiver *archiver = archiver_find(engine->topology->archive.tool);
     if (has_expired(engine, archiver))
         return;
-    bool to_a_point = names(engine, "restore") && !to_the_end(engine);
+    bool to_a_point = names(engine, "restore") && !restore_has(engine, "at", "end");
     /* To its end: as it is at that moment. What the archive lacks then is what a disaster costs. */
     if (names(engine, "restore") && !to_a_point)
         restore(engine, primary);

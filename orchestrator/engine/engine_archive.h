@@ -21,7 +21,8 @@ struct engine_archive {
     char first[WAL_NAME_SIZE]; /* segment from which the wanted backups need all; "": none */
     /* Where a primary stood, and its clock, when it was first seen after the last fault began. */
     size_t faults; /* that had begun by then */
-    char lsn[PG_LSN_TEXT_SIZE], time[40];
+    uint64_t lsn;
+    char time[40]; /* "": none was seen */
     uint32_t timeline;
     char backup[128]; /* the one to restore; "": the latest */
     char oldest[128]; /* of those from before the run that are wanted; "": none is */

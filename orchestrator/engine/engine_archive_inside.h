@@ -13,15 +13,20 @@ enum { ARCHIVE_ANSWER_MS = 5000 /* beside what the agent itself is given */ };
 const struct topology_node *archive_reader(const struct engine *engine);
 /* restore-within, or its default for the size of the data. */
 int64_t archive_restore_ms(const struct engine *engine);
+uint64_t archive_segment_bytes(const struct ha_member *primary);
 /* The segment in which the primary has that position. */
 void archive_name_at(const struct ha_member *primary, uint64_t lsn, char name[WAL_NAME_SIZE]);
-/* What the archiver on that node prints when it is called so; json_decref() it. */
-MUST_CHECK enum status archive_ask(struct engine *engine, const char *node, json_t *argv,
-                                   int64_t timeout_ms, json_t **ret_result, struct error *err);
+/* What the archiver on that node prints when it is called so. Takes `argv`. */
+MUST_CHECK enum status archive_ask(struct engine *engine, struct arena *arena, const char *node,
+                                   json_t *argv, int64_t timeout_ms, const char **ret_text,
+                                   struct error *err);
 /* A job that was killed at its deadline, or whose node was too slow, has left its folder there. */
 void archive_clean(struct engine *engine, const char *node, const char *folder);
 /* Whoever watches sees what is waited for, and for how long at most: "a restore on c1". */
 void archive_announce(struct engine *engine, const char *what, const char *node, int64_t within_ms);
+/* The reply with which a restore succeeded must have all that was asked for. */
+MUST_CHECK enum status archive_check_restored(const struct archive_restore_reply *reply,
+                                              bool examined, bool slowed, struct error *err);
 /* An event with what came of something on a node. Takes the result. */
 void archive_journal(struct engine *engine, enum event_kind event, const char *node,
                      enum status status, json_t *result, const struct error *error);

@@ -4,10 +4,10 @@
  * what it thinks of them.
  */
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/pg/pg.h"
 #include "orchestrator/engine/engine_archive_inside.h"
 #include "orchestrator/engine/engine_state.h"
@@ -38,33 +38,30 @@ struct range {
  */
 static uint64_t finish_segment(struct engine *engine, const struct ha_member *primary)
 {
-    OWNED_JSON json_t *result = NULL;
+    const struct archive_switch_reply *reply = NULL;
 
-    if (cluster_call(engine->cluster, primary->node->name, "archive.switch",
+    if (CLUSTER_CALL(engine->arena, engine->cluster, primary->node->name, archive_switch,
                      json_pack("{s:s, s:i}", "run", engine->run, "timeout_ms", (int) SWITCH_MS),
-                     SWITCH_MS + ARCHIVE_ANSWER_MS, &result, NULL) != STATUS_OK)
+                     SWITCH_MS + ARCHIVE_ANSWER_MS, &reply, NULL) != STATUS_OK)
         return 0;
-    return pg_lsn_parse(json_text(result, "lsn", ""));
+    return reply->lsn;
 }
 
 /* What never comes must leave the time to read the others. */
 static int64_t drain_ms(const struct engine *engine)
 {
-    int64_t half_ms = archive_restore_ms(engine) / 2;
-
-    return half_ms < DRAIN_MS ? half_ms : DRAIN_MS;
+    return MIN(archive_restore_ms(engine) / 2, DRAIN_MS);
 }
 
 int64_t archive_await(struct engine *engine, const struct ha_member *primary, const char *last)
 {
-    OWNED_JSON json_t *result = NULL;
     int64_t begun_ns = clock_boot_ns(), timeout_ms = drain_ms(engine) + SWITCH_MS;
     json_t *params =
         json_pack("{s:s, s:s, s:I, s:I}", "run", engine->run, "last", last, "wait_ms",
                   (json_int_t) drain_ms(engine), "timeout_ms", (json_int_t) timeout_ms);
 
     if (cluster_call(engine->cluster, primary->node->name, "archive.backlog", params,
-                     timeout_ms + ARCHIVE_ANSWER_MS, &result, NULL) != STATUS_OK)
+                     timeout_ms + ARCHIVE_ANSWER_MS, NULL, NULL) != STATUS_OK)
         return 0;
     return (clock_boot_ns() - begun_ns) / NS_PER_MS;
 }
@@ -72,42 +69,49 @@ int64_t archive_await(struct engine *engine, const struct ha_member *primary, co
 /* The server's own copies, as far as it still has them: NULL where it does not answer. */
 static json_t *sums_of(struct engine *engine, const struct range *range)
 {
-    OWNED_JSON json_t *result = NULL;
+    const struct archive_wal_reply *reply = NULL;
     json_t *params =
         json_pack("{s:s, s:I, s:I, s:s, s:s}", "run", engine->run, "timeout_ms",
                   (json_int_t) range->within_ms, "segment_bytes", (json_int_t) range->segment_bytes,
                   "first", range->first, "last", range->last);
 
-    if (cluster_call(engine->cluster, range->primary->node->name, "archive.wal", params,
-                     range->within_ms + ARCHIVE_ANSWER_MS, &result, NULL) != STATUS_OK)
+    if (CLUSTER_CALL(engine->arena, engine->cluster, range->primary->node->name, archive_wal,
+                     params, range->within_ms + ARCHIVE_ANSWER_MS, &reply, NULL) != STATUS_OK)
         return NULL;
-    return json_incref(json_object_get(result, "segments"));
+    return values_json(reply->segments);
 }
 
 /* ---- two ways to its content ---- */
 
+/* Whose copy of a segment that ends there counts: the newest timeline that had begun before. */
+static uint32_t timeline_at(const struct ha_member *primary, uint64_t end_lsn)
+{
+    EACH (earlier, primary->server.history)
+        if (end_lsn <= earlier->lsn)
+            return (uint32_t) earlier->timeline;
+    return primary->timeline;
+}
+
 static json_t *names_of(const struct range *range)
 {
-    const json_t *history = json_object_get(range->primary->state, "history"), *entry;
+    const struct ha_member *primary = range->primary;
+    const struct server_timeline *history = primary->server.history.items;
     uint64_t bytes = (uint64_t) range->segment_bytes, first = 0, last = 0;
     uint32_t timeline;
     json_t *names = json_array();
-    size_t i;
 
     if (!wal_name_parse(range->first, bytes, &timeline, &first) ||
         !wal_name_parse(range->last, bytes, &timeline, &last))
         return names;
     for (uint64_t lsn = first; lsn <= last; lsn += bytes) {
         char name[WAL_NAME_SIZE];
-        wal_name(wal_timeline_at(history, range->primary->timeline, lsn + bytes), lsn, bytes, name);
+        wal_name(timeline_at(primary, lsn + bytes), lsn, bytes, name);
         json_array_append_new(names, json_string(name));
     }
-    json_array_foreach(history, i, entry)
-    {
-        const json_t *next = json_array_get(history, i + 1);
-        int64_t of = next != NULL ? json_number(next, "timeline", 0) : range->primary->timeline;
-        if (pg_lsn_parse(json_text(entry, "lsn", "")) >= first)
-            json_array_append_new(names, json_sprintf("%08X.history", (unsigned) of));
+    for (size_t i = 0, count = primary->server.history.count; i < count; i++) {
+        int64_t next = i + 1 < count ? history[i + 1].timeline : primary->timeline;
+        if (history[i].lsn >= first)
+            json_array_append_new(names, json_sprintf("%08X.history", (unsigned) next));
     }
     return names;
 }
@@ -127,37 +131,34 @@ struct reading {
     const char *node;
     enum status status;
     struct error error;
-    json_t *result; /* NULL unless it succeeded */
+    struct archive_scan_reply found;   /* all zero unless the scan succeeded */
+    const char *through, *fetch_error; /* for the journal, or NULL */
 };
 
 /* `params` say where. Takes them. */
 static struct reading scan(struct engine *engine, const char *node, const struct range *range,
                            json_t *params)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
+    const struct archive_scan_reply *reply = NULL;
     struct reading reading = {.node = node};
     int64_t left_ms = deadline_left_ms(range->drain_ns);
-    const char *folder = arena_strdup(arena, json_text(params, "folder", ""));
-    bool copied =
-        json_object_get(params, "store") != NULL || json_object_get(params, "fetch") != NULL;
+    const struct values place = {params};
+    const char *folder = arena_strdup(engine->arena, values_text(place, "folder"));
+    bool copied = values_has(place, "store") || values_has(place, "fetch");
 
     json_object_update_new(params,
                            json_pack("{s:s, s:I, s:I, s:s, s:O, s:O*, s:I}", "run", engine->run,
                                      "timeout_ms", (json_int_t) range->within_ms, "segment_bytes",
                                      (json_int_t) range->segment_bytes, "first", range->first,
                                      "names", range->names, "sums", range->sums, "wait_ms",
-                                     (json_int_t) (left_ms > SETTLE_MS ? left_ms : SETTLE_MS)));
-    reading.status =
-        cluster_call(engine->cluster, node, "archive.scan", params,
-                     range->within_ms + ARCHIVE_ANSWER_MS, &reading.result, &reading.error);
-    if (reading.status != STATUS_OK && copied)
+                                     (json_int_t) MAX(left_ms, SETTLE_MS)));
+    reading.status = CLUSTER_CALL(engine->arena, engine->cluster, node, archive_scan, params,
+                                  range->within_ms + ARCHIVE_ANSWER_MS, &reply, &reading.error);
+    if (reading.status == STATUS_OK)
+        reading.found = *reply;
+    else if (copied)
         archive_clean(engine, node, folder);
     return reading;
-}
-
-static int64_t count(const struct reading *reading, const char *what)
-{
-    return json_number(reading->result, what, 0);
 }
 
 /* Into the run's ledger, before the next scan on that node replaces the file. */
@@ -165,20 +166,19 @@ static void collect(struct engine *engine, struct reading *reading)
 {
     if (reading->status == STATUS_OK)
         reading->status =
-            collect_file(engine, reading->node, json_text(reading->result, "file", ""), "ledger",
-                         &reading->error);
+            collect_file(engine, reading->node, reading->found.file, "ledger", &reading->error);
 }
 
 static bool is_complete(const struct reading *reading, const struct range *range)
 {
     return reading->status == STATUS_OK &&
-           count(reading, "intact") == (int64_t) json_array_size(range->names);
+           reading->found.intact == (int64_t) json_array_size(range->names);
 }
 
 /* A place is known to be the archive only by holding some of this run's WAL. */
 static bool is_trusted(const struct reading *reading)
 {
-    return reading->status == STATUS_OK && count(reading, "intact") > 0;
+    return reading->status == STATUS_OK && reading->found.intact > 0;
 }
 
 /*
@@ -197,26 +197,22 @@ static enum status ask_archiver(struct engine *engine, const struct archiver *ar
         return error_context(err, "could not read the archive through %s on %s", archiver->name,
                              node);
     }
-    if (is_trusted(best) && count(best, "foreign") == 0 &&
-        count(&other, "intact") <= count(best, "intact")) {
-        json_decref(other.result);
+    if (is_trusted(best) && best->found.foreign == 0 && other.found.intact <= best->found.intact)
         return STATUS_OK;
-    }
-    json_object_set_new(other.result, "through", json_string(archiver->name));
-    json_decref(best->result);
+    other.through = archiver->name;
     *best = other;
     collect(engine, best);
     return STATUS_OK;
 }
 
 /* The archiver has failed, so what was not understood in `best` stays unknown. */
-static void note_failure(struct reading *best, const struct error *error)
+static void note_failure(struct arena *arena, struct reading *best, const struct error *error)
 {
     bool all_missing = best->status == STATUS_OK && error->code == STATUS_NOT_FOUND;
 
-    if (best->status == STATUS_OK && count(best, "foreign") > 0) {
-        json_object_set_new(best->result, "fetch_error", json_string(error->message));
-    } else if (!is_trusted(best) && count(best, "damaged") == 0 && !all_missing) {
+    if (best->status == STATUS_OK && best->found.foreign > 0) {
+        best->fetch_error = arena_strdup(arena, error->message);
+    } else if (!is_trusted(best) && best->found.damaged == 0 && !all_missing) {
         struct error direct = best->error;
         best->error = *error;
         if (best->status != STATUS_OK)
@@ -233,29 +229,33 @@ static void read_through(struct engine *engine, const struct archiver *archiver,
                          const struct range *range, struct reading *best)
 {
     const char *primary = range->primary->node->name, *reader = best->node;
-    const char *first = is_trusted(best) && count(best, "foreign") == 0 ? reader : primary;
+    const char *first = is_trusted(best) && best->found.foreign == 0 ? reader : primary;
     struct error error = {0}, second = {0};
     enum status status = ask_archiver(engine, archiver, range, first, best, &error);
-    bool unread = status == STATUS_OK ? count(best, "damaged") > 0 : status != STATUS_NOT_FOUND;
+    bool unread = status == STATUS_OK ? best->found.damaged > 0 : status != STATUS_NOT_FOUND;
 
     if (unread && strcmp(first, reader) != 0 &&
         ask_archiver(engine, archiver, range, reader, best, &second) == STATUS_OK)
         return;
     if (status != STATUS_OK)
-        note_failure(best, &error);
+        note_failure(engine->arena, best, &error);
 }
 
-static void describe(json_t *result, const struct range *range)
+static json_t *describe(const struct reading *reading, const struct range *range)
 {
-    int64_t waited_ms = json_number(result, "waited_ms", -1);
+    json_t *result = values_json(reading->found.source);
+    int64_t waited_ms = reading->found.waited_ms;
 
     json_object_del(result, "intact");
     json_object_del(result, "damaged");
     json_object_update_new(
-        result, json_pack("{s:s, s:s, s:I, s:I, s:O*}", "first", range->first, "last", range->last,
-                          "segment_bytes", (json_int_t) range->segment_bytes, "waited_ms",
-                          (json_int_t) (waited_ms < 0 ? -1 : waited_ms + range->waited_ms),
-                          "server", range->sums));
+        result,
+        json_pack("{s:s*, s:s*, s:s, s:s, s:I, s:I, s:O*}", "through", reading->through,
+                  "fetch_error", reading->fetch_error, "first", range->first, "last", range->last,
+                  "segment_bytes", (json_int_t) range->segment_bytes, "waited_ms",
+                  (json_int_t) (waited_ms < 0 ? -1 : waited_ms + range->waited_ms), "server",
+                  range->sums));
+    return result;
 }
 
 /* The files themselves decide if they are all intact, or if one is certainly damaged. */
@@ -266,11 +266,10 @@ static void journal_archive(struct engine *engine, const struct archiver *archiv
         scan(engine, archive_reader(engine)->name, range, archiver_scan_files(engine->topology));
 
     collect(engine, &best);
-    if (!is_complete(&best, range) && !(is_trusted(&best) && count(&best, "damaged") > 0))
+    if (!is_complete(&best, range) && !(is_trusted(&best) && best.found.damaged > 0))
         read_through(engine, archiver, range, &best);
-    if (best.status == STATUS_OK)
-        describe(best.result, range);
-    archive_journal(engine, EVENT_archive, best.node, best.status, best.result, &best.error);
+    archive_journal(engine, EVENT_archive, best.node, best.status,
+                    best.status == STATUS_OK ? describe(&best, range) : NULL, &best.error);
 }
 
 /* ---- its own word ---- */
@@ -280,15 +279,16 @@ static void journal_verify(struct engine *engine, const struct archiver *archive
 {
     const char *node = range->primary->node->name;
     const struct archive_use use = archiver_use(engine->topology);
-    OWNED_JSON json_t *answer = NULL;
+    const char *text = NULL;
     json_t *complaints = json_array();
     struct error error = {0};
 
     archive_announce(engine, "running the archiver's verification on", node, range->within_ms);
-    enum status status = archive_ask(engine, node, archiver_argv(archiver->verify, &use),
-                                     range->within_ms, &answer, &error);
+    enum status status =
+        archive_ask(engine, engine->arena, node, archiver_argv(archiver->verify, &use),
+                    range->within_ms, &text, &error);
     if (status == STATUS_OK)
-        status = archiver->read_verify(json_text(answer, "text", ""), complaints, &error);
+        status = archiver->read_verify(text, complaints, &error);
     archive_journal(engine, EVENT_verify, node, status,
                     json_pack("{s:s, s:o}", "archiver", archiver->name, "complaints", complaints),
                     &error);
@@ -300,8 +300,7 @@ void archive_read(struct engine *engine, const struct archiver *archiver,
     struct range range = {.primary = primary,
                           .first = engine->archive.first,
                           .within_ms = archive_restore_ms(engine),
-                          .segment_bytes =
-                              json_number(primary->state, "segment_bytes", WAL_SEGMENT_LEAST)};
+                          .segment_bytes = (int64_t) archive_segment_bytes(primary)};
     uint64_t finished = finish_segment(engine, primary);
 
     archive_name_at(primary,

@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/scenario/load/load_fit.h"
 
@@ -57,53 +56,50 @@ static void keep_sample(struct engine *engine)
     engine->samples[engine->sample_count++] = sample;
 }
 
-static void take_status(struct engine *engine, struct load_node *load, const json_t *params)
+static void take_status(struct engine *engine, struct load_node *load,
+                        const struct load_status_reply *status)
 {
-    const char *writer = json_text(params, "writer", "");
-
     load->told_ns = clock_boot_ns();
-    load->now_ns = json_number(params, "now_ns", 0);
-    load->acked = json_number(params, "acked", 0);
-    load->errors = json_number(params, "errors", 0);
-    load->weak = json_number(params, "weak", -1);
-    load->rate = json_number_value(json_object_get(params, "rate"));
-    load->p50_us = json_number(params, "p50_us", 0);
-    load->p99_us = json_number(params, "p99_us", 0);
-    load->last_ack_ns = json_number(params, "last_ack_ns", 0);
-    load->timeline = (uint32_t) json_number(params, "timeline", 0);
-    snprintf(load->writer, sizeof load->writer, "%s", writer);
+    load->now_ns = status->now_ns;
+    load->acked = status->acked;
+    load->errors = status->errors;
+    load->weak = status->weak;
+    load->rate = status->rate;
+    load->p50_us = status->p50_us;
+    load->p99_us = status->p99_us;
+    load->last_ack_ns = status->last_ack_ns;
+    load->timeline = (uint32_t) status->timeline;
+    snprintf(load->writer, sizeof load->writer, "%s", status->writer != NULL ? status->writer : "");
     engine->writer = load_writer(engine, NULL);
     engine->moved = load_moved(engine);
     keep_sample(engine);
 }
 
-static void take_end(struct engine *engine, struct load_node *load, const json_t *params)
+static void take_end(struct engine *engine, struct load_node *load,
+                     const struct load_ended_reply *end)
 {
-    const json_t *item;
-    size_t index;
-
     load->ended = true;
-    load->workers = json_number(params, "workers", 0);
-    load->complete = json_flag(params, "complete", false);
-    json_array_foreach(json_object_get(params, "ledgers"), index, item)
-    {
-        json_t *copy = json_deep_copy(item);
-        json_object_set_new(copy, "node", json_string(load->node->name));
-        json_array_append_new(engine->ledgers, copy);
-    }
+    load->workers = end->workers;
+    load->complete = end->complete;
+    EACH (ledger, end->ledgers)
+        json_array_append_new(engine->ledgers,
+                              json_pack("{s:s, s:b, s:s?, s:s}", "file", ledger->file, "complete",
+                                        ledger->complete, "error", ledger->error, "node",
+                                        load->node->name));
 }
 
 void load_notified(struct engine *engine, const struct topology_node *node, const char *method,
                    const json_t *params)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     struct load_node *load = find_load(engine, node);
 
     if (load == NULL)
         return;
     if (strcmp(method, "load.status") == 0)
-        take_status(engine, load, params);
+        take_status(engine, load, REPLY_OF(arena, load_status, params));
     else if (strcmp(method, "load.ended") == 0 && !load->ended)
-        take_end(engine, load, params);
+        take_end(engine, load, REPLY_OF(arena, load_ended, params));
 }
 
 int64_t load_last_ack_ns(const struct engine *engine)
@@ -200,13 +196,15 @@ struct writes load_writes(const struct engine *engine)
 static struct writer writer_of(const struct engine *engine, const struct load_node *load)
 {
     struct writer writer = {topology_node(engine->topology, load->writer), load->timeline};
-    const char *name;
-    json_t *member;
+    const struct values members = {engine->members};
 
-    json_object_foreach(engine->members, name, member)
-    {
-        if (writer.node == NULL && strcmp(json_text(member, "role", ""), "primary") == 0 &&
-            json_number(member, "timeline", 0) == load->timeline)
+    for (const char *name = NULL;
+         writer.node == NULL && (name = values_next_key(members, name)) != NULL;) {
+        struct values member = values_in(members, name);
+        const char *role = values_text(member, "role");
+
+        if (role != NULL && strcmp(role, "primary") == 0 &&
+            values_int(member, "timeline").value == load->timeline)
             writer.node = topology_node(engine->topology, name);
     }
     return writer;
@@ -277,13 +275,11 @@ static json_t *probes_params(const struct engine *engine)
 static json_t *start_params(const struct engine *engine, size_t index)
 {
     json_t *workload = json_deep_copy(engine->loads[0].workload);
-    int64_t clients = json_number(workload, "clients", 1);
+    int64_t clients = values_int((struct values){workload}, "clients").value;
     int64_t mine = share(clients, engine->load_count, index);
-    int64_t first = 1;
-    double rate = json_number_value(json_object_get(workload, "rate"));
+    int64_t first = 1 + clients * (int64_t) index / (int64_t) engine->load_count;
+    double rate = values_real((struct values){workload}, "rate").value;
 
-    for (size_t i = 0; i < index; i++)
-        first += share(clients, engine->load_count, i);
     json_object_set_new(workload, "clients", json_integer(mine));
     json_object_set_new(workload, "rate", json_real(rate * (double) mine / (double) clients));
     json_object_set_new(workload, "first_client", json_integer(first));
@@ -340,32 +336,24 @@ static void journal_load_start(struct engine *engine)
     journal_event(engine->journal, EVENT_load_start, event);
 }
 
-/* The table of a run that died is the evidence of that run, which only its own end collects. */
-static void note_kept(struct engine *engine, const json_t *result)
-{
-    const json_t *kept = json_object_get(result, "kept");
-
-    if (kept != NULL)
-        journal_note(engine->journal,
-                     "run %s did not clean up: its table is kept in schema %s until you run "
-                     "`ordeal recover RUN` with that run's directory",
-                     json_text(kept, "run", "?"), json_text(kept, "schema", "?"));
-}
-
 /*
  * Not to be left in the middle: a job that still makes the tables, or workers that nobody knows of,
  * would outlive what takes them away. A signal is heeded right after.
  */
 enum status load_prepare(struct engine *engine, const char *primary, struct error *err)
 {
-    OWNED_JSON json_t *result = NULL;
+    const struct load_prepare_reply *reply = NULL;
 
     cluster_shield(engine->cluster);
-    enum status status = cluster_call(engine->cluster, primary, "load.prepare",
-                                      engine_params(engine), PREPARE_MS, &result, err);
+    enum status status = CLUSTER_CALL(engine->arena, engine->cluster, primary, load_prepare,
+                                      engine_params(engine), PREPARE_MS, &reply, err);
 
-    engine->prepared = status != STATUS_REFUSED; /* also when it stopped half-way */
-    note_kept(engine, result);
+    engine->prepared = status != STATUS_REFUSED;    /* also when it stopped half-way */
+    if (status == STATUS_OK && reply->kept != NULL) /* it is the evidence of a run that died */
+        journal_note(engine->journal,
+                     "run %s did not clean up: its table is kept in schema %s until you run "
+                     "`ordeal recover RUN` with that run's directory",
+                     reply->kept->run, reply->kept->schema);
     cluster_unshield(engine->cluster);
     return status == STATUS_OK ? STATUS_OK : error_context(err, "could not start the workload");
 }
@@ -419,61 +407,43 @@ static void explain_weak_commits(int64_t weak, struct error *err)
                     "and that no trigger or pooler sets client_min_messages above warning.");
 }
 
-/* An older agent does not count weak commits apart, so its errors may be of either kind. */
-static void add_errors(const struct engine *engine, struct error *err)
-{
-    const struct error silence = *err;
-    int64_t errors = 0;
-    bool may_be_weak = false;
-
-    for (size_t i = 0; i < engine->load_count; i++) {
-        errors += engine->loads[i].errors;
-        may_be_weak = may_be_weak || (engine->loads[i].errors > 0 && engine->loads[i].weak < 0);
-    }
-    if (errors == 0)
-        return;
-    error_set(err, STATUS_TIMEOUT, "%s; %" PRId64 " transactions failed%s", silence.message, errors,
-              may_be_weak ? ", or committed without proof of durability" : "");
-    error_hint(err, "%s%s", silence.hint,
-               may_be_weak ? " If commits succeed, check that no trigger or pooler sets "
-                             "client_min_messages above warning, and that nothing cancels the wait "
-                             "for standbys: such commits do not count as acknowledged."
-                           : "");
-}
-
-static void explain_silence(const struct engine *engine, struct error *err)
+static void explain_silence(const struct engine *engine, const char *failed, struct error *err)
 {
     const struct topology *topology = engine->topology;
 
     if (topology->endpoint.address == NULL) {
-        error_set(err, STATUS_TIMEOUT, "no write through the endpoint was acknowledged within %d s",
-                  FIRST_ACK_MS / 1000);
+        error_set(err, STATUS_TIMEOUT,
+                  "no write through the endpoint was acknowledged within %d s%s",
+                  FIRST_ACK_MS / 1000, failed);
         error_hint(err, "Check that the workload's user can connect from the client node, and that "
                         "a synchronous standby is streaming.");
         return;
     }
     error_set(err, STATUS_TIMEOUT,
               "the endpoint %s:%" PRId64
-              " accepts no writes although %s is primary: none was acknowledged within %d s",
+              " accepts no writes although %s is primary: none was acknowledged within %d s%s",
               topology->endpoint.address, topology->endpoint.port, engine->first_writer,
-              FIRST_ACK_MS / 1000);
+              FIRST_ACK_MS / 1000, failed);
     error_hint(err, "Check that the proxy (HAProxy, PgBouncer) is running, routes to the primary, "
                     "and is reachable from the client node.");
 }
 
 void load_explain_timeout(const struct engine *engine, struct error *err)
 {
-    int64_t weak = 0;
+    int64_t weak = 0, errors = 0;
 
-    for (size_t i = 0; i < engine->load_count; i++)
-        if (engine->loads[i].weak > 0)
-            weak += engine->loads[i].weak;
+    for (size_t i = 0; i < engine->load_count; i++) {
+        weak += engine->loads[i].weak;
+        errors += engine->loads[i].errors;
+    }
     if (weak > 0) {
         explain_weak_commits(weak, err);
         return;
     }
-    explain_silence(engine, err);
-    add_errors(engine, err);
+    char failed[64] = "";
+    if (errors > 0)
+        snprintf(failed, sizeof failed, "; %" PRId64 " transactions failed", errors);
+    explain_silence(engine, failed, err);
 }
 
 enum status load_baseline(struct engine *engine, struct error *err)
@@ -484,14 +454,11 @@ enum status load_baseline(struct engine *engine, struct error *err)
 
     if (status == STATUS_TIMEOUT)
         load_explain_timeout(engine, err);
-    if (status == STATUS_OK && engine->loads[0].slow) /* they start one login timeout apart */
-        status = cluster_pause(engine->cluster, PROBE_WORKERS * engine->ha.slow_poll_ms, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(status);
+    if (engine->loads[0].slow) /* they start one login timeout apart */
+        TRY(cluster_pause(engine->cluster, PROBE_WORKERS * engine->ha.slow_poll_ms, err));
     struct load_mark from = load_mark(engine);
-    status = cluster_pause(engine->cluster, engine->scenario->baseline_ms, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(cluster_pause(engine->cluster, engine->scenario->baseline_ms, err));
     load_expect_move(engine, &engine->writer);
     load_journal_baseline(engine, from);
     return STATUS_OK;
@@ -535,7 +502,7 @@ static void journal_load_end(struct engine *engine)
 
 enum status load_end(struct engine *engine, struct error *err)
 {
-    int64_t drain_ms = json_number(engine->scenario->workload, "drain", 0);
+    int64_t drain_ms = values_int((struct values){engine->scenario->workload}, "drain").value;
 
     if (engine->load_count == 0 || !engine->loads[0].running)
         return STATUS_OK;
@@ -554,16 +521,12 @@ enum status load_end(struct engine *engine, struct error *err)
 
 enum status load_drop(struct engine *engine, struct error *err)
 {
-    json_t *params = engine_params(engine);
-
-    if (!engine->prepared || engine->final_primary[0] == '\0') {
-        json_decref(params);
-        if (engine->prepared)
-            return error_set(err, STATUS_NOT_FOUND, "there is no primary");
+    if (!engine->prepared)
         return STATUS_OK;
-    }
-    json_object_set_new(params, "drop", json_true());
-    json_object_set_new(params, "prefix", json_string(engine->prefix));
-    return cluster_call(engine->cluster, engine->final_primary, "load.prepare", params, PREPARE_MS,
-                        NULL, err);
+    if (engine->final_primary[0] == '\0')
+        return error_set(err, STATUS_NOT_FOUND, "there is no primary");
+    return cluster_call(
+        engine->cluster, engine->final_primary, "load.prepare",
+        json_pack("{s:s, s:b, s:s}", "run", engine->run, "drop", true, "prefix", engine->prefix),
+        PREPARE_MS, NULL, err);
 }

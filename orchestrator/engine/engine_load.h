@@ -15,7 +15,7 @@ struct load_node {
     int64_t told_ns; /* when it last told, on the orchestrator's clock */
     int64_t now_ns, acked, p50_us, p99_us, last_ack_ns; /* of load.status */
     int64_t errors; /* transactions that ended without counting as acknowledged */
-    int64_t weak;   /* the weak commits among them; -1 if the agent is too old to count them */
+    int64_t weak;   /* the weak commits among them */
     double rate;
     uint32_t timeline;
     char writer[TOPOLOGY_NAME_MAX + 1];
@@ -69,7 +69,8 @@ struct record;
 struct user_load_run {
     struct user_load_run *next;
     const char *name, *node;
-    const json_t *spec, *ready; /* what its agent is sent; the result of user-load.check */
+    const json_t *spec; /* what its agent is sent */
+    const struct user_load_check_reply *ready;
     bool started, running;
     int64_t at_ns, transactions, failed_exits; /* of its last status */
     char last_error[512];
@@ -81,7 +82,7 @@ MUST_CHECK enum status user_loads_begin(struct engine *engine, struct error *err
 /* After the baseline: STATUS_FAILED if a load keeps failing without doing any work. */
 MUST_CHECK enum status user_loads_working(struct engine *engine, struct error *err);
 void user_loads_notified(struct engine *engine, const struct topology_node *node,
-                         const json_t *status);
+                         const json_t *params);
 /* Takes over those of a run whose orchestrator died. */
 void user_loads_resume(struct engine *engine, const struct record *record);
 /* Stops those that are running. */

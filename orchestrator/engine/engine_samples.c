@@ -3,16 +3,14 @@
  * The samplers of a run: started on every node, started again when a node comes back, stopped and
  * fetched at the end. No sampler ever ends a run: what is missing is journaled.
  */
-#include <stdlib.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/engine/engine_logs.h"
 #include "orchestrator/engine/engine_state.h"
 
-enum { START_MS = 5000, STOP_MS = 8000, LOOK_MS = 50, LIST_MS = 5000, LOGINS_MS = 500 };
+enum { START_MS = 5000, STOP_MS = 8000, STOP_POLL_MS = 50, LIST_MS = 5000, LOGINS_MS = 500 };
 
 static void journal_missing(struct engine *engine, const char *node, const char *file,
                             const char *text)
@@ -111,16 +109,19 @@ void samples_connected(struct engine *engine, const struct topology_node *node)
 
 /* --- end -------------------------------------------------------------------------------------- */
 
-/* False when a sampler still runs. */
+/* The files of a sampler that could not be asked lack their end, which the record notices. */
 static bool all_stopped(struct engine *engine)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     size_t count = 0;
     bool stopped = true;
     struct cluster_request *requests =
         on_each_node(engine, "sample.stop", stop_params, STOP_MS, &count);
 
     for (size_t i = 0; i < count; i++) {
-        stopped = stopped && !json_flag(requests[i].result, "running", false);
+        if (requests[i].status == STATUS_OK &&
+            REPLY_OF(arena, sample_stop, requests[i].result)->running)
+            stopped = false;
         json_decref(requests[i].result);
     }
     return stopped;
@@ -135,23 +136,19 @@ static bool is_sample(const char *name)
 
 static void fetch_from(struct engine *engine, const char *node)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct file_list_reply *spool = NULL;
     struct error error = {0};
-    OWNED_JSON json_t *result = NULL;
-    const json_t *file;
-    size_t index;
 
-    if (cluster_call(engine->cluster, node, "file.list", engine_params(engine), LIST_MS, &result,
-                     &error) != STATUS_OK) {
+    if (CLUSTER_CALL(arena, engine->cluster, node, file_list, engine_params(engine), LIST_MS,
+                     &spool, &error) != STATUS_OK) {
         journal_missing(engine, node, "all", error.message);
         return;
     }
-    json_array_foreach(json_object_get(result, "files"), index, file)
-    {
-        const char *name = json_text(file, "name", "");
-
-        if (is_sample(name) && collect_file(engine, node, name, "samples", &error) != STATUS_OK)
-            journal_missing(engine, node, name, error.message);
-    }
+    EACH (file, spool->files)
+        if (is_sample(file->name) &&
+            collect_file(engine, node, file->name, "samples", &error) != STATUS_OK)
+            journal_missing(engine, node, file->name, error.message);
 }
 
 /* Also of a run whose orchestrator died: then nobody knows whether they run. */
@@ -166,7 +163,7 @@ void samples_end(struct engine *engine)
             journal_note(engine->journal, "a sampler did not stop within %d s", STOP_MS / 1000);
             break;
         }
-        if (cluster_pause(engine->cluster, LOOK_MS, &error) != STATUS_OK)
+        if (cluster_pause(engine->cluster, STOP_POLL_MS, &error) != STATUS_OK)
             break;
     }
 }

@@ -52,13 +52,10 @@ static const char *cause_of(const struct error *error, const char *method)
 static void check_load(struct engine *engine, struct user_load_run *load)
 {
     struct error error = {0};
-    json_t *ready = NULL;
-    enum status status = cluster_call(engine->cluster, load->node, "user-load.check",
-                                      load_params(engine, load), CHECK_MS, &ready, &error);
+    enum status status = CLUSTER_CALL(engine->arena, engine->cluster, load->node, user_load_check,
+                                      load_params(engine, load), CHECK_MS, &load->ready, &error);
 
-    if (status == STATUS_OK)
-        load->ready = json_own(engine->arena, ready);
-    else if (status != STATUS_ABORTED)
+    if (status != STATUS_OK && status != STATUS_ABORTED)
         preflight_refuse(engine, "load", load->node,
                          status == STATUS_UNSUPPORTED ? "Upgrade the agent on this node."
                                                       : error.hint,
@@ -76,7 +73,8 @@ void user_loads_check(struct engine *engine)
         if (node == NULL)
             continue;
         json_object_del(spec, "node");
-        struct user_load_run *load = add_load(engine, json_text(spec, "name", ""), node->name);
+        struct user_load_run *load =
+            add_load(engine, values_text((struct values){spec}, "name"), node->name);
         load->spec = spec;
         check_load(engine, load);
     }
@@ -86,7 +84,7 @@ void user_loads_check(struct engine *engine)
 enum status user_loads_begin(struct engine *engine, struct error *err)
 {
     for (struct user_load_run *load = engine->user_loads; load != NULL; load = load->next) {
-        journal_load(engine, EVENT_user_load_start, load, json_deep_copy(load->ready));
+        journal_load(engine, EVENT_user_load_start, load, values_json(load->ready->source));
         load->started = load->running = true;
         if (cluster_call(engine->cluster, load->node, "user-load.start", load_params(engine, load),
                          CALL_MS, NULL, err) != STATUS_OK)
@@ -112,25 +110,28 @@ void user_loads_resume(struct engine *engine, const struct record *record)
 
 /* ---- while they run ---- */
 
-static void take_status(struct engine *engine, struct user_load_run *load, const json_t *status)
+static void take_status(struct engine *engine, struct user_load_run *load,
+                        const struct user_load_status_reply *status, struct values source)
 {
-    if (!load->running || json_number(status, "at_ns", 0) <= load->at_ns)
+    if (!load->running || status->at_ns <= load->at_ns)
         return;
-    load->at_ns = json_number(status, "at_ns", 0);
-    load->transactions = json_number(status, "transactions", 0);
-    load->failed_exits = json_number(status, "failed_exits", 0);
-    snprintf(load->last_error, sizeof load->last_error, "%s", json_text(status, "last_error", ""));
-    journal_load(engine, EVENT_user_load_status, load, json_deep_copy(status));
+    load->at_ns = status->at_ns;
+    load->transactions = status->transactions.known ? status->transactions.value : 0;
+    load->failed_exits = status->failed_exits;
+    snprintf(load->last_error, sizeof load->last_error, "%s",
+             status->last_error != NULL ? status->last_error : "");
+    journal_load(engine, EVENT_user_load_status, load, values_json(source));
 }
 
 void user_loads_notified(struct engine *engine, const struct topology_node *node,
-                         const json_t *status)
+                         const json_t *params)
 {
-    for (struct user_load_run *load = engine->user_loads; load != NULL; load = load->next) {
-        if (strcmp(load->node, node->name) == 0 &&
-            strcmp(load->name, json_text(status, "load", "")) == 0)
-            take_status(engine, load, status);
-    }
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct user_load_status_reply *status = REPLY_OF(arena, user_load_status, params);
+
+    for (struct user_load_run *load = engine->user_loads; load != NULL; load = load->next)
+        if (strcmp(load->node, node->name) == 0 && strcmp(load->name, status->load) == 0)
+            take_status(engine, load, status, status->source);
 }
 
 static bool is_hopeless(const struct user_load_run *load)
@@ -176,18 +177,22 @@ static void end_load(struct engine *engine, struct user_load_run *load, const ch
 static void ask_to_stop(struct engine *engine, struct user_load_run *load, bool last_time)
 {
     json_t *params = json_pack("{s:s, s:s}", "run", engine->run, "name", load->name);
-    OWNED_JSON json_t *result = NULL;
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct user_load_stop_reply *reply = NULL;
     struct error error = {0};
-    enum status status = cluster_call(engine->cluster, load->node, "user-load.stop", params,
-                                      CALL_MS, &result, &error);
 
-    take_status(engine, load, json_object_get(result, "status"));
-    if (status == STATUS_OK && !json_flag(result, "running", true))
-        end_load(engine, load, json_text(result, "problem", NULL));
-    else if (status == STATUS_OK && last_time)
+    if (CLUSTER_CALL(arena, engine->cluster, load->node, user_load_stop, params, CALL_MS, &reply,
+                     &error) != STATUS_OK) {
+        if (error.code != STATUS_UNREACHABLE || last_time)
+            end_load(engine, load, cause_of(&error, "user-load.stop"));
+        return;
+    }
+    if (reply->status != NULL)
+        take_status(engine, load, reply->status, values_in(reply->source, "status"));
+    if (!reply->running)
+        end_load(engine, load, reply->problem);
+    else if (last_time)
         end_load(engine, load, "it did not exit when it was killed");
-    else if (status != STATUS_OK && (status != STATUS_UNREACHABLE || last_time))
-        end_load(engine, load, cause_of(&error, "user-load.stop"));
 }
 
 void user_loads_end(struct engine *engine)

@@ -64,9 +64,10 @@ struct archiver_s3 {
     const char *role, *token; /* with either, the key alone gives no access */
 };
 
-/* Runs the archiver on a node. Takes `argv`; the result is {"text"}, what it printed. */
+/* Runs the archiver on a node. Takes `argv`; what it printed is kept in the arena. */
 struct archiver_asker {
-    enum status (*ask)(void *argument, json_t *argv, json_t **ret_result, struct error *err);
+    enum status (*ask)(void *argument, struct arena *arena, json_t *argv, const char **ret_text,
+                       struct error *err);
     void *argument;
 };
 

@@ -10,13 +10,11 @@ enum status backup_list_read(const struct archiver *archiver, const char *text, 
                              struct error *err)
 {
     OWNED_JSON json_t *answer = NULL;
-    enum status status = STATUS_OK;
 
     if (text[strspn(text, " \n")] != '\0') /* an archiver without backups may print nothing */
-        status = json_parse_text(text, strlen(text), &answer, err);
-    if (status == STATUS_OK && archiver->check_list != NULL)
-        status = archiver->check_list(answer, err);
-    if (status == STATUS_OK)
-        archiver->read_list(answer, backups);
-    return status;
+        TRY(json_parse_text(text, strlen(text), &answer, err));
+    if (archiver->check_list != NULL)
+        TRY(archiver->check_list(answer, err));
+    archiver->read_list(answer, backups);
+    return STATUS_OK;
 }

@@ -33,14 +33,16 @@ static const char *const in_any[] = {"{program}", "--config",    "{config}",    
 static const char *const *const describe[] = {in_first, in_any, NULL};
 
 /* `st` reads only the first storage, unless it is given an option that WAL-G 2 lacks. */
-static enum status print_sentinel(const struct archive_use *use, const struct archiver_asker *asker,
-                                  json_t **ret_result, struct error *err)
+static enum status print_sentinel(struct arena *arena, const struct archive_use *use,
+                                  const struct archiver_asker *asker, const char **ret_text,
+                                  struct error *err)
 {
     struct error second = {0};
-    enum status status = asker->ask(asker->argument, archiver_argv(in_first, use), ret_result, err);
+    enum status status =
+        asker->ask(asker->argument, arena, archiver_argv(in_first, use), ret_text, err);
 
-    if (status != STATUS_FAILED ||
-        asker->ask(asker->argument, archiver_argv(in_any, use), ret_result, &second) != STATUS_OK)
+    if (status != STATUS_FAILED || asker->ask(asker->argument, arena, archiver_argv(in_any, use),
+                                              ret_text, &second) != STATUS_OK)
         return status;
     error_clear(err);
     return STATUS_OK;
@@ -50,12 +52,11 @@ static enum status print_sentinel(const struct archive_use *use, const struct ar
 static enum status read_sentinel(const struct archive_use *use, const struct archiver_asker *asker,
                                  json_t **ret_sentinel, struct error *err)
 {
-    OWNED_JSON json_t *result = NULL;
-    enum status status = print_sentinel(use, asker, &result, err);
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *text = NULL;
 
-    if (status != STATUS_OK)
+    if (print_sentinel(arena, use, asker, &text, err) != STATUS_OK)
         return error_context(err, "could not read the description of backup %s", use->backup);
-    const char *text = json_text(result, "text", "");
     *ret_sentinel = json_loads(text, JSON_DISABLE_EOF_CHECK | JSON_DECODE_INT_AS_REAL, NULL);
     if (*ret_sentinel != NULL)
         return STATUS_OK;
@@ -84,14 +85,12 @@ static enum status name_latest(struct arena *arena, struct archive_use *use,
                                const struct archiver_asker *asker, struct error *err)
 {
     json_t *backups = json_own(arena, json_array());
-    OWNED_JSON json_t *result = NULL;
-    enum status status =
-        asker->ask(asker->argument, archiver_argv(use->archiver->list, use), &result, err);
+    const char *text = NULL;
 
-    if (status == STATUS_OK)
-        status = backup_list_read(use->archiver, json_text(result, "text", ""), backups, err);
+    TRY(asker->ask(asker->argument, arena, archiver_argv(use->archiver->list, use), &text, err));
+    TRY(backup_list_read(use->archiver, text, backups, err));
     use->backup = json_text(archiver_newest(backups, 1), "name", NULL);
-    return status;
+    return STATUS_OK;
 }
 
 /*
@@ -110,9 +109,7 @@ static enum status find_places(const struct archive_use *use, const struct archi
         return error_context(err, "could not find the latest backup");
     for (int i = 0; i < DELTAS_MAX && of.backup != NULL; i++) {
         json_t *sentinel = NULL;
-        enum status status = read_sentinel(&of, asker, &sentinel, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(read_sentinel(&of, asker, &sentinel, err));
         add_places(json_object_get(json_own(arena, sentinel), "Spec"), places);
         of.backup = json_text(sentinel, "DeltaFrom", NULL);
     }

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/data/json.h"
+#include "lib/base/owned.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/scenario/step_outlook.h"
 
@@ -22,12 +22,13 @@ static bool needs_segments(const struct injection *injection)
 {
     const unsigned both = NEEDS_ARCHIVE | NEEDS_WRITE_LOAD;
     const struct step *step = injection->run->step;
+    const char *process = values_text((struct values){injection->params}, "process");
     bool needs = (step->fault->needs & both) == both || is_on_store(injection) ||
-                 strcmp(json_text(injection->params, "process", ""), "archive-command") == 0;
+                 (process != NULL && strcmp(process, "archive-command") == 0);
 
     for (size_t i = 0; i < step->node_count; i++)
         needs = needs || target_has_role(&step->nodes[i].target, "archive");
-    return needs && !injection->over && !injection->undoing &&
+    return needs && !injection->over && injection->state != INJECTION_UNDOING &&
            (injection->result != NULL || !step->fault->holds);
 }
 
@@ -75,12 +76,13 @@ static void note_waiting(struct engine *engine, const char *oldest)
 static void on_backlog(void *argument, enum status status, const json_t *result,
                        const struct error *error)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     struct engine *engine = argument;
     struct archive_traffic *traffic = &engine->archive.traffic;
 
     (void) error;
     if (status == STATUS_OK)
-        note_waiting(engine, json_text(result, "oldest", ""));
+        note_waiting(engine, REPLY_OF(arena, archive_backlog, result)->oldest);
     if (status != STATUS_OK || traffic->waiting[0] != '\0' || may_restore(engine) ||
         !deadline_passed(traffic->next_switch_ns)) {
         traffic->asked = NULL;

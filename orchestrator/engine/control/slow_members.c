@@ -16,13 +16,12 @@ struct slowest {
 };
 
 /* A standby whose logins alone are slow is far away, and the load does it no harm. */
-static void take_speed(struct slowest *slowest, const char *node, bool primary, const json_t *speed)
+static void take_speed(struct slowest *slowest, const char *node, bool primary,
+                       const struct load_measure_reply *speed)
 {
-    int64_t statement_us = json_number(speed, "statement_us", 0);
-    int64_t login_ms =
-        load_fit_login_ms(primary ? json_number(speed, "login_ms", 0) : 0, statement_us);
+    int64_t login_ms = load_fit_login_ms(primary ? speed->login_ms : 0, speed->statement_us);
 
-    slowest->statement_us = MAX(slowest->statement_us, statement_us);
+    slowest->statement_us = MAX(slowest->statement_us, speed->statement_us);
     if (login_ms <= slowest->login_ms)
         return;
     slowest->node = node;
@@ -52,7 +51,8 @@ static struct slowest measure_members(struct engine *engine, const char *primary
     cluster_call_all(engine->cluster, requests, count);
     for (size_t i = 0; i < count; i++) {
         if (requests[i].status == STATUS_OK)
-            take_speed(&slowest, names[i], strcmp(names[i], primary) == 0, requests[i].result);
+            take_speed(&slowest, names[i], strcmp(names[i], primary) == 0,
+                       REPLY_OF(engine->arena, load_measure, requests[i].result));
         else
             engine_routine_note(engine, "the load is not fitted to %s: %s", names[i],
                                 requests[i].error.message);
@@ -63,15 +63,14 @@ static struct slowest measure_members(struct engine *engine, const char *primary
 
 static void journal_reduced(struct engine *engine, const struct slowest *slowest)
 {
-    const struct load_node *first = &engine->loads[0];
+    const struct values workload = {engine->loads[0].workload}, probes = {engine->loads[0].probes};
     json_t *text = json_sprintf(
         "%s is slow (a new connection costs %" PRId64 " ms, a simple query %.2f ms), so Ordeal "
         "reduced its load: the workload has %" PRId64 " clients at %.3g/s, and the probes write "
         "every %" PRId64 " ms",
         slowest->node, slowest->login_ms, (double) slowest->statement_us / 1000,
-        json_number(first->workload, "clients", 0),
-        json_number_value(json_object_get(first->workload, "rate")),
-        json_number(first->probes, "interval_ms", 0));
+        values_int(workload, "clients").value, values_real(workload, "rate").value,
+        values_int(probes, "interval_ms").value);
 
     journal_event(engine->journal, EVENT_load_reduced,
                   json_pack("{s:b, s:o}", "stopped", false, "text", text));
@@ -82,10 +81,8 @@ void load_fit_to_members(struct engine *engine, const char *primary)
     struct load_node *first = &engine->loads[0];
     const struct slowest slowest = measure_members(engine, primary);
 
-    first->workload = json_deep_copy(engine->scenario->workload);
-    first->probes = json_deep_copy(engine->scenario->probes);
-    json_own(engine->arena, first->workload);
-    json_own(engine->arena, first->probes);
+    first->workload = json_own(engine->arena, json_deep_copy(engine->scenario->workload));
+    first->probes = json_own(engine->arena, json_deep_copy(engine->scenario->probes));
     first->login_ms = slowest.login_ms;
     first->slow = load_fit_probes(first->probes, first->login_ms);
     if (!first->slow)

@@ -3,7 +3,7 @@
 
 #include <sys/param.h>
 
-#include "lib/data/json.h"
+#include "lib/schema/values.h"
 
 enum {
     SLOW_LOGIN_MS = 200,        /* both are ten times what a server usually takes */
@@ -15,12 +15,14 @@ enum {
 
 static void at_least(json_t *object, const char *key, int64_t least)
 {
-    json_object_set_new(object, key, json_integer(MAX(json_number(object, key, 0), least)));
+    json_object_set_new(object, key,
+                        json_integer(MAX(values_int((struct values){object}, key).value, least)));
 }
 
 static void at_most(json_t *object, const char *key, int64_t most)
 {
-    json_object_set_new(object, key, json_integer(MIN(json_number(object, key, 0), most)));
+    json_object_set_new(object, key,
+                        json_integer(MIN(values_int((struct values){object}, key).value, most)));
 }
 
 int64_t load_fit_login_ms(int64_t login_ms, int64_t statement_us)
@@ -47,7 +49,7 @@ bool load_fit_probes(json_t *probes, int64_t login_ms)
 
 bool load_fit_workload(json_t *workload, int64_t statement_us, size_t client_nodes)
 {
-    double rate = json_number_value(json_object_get(workload, "rate"));
+    double rate = values_real((struct values){workload}, "rate").value;
 
     if (statement_us <= SLOW_STATEMENT_US)
         return false;

@@ -51,7 +51,8 @@ static const char *sql(const char *statement)
     return value;
 }
 
-static enum status ask(void *argument, json_t *argv, json_t **ret_result, struct error *err)
+static enum status ask(void *argument, struct arena *into, json_t *argv, const char **ret_text,
+                       struct error *err)
 {
     OWNED_RESULT struct process_result result = {0};
     enum status status = postgres_run(&session, json_argv(arena, json_own(arena, argv)), NULL,
@@ -59,16 +60,16 @@ static enum status ask(void *argument, json_t *argv, json_t **ret_result, struct
 
     (void) argument;
     if (status == STATUS_OK)
-        *ret_result = json_pack("{s:s}", "text", buffer_text(&result.output));
+        *ret_text = arena_strdup(into, buffer_text(&result.output));
     return status;
 }
 
 static const char *output_of(const char *const *argv)
 {
-    json_t *result = NULL;
+    const char *text = NULL;
 
-    SUCCEEDS(ask(NULL, archiver_argv(argv, &use), &result, &problem));
-    return json_text(json_own(arena, result), "text", "");
+    SUCCEEDS(ask(NULL, arena, archiver_argv(argv, &use), &text, &problem));
+    return text;
 }
 
 static enum status call(const char *method, json_t *params, json_t **ret_result)

@@ -235,10 +235,10 @@ static int64_t connections(size_t server)
 
 START_TEST(workload_and_probes)
 {
-    OWNED_JSON json_t *started =
-        call_method("load.start", json_pack("{s:s, s:{s:i, s:f, s:i}, s:{}, s:n, s:i}", "run",
-                                            "test-run", "workload", "clients", 4, "rate", 200.0,
-                                            "rows", 2, "probes", "route", "seed", 42));
+    OWNED_JSON json_t *started = call_method(
+        "load.start", json_pack("{s:s, s:{s:i, s:f, s:i}, s:{s:i}, s:n, s:i}", "run", "test-run",
+                                "workload", "clients", 4, "rate", 200.0, "rows", 2, "probes",
+                                "direct_interval_ms", 20, "route", "seed", 42));
     json_t *files = json_object_get(started, "files");
     ck_assert_uint_eq(json_array_size(files), 4);
     ck_assert_str_eq(json_string_value(json_array_get(files, 0)), "c1-worker-1.ledger");
