@@ -15,7 +15,6 @@ enum { ASK_MS = 5000, INJECT_MS = 60000, BOOT_REPORT_MS = 15000 };
 static void move(struct injection *injection, enum injection_event event)
 {
     injection->state = life_cycle_next(injection->state, event);
-    injection->undoing = injection->state == INJECTION_UNDOING;
     if (injection->changed != NULL)
         injection->changed(injection, event);
 }

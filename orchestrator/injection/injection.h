@@ -50,7 +50,6 @@ struct injection {
     bool over;             /* its step no longer waits for it */
     bool reconnected;      /* its agent was away after it was sent */
     bool stalled_archiver; /* a WAL segment waited while it was active */
-    bool undoing;          /* the state is UNDOING; only for archive_traffic.c */
     json_t *standbys;      /* their lag before it */
     json_t *witnesses;     /* what they said; NULL unless fault.injected waits for them */
     size_t witnesses_open;
