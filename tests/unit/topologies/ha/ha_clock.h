@@ -49,6 +49,12 @@ void sleep_ms(int64_t ms)
     fake_now_ns += ms * NS_PER_MS;
 }
 
+void sleep_until(int64_t at_ns)
+{
+    if (at_ns > fake_now_ns)
+        fake_now_ns = at_ns;
+}
+
 bool wait_more(int64_t deadline_ns, int64_t interval_ms)
 {
     int left_ms = deadline_left_ms(deadline_ns);
