@@ -1,33 +1,38 @@
 /* SPDX-License-Identifier: MIT */
 #include "agents/postgres/postgres_methods.h"
 
-#include "lib/data/json.h"
-
 enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE };
 
-enum status postgres_state(const struct method_call *call, json_t **ret_result, struct error *err)
+static enum status postgres_state(const struct method_call *call, json_t **ret_result,
+                                  struct error *err)
 {
-    return postgres_describe(call->session, json_number(call->params, "timeout_ms", 0) / 2,
-                             call->deadline_ns, ret_result, err);
+    const struct postgres_state_request *request = call->request;
+
+    return postgres_describe(call->session, request->timeout_ms.value / 2, call->deadline_ns,
+                             ret_result, err);
 }
 
-enum status postgres_tokens(const struct method_call *call, json_t **ret_result, struct error *err)
+static enum status postgres_tokens(const struct method_call *call, json_t **ret_result,
+                                   struct error *err)
 {
-    return postgres_read_tokens(call->session, json_flag(call->params, "index", true),
+    return postgres_read_tokens(call->session, true, call->deadline_ns, ret_result, err);
+}
+
+static enum status postgres_checksums(const struct method_call *call, json_t **ret_result,
+                                      struct error *err)
+{
+    const struct postgres_checksums_request *request = call->request;
+
+    return postgres_check_pages(call->session, request->scope != NULL ? request->scope : "all",
                                 call->deadline_ns, ret_result, err);
 }
 
-enum status postgres_checksums(const struct method_call *call, json_t **ret_result,
-                               struct error *err)
+static enum status postgres_amcheck(const struct method_call *call, json_t **ret_result,
+                                    struct error *err)
 {
-    return postgres_check_pages(call->session, json_text(call->params, "scope", "all"),
-                                call->deadline_ns, ret_result, err);
-}
+    const struct postgres_amcheck_request *request = call->request;
 
-enum status postgres_amcheck(const struct method_call *call, json_t **ret_result, struct error *err)
-{
-    return postgres_check_relations(call->session, json_text(call->params, "database", ""),
-                                    json_flag(call->params, "restored", false), call->deadline_ns,
+    return postgres_check_relations(call->session, request->database, false, call->deadline_ns,
                                     ret_result, err);
 }
 

@@ -14,7 +14,6 @@ extern const struct method postgres_methods[];
     MUST_CHECK enum status name(const struct method_call *call, json_t **ret_result,               \
                                 struct error *err)
 
-POSTGRES_METHOD(postgres_state);
 POSTGRES_METHOD(postgres_start);
 POSTGRES_METHOD(postgres_stop);
 POSTGRES_METHOD(postgres_fence);
@@ -28,10 +27,7 @@ POSTGRES_METHOD(postgres_slots);
 POSTGRES_METHOD(postgres_preflight);
 POSTGRES_METHOD(postgres_record_layout); /* the member `layout` of the preflight's answer */
 POSTGRES_METHOD(postgres_quorum_wait);
-POSTGRES_METHOD(postgres_tokens);
-POSTGRES_METHOD(postgres_checksums);
 POSTGRES_METHOD(postgres_verify);
-POSTGRES_METHOD(postgres_amcheck);
 POSTGRES_METHOD(postgres_prepare);
 
 /*
