@@ -23,7 +23,7 @@ struct fault_api {
 /* The HA manager as the nodes know it. */
 struct fault_ha {
     bool may_restart;    /* Ordeal itself may stop and start PostgreSQL */
-    const char *process; /* the manager's daemon on database nodes; NULL: none is known */
+    const char *process; /* its daemon on database nodes, for node_manager_find(); NULL: unknown */
     struct fault_api api;
     const char *const *dcs; /* addresses of DCS hosts that have no agent; NULL: none */
     int dcs_port;

@@ -6,6 +6,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 #include <sys/types.h>
 
 #include "faults/cluster.h"
@@ -72,12 +73,22 @@ struct fault_context {
     bool undone; /* undo() is over, and observe() is asked what is left of the effect */
     /*
      * Stops the PostgreSQL of this node in good order and starts it again; leaves one that is down
-     * alone, unless an earlier call died in between. Where the HA manager has an API, it is asked
-     * to. NULL where only a manager without one may do that.
+     * alone, unless an earlier call died in between. An HA manager that can do it is asked to.
+     * NULL where Ordeal may not, and the manager cannot.
      */
     enum status (*restart)(void *argument, int64_t deadline_ns, struct error *err);
     void *restart_argument;
 };
+
+/* NULL for an unknown name. */
+static inline const struct fault_peer *context_peer(const struct fault_context *context,
+                                                    const char *name)
+{
+    for (size_t i = 0; i < context->peer_count; i++)
+        if (strcmp(context->peers[i].name, name) == 0)
+            return &context->peers[i];
+    return NULL;
+}
 
 /* The fault had not taken effect at `at_ns`. A failover is timed from the last such instant. */
 static inline void context_preparing(const struct fault_context *context, int64_t at_ns)

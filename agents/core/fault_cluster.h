@@ -3,8 +3,8 @@
 #ifndef ORDEAL_AGENTS_FAULT_CLUSTER_H
 #define ORDEAL_AGENTS_FAULT_CLUSTER_H
 
-#include "faults/fault.h"
-#include "lib/base/arena.h"
+#include "agents/core/session.h"
+#include "faults/manager.h"
 
 json_t *fault_peer_json(const struct fault_peer *peer);
 /* The texts are borrowed from `json`. */
@@ -13,5 +13,6 @@ MUST_CHECK enum status fault_peer_read(const json_t *json, struct fault_peer *re
 /* `json` may be NULL, as in the records of earlier releases: no manager is known then. */
 MUST_CHECK enum status fault_ha_read(struct arena *arena, const json_t *json,
                                      struct fault_ha *ret_ha, struct error *err);
+struct managed_node session_managed_node(const struct session *session);
 
 #endif

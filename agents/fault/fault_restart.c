@@ -4,7 +4,7 @@
 #include "agents/postgres/postgres_restart.h"
 #include "faults/common/needs.h"
 #include "faults/database.h"
-#include "faults/patroni/patroni_members.h"
+#include "faults/manager.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg_processes.h"
 
@@ -39,30 +39,31 @@ static enum status restart(void *argument, int64_t deadline_ns, struct error *er
 }
 
 struct managed_server {
-    struct fault_api api;
-    struct fault_peer member;
-    const char *data_directory;
+    const struct node_manager *manager;
+    struct managed_node node;
 };
 
-/* A server that is down is Patroni's to start. */
-static enum status restart_by_patroni(void *argument, int64_t deadline_ns, struct error *err)
+/* A server that is down is the manager's to start. */
+static enum status restart_by_manager(void *argument, int64_t deadline_ns, struct error *err)
 {
     const struct managed_server *server = argument;
-    const struct patroni_target target = {&server->api, &server->member, true};
 
-    return pg_postmaster(server->data_directory) == 0 ? STATUS_OK
-                                                      : patroni_restart(&target, deadline_ns, err);
+    if (pg_postmaster(server->node.data_directory) == 0)
+        return STATUS_OK;
+    return server->manager->restart(&server->node, deadline_ns, err);
 }
 
-static void use_patroni(struct arena *arena, struct fault_context *context)
+static void use_manager(struct arena *arena, struct fault_context *context)
 {
-    struct patroni_target target;
-
-    if (patroni_local(context, &target, NULL) != STATUS_OK)
-        return;
     struct managed_server *server = arena_alloc(arena, sizeof *server);
-    *server = (struct managed_server){*target.api, *target.member, context->data_directory};
-    context->restart = restart_by_patroni;
+
+    *server = (struct managed_server){
+        node_manager_find(context->ha.process),
+        {context->ha.api, context_peer(context, context->node), context->data_directory}};
+    if (server->manager->restart == NULL || server->node.member == NULL ||
+        context->data_directory == NULL)
+        return;
+    context->restart = restart_by_manager;
     context->restart_argument = server;
 }
 
@@ -71,7 +72,7 @@ void fault_restart_read(struct arena *arena, const json_t *json, struct fault_co
     const struct fault_database *database = context->database;
 
     if (json == NULL)
-        use_patroni(arena, context);
+        use_manager(arena, context);
     if (json == NULL || database == NULL)
         return;
     struct session *session = arena_alloc(arena, sizeof *session);

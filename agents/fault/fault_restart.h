@@ -12,7 +12,7 @@
 json_t *fault_restart_json(const struct session *session);
 /*
  * Fills `restart` of the context, whose other members are there. With `json` NULL the restart goes
- * through Patroni's REST API, or is left out where there is none.
+ * through the HA manager, or is left out if that cannot do it.
  */
 void fault_restart_read(struct arena *arena, const json_t *json, struct fault_context *context);
 

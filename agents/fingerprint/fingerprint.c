@@ -13,7 +13,7 @@
 #include "lib/data/json.h"
 #include "lib/os/process.h"
 
-enum { LINES_MAX = 256 * 1024, TEXT_SIZE = 4096, PROGRAM_MS = 5000 };
+enum { LINES_MAX = 256 * 1024, TEXT_SIZE = 4096, PROGRAM_MS = 5000, FINGERPRINT_MS = 120000 };
 
 /* --- what the sections share ----------------------------------------------------------------- */
 
@@ -68,12 +68,11 @@ static enum status section_boot_id(const struct method_call *call, json_t *finge
                                    struct error *err)
 {
     char boot_id[BOOT_ID_SIZE];
-    enum status status = clock_boot_id(boot_id, err);
 
     (void) call;
-    if (status == STATUS_OK)
-        json_object_set_new(fingerprint, "boot_id", json_string(boot_id));
-    return status;
+    TRY(clock_boot_id(boot_id, err));
+    json_object_set_new(fingerprint, "boot_id", json_string(boot_id));
+    return STATUS_OK;
 }
 
 static enum status section_open_records(const struct method_call *call, json_t *fingerprint,
@@ -83,15 +82,14 @@ static enum status section_open_records(const struct method_call *call, json_t *
     OWNED_BUFFER struct buffer lines = BUFFER(LINES_MAX);
     json_t *records = fingerprint_of(fingerprint, "open_records");
     struct guardian_record record;
-    enum status status = guardian_connect(call->state_folder, call->deadline_ns, &guardian, err);
 
-    if (status == STATUS_OK)
-        status = guardian_ask(&guardian, "list", NULL, call->deadline_ns, &lines, err);
+    TRY(guardian_connect(call->state_folder, call->deadline_ns, &guardian, err));
+    TRY(guardian_ask(&guardian, "list", NULL, call->deadline_ns, &lines, err));
     char *rest = lines.data;
-    for (char *line; status == STATUS_OK && (line = strsep(&rest, "\n")) != NULL;)
+    for (char *line; (line = strsep(&rest, "\n")) != NULL;)
         if (guardian_record_parse(line, &record))
             fingerprint_add(records, record.uid, json_pack("{s:s}", "fault", record.fault));
-    return status;
+    return STATUS_OK;
 }
 
 static const struct {
@@ -111,7 +109,7 @@ static const struct {
     {"files", fingerprint_files},
     {"open records", section_open_records},
     {"PostgreSQL", fingerprint_postgres},
-    {"Patroni", fingerprint_patroni},
+    {"HA manager", fingerprint_manager},
 };
 
 /* --- the one from before, kept ---------------------------------------------------------------- */
@@ -131,12 +129,18 @@ void fingerprint_tidy(const char *state_folder)
     (void) chmod(arena_printf(arena, "%s/before.json", state_folder), 0600);
 }
 
-/* NULL when there is none. */
-static enum status read_kept(const char *path, json_t **ret_kept, struct error *err)
+/* `kept` stays zeroed when there is no such file. */
+static enum status read_kept(struct arena *arena, const char *path, struct kept_fingerprint *kept,
+                             struct error *err)
 {
+    OWNED_JSON json_t *json = NULL;
     struct error why = {0};
 
-    if (access(path, F_OK) != 0 || json_read_file(path, ret_kept, &why) == STATUS_OK)
+    if (access(path, F_OK) != 0)
+        return STATUS_OK;
+    if (json_read_file(path, &json, &why) == STATUS_OK &&
+        schema_load(arena, kept_fingerprint_schema(), json, "the saved state", false, kept, &why) ==
+            STATUS_OK)
         return STATUS_OK;
     error_set(err, why.code, "%s: %s", path, why.message);
     return error_hint(err, "Remove that file to accept the node's current state."), why.code;
@@ -146,84 +150,62 @@ static enum status read_kept(const char *path, json_t **ret_kept, struct error *
 static enum status keep(const struct method_call *call, json_t *fingerprint, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *kept = NULL;
     const char *path = kept_path(arena, call), *run = call->session->run;
-    enum status status = read_kept(path, &kept, err);
+    struct kept_fingerprint kept = {0};
 
-    if (status != STATUS_OK)
-        return status;
-    const char *other = json_text(kept, "run", run);
-    if (strcmp(other, run) != 0) {
-        json_object_set_new(fingerprint, "unaudited", json_string(other));
+    TRY(read_kept(arena, path, &kept, err));
+    if (kept.run != NULL && strcmp(kept.run, run) != 0) {
+        json_object_set_new(fingerprint, "unaudited", json_string(kept.run));
         return STATUS_OK;
     }
     OWNED_JSON json_t *ours = json_pack("{s:s, s:O}", "run", run, "fingerprint", fingerprint);
     mode_t mask = umask(0077); /* this is a job, in a process of its own */
-    status = json_write_file(path, ours, err);
+    enum status status = json_write_file(path, ours, err);
     umask(mask);
     return status;
 }
 
-/* {run, fingerprint} of the run that no audit has closed, or null. */
-static enum status add_kept(const struct method_call *call, json_t *fingerprint, struct error *err)
+static enum status forget(const struct method_call *call, json_t **ret_result, struct error *err)
 {
+    const struct node_forget_request *request = call->request;
     OWNED_ARENA struct arena *arena = arena_new();
-    json_t *kept = NULL;
-    enum status status = read_kept(kept_path(arena, call), &kept, err);
+    const char *path = kept_path(arena, call);
+    struct kept_fingerprint kept = {0};
 
-    if (status == STATUS_OK)
-        json_object_set_new(fingerprint, "kept", kept != NULL ? kept : json_null());
-    return status;
-}
-
-enum status node_forget(const struct method_call *call, json_t **ret_result, struct error *err)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *kept = NULL;
-    const char *path = kept_path(arena, call), *of = json_text(call->params, "of", NULL);
-    enum status status = read_kept(path, &kept, err);
-
-    if (status != STATUS_OK)
-        return status;
-    bool meant = kept != NULL && (of == NULL || strcmp(json_text(kept, "run", ""), of) == 0);
+    TRY(read_kept(arena, path, &kept, err));
+    bool meant = kept.run != NULL && (request->of == NULL || strcmp(kept.run, request->of) == 0);
     if (meant && unlink(path) != 0 && errno != ENOENT)
         return error_system(err, "could not remove %s", path);
     *ret_result = json_pack("{s:b}", "forgotten", meant);
     return STATUS_OK;
 }
 
-enum status node_fingerprint(const struct method_call *call, json_t **ret_result, struct error *err)
+static enum status take(const struct method_call *call, json_t **ret_result, struct error *err)
 {
+    const struct node_fingerprint_request *request = call->request;
+    OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *result = json_object();
-    enum status status = STATUS_OK;
+    struct kept_fingerprint kept = {0};
 
     for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++)
         if (sections[i].read(call, result, err) != STATUS_OK)
             return error_context(err, "fingerprint: %s", sections[i].name);
-    if (json_flag(call->params, "keep", false))
-        status = keep(call, result, err);
-    if (status == STATUS_OK && json_flag(call->params, "kept", false))
-        status = add_kept(call, result, err);
-    if (status != STATUS_OK)
-        return status;
+    if (request->keep)
+        TRY(keep(call, result, err));
+    if (request->kept) {
+        TRY(read_kept(arena, kept_path(arena, call), &kept, err));
+        json_object_set_new(result, "kept",
+                            kept.run == NULL
+                                ? json_null()
+                                : json_pack("{s:s, s:o}", "run", kept.run, "fingerprint",
+                                            values_json(kept.fingerprint)));
+    }
     *ret_result = json_incref(result);
     return STATUS_OK;
 }
 
-enum { FINGERPRINT_TIMEOUT_MS = 120000 };
-
 const struct method fingerprint_methods[] = {
-    {.name = "node.fingerprint",
-     .job = true,
-     .timeout_ms = FINGERPRINT_TIMEOUT_MS,
-     .params =
-         (const struct method_param[]){
-             {"run", 's', false}, {"keep", 'b', false}, {"kept", 'b', false}, {0}},
-     .call = node_fingerprint},
-    {.name = "node.forget",
-     .job = true,
-     .timeout_ms = FINGERPRINT_TIMEOUT_MS,
-     .params = (const struct method_param[]){{"run", 's', true}, {"of", 's', false}, {0}},
-     .call = node_forget},
+    {.name = "node.fingerprint", .timeout_ms = FINGERPRINT_MS, .call = take},
+    {.name = "node.forget", .timeout_ms = FINGERPRINT_MS, .call = forget},
     {0},
 };

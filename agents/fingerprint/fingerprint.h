@@ -16,11 +16,6 @@
 #include "agents/core/method.h"
 #include "lib/base/arena.h"
 
-/* The methods node.fingerprint and node.forget. */
-enum status node_fingerprint(const struct method_call *call, json_t **ret_result,
-                             struct error *err);
-enum status node_forget(const struct method_call *call, json_t **ret_result, struct error *err);
-
 /* What a power cut left of keeping a fingerprint; at the agent's start. */
 void fingerprint_tidy(const char *state_folder);
 
@@ -35,7 +30,7 @@ fingerprint_section fingerprint_iptables;                   /* .._iptables.c */
 fingerprint_section fingerprint_cgroups;                    /* .._cgroups.c; four sections */
 fingerprint_section fingerprint_sysctls, fingerprint_files; /* .._sysctls.c, .._files.c */
 fingerprint_section fingerprint_postgres;                   /* .._postgres.c; all of them */
-fingerprint_section fingerprint_patroni; /* .._patroni.c; after fingerprint_postgres */
+fingerprint_section fingerprint_manager; /* .._manager.c; after fingerprint_postgres */
 
 /* Add an item; a key that is there already gets " #2", " #3" behind it. Takes the item. */
 void fingerprint_add(json_t *section, const char *key, json_t *item);

@@ -24,14 +24,6 @@ static const struct program {
       {"ip6tables-save", "ip6tables", NULL},
 };
 
-static enum status save(struct arena *arena, const struct program *program, const char **ret_output,
-                        struct error *err)
-{
-    const char *const argv[] = {program->save, NULL};
-
-    return fingerprint_ask(arena, argv, ret_output, err);
-}
-
 /* ":INPUT DROP [123:456]": a chain of the kernel has a policy, one of a user has "-". */
 static void add_chain(struct arena *arena, const struct program *program, const char *table,
                       const char *line, json_t *section)
@@ -62,16 +54,14 @@ static void add_line(struct arena *arena, const struct program *program, const c
                                   "rule", line + 3));
 }
 
-static enum status add_rules(const struct program *program, json_t *fingerprint, bool *ret_there,
-                             struct error *err)
+static enum status add_rules(const struct program *program, json_t *fingerprint, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *output = NULL, *table = "filter";
-    enum status status = save(arena, program, &output, err);
 
-    *ret_there = output != NULL;
-    if (status != STATUS_OK || output == NULL)
-        return status;
+    TRY(fingerprint_ask(arena, (const char *const[]){program->save, NULL}, &output, err));
+    if (output == NULL)
+        return STATUS_OK;
     json_t *section = fingerprint_of(fingerprint, "iptables");
     char *rest = arena_strdup(arena, output);
     for (char *line; (line = strsep(&rest, "\n")) != NULL;)
@@ -82,17 +72,14 @@ static enum status add_rules(const struct program *program, json_t *fingerprint,
 enum status fingerprint_iptables(const struct method_call *call, json_t *fingerprint,
                                  struct error *err)
 {
-    enum status status = STATUS_OK;
-    bool any = false, there = false;
-
     (void) call;
-    for (size_t i = 0; status == STATUS_OK && i < sizeof kinds / sizeof kinds[0]; i++) {
-        status = add_rules(&kinds[i], fingerprint, &there, err);
-        any = any || there;
-    }
-    for (size_t i = 0; status == STATUS_OK && !any && i < sizeof plain / sizeof plain[0]; i++)
-        status = add_rules(&plain[i], fingerprint, &there, err);
-    return status;
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
+        TRY(add_rules(&kinds[i], fingerprint, err));
+    if (json_object_get(fingerprint, "iptables") != NULL)
+        return STATUS_OK;
+    for (size_t i = 0; i < sizeof plain / sizeof plain[0]; i++)
+        TRY(add_rules(&plain[i], fingerprint, err));
+    return STATUS_OK;
 }
 
 enum status fingerprint_iptables_tables(struct arena *arena, json_t **ret_tables, struct error *err)
@@ -101,11 +88,9 @@ enum status fingerprint_iptables_tables(struct arena *arena, json_t **ret_tables
 
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         const char *output = NULL;
-        enum status status =
-            kinds[i].family == NULL ? STATUS_OK : save(arena, &kinds[i], &output, err);
 
-        if (status != STATUS_OK)
-            return status;
+        if (kinds[i].family != NULL)
+            TRY(fingerprint_ask(arena, (const char *const[]){kinds[i].save, NULL}, &output, err));
         char *rest = output == NULL ? NULL : arena_strdup(arena, output);
         for (char *line; (line = strsep(&rest, "\n")) != NULL;)
             if (line[0] == '*')

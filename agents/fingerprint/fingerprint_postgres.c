@@ -142,19 +142,16 @@ static enum status add_cluster(const struct method_call *call, PGconn *connectio
                                json_t *fingerprint, struct error *err)
 {
     OWNED_JSON json_t *answer = NULL;
-    enum status status =
-        postgres_query_json(connection, cluster_query, call->deadline_ns, &answer, err);
     const char *name;
     json_t *database;
 
+    TRY(postgres_query_json(connection, cluster_query, call->deadline_ns, &answer, err));
     json_object_foreach(json_object_get(answer, "databases"), name, database)
     {
-        if (status == STATUS_OK && json_flag(database, "connections", false) &&
+        if (json_flag(database, "connections", false) &&
             json_number(database, "connection_limit", 0) != -2) /* -2: a drop was cut short */
-            status = add_database(call, name, fingerprint, err);
+            TRY(add_database(call, name, fingerprint, err));
     }
-    if (status != STATUS_OK)
-        return status;
     fingerprint_of(fingerprint, "schemas");
     fingerprint_of(fingerprint, "publications");
     json_object_update(fingerprint, answer);
@@ -166,16 +163,14 @@ static enum status ask_server(const struct method_call *call, json_t *fingerprin
 {
     OWNED_PG PGconn *connection = NULL;
     OWNED_JSON json_t *answer = NULL;
-    enum status status = connect_to(call->session, NULL, call->deadline_ns, &connection, err);
 
-    if (status == STATUS_OK)
-        status = postgres_query_json(connection, server_query, call->deadline_ns, &answer, err);
-    if (status == STATUS_OK && !json_flag(answer, "in_recovery", true))
-        status = add_cluster(call, connection, fingerprint, err);
+    TRY(connect_to(call->session, NULL, call->deadline_ns, &connection, err));
+    TRY(postgres_query_json(connection, server_query, call->deadline_ns, &answer, err));
+    if (!json_flag(answer, "in_recovery", true))
+        TRY(add_cluster(call, connection, fingerprint, err));
     json_object_del(answer, "in_recovery");
-    if (status == STATUS_OK)
-        json_object_update(fingerprint, answer);
-    return status;
+    json_object_update(fingerprint, answer);
+    return STATUS_OK;
 }
 
 enum status fingerprint_postgres(const struct method_call *call, json_t *fingerprint,

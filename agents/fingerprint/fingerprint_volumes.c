@@ -75,27 +75,23 @@ static enum status add_volume(json_t *fingerprint, const char *name, const char 
     struct disk_state state;
     struct mapper_device device = {0};
     struct disk_mount mount;
-    enum status status = disk_find_mount(arena, path, &mount, err);
 
-    if (status == STATUS_OK &&
-        mapper_read(arena, mapper_number(mount.device), &device, NULL) == STATUS_OK)
+    TRY(disk_find_mount(arena, path, &mount, err));
+    if (mapper_read(arena, mapper_number(mount.device), &device, NULL) == STATUS_OK)
         add_device(fingerprint_of(fingerprint, "device_mapper"), &device);
     if (device.suspended) /* any access would block */
-        return status;
-    if (status == STATUS_OK)
-        status = disk_look(mount.point, &state, err);
-    if (status == STATUS_OK)
-        json_object_set_new(
-            fingerprint_of(fingerprint, "volumes"), mount.point,
-            json_pack("{s:s, s:s}", "value", disk_health_text(state.health), "_volume", name));
-    return status;
+        return STATUS_OK;
+    TRY(disk_look(mount.point, &state, err));
+    json_object_set_new(
+        fingerprint_of(fingerprint, "volumes"), mount.point,
+        json_pack("{s:s, s:s}", "value", disk_health_text(state.health), "_volume", name));
+    return STATUS_OK;
 }
 
 enum status fingerprint_volumes(const struct method_call *call, json_t *fingerprint,
                                 struct error *err)
 {
     const json_t *listed = call->session == NULL ? NULL : call->session->volumes;
-    enum status status = STATUS_OK;
     const char *name;
     json_t *path;
 
@@ -103,8 +99,8 @@ enum status fingerprint_volumes(const struct method_call *call, json_t *fingerpr
     fingerprint_of(fingerprint, "device_mapper");
     json_object_foreach((json_t *) (uintptr_t) listed, name, path)
     {
-        if (status == STATUS_OK && json_is_string(path))
-            status = add_volume(fingerprint, name, json_string_value(path), err);
+        if (json_is_string(path))
+            TRY(add_volume(fingerprint, name, json_string_value(path), err));
     }
-    return status;
+    return STATUS_OK;
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "agents/core/policy.h"
+#include "faults/manager.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 
@@ -27,10 +28,8 @@ enum status log_access_init(struct arena *arena, const struct session *session,
                                  database->replication_password_file};
     size_t fixed_count = sizeof fixed / sizeof fixed[0], protected_count = 0, count = 0;
     struct policy policy;
-    enum status status = policy_load(arena, state_folder, &policy, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(policy_load(arena, state_folder, &policy, err));
     while (policy.protected_paths != NULL && policy.protected_paths[protected_count] != NULL)
         protected_count++;
     const char **denied = arena_array(arena, fixed_count + protected_count + 1, sizeof *denied);
@@ -62,8 +61,10 @@ bool log_is_named_like_one(const char *path)
 
 static bool names_the_service(const char *name)
 {
-    return strcasestr(name, "postgres") != NULL || strcasestr(name, "pgsql") != NULL ||
-           strcasestr(name, "patroni") != NULL;
+    EACH_MANAGER (manager)
+        if (strcasestr(name, manager->name) != NULL)
+            return true;
+    return strcasestr(name, "postgres") != NULL || strcasestr(name, "pgsql") != NULL;
 }
 
 static const char *objection(const struct log_access *access, const char *real, const char *written,
@@ -79,7 +80,10 @@ static const char *objection(const struct log_access *access, const char *real, 
     if (!log_is_named_like_one(real))
         return "it is neither named *.log nor in a log directory";
     if ((access->owner == 0 || info->st_uid != access->owner) && !names_the_service(real))
-        return "it is neither owned by the database user nor named after PostgreSQL or Patroni";
+        return arena_printf(
+            access->arena,
+            "it is neither owned by the database user nor named after PostgreSQL or %s",
+            manager_list(access->arena, true));
     return NULL;
 }
 
@@ -104,6 +108,7 @@ enum status log_access_unit(const char *unit, const char *own, struct error *err
 {
     static const char allowed[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@:._-\\";
+    OWNED_ARENA struct arena *arena = arena_new();
     size_t length = strlen(unit);
 
     if (length == 0 || strspn(unit, allowed) != length)
@@ -112,7 +117,7 @@ enum status log_access_unit(const char *unit, const char *own, struct error *err
                   (own[length] == '\0' || strcmp(own + length, ".service") == 0);
     if (is_own || names_the_service(unit))
         return STATUS_OK;
-    return error_set(
-        err, STATUS_REFUSED,
-        "skipped unit %s: it neither runs PostgreSQL or Patroni nor is named after them", unit);
+    return error_set(err, STATUS_REFUSED,
+                     "skipped unit %s: it neither runs PostgreSQL or %s nor is named after them",
+                     unit, manager_list(arena, true));
 }

@@ -30,7 +30,7 @@ MUST_CHECK enum status log_access_open(const struct log_access *access, const ch
                                        struct error *err);
 /* `own` is the unit in which the daemon was seen running, or NULL. */
 MUST_CHECK enum status log_access_unit(const char *unit, const char *own, struct error *err);
-/* "postgresql.log", "patroni.log.1", or any file in a directory named log, logs or pg_log. */
+/* "postgresql.log", "postgresql.log.1", or any file in a directory named log, logs or pg_log. */
 bool log_is_named_like_one(const char *path);
 
 #endif

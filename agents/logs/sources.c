@@ -43,7 +43,7 @@ static const char *find_date(const char *name)
     return NULL;
 }
 
-/* The file with its successors and rotated copies: "postgresql-*.log*", "patroni.log*". */
+/* The file with its successors and rotated copies: "postgresql-*.log*", "manager.log*". */
 static void add_file(json_t *source, const char *path, bool written)
 {
     OWNED_BUFFER struct buffer pattern = BUFFER(3 * (size_t) PATH_MAX);
@@ -92,7 +92,7 @@ static bool add_open_logs(struct arena *arena, pid_t pid, json_t *source)
     return found;
 }
 
-/* The innermost service in its cgroup's path: "0::/system.slice/patroni.service". */
+/* The innermost service in its cgroup's path: "0::/system.slice/postgresql.service". */
 static void note_own_unit(struct arena *arena, pid_t pid, json_t *source)
 {
     OWNED_FILE FILE *file = fopen(arena_printf(arena, "/proc/%d/cgroup", (int) pid), "re");
@@ -163,12 +163,12 @@ void log_source_of_postgresql(const struct session *session, json_t *source)
         add_stderr(arena, postmaster, source);
 }
 
-void log_source_of_patroni(const struct session *session, json_t *source)
+void log_source_of_manager(const struct session *session, const char *daemon, json_t *source)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct daemon_processes found = {0};
     bool running =
-        daemon_find_manager(arena, "patroni", session->database.data, &found, NULL) == STATUS_OK;
+        daemon_find_manager(arena, daemon, session->database.data, &found, NULL) == STATUS_OK;
 
     if (running)
         note_own_unit(arena, found.items[0].pid, source);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Where PostgreSQL and Patroni write their logs on this node.
+ * Where PostgreSQL and the HA manager write their logs on this node.
  *
  * A source is {"files": {PATTERN: WRITTEN}, "unit"?, "own_unit"?}. PATTERN has wildcards that also
  * match rotated files; WRITTEN is the file that the daemon had open, or null. "unit" is read from
@@ -13,7 +13,7 @@
 
 /* Add what the topology names, or else what can be found now, to `source` (an object). */
 void log_source_of_postgresql(const struct session *session, json_t *source);
-void log_source_of_patroni(const struct session *session, json_t *source);
+void log_source_of_manager(const struct session *session, const char *daemon, json_t *source);
 bool log_source_is_known(const json_t *source);
 
 #endif

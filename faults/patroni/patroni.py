@@ -251,9 +251,9 @@ def try_login(member: Dict[str, Any], login: Dict[str, Any]) -> Dict[str, Any]:
                 **login)) as connection:
             cursor = connection.cursor()
             cursor.execute(DENIED_REWIND_FUNCTIONS)
-            return {"member": member["name"], "denied": cursor.fetchone()[0]}
+            return {"member": member["name"], "error": None, "denied": cursor.fetchone()[0]}
     except psycopg.Error as error:
-        return {"member": member["name"], "error": refusal(error)}
+        return {"member": member["name"], "error": refusal(error), "denied": None}
 
 
 def other_members(patroni: Patroni) -> List[Dict[str, Any]]:

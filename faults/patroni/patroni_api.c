@@ -239,10 +239,8 @@ enum status patroni_get_object(const struct patroni_target *target, const char *
                                int64_t deadline_ns, json_t **ret_body, struct error *err)
 {
     OWNED_ANSWER struct patroni_answer answer = {0};
-    enum status status = patroni_request(target, "GET", path, NULL, deadline_ns, &answer, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(patroni_request(target, "GET", path, NULL, deadline_ns, &answer, err));
     if (answer.status != HTTP_OK || !json_is_object(answer.body))
         return patroni_unexpected(target, path, &answer, err);
     *ret_body = json_incref(answer.body);
@@ -253,11 +251,10 @@ enum status patroni_get_config(const struct patroni_target *target, int64_t dead
                                json_t **ret_config, json_t **ret_cluster, struct error *err)
 {
     OWNED_JSON json_t *cluster = NULL;
-    enum status status = patroni_get_object(target, "/cluster", deadline_ns, &cluster, err);
 
-    if (status == STATUS_OK)
-        status = patroni_get_object(target, "/config", deadline_ns, ret_config, err);
-    if (status == STATUS_OK && ret_cluster != NULL)
+    TRY(patroni_get_object(target, "/cluster", deadline_ns, &cluster, err));
+    TRY(patroni_get_object(target, "/config", deadline_ns, ret_config, err));
+    if (ret_cluster != NULL)
         *ret_cluster = json_incref(cluster);
-    return status;
+    return STATUS_OK;
 }

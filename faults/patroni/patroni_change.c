@@ -2,6 +2,7 @@
 #include "faults/patroni/patroni_change.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "faults/patroni/patroni_edit.h"
 #include "lib/base/clock.h"
@@ -23,15 +24,7 @@ static int64_t earlier(int64_t deadline_ns, int64_t in_ms)
 {
     int64_t limit_ns = deadline_in_ms(in_ms);
 
-    return limit_ns < deadline_ns ? limit_ns : deadline_ns;
-}
-
-int64_t patroni_config_integer(const json_t *config, const char *key, int64_t standard)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    const json_t *value = patroni_value(config, key);
-
-    return value == NULL ? standard : strtoll(patroni_value_text(arena, value), NULL, 10);
+    return MIN(limit_ns, deadline_ns);
 }
 
 /* --- before ---------------------------------------------------------------------------------- */
@@ -42,11 +35,10 @@ static enum status check_access(const struct patroni_target *target, int64_t dea
 {
     OWNED_JSON json_t *nothing = json_object();
     OWNED_ANSWER struct patroni_answer answer = {0};
-    enum status status =
-        patroni_request(target, "PATCH", "/config", nothing, deadline_ns, &answer, err);
 
-    if (status != STATUS_OK || answer.status == HTTP_BAD_REQUEST)
-        return status;
+    TRY(patroni_request(target, "PATCH", "/config", nothing, deadline_ns, &answer, err));
+    if (answer.status == HTTP_BAD_REQUEST)
+        return STATUS_OK;
     return patroni_unexpected(target, "PATCH /config", &answer, err);
 }
 
@@ -84,16 +76,11 @@ enum status patroni_change_prepare(const struct fault_context *context, json_t *
     OWNED_JSON json_t *config = NULL, *cluster = NULL;
     int64_t deadline_ns = earlier(context->deadline_ns, MEMBER_MS);
     struct patroni_target target;
-    enum status status = patroni_local(context, &target, err);
 
-    if (status == STATUS_OK)
-        status = check_access(&target, deadline_ns, err); /* an undo needs it, too */
-    if (status == STATUS_OK)
-        status = patroni_get_config(&target, deadline_ns, &config, &cluster, err);
-    if (status == STATUS_OK)
-        status = patroni_edit_plan(config, changes, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(patroni_local(context, &target, err));
+    TRY(check_access(&target, deadline_ns, err)); /* an undo needs it, too */
+    TRY(patroni_get_config(&target, deadline_ns, &config, &cluster, err));
+    TRY(patroni_edit_plan(config, changes, err));
     int64_t loop_wait = time_to_apply(config, changes);
     if (loop_wait > PATRONI_LOOP_WAIT_MAX)
         return error_set(err, STATUS_UNSUPPORTED,
@@ -110,12 +97,10 @@ static enum status read_record(struct arena *arena, const json_t *record, struct
                                struct error *err)
 {
     const json_t *members = NULL;
-    enum status status =
-        json_read(record, "record", err, "{s:s, s:o, s:o, s:I}", "claim", &change->claim, "changes",
-                  &change->changes, "members", &members, "loop_wait", &change->loop_wait);
 
-    return status == STATUS_OK ? patroni_members_read(arena, members, &change->members, err)
-                               : status;
+    TRY(json_read(record, "record", err, "{s:s, s:o, s:o, s:I}", "claim", &change->claim, "changes",
+                  &change->changes, "members", &members, "loop_wait", &change->loop_wait));
+    return patroni_members_read(arena, members, &change->members, err);
 }
 
 /* --- through one member ---------------------------------------------------------------------- */
@@ -131,13 +116,11 @@ struct request {
 static enum status send_patch(struct request *request, const json_t *patch, struct error *err)
 {
     OWNED_ANSWER struct patroni_answer answer = {0};
-    enum status status = patroni_request(request->target, "PATCH", "/config", patch,
-                                         request->deadline_ns, &answer, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(patroni_request(request->target, "PATCH", "/config", patch, request->deadline_ns, &answer,
+                        err));
     if (answer.status != HTTP_OK || !json_is_object(answer.body)) {
-        status = patroni_unexpected(request->target, "PATCH /config", &answer, err);
+        enum status status = patroni_unexpected(request->target, "PATCH /config", &answer, err);
         return answer.status == HTTP_CONFLICT ? STATUS_CONFLICT : status;
     }
     json_decref(request->config);
@@ -165,10 +148,7 @@ static enum status converge(struct request *request, patroni_edit *edit, const c
         if (json_object_size(patch) == 0)
             return STATUS_OK;
         enum status status = send_patch(request, patch, err);
-        if (status == STATUS_CONFLICT)
-            status = read_config(request, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(status == STATUS_CONFLICT ? read_config(request, err) : status);
     }
     return error_set(err, STATUS_FAILED,
                      "Patroni's configuration was overwritten after each of %d writes on %s",
@@ -177,9 +157,8 @@ static enum status converge(struct request *request, patroni_edit *edit, const c
 
 static enum status apply(struct request *request, struct error *err)
 {
-    enum status status = read_config(request, err);
-
-    return status == STATUS_OK ? converge(request, patroni_edit_apply, NULL, err) : status;
+    TRY(read_config(request, err));
+    return converge(request, patroni_edit_apply, NULL, err);
 }
 
 /*
@@ -215,8 +194,7 @@ static enum status through_any(const struct change *change,
     for (size_t i = 0; i < count; i++) {
         int64_t share_ms = deadline_left_ms(deadline_ns) / (int64_t) (count - i);
         struct request request = {change, &change->members.targets[i],
-                                  deadline_in_ms(share_ms < MEMBER_MS ? share_ms : MEMBER_MS),
-                                  NULL};
+                                  deadline_in_ms(MIN(share_ms, MEMBER_MS)), NULL};
         enum status status = act(&request, i == 0 ? &first : NULL);
         OWNED_JSON json_t *config = request.config;
         if (status == STATUS_OK && ret_config != NULL)
@@ -230,38 +208,28 @@ static enum status through_any(const struct change *change,
     return STATUS_UNREACHABLE;
 }
 
-static enum status await_members(const struct change *change, int64_t deadline_ns,
-                                 struct error *err)
-{
-    return change->loop_wait == 0
-               ? STATUS_OK
-               : patroni_members_await_loop(&change->members, change->loop_wait, deadline_ns, err);
-}
-
 enum status patroni_change_apply(const json_t *record, int64_t deadline_ns, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct change change = {0};
-    enum status status = read_record(arena, record, &change, err);
 
-    if (status == STATUS_OK)
-        status = through_any(&change, apply, deadline_ns, NULL, err);
+    TRY(read_record(arena, record, &change, err));
+    enum status status = through_any(&change, apply, deadline_ns, NULL, err);
     KILL_POINT("inside-inject");
-    return status == STATUS_OK ? await_members(&change, deadline_ns, err) : status;
+    TRY(status);
+    return patroni_members_await_loop(&change.members, change.loop_wait, deadline_ns, err);
 }
 
 enum status patroni_change_revert(const json_t *record, int64_t deadline_ns, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct change change = {0};
-    enum status status = read_record(arena, record, &change, err);
 
-    if (status == STATUS_OK)
-        status = through_any(&change, revert, deadline_ns, NULL, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_record(arena, record, &change, err));
+    TRY(through_any(&change, revert, deadline_ns, NULL, err));
     /* a member that is cut off from the DCS applies it when it returns */
-    status = await_members(&change, deadline_ns, err);
+    enum status status =
+        patroni_members_await_loop(&change.members, change.loop_wait, deadline_ns, err);
     return status == STATUS_FAILED ? STATUS_OK : status;
 }
 
@@ -270,12 +238,9 @@ enum status patroni_change_read(const json_t *record, int64_t deadline_ns, json_
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct change change = {0};
-    enum status status = read_record(arena, record, &change, err);
 
-    if (status == STATUS_OK)
-        status =
-            through_any(&change, read_config, earlier(deadline_ns, MEMBER_MS), ret_config, err);
-    if (status == STATUS_OK)
-        *ret_claimed = json_object_get(*ret_config, change.claim) != NULL;
-    return status;
+    TRY(read_record(arena, record, &change, err));
+    TRY(through_any(&change, read_config, earlier(deadline_ns, MEMBER_MS), ret_config, err));
+    *ret_claimed = json_object_get(*ret_config, change.claim) != NULL;
+    return STATUS_OK;
 }

@@ -32,9 +32,5 @@ MUST_CHECK enum status patroni_change_revert(const json_t *record, int64_t deadl
 MUST_CHECK enum status patroni_change_read(const json_t *record, int64_t deadline_ns,
                                            json_t **ret_config, bool *ret_claimed,
                                            struct error *err);
-/* An integer of the configuration, which may be written as text; `standard` when it is unset. */
-int64_t patroni_config_integer(const json_t *config, const char *key, int64_t standard);
-
-enum { PATRONI_TTL = 30, PATRONI_LOOP_WAIT = 10, PATRONI_RETRY_TIMEOUT = 10 }; /* its defaults */
 
 #endif

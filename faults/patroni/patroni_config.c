@@ -71,15 +71,13 @@ static enum status check_parameters(const struct fault_context *context, const j
 
     if (json_array_size(list) == 0)
         return STATUS_OK;
-    enum status status = needs_local_server(context, err);
-    if (status == STATUS_OK)
-        status = local_server_connect(server, context->deadline_ns, &connection, err);
-    if (status == STATUS_OK)
-        status = server_settings_look(connection, list, context->deadline_ns, &seen, err);
-    for (size_t i = 0; status == STATUS_OK && i < json_array_size(list); i++)
-        status = check_parameter(json_array_get(list, i),
-                                 json_array_get(json_object_get(seen, "settings"), i), err);
-    return status;
+    TRY(needs_local_server(context, err));
+    TRY(local_server_connect(server, context->deadline_ns, &connection, err));
+    TRY(server_settings_look(connection, list, context->deadline_ns, &seen, err));
+    for (size_t i = 0; i < json_array_size(list); i++)
+        TRY(check_parameter(json_array_get(list, i),
+                            json_array_get(json_object_get(seen, "settings"), i), err));
+    return STATUS_OK;
 }
 
 /* Patroni copies a value into postgresql.conf; it rewrites booleans and numbers at most. */
@@ -101,42 +99,27 @@ static enum status find_overridden(const json_t *record, int64_t deadline_ns, js
 
     if (json_array_size(list) == 0)
         return STATUS_OK;
-    enum status status =
-        local_server_connect(json_object_get(record, "server"), deadline_ns, &connection, err);
-    return status == STATUS_OK ? local_server_json_query(connection, overridden_sql, 1, values,
-                                                         deadline_ns, ret_names, err)
-                               : status;
+    TRY(local_server_connect(json_object_get(record, "server"), deadline_ns, &connection, err));
+    return local_server_json_query(connection, overridden_sql, 1, values, deadline_ns, ret_names,
+                                   err);
 }
 
 /* --- supported, prepare ---------------------------------------------------------------------- */
 
-static enum status check_version(const struct patroni_target *target, const json_t *changes,
-                                 int64_t deadline_ns, struct error *err)
-{
-    OWNED_JSON json_t *member = NULL;
-    enum status status = patroni_get_object(target, "/patroni", deadline_ns, &member, err);
-    const char *version =
-        json_text(json_object_get(member, "patroni"), "version", "of unknown version");
-
-    return status == STATUS_OK
-               ? patroni_keys_check_version(changes, target->member->name, version, err)
-               : status;
-}
-
 static enum status examine(const struct fault_context *context, const json_t *changes,
                            int64_t deadline_ns, struct error *err)
 {
-    OWNED_JSON json_t *config = NULL;
+    OWNED_JSON json_t *config = NULL, *member = NULL;
     struct patroni_target target;
-    enum status status = patroni_local(context, &target, err);
 
-    if (status == STATUS_OK)
-        status = patroni_get_config(&target, deadline_ns, &config, NULL, err);
-    if (status == STATUS_OK)
-        status = patroni_keys_check(config, changes, err);
-    if (status == STATUS_OK)
-        status = check_version(&target, changes, deadline_ns, err);
-    return status == STATUS_OK ? check_parameters(context, changes, err) : status;
+    TRY(patroni_local(context, &target, err));
+    TRY(patroni_get_config(&target, deadline_ns, &config, NULL, err));
+    TRY(patroni_keys_check(config, changes, err));
+    TRY(patroni_get_object(&target, "/patroni", deadline_ns, &member, err));
+    const char *version =
+        json_text(json_object_get(member, "patroni"), "version", "of unknown version");
+    TRY(patroni_keys_check_version(changes, target.member->name, version, err));
+    return check_parameters(context, changes, err);
 }
 
 /* What does not answer now is no reason not to try later. */
@@ -144,13 +127,10 @@ static enum status supported(const struct fault_context *context, const json_t *
                              struct error *err)
 {
     OWNED_JSON json_t *changes = NULL;
-    enum status status = patroni_change_supported(context, err);
 
-    if (status == STATUS_OK)
-        status = patroni_keys_parse(json_text(values, "settings", ""), &changes, err);
-    if (status != STATUS_OK)
-        return status;
-    status = examine(context, changes, deadline_in_ms(READ_MS), err);
+    TRY(patroni_change_supported(context, err));
+    TRY(patroni_keys_parse(json_text(values, "settings", ""), &changes, err));
+    enum status status = examine(context, changes, deadline_in_ms(READ_MS), err);
     return status == STATUS_UNSUPPORTED || status == STATUS_INVALID ? status : STATUS_OK;
 }
 
@@ -158,15 +138,12 @@ static enum status prepare(const struct fault_context *context, const json_t *va
                            json_t **ret_record, struct error *err)
 {
     OWNED_JSON json_t *changes = NULL;
-    enum status status = patroni_keys_parse(json_text(values, "settings", ""), &changes, err);
 
-    if (status == STATUS_OK)
-        status = examine(context, changes, context->deadline_ns, err);
-    if (status == STATUS_OK)
-        status = patroni_change_prepare(context, changes, ret_record, err);
-    if (status == STATUS_OK)
-        json_object_set_new(*ret_record, "server", local_server_json(context));
-    return status;
+    TRY(patroni_keys_parse(json_text(values, "settings", ""), &changes, err));
+    TRY(examine(context, changes, context->deadline_ns, err));
+    TRY(patroni_change_prepare(context, changes, ret_record, err));
+    json_object_set_new(*ret_record, "server", local_server_json(context));
+    return STATUS_OK;
 }
 
 static enum status inject(const struct fault_context *context, const json_t *record,

@@ -285,3 +285,11 @@ json_t *patroni_edit_patch(const json_t *from, const json_t *to)
     }
     return patch;
 }
+
+int64_t patroni_config_integer(const json_t *config, const char *key, int64_t standard)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const json_t *value = patroni_value(config, key);
+
+    return value == NULL ? standard : strtoll(patroni_value_text(arena, value), NULL, 10);
+}

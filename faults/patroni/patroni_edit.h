@@ -37,5 +37,9 @@ patroni_edit patroni_edit_apply;
 patroni_edit patroni_edit_revert;
 /* The body of the PATCH that turns one document into the other; {} when they are equal. */
 json_t *patroni_edit_patch(const json_t *from, const json_t *to);
+/* An integer of the configuration, which may be written as text; `standard` when it is unset. */
+int64_t patroni_config_integer(const json_t *config, const char *key, int64_t standard);
+
+enum { PATRONI_TTL = 30, PATRONI_LOOP_WAIT = 10, PATRONI_RETRY_TIMEOUT = 10 }; /* its defaults */
 
 #endif

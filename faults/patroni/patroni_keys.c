@@ -8,10 +8,10 @@
 #include <strings.h>
 
 #include "faults/common/setting_list.h"
-#include "faults/patroni/patroni_change.h"
 #include "faults/patroni/patroni_edit.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/data/param.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
@@ -235,21 +235,19 @@ enum status patroni_keys_parse(const char *text, json_t **ret_changes, struct er
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *list = NULL, *changes = json_array();
-    enum status status = setting_list_split(with_semicolons(arena, text), check_key, &list, err);
 
-    for (size_t i = 0; status == STATUS_OK && i < json_array_size(list); i++) {
+    TRY(setting_list_split(with_semicolons(arena, text), check_key, &list, err));
+    for (size_t i = 0; i < json_array_size(list); i++) {
         const char *name = lower_case(arena, json_text(json_array_get(list, i), "name", ""));
         const char *given = json_text(json_array_get(list, i), "value", "");
         const struct key *key = find(keys, COUNT(keys), name);
         json_t *value = key == NULL ? json_string(given) : NULL;
         if (key != NULL)
-            status = value_of(key, given, &value, err);
-        if (status == STATUS_OK)
-            json_array_append_new(changes, json_pack("{s:s, s:o}", "key", name, "value", value));
+            TRY(value_of(key, given, &value, err));
+        json_array_append_new(changes, json_pack("{s:s, s:o}", "key", name, "value", value));
     }
-    if (status == STATUS_OK)
-        *ret_changes = json_incref(changes);
-    return status;
+    *ret_changes = json_incref(changes);
+    return STATUS_OK;
 }
 
 static enum status check_timing(const json_t *config, struct error *err)
@@ -271,17 +269,16 @@ static enum status check_timing(const json_t *config, struct error *err)
 enum status patroni_keys_check(const json_t *config, const json_t *changes, struct error *err)
 {
     OWNED_JSON json_t *after = patroni_edit_apply(config, "", changes);
-    enum status status = STATUS_OK;
 
-    for (size_t i = 0; status == STATUS_OK && i < json_array_size(changes); i++) {
+    for (size_t i = 0; i < json_array_size(changes); i++) {
         const char *key = json_text(json_array_get(changes, i), "key", "");
         if (is_parameter(key))
-            status = patroni_check_not_rewritten(after, key + strlen(PATRONI_PARAMETERS), err);
+            TRY(patroni_check_not_rewritten(after, key + strlen(PATRONI_PARAMETERS), err));
         else if (strcmp(key, "ttl") == 0 || strcmp(key, "loop_wait") == 0 ||
                  strcmp(key, "retry_timeout") == 0)
-            status = check_timing(after, err);
+            TRY(check_timing(after, err));
     }
-    return status;
+    return STATUS_OK;
 }
 
 bool patroni_is_at_least(const char *version, long major, long minor)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/patroni/patroni_members.h"
 
-#include <poll.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -15,13 +15,11 @@ enum { APPLY_MS = 2000, STATUS_MS = 1500, BUSY_POLL_MS = 250, HTTP_OK = 200 };
 enum status patroni_local(const struct fault_context *context, struct patroni_target *ret_target,
                           struct error *err)
 {
-    bool has_patroni = context->ha.api.port != 0 && context->data_directory != NULL;
-
-    for (size_t i = 0; has_patroni && i < context->peer_count; i++)
-        if (strcmp(context->peers[i].name, context->node) == 0) {
-            *ret_target = (struct patroni_target){&context->ha.api, &context->peers[i], true};
-            return STATUS_OK;
-        }
+    *ret_target =
+        (struct patroni_target){&context->ha.api, context_peer(context, context->node), true};
+    if (node_manager_find(context->ha.process) == &node_manager_patroni &&
+        context->data_directory != NULL && ret_target->member != NULL)
+        return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED, "node %s is not a database node managed by Patroni",
               context->node);
     error_hint(err, "Target a database node of a topology whose ha.manager is patroni.");
@@ -69,27 +67,24 @@ enum status patroni_members_read(struct arena *arena, const json_t *json,
     struct fault_api *api = arena_alloc(arena, sizeof *api);
     const json_t *nodes = NULL;
     int tls = 0;
-    enum status status = json_read(
-        json, "record: members", err, "{s:i, s:b, s?s, s?s, s?s, s?s, s?s, s:o}", "port",
-        &api->port, "tls", &tls, "ca", &api->ca, "certificate", &api->certificate, "key", &api->key,
-        "user", &api->user, "password_file", &api->password_file, "nodes", &nodes);
-    size_t count = json_array_size(nodes);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(json_read(json, "record: members", err, "{s:i, s:b, s?s, s?s, s?s, s?s, s?s, s:o}", "port",
+                  &api->port, "tls", &tls, "ca", &api->ca, "certificate", &api->certificate, "key",
+                  &api->key, "user", &api->user, "password_file", &api->password_file, "nodes",
+                  &nodes));
+    size_t count = json_array_size(nodes);
     if (count == 0)
         return error_set(err, STATUS_INVALID, "record: no members");
     struct fault_peer *peers = arena_array(arena, count, sizeof *peers);
     struct patroni_target *targets = arena_array(arena, count, sizeof *targets);
     api->tls = tls != 0;
-    for (size_t i = 0; status == STATUS_OK && i < count; i++) {
-        status = json_read(json_array_get(nodes, i), "record: member", err, "[s, s, s]",
-                           &peers[i].name, &peers[i].address, &peers[i].application_name);
+    for (size_t i = 0; i < count; i++) {
+        TRY(json_read(json_array_get(nodes, i), "record: member", err, "[s, s, s]", &peers[i].name,
+                      &peers[i].address, &peers[i].application_name));
         targets[i] = (struct patroni_target){api, &peers[i], i == 0};
     }
-    if (status == STATUS_OK)
-        *ret_members = (struct patroni_members){count, targets};
-    return status;
+    *ret_members = (struct patroni_members){count, targets};
+    return STATUS_OK;
 }
 
 /* --- the HA loop ----------------------------------------------------------------------------- */
@@ -100,8 +95,8 @@ static json_t *status_of(const struct patroni_target *target, int64_t deadline_n
     int64_t limit_ns = deadline_in_ms(STATUS_MS);
     json_t *status = NULL;
 
-    return patroni_get_object(target, "/patroni", limit_ns < deadline_ns ? limit_ns : deadline_ns,
-                              &status, NULL) == STATUS_OK
+    return patroni_get_object(target, "/patroni", MIN(limit_ns, deadline_ns), &status, NULL) ==
+                   STATUS_OK
                ? status
                : NULL;
 }
@@ -121,13 +116,15 @@ enum status patroni_members_await_loop(const struct patroni_members *members, in
     OWNED_ARENA struct arena *arena = arena_new();
     int64_t *before = arena_array(arena, members->count, sizeof *before);
 
+    if (loop_wait_s == 0)
+        return STATUS_OK;
     for (size_t i = 0; i < members->count; i++)
         before[i] = dcs_last_seen(&members->targets[i], deadline_ns);
     int64_t applied_ns = deadline_in_ms(loop_wait_s * 1000 + APPLY_MS);
     if (applied_ns > deadline_ns)
         return error_set(err, STATUS_TIMEOUT, "no time is left to wait for Patroni's loop_wait");
     while (!deadline_passed(applied_ns))
-        poll(NULL, 0, deadline_left_ms(applied_ns)); /* the pace of Patroni's loop */
+        sleep_ms(deadline_left_ms(applied_ns)); /* the pace of Patroni's loop */
     for (size_t i = 0; i < members->count; i++)
         if (before[i] >= 0 && dcs_last_seen(&members->targets[i], deadline_ns) == before[i])
             return error_set(err, STATUS_FAILED,
@@ -143,32 +140,23 @@ static bool says(const struct patroni_answer *answer, const char *words)
     return json_is_string(answer->body) && strstr(json_string_value(answer->body), words) != NULL;
 }
 
-static enum status restart_with(const struct patroni_target *target, const json_t *conditions,
-                                int64_t deadline_ns, struct error *err)
+enum status patroni_restart(const struct patroni_target *target, const json_t *conditions,
+                            int64_t deadline_ns, struct error *err)
 {
     for (;;) {
         OWNED_ANSWER struct patroni_answer answer = {0};
-        enum status status =
-            patroni_request(target, "POST", "/restart", conditions, deadline_ns, &answer, err);
-        if (status != STATUS_OK || answer.status == HTTP_OK ||
-            says(&answer, "conditions are not satisfied"))
-            return status;
+
+        TRY(patroni_request(target, "POST", "/restart", conditions, deadline_ns, &answer, err));
+        if (answer.status == HTTP_OK || says(&answer, "conditions are not satisfied"))
+            return STATUS_OK;
         if (!says(&answer, "already in progress") || deadline_left_ms(deadline_ns) < BUSY_POLL_MS)
             return patroni_unexpected(target, "POST /restart", &answer, err);
-        poll(NULL, 0, BUSY_POLL_MS); /* the pace of trying */
+        sleep_ms(BUSY_POLL_MS);
     }
 }
 
-enum status patroni_restart(const struct patroni_target *target, int64_t deadline_ns,
-                            struct error *err)
-{
-    OWNED_JSON json_t *conditions = json_object();
-
-    return restart_with(target, conditions, deadline_ns, err);
-}
-
 /* Patroni before 3.3 gives no reason. */
-static bool is_pending_for(const json_t *status, const json_t *settings)
+static bool is_pending_for(const json_t *status, const char *const *names)
 {
     json_t *reasons = json_object_get(status, "pending_restart_reason");
     const char *name;
@@ -176,25 +164,24 @@ static bool is_pending_for(const json_t *status, const json_t *settings)
 
     json_object_foreach(reasons, name, reason)
     {
-        for (size_t i = 0; i < json_array_size(settings); i++)
-            if (strcasecmp(name, json_text(json_array_get(settings, i), "name", "")) == 0)
+        for (size_t i = 0; names[i] != NULL; i++)
+            if (strcasecmp(name, names[i]) == 0)
                 return true;
     }
     return reasons == NULL && json_flag(status, "pending_restart", false);
 }
 
 enum status patroni_members_restart_pending(const struct patroni_members *members, bool primary,
-                                            const json_t *settings, int64_t deadline_ns,
+                                            const char *const *names, int64_t deadline_ns,
                                             struct error *err)
 {
     OWNED_JSON json_t *conditions = json_pack("{s:b}", "restart_pending", 1);
-    enum status status = STATUS_OK;
 
-    for (size_t i = 1; status == STATUS_OK && i < members->count; i++) {
+    for (size_t i = 1; i < members->count; i++) {
         OWNED_JSON json_t *member = status_of(&members->targets[i], deadline_ns);
         bool replica = strcmp(json_text(member, "role", ""), "replica") == 0;
-        if (replica != primary && is_pending_for(member, settings))
-            status = restart_with(&members->targets[i], conditions, deadline_ns, err);
+        if (replica != primary && is_pending_for(member, names))
+            TRY(patroni_restart(&members->targets[i], conditions, deadline_ns, err));
     }
-    return status;
+    return STATUS_OK;
 }

@@ -6,8 +6,10 @@
 #ifndef ORDEAL_FAULTS_PATRONI_MEMBERS_H
 #define ORDEAL_FAULTS_PATRONI_MEMBERS_H
 
+#include "faults/manager.h"
 #include "faults/patroni/patroni_api.h"
-#include "lib/base/arena.h"
+
+extern const struct node_manager node_manager_patroni;
 
 struct patroni_members {
     size_t count;
@@ -23,21 +25,22 @@ json_t *patroni_members_json(const struct fault_context *context, const json_t *
 MUST_CHECK enum status patroni_members_read(struct arena *arena, const json_t *json,
                                             struct patroni_members *ret_members, struct error *err);
 /*
- * Returns once every running member has had a whole HA loop to apply the configuration.
- * STATUS_FAILED names a member that answers but has not read the DCS meanwhile.
+ * Returns once every running member has had a whole HA loop to apply the configuration (0: at
+ * once). STATUS_FAILED names a member that answers but has not read the DCS meanwhile.
  */
 MUST_CHECK enum status patroni_members_await_loop(const struct patroni_members *members,
                                                   int64_t loop_wait_s, int64_t deadline_ns,
                                                   struct error *err);
 /* POST /restart, until PostgreSQL accepts connections again. */
-MUST_CHECK enum status patroni_restart(const struct patroni_target *target, int64_t deadline_ns,
+MUST_CHECK enum status patroni_restart(const struct patroni_target *target,
+                                       const json_t *conditions, int64_t deadline_ns,
                                        struct error *err);
 /*
- * Restarts the other members in one role whose pending restart is for one of `settings`
- * ([{"name"}]). A member that does not answer reads the configuration at its next start.
+ * Restarts the other members in one role whose pending restart is for one of the settings `names`
+ * (up to NULL). A member that does not answer reads the configuration at its next start.
  */
 MUST_CHECK enum status patroni_members_restart_pending(const struct patroni_members *members,
-                                                       bool primary, const json_t *settings,
+                                                       bool primary, const char *const *names,
                                                        int64_t deadline_ns, struct error *err);
 
 #endif

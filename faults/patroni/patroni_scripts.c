@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Defines what patroni_scripts.h declares. */
+/* Embeds the scripts that patroni_scripts.h declares. */
 #include "lib/base/embed.h"
 
 EMBED_TEXT(patroni_sh, "faults/patroni/patroni.sh");

@@ -8,7 +8,7 @@
 
 #include "faults/common/local_server.h"
 #include "faults/database.h"
-#include "faults/patroni/patroni_change.h"
+#include "faults/manager.h"
 #include "faults/settings/auto_conf.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -20,22 +20,18 @@ static enum status check_logical(const struct fault_context *context, PGconn *co
                                  struct error *err)
 {
     char level[16] = "";
-    enum status status =
-        pg_query_text(connection, "SHOW wal_level", context->deadline_ns, level, sizeof level, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(pg_query_text(connection, "SHOW wal_level", context->deadline_ns, level, sizeof level,
+                      err));
     if (strcmp(level, "logical") != 0) {
         error_set(err, STATUS_UNSUPPORTED, "wal_level is %s", level);
         error_hint(err, "Set wal_level = logical and restart PostgreSQL.");
         return STATUS_UNSUPPORTED;
     }
-    status = pg_query_text(connection,
-                           "SELECT pg_is_in_recovery() AND"
-                           " current_setting('server_version_num')::int < 160000",
-                           context->deadline_ns, level, sizeof level, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(pg_query_text(connection,
+                      "SELECT pg_is_in_recovery() AND"
+                      " current_setting('server_version_num')::int < 160000",
+                      context->deadline_ns, level, sizeof level, err));
     if (strcmp(level, "t") == 0)
         return error_set(err, STATUS_UNSUPPORTED,
                          "logical decoding on a standby requires PostgreSQL 16 or later");
@@ -49,51 +45,39 @@ static enum status check_logical(const struct fault_context *context, PGconn *co
 /* A server that does not answer now is no reason not to try later. */
 enum status own_slot_supported(const struct fault_context *context, bool logical, struct error *err)
 {
+    const struct node_manager *manager = node_manager_find(context->ha.process);
     OWNED_JSON json_t *server = local_server_json(context);
     OWNED_PG PGconn *connection = NULL;
-    enum status status = needs_local_server(context, err);
 
-    if (status == STATUS_OK && context->ha.api.port != 0)
-        status = patroni_change_supported(context, err);
-    if (status != STATUS_OK || !logical ||
+    TRY(needs_local_server(context, err));
+    if (manager->slot_supported != NULL)
+        TRY(manager->slot_supported(context, err));
+    if (!logical ||
         local_server_connect(server, context->deadline_ns, &connection, NULL) != STATUS_OK)
-        return status;
+        return STATUS_OK;
     return check_logical(context, connection, err);
 }
 
-/* A name of a slot has '_' and no '-'. */
-static json_t *slot_json(const struct fault_context *context, bool logical)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    char *name = arena_printf(arena, "ordeal_%s", context->uid);
-
-    for (char *at = name; *at != '\0'; at++)
-        if (*at == '-')
-            *at = '_';
-    json_t *server = local_server_json(context);
-    if (logical) /* it decodes the changes of its database alone */
-        json_object_set_new(server, "database", json_string(context->database->workload.database));
-    return json_pack("{s:o, s:s, s:s, s:b}", "server", server, "data_directory",
-                     context->data_directory, "name", name, "logical", logical);
-}
-
-/* Patroni drops a slot that it does not know, unless ignore_slots names it. */
 enum status own_slot_prepare(const struct fault_context *context, bool logical, json_t **ret_slot,
                              struct error *err)
 {
-    enum status status = own_slot_supported(context, logical, err);
+    const struct node_manager *manager = node_manager_find(context->ha.process);
+    OWNED_ARENA struct arena *arena = arena_new();
+    char *name = arena_printf(arena, "ordeal_%s", context->uid);
+    json_t *change = NULL;
 
-    if (status != STATUS_OK)
-        return status;
-    OWNED_JSON json_t *slot = slot_json(context, logical), *patroni = NULL;
-    OWNED_JSON json_t *changes = json_pack("[{s:O}]", "slot", json_object_get(slot, "name"));
-    if (context->ha.api.port != 0)
-        status = patroni_change_prepare(context, changes, &patroni, err);
-    if (status != STATUS_OK)
-        return status;
-    if (patroni != NULL)
-        json_object_set(slot, "patroni", patroni);
-    *ret_slot = json_incref(slot);
+    for (char *at = name; (at = strchr(at, '-')) != NULL;)
+        *at = '_'; /* the name of a slot cannot have a hyphen */
+    TRY(own_slot_supported(context, logical, err));
+    if (manager->prepare_slot != NULL)
+        TRY(manager->prepare_slot(context, name, &change, err));
+    json_t *server = local_server_json(context);
+    if (logical) /* it decodes the changes of its database alone */
+        json_object_set_new(server, "database", json_string(context->database->workload.database));
+    *ret_slot = json_pack("{s:o, s:s, s:s, s:b}", "server", server, "data_directory",
+                          context->data_directory, "name", name, "logical", logical);
+    if (change != NULL)
+        json_object_set_new(*ret_slot, manager->name, change);
     return STATUS_OK;
 }
 
@@ -103,16 +87,14 @@ enum status own_slot_make(const json_t *slot, int64_t deadline_ns, struct error 
     const char *sql = json_flag(slot, "logical", false)
                           ? "SELECT pg_create_logical_replication_slot($1, 'test_decoding')"
                           : "SELECT pg_create_physical_replication_slot($1, true)";
-    const json_t *patroni = json_object_get(slot, "patroni");
+    const json_t *change = NULL;
+    const struct node_manager *manager = manager_of_record(slot, &change);
     OWNED_PG PGconn *connection = NULL;
-    enum status status =
-        patroni != NULL ? patroni_change_apply(patroni, deadline_ns, err) : STATUS_OK;
 
-    if (status == STATUS_OK)
-        status =
-            local_server_connect(json_object_get(slot, "server"), deadline_ns, &connection, err);
-    return status == STATUS_OK ? pg_query_params(connection, sql, 1, &name, deadline_ns, NULL, err)
-                               : status;
+    if (change != NULL)
+        TRY(manager->apply(change, deadline_ns, err));
+    TRY(local_server_connect(json_object_get(slot, "server"), deadline_ns, &connection, err));
+    return pg_query_params(connection, sql, 1, &name, deadline_ns, NULL, err);
 }
 
 /* --- dropped --------------------------------------------------------------------------------- */
@@ -122,20 +104,16 @@ static enum status drop_by_server(const void *slot, int64_t deadline_ns, struct 
 {
     const char *name = json_text(slot, "name", "");
     OWNED_PG PGconn *connection = NULL;
-    enum status status =
-        local_server_connect(json_object_get(slot, "server"), deadline_ns, &connection, err);
 
-    if (status == STATUS_OK)
-        status = pg_query_params(connection,
-                                 "SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots"
-                                 " WHERE slot_name = $1 AND active_pid IS NOT NULL",
-                                 1, &name, deadline_ns, NULL, err);
-    if (status == STATUS_OK)
-        status = pg_query_params(connection,
-                                 "SELECT pg_drop_replication_slot(slot_name) FROM"
-                                 " pg_replication_slots WHERE slot_name = $1",
-                                 1, &name, deadline_ns, NULL, err);
-    return status;
+    TRY(local_server_connect(json_object_get(slot, "server"), deadline_ns, &connection, err));
+    TRY(pg_query_params(connection,
+                        "SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots"
+                        " WHERE slot_name = $1 AND active_pid IS NOT NULL",
+                        1, &name, deadline_ns, NULL, err));
+    return pg_query_params(connection,
+                           "SELECT pg_drop_replication_slot(slot_name) FROM"
+                           " pg_replication_slots WHERE slot_name = $1",
+                           1, &name, deadline_ns, NULL, err);
 }
 
 static enum status sync_slots(int above, struct error *err)
@@ -149,17 +127,13 @@ static enum status sync_slots(int above, struct error *err)
 static enum status empty_folder(int above, const char *name, struct error *err)
 {
     int fd = openat(above, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *folder = fd >= 0 ? fdopendir(fd) : NULL;
+    OWNED_DIR DIR *folder = fd >= 0 ? fdopendir(fd) : NULL;
 
     if (folder == NULL)
         return errno == ENOENT ? STATUS_OK : error_system(err, "could not open slot %s", name);
     for (const struct dirent *entry; (entry = readdir(folder)) != NULL;)
-        if (entry->d_name[0] != '.' && unlinkat(fd, entry->d_name, 0) != 0 && errno != ENOENT) {
-            error_system(err, "could not remove %s of slot %s", entry->d_name, name);
-            closedir(folder);
-            return STATUS_SYSTEM;
-        }
-    closedir(folder);
+        if (entry->d_name[0] != '.' && unlinkat(fd, entry->d_name, 0) != 0 && errno != ENOENT)
+            return error_system(err, "could not remove %s of slot %s", entry->d_name, name);
     if (unlinkat(above, name, AT_REMOVEDIR) != 0 && errno != ENOENT)
         return error_system(err, "could not remove slot %s", name);
     return sync_slots(above, err);
@@ -176,8 +150,8 @@ static enum status remove_folder(int above, const char *name, struct error *err)
 
     if (renameat(above, name, above, going) != 0 && errno != ENOENT)
         return error_system(err, "could not rename slot %s", name);
-    enum status status = sync_slots(above, err);
-    return status == STATUS_OK ? empty_folder(above, going, err) : status;
+    TRY(sync_slots(above, err));
+    return empty_folder(above, going, err);
 }
 
 static enum status drop_on_disk(const void *slot, int64_t deadline_ns, struct error *err)
@@ -200,13 +174,12 @@ static enum status drop_on_disk(const void *slot, int64_t deadline_ns, struct er
 
 enum status own_slot_drop(const json_t *slot, int64_t deadline_ns, struct error *err)
 {
-    const json_t *patroni = json_object_get(slot, "patroni");
-    enum status status =
-        local_server_either_way(json_text(slot, "data_directory", ""), drop_by_server, drop_on_disk,
-                                slot, deadline_ns, err);
+    const json_t *change = NULL;
+    const struct node_manager *manager = manager_of_record(slot, &change);
 
-    return status == STATUS_OK && patroni != NULL ? patroni_change_revert(patroni, deadline_ns, err)
-                                                  : status;
+    TRY(local_server_either_way(json_text(slot, "data_directory", ""), drop_by_server, drop_on_disk,
+                                slot, deadline_ns, err));
+    return change != NULL ? manager->revert(change, deadline_ns, err) : STATUS_OK;
 }
 
 /* --- seen ------------------------------------------------------------------------------------ */
@@ -235,19 +208,14 @@ enum status own_slot_look(const json_t *slot, int64_t deadline_ns, struct own_sl
         (struct own_slot){.down = pg_postmaster(json_text(slot, "data_directory", "")) == 0};
     if (ret_slot->down)
         return STATUS_OK;
-    enum status status =
-        local_server_connect(json_object_get(slot, "server"), deadline_ns, &connection, err);
-    if (status == STATUS_OK)
-        status = local_server_json_query(connection, look, 1, &name, deadline_ns, &now, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(local_server_connect(json_object_get(slot, "server"), deadline_ns, &connection, err));
+    TRY(local_server_json_query(connection, look, 1, &name, deadline_ns, &now, err));
     if (PQserverVersion(connection) >= 140000 && json_flag(slot, "logical", false))
-        status =
-            local_server_json_query(connection, look_at_spill, 1, &name, deadline_ns, &spill, err);
+        TRY(local_server_json_query(connection, look_at_spill, 1, &name, deadline_ns, &spill, err));
     ret_slot->there = json_object_size(now) > 0;
     ret_slot->lost = json_flag(now, "lost", false);
     ret_slot->held_bytes = json_number(now, "held", 0);
     ret_slot->behind_bytes = json_number(now, "behind", 0);
     ret_slot->spilled_bytes = json_number(spill, "spilled", 0);
-    return status;
+    return STATUS_OK;
 }

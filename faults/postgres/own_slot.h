@@ -17,7 +17,7 @@
 /* Can this server have one? A logical one needs wal_level = logical, and the plugin. */
 MUST_CHECK enum status own_slot_supported(const struct fault_context *context, bool logical,
                                           struct error *err);
-/* {"server", "data_directory", "name", "logical", "patroni"?} for a record, if it is supported. */
+/* {"server", "data_directory", "name", "logical"} and the HA manager's change, for a record. */
 MUST_CHECK enum status own_slot_prepare(const struct fault_context *context, bool logical,
                                         json_t **ret_slot, struct error *err);
 /* Make it, with the WAL of now reserved. */

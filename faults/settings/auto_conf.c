@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <stdbool.h>
 #include <string.h>
 #include <strings.h>
@@ -12,6 +11,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
 
@@ -130,10 +130,8 @@ enum status auto_conf_read(const char *data_directory, struct buffer *text, stru
     OWNED_FD int folder = -1;
     char chunk[4096];
     ssize_t count;
-    enum status status = open_folder(data_directory, &folder, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(open_folder(data_directory, &folder, err));
     OWNED_FD int fd = openat(folder, FILE_NAME, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT)
         return STATUS_OK;
@@ -146,17 +144,6 @@ enum status auto_conf_read(const char *data_directory, struct buffer *text, stru
                           : STATUS_OK;
 }
 
-static bool write_whole(int fd, const struct buffer *text)
-{
-    for (size_t done = 0; done < text->length;) {
-        ssize_t count = write(fd, text->data + done, text->length - done);
-        if (count < 0 && errno != EINTR)
-            return false;
-        done += count > 0 ? (size_t) count : 0;
-    }
-    return fsync(fd) == 0;
-}
-
 enum status auto_conf_write(const char *data_directory, const struct buffer *text,
                             struct error *err)
 {
@@ -164,10 +151,8 @@ enum status auto_conf_write(const char *data_directory, const struct buffer *tex
     static const char temporary[] = FILE_NAME ".tmp";
     OWNED_FD int folder = -1;
     struct stat before;
-    enum status status = open_folder(data_directory, &folder, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(open_folder(data_directory, &folder, err));
     if (fstatat(folder, FILE_NAME, &before, AT_SYMLINK_NOFOLLOW) != 0 &&
         fstatat(folder, "PG_VERSION", &before, AT_SYMLINK_NOFOLLOW) != 0)
         return error_system(err, "could not stat %s/" FILE_NAME, data_directory);
@@ -176,8 +161,8 @@ enum status auto_conf_write(const char *data_directory, const struct buffer *tex
     OWNED_FD int fd =
         openat(folder, temporary, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0 || fchown(fd, before.st_uid, before.st_gid) != 0 ||
-        fchmod(fd, before.st_mode & 0777) != 0 || !write_whole(fd, text) ||
-        renameat(folder, temporary, folder, FILE_NAME) != 0 || fsync(folder) != 0)
+        fchmod(fd, before.st_mode & 0777) != 0 || !file_write_all(fd, text->data, text->length) ||
+        fsync(fd) != 0 || renameat(folder, temporary, folder, FILE_NAME) != 0 || fsync(folder) != 0)
         return error_system(err, "could not write %s/" FILE_NAME, data_directory);
     return STATUS_OK;
 }
@@ -201,10 +186,9 @@ enum status auto_conf_lock(const char *data_directory, int64_t deadline_ns, int 
     while (flock(fd, LOCK_EX | LOCK_NB) != 0) {
         if (errno != EWOULDBLOCK && errno != EINTR)
             return error_system(err, "could not lock %s", parent);
-        if (deadline_passed(deadline_ns))
+        if (!wait_more(deadline_ns, TURN_MS))
             return error_set(err, STATUS_CONFLICT, "the server in %s is being copied or started",
                              data_directory);
-        poll(NULL, 0, TURN_MS); /* the pace of asking */
     }
     *ret_fd = take_fd(&fd);
     return STATUS_OK;

@@ -7,8 +7,8 @@
  * since is theirs. A server that runs is asked to do it; of one that is down the file is changed on
  * the disk, so that it starts without the fault, and starts at all (docs/decisions/0017).
  *
- * What Patroni puts on the command line ("dcs": true) goes through its dynamic configuration
- * instead; the member "patroni" of the record undoes that.
+ * A setting that the HA manager owns ("dcs": true) goes through the manager's configuration
+ * instead.
  */
 #include <string.h>
 
@@ -16,8 +16,7 @@
 #include "faults/common/server_settings.h"
 #include "faults/common/setting_list.h"
 #include "faults/fault.h"
-#include "faults/patroni/patroni_change.h"
-#include "faults/patroni/patroni_settings.h"
+#include "faults/manager.h"
 #include "faults/settings/auto_conf.h"
 #include "faults/settings/settings_fault.h"
 #include "lib/base/clock.h"
@@ -52,30 +51,26 @@ static enum status validate(const json_t *values, struct error *err)
 
 /* Nobody else's change is to come into force by a restart of ours. */
 static enum status check_restart(const struct fault_context *context, const json_t *seen,
-                                 const json_t *patroni, struct error *err)
+                                 const json_t *managed, struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct node_manager *manager = node_manager_find(context->ha.process);
     const char *waiting = json_text(seen, "waiting", NULL);
 
     if (context->restart == NULL) {
         error_set(err, STATUS_UNSUPPORTED, "Ordeal does not restart PostgreSQL on %s",
                   context->node);
-        error_hint(err, "Ordeal restarts PostgreSQL only with ha.manager patroni or manual.");
+        error_hint(err, "Ordeal restarts PostgreSQL only with ha.manager %s or manual.",
+                   manager_list(arena, false));
         return STATUS_UNSUPPORTED;
     }
-    if (waiting != NULL && !patroni_settings_shared(patroni, waiting)) {
+    if (waiting != NULL && (managed == NULL || !manager->shares_setting(managed, waiting))) {
         error_set(err, STATUS_UNSUPPORTED, "%s already has a change that is pending a restart",
                   waiting);
         error_hint(err, "Restart PostgreSQL, or revert that change.");
         return STATUS_UNSUPPORTED;
     }
     return STATUS_OK;
-}
-
-static void mark_patronis(const struct fault_context *context, json_t *list)
-{
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (patroni_settings_takes(context, json_text(json_array_get(list, i), "name", "")))
-            json_object_set_new(json_array_get(list, i), "dcs", json_true());
 }
 
 static bool needs_alter_system(const json_t *list)
@@ -86,36 +81,36 @@ static bool needs_alter_system(const json_t *list)
     return false;
 }
 
+/* `ret_managed` gets the HA manager's change, if the settings need one. */
 static enum status examine(const struct fault_context *context, bool restart, json_t *list,
-                           json_t **ret_seen, json_t **ret_patroni, struct error *err)
+                           json_t **ret_seen, json_t **ret_managed, struct error *err)
 {
+    const struct node_manager *manager = node_manager_find(context->ha.process);
     OWNED_PG PGconn *connection = NULL;
     OWNED_JSON json_t *server = local_server_json(context);
-    enum status status = patroni_settings_prepare(context, list, restart, ret_patroni, err);
 
-    mark_patronis(context, list);
-    if (status == STATUS_OK)
-        status = local_server_connect(server, context->deadline_ns, &connection, err);
-    if (status == STATUS_OK)
-        status = server_settings_look(connection, list, context->deadline_ns, ret_seen, err);
-    if (status == STATUS_OK && needs_alter_system(list))
-        status = server_settings_alterable(connection, context->data_directory,
-                                           context->deadline_ns, err);
-    if (status == STATUS_OK && restart)
-        status = check_restart(context, *ret_seen, *ret_patroni, err);
-    for (size_t i = 0; status == STATUS_OK && i < json_array_size(list); i++)
-        status = server_settings_check(json_array_get(list, i),
-                                       json_array_get(json_object_get(*ret_seen, "settings"), i),
-                                       restart, err);
-    return status;
+    if (manager->prepare_settings != NULL)
+        TRY(manager->prepare_settings(context, list, restart, ret_managed, err));
+    TRY(local_server_connect(server, context->deadline_ns, &connection, err));
+    TRY(server_settings_look(connection, list, context->deadline_ns, ret_seen, err));
+    if (needs_alter_system(list))
+        TRY(server_settings_alterable(connection, context->data_directory, context->deadline_ns,
+                                      err));
+    if (restart)
+        TRY(check_restart(context, *ret_seen, *ret_managed, err));
+    for (size_t i = 0; i < json_array_size(list); i++)
+        TRY(server_settings_check(json_array_get(list, i),
+                                  json_array_get(json_object_get(*ret_seen, "settings"), i),
+                                  restart, err));
+    return STATUS_OK;
 }
 
 /* A server that does not answer now is no reason not to try later. */
 static enum status list_supported(const struct fault_context *context, json_t *list, bool restart,
                                   struct error *err)
 {
-    OWNED_JSON json_t *seen = NULL, *patroni = NULL;
-    enum status status = examine(context, restart, list, &seen, &patroni, err);
+    OWNED_JSON json_t *seen = NULL, *managed = NULL;
+    enum status status = examine(context, restart, list, &seen, &managed, err);
 
     if (status != STATUS_UNREACHABLE && status != STATUS_DATABASE)
         return status;
@@ -135,12 +130,9 @@ static enum status supported(const struct fault_context *context, const json_t *
                              struct error *err)
 {
     OWNED_JSON json_t *list = NULL;
-    enum status status = needs_local_server(context, err);
 
-    if (status == STATUS_OK)
-        status = setting_list_parse(json_text(values, "settings", ""), &list, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(needs_local_server(context, err));
+    TRY(setting_list_parse(json_text(values, "settings", ""), &list, err));
     return list_supported(context, list, json_flag(values, "restart", false), err);
 }
 
@@ -161,9 +153,9 @@ static enum status add_before(const char *data_directory, json_t *list, const js
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_BUFFER struct buffer text = BUFFER(AUTO_CONF_MAX);
-    enum status status = auto_conf_read(data_directory, &text, err);
 
-    for (size_t i = 0; status == STATUS_OK && i < json_array_size(list); i++) {
+    TRY(auto_conf_read(data_directory, &text, err));
+    for (size_t i = 0; i < json_array_size(list); i++) {
         json_t *setting = json_array_get(list, i);
         const json_t *now = json_array_get(json_object_get(seen, "settings"), i);
         const char *prior =
@@ -172,41 +164,40 @@ static enum status add_before(const char *data_directory, json_t *list, const js
         json_object_set(setting, "before", json_object_get(now, "value"));
         json_object_set(setting, "shown", json_object_get(now, "shown"));
     }
-    return status;
+    return STATUS_OK;
 }
 
 enum status settings_record(const struct fault_context *context, json_t *list, bool restart,
                             json_t **ret_record, struct error *err)
 {
-    OWNED_JSON json_t *seen = NULL, *patroni = NULL;
-    enum status status = examine(context, restart, list, &seen, &patroni, err);
+    OWNED_JSON json_t *seen = NULL, *managed = NULL;
 
-    if (status == STATUS_OK)
-        status = add_before(context->data_directory, list, seen, err);
-    if (status == STATUS_OK)
-        *ret_record = json_pack(
-            "{s:o, s:s, s:O, s:b, s:O, s:O*}", "server", local_server_json(context),
-            "data_directory", context->data_directory, "started", json_object_get(seen, "started"),
-            "restart", restart, "settings", list, "patroni", patroni);
-    return status;
+    TRY(examine(context, restart, list, &seen, &managed, err));
+    TRY(add_before(context->data_directory, list, seen, err));
+    *ret_record = json_pack("{s:o, s:s, s:O, s:b, s:O}", "server", local_server_json(context),
+                            "data_directory", context->data_directory, "started",
+                            json_object_get(seen, "started"), "restart", restart, "settings", list);
+    if (managed != NULL)
+        json_object_set(*ret_record, node_manager_find(context->ha.process)->name, managed);
+    return STATUS_OK;
 }
 
 static enum status prepare(const struct fault_context *context, const json_t *values,
                            json_t **ret_record, struct error *err)
 {
     OWNED_JSON json_t *list = NULL;
-    enum status status = setting_list_parse(json_text(values, "settings", ""), &list, err);
 
-    return status == STATUS_OK ? settings_record(context, list, json_flag(values, "restart", false),
-                                                 ret_record, err)
-                               : status;
+    TRY(setting_list_parse(json_text(values, "settings", ""), &list, err));
+    return settings_record(context, list, json_flag(values, "restart", false), ret_record, err);
 }
 
 /* --- the record ------------------------------------------------------------------------------ */
 
 struct changes {
+    const struct fault_context *context;
     const json_t *server, *settings;
-    const json_t *patroni; /* NULL: nothing goes through Patroni's configuration */
+    const struct node_manager *manager;
+    const json_t *managed; /* the manager's change; NULL: none */
     const char *data_directory;
     json_int_t started; /* the postmaster that was asked first */
     int restart;        /* PostgreSQL may be restarted for them */
@@ -217,20 +208,17 @@ struct change {
     const char *name, *value;
     const char *prior;          /* in postgresql.auto.conf; NULL: no line */
     const char *before, *shown; /* in force, as pg_settings and as people have it */
-    bool dcs;                   /* Patroni sets it */
+    bool dcs;                   /* the HA manager sets it */
 };
 
 static enum status read_record(const json_t *record, struct changes *changes, struct error *err)
 {
-    enum status status = json_read(
-        record, "record", err, "{s:o, s:s, s:I, s:b, s:o, s?o}", "server", &changes->server,
-        "data_directory", &changes->data_directory, "started", &changes->started, "restart",
-        &changes->restart, "settings", &changes->settings, "patroni", &changes->patroni);
-
+    TRY(json_read(record, "record", err, "{s:o, s:s, s:I, s:b, s:o}", "server", &changes->server,
+                  "data_directory", &changes->data_directory, "started", &changes->started,
+                  "restart", &changes->restart, "settings", &changes->settings));
+    changes->manager = manager_of_record(record, &changes->managed);
     changes->count = json_array_size(changes->settings);
-    if (status == STATUS_OK && changes->count == 0)
-        return error_set(err, STATUS_INVALID, "record: no settings");
-    return status;
+    return changes->count > 0 ? STATUS_OK : error_set(err, STATUS_INVALID, "record: no settings");
 }
 
 static struct change change_at(const struct changes *changes, size_t index)
@@ -270,84 +258,73 @@ static bool runs(const struct changes *changes)
 /* --- by the server --------------------------------------------------------------------------- */
 
 /* After a reload: is one of these settings in the files, and not in force before a restart? */
-static enum status restart_for_them(const struct fault_context *context,
-                                    const struct changes *changes, PGconn *connection,
-                                    struct error *err)
+static enum status restart_if_pending(const struct changes *changes, PGconn *connection,
+                                      struct error *err)
 {
+    const struct fault_context *context = changes->context;
     OWNED_JSON json_t *seen = NULL;
     bool waits = false;
-    enum status status =
-        server_settings_look(connection, changes->settings, context->deadline_ns, &seen, err);
 
+    TRY(server_settings_look(connection, changes->settings, context->deadline_ns, &seen, err));
     for (size_t i = 0; i < changes->count; i++)
-        waits = waits ||
-                json_flag(json_array_get(json_object_get(seen, "settings"), i), "pending", false);
-    if (status != STATUS_OK || !waits)
-        return status;
+        waits |= json_flag(json_array_get(json_object_get(seen, "settings"), i), "pending", false);
+    if (!waits)
+        return STATUS_OK;
     if (context->restart == NULL)
         return error_set(err, STATUS_UNSUPPORTED, "the change requires a restart of PostgreSQL");
     /* what is on the disk already is not waited for while the server is down */
-    status = pg_query(connection, "CHECKPOINT", context->deadline_ns, NULL, err);
-    return status == STATUS_OK
-               ? context->restart(context->restart_argument, context->deadline_ns, err)
-               : status;
+    TRY(pg_query(connection, "CHECKPOINT", context->deadline_ns, NULL, err));
+    return context->restart(context->restart_argument, context->deadline_ns, err);
 }
 
 enum status settings_inject(const struct fault_context *context, const json_t *record,
                             struct error *err)
 {
     OWNED_PG PGconn *connection = NULL;
-    struct changes changes = {0};
-    enum status status = read_record(record, &changes, err);
+    struct changes changes = {.context = context};
 
-    if (status == STATUS_OK && changes.patroni != NULL)
-        status = patroni_change_apply(changes.patroni, context->deadline_ns, err);
-    if (status == STATUS_OK)
-        status = local_server_connect(changes.server, context->deadline_ns, &connection, err);
-    for (size_t i = 0; status == STATUS_OK && i < changes.count; i++) {
+    TRY(read_record(record, &changes, err));
+    if (changes.managed != NULL)
+        TRY(changes.manager->apply(changes.managed, context->deadline_ns, err));
+    TRY(local_server_connect(changes.server, context->deadline_ns, &connection, err));
+    for (size_t i = 0; i < changes.count; i++) {
         struct change change = change_at(&changes, i);
         if (!change.dcs)
-            status = server_settings_alter(connection, change.name, change.value,
-                                           context->deadline_ns, err);
+            TRY(server_settings_alter(connection, change.name, change.value, context->deadline_ns,
+                                      err));
         KILL_POINT("inside-inject");
     }
-    if (status == STATUS_OK)
-        status = server_settings_reload(connection, context->deadline_ns, err);
-    return status == STATUS_OK && changes.restart
-               ? restart_for_them(context, &changes, connection, err)
-               : status;
+    TRY(server_settings_reload(connection, context->deadline_ns, err));
+    return changes.restart ? restart_if_pending(&changes, connection, err) : STATUS_OK;
 }
 
 /* --- undo ------------------------------------------------------------------------------------ */
 
-/* Somebody may have died between the file and the reload: what is in force counts, too. */
-static enum status restore_by_server(const struct fault_context *context,
-                                     const struct changes *changes, struct error *err)
+/* An earlier undo may have died between the file and the reload: values in force count, too. */
+static enum status restore_by_server(const void *argument, int64_t limit_ns, struct error *err)
 {
-    int64_t deadline_ns = context->deadline_ns;
+    const struct changes *changes = argument;
+    int64_t deadline_ns = changes->context->deadline_ns;
     OWNED_BUFFER struct buffer file = BUFFER(AUTO_CONF_MAX);
     OWNED_PG PGconn *connection = NULL;
     OWNED_JSON json_t *seen = NULL;
     bool changed = false;
-    enum status status = local_server_connect(changes->server, deadline_ns, &connection, err);
 
-    if (status == STATUS_OK)
-        status = server_settings_look(connection, changes->settings, deadline_ns, &seen, err);
-    if (status == STATUS_OK)
-        status = auto_conf_read(changes->data_directory, &file, err);
-    for (size_t i = 0; status == STATUS_OK && i < changes->count; i++) {
+    (void) limit_ns;
+    TRY(local_server_connect(changes->server, deadline_ns, &connection, err));
+    TRY(server_settings_look(connection, changes->settings, deadline_ns, &seen, err));
+    TRY(auto_conf_read(changes->data_directory, &file, err));
+    for (size_t i = 0; i < changes->count; i++) {
         struct change change = change_at(changes, i);
         bool ours = is_ours(&change, buffer_text(&file));
         changed = changed || ours || !has_before(&change, seen, i);
         if (ours)
-            status = server_settings_alter(connection, change.name, change.prior, deadline_ns, err);
+            TRY(server_settings_alter(connection, change.name, change.prior, deadline_ns, err));
         KILL_POINT("inside-undo");
     }
-    if (status == STATUS_OK && changed)
-        status = server_settings_reload(connection, deadline_ns, err);
-    return status == STATUS_OK && changes->restart
-               ? restart_for_them(context, changes, connection, err)
-               : status;
+    if (changed)
+        TRY(server_settings_reload(connection, deadline_ns, err));
+    return changes->restart ? restart_if_pending(changes, connection, err) : STATUS_OK;
 }
 
 static enum status restore_in_file(const struct changes *changes, int64_t limit_ns,
@@ -356,12 +333,12 @@ static enum status restore_in_file(const struct changes *changes, int64_t limit_
     OWNED_BUFFER struct buffer file = BUFFER(AUTO_CONF_MAX);
     OWNED_FD int lock = -1;
     bool changed = false;
-    enum status status = auto_conf_lock(changes->data_directory, limit_ns, &lock, err);
 
-    if (status != STATUS_OK || runs(changes)) /* whoever had the lock has started it */
-        return status;
-    status = auto_conf_read(changes->data_directory, &file, err);
-    for (size_t i = 0; status == STATUS_OK && i < changes->count; i++) {
+    TRY(auto_conf_lock(changes->data_directory, limit_ns, &lock, err));
+    if (runs(changes)) /* the previous holder of the lock has started it */
+        return STATUS_OK;
+    TRY(auto_conf_read(changes->data_directory, &file, err));
+    for (size_t i = 0; i < changes->count; i++) {
         OWNED_BUFFER struct buffer next = BUFFER(AUTO_CONF_MAX);
         struct change change = change_at(changes, i);
         if (!is_ours(&change, buffer_text(&file)))
@@ -372,93 +349,53 @@ static enum status restore_in_file(const struct changes *changes, int64_t limit_
         next = old;
         changed = true;
     }
-    return status == STATUS_OK && changed ? auto_conf_write(changes->data_directory, &file, err)
-                                          : status;
+    return changed ? auto_conf_write(changes->data_directory, &file, err) : STATUS_OK;
 }
 
-/* A restart that was cut short owes the server its start; else whoever ended it has the say. */
-static enum status restore_on_disk(const struct fault_context *context,
-                                   const struct changes *changes, int64_t limit_ns,
-                                   struct error *err)
+/* restart() starts the server only if an earlier restart was cut short. */
+static enum status restore_on_disk(const void *argument, int64_t limit_ns, struct error *err)
 {
-    enum status status = restore_in_file(changes, limit_ns, err);
+    const struct changes *changes = argument;
+    const struct fault_context *context = changes->context;
 
-    return status == STATUS_OK && changes->restart && context->restart != NULL
-               ? context->restart(context->restart_argument, context->deadline_ns, err)
-               : status;
+    TRY(restore_in_file(changes, limit_ns, err));
+    if (!changes->restart || context->restart == NULL)
+        return STATUS_OK;
+    return context->restart(context->restart_argument, context->deadline_ns, err);
 }
 
-struct restoring {
-    const struct fault_context *context;
-    const struct changes *changes;
-};
-
-static enum status by_server(const void *argument, int64_t deadline_ns, struct error *err)
+static enum status restore_server(const struct changes *changes, struct error *err)
 {
-    const struct restoring *restoring = argument;
-
-    (void) deadline_ns;
-    return restore_by_server(restoring->context, restoring->changes, err);
-}
-
-static enum status on_disk(const void *argument, int64_t deadline_ns, struct error *err)
-{
-    const struct restoring *restoring = argument;
-
-    return restore_on_disk(restoring->context, restoring->changes, deadline_ns, err);
-}
-
-static enum status restore_server(const struct fault_context *context,
-                                  const struct changes *changes, struct error *err)
-{
-    struct restoring restoring = {context, changes};
-
-    return local_server_either_way(changes->data_directory, by_server, on_disk, &restoring,
-                                   context->deadline_ns, err);
-}
-
-/* The file does not wait for the DCS; the restart does, or it would be needed twice. */
-static void restore_file_alone(const struct fault_context *context, struct changes changes)
-{
-    changes.restart = false;
-    (void) restore_server(context, &changes, NULL);
+    return local_server_either_way(changes->data_directory, restore_by_server, restore_on_disk,
+                                   changes, changes->context->deadline_ns, err);
 }
 
 /* Standbys first: one with less than its primary, of max_connections say, stops its recovery. */
-static enum status restore_with_patroni(const struct fault_context *context,
-                                        const struct changes *changes, struct error *err)
-{
-    enum status status = patroni_change_revert(changes->patroni, context->deadline_ns, err);
-
-    if (status == STATUS_OK)
-        status =
-            patroni_settings_restart_others(changes->patroni, false, context->deadline_ns, err);
-    if (status != STATUS_OK) {
-        restore_file_alone(context, *changes);
-        return status;
-    }
-    status = restore_server(context, changes, err);
-    return status == STATUS_OK
-               ? patroni_settings_restart_others(changes->patroni, true, context->deadline_ns, err)
-               : status;
-}
-
 enum status settings_undo(const struct fault_context *context, const json_t *record,
                           struct error *err)
 {
-    struct changes changes = {0};
-    enum status status = read_record(record, &changes, err);
+    struct changes changes = {.context = context};
 
-    if (status != STATUS_OK)
+    TRY(read_record(record, &changes, err));
+    if (changes.managed == NULL)
+        return restore_server(&changes, err);
+    enum status status = changes.manager->revert(changes.managed, context->deadline_ns, err);
+    if (status == STATUS_OK)
+        status = changes.manager->restart_others(changes.managed, false, context->deadline_ns, err);
+    if (status != STATUS_OK) {
+        /* The file does not wait for the DCS; the restart does, or it would be needed twice. */
+        changes.restart = false;
+        (void) restore_server(&changes, NULL);
         return status;
-    return changes.patroni != NULL ? restore_with_patroni(context, &changes, err)
-                                   : restore_server(context, &changes, err);
+    }
+    TRY(restore_server(&changes, err));
+    return changes.manager->restart_others(changes.managed, true, context->deadline_ns, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
 struct seen {
-    size_t lines;       /* in postgresql.auto.conf, or in Patroni's configuration */
+    size_t lines;       /* in postgresql.auto.conf, or in the HA manager's configuration */
     size_t active;      /* of those: another value than before is in force */
     bool restarted;     /* by somebody else */
     struct buffer text; /* the active ones in words, as many as there is room for */
@@ -469,18 +406,18 @@ static enum status look_at_changes(const struct changes *changes, int64_t deadli
 {
     OWNED_BUFFER struct buffer file = BUFFER(AUTO_CONF_MAX);
     OWNED_PG PGconn *connection = NULL;
-    OWNED_JSON json_t *now = NULL, *config = NULL;
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *now = NULL;
+    const char *how = "";
     bool claimed = false;
-    enum status status = local_server_connect(changes->server, deadline_ns, &connection, err);
 
-    if (status == STATUS_OK && changes->patroni != NULL)
-        status = patroni_change_read(changes->patroni, deadline_ns, &config, &claimed, err);
-    if (status == STATUS_OK)
-        status = server_settings_look(connection, changes->settings, deadline_ns, &now, err);
-    if (status == STATUS_OK)
-        status = auto_conf_read(changes->data_directory, &file, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(local_server_connect(changes->server, deadline_ns, &connection, err));
+    if (changes->managed != NULL) {
+        TRY(changes->manager->is_applied(changes->managed, deadline_ns, &claimed, err));
+        how = arena_printf(arena, " (set cluster-wide through %s)", changes->manager->title);
+    }
+    TRY(server_settings_look(connection, changes->settings, deadline_ns, &now, err));
+    TRY(auto_conf_read(changes->data_directory, &file, err));
     seen->restarted = !changes->restart && json_number(now, "started", 0) != changes->started;
     for (size_t i = 0; i < changes->count; i++) {
         struct change change = change_at(changes, i);
@@ -490,8 +427,7 @@ static enum status look_at_changes(const struct changes *changes, int64_t deadli
         seen->active += active;
         if (active)
             buffer_printf(&seen->text, "%s%s is %s%s, was %s", seen->active > 1 ? "; " : "",
-                          change.name, change.value,
-                          change.dcs ? " (set cluster-wide through Patroni)" : "", change.shown);
+                          change.name, change.value, change.dcs ? how : "", change.shown);
     }
     return STATUS_OK;
 }
@@ -518,19 +454,17 @@ static void describe(const struct changes *changes, const struct seen *seen,
 enum status settings_observe(const struct fault_context *context, const json_t *record,
                              struct observation *ret_observation, struct error *err)
 {
-    struct changes changes = {0};
+    struct changes changes = {.context = context};
     struct seen seen = {.text = BUFFER(TEXT_MAX)};
     struct error why = {0};
-    enum status status = read_record(record, &changes, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_record(record, &changes, err));
     if (!runs(&changes)) {
         observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", 1),
                         "PostgreSQL is down, so the settings have no effect");
         return STATUS_OK;
     }
-    status = look_at_changes(&changes, context->deadline_ns, &seen, &why);
+    enum status status = look_at_changes(&changes, context->deadline_ns, &seen, &why);
     if (status == STATUS_OK)
         describe(&changes, &seen, ret_observation);
     buffer_done(&seen.text);

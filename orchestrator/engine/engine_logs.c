@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "faults/manager.h"
 #include "lib/base/owned.h"
 #include "lib/base/redact.h"
 #include "lib/data/json.h"
@@ -16,10 +17,17 @@
 #include "orchestrator/engine/engine_state.h"
 
 enum { MARK_MS = 4000, COLLECT_MS = 12000, FETCH_MS = 30000, OUTPUT_BYTES = 16 * 1024 * 1024 };
+enum { SOURCES = MANAGER_COUNT + 2 };
 
-static const char *const sources[] = {"postgresql", "patroni", "kernel"};
+/* Of every HA manager, since one may run that the topology does not name. */
+static const char *source_of(size_t request)
+{
+    size_t index = request % SOURCES;
 
-enum { SOURCES = sizeof sources / sizeof sources[0] };
+    return index == 0               ? "postgresql"
+           : index <= MANAGER_COUNT ? manager_table[index - 1]->name
+                                    : "kernel";
+}
 
 static void journal_missing(struct engine *engine, const char *node, const char *source,
                             const char *text)
@@ -28,7 +36,7 @@ static void journal_missing(struct engine *engine, const char *node, const char 
                   json_pack("{s:s, s:s, s:s}", "node", node, "source", source, "text", text));
 }
 
-/* For each source of each connected node, all at once; request i is of sources[i % SOURCES]. */
+/* For each source of each connected node, all at once. */
 static struct cluster_request *call_all(struct engine *engine, const char *method,
                                         int64_t timeout_ms, size_t *ret_count)
 {
@@ -46,14 +54,13 @@ static struct cluster_request *call_all(struct engine *engine, const char *metho
             requests[count++] = (struct cluster_request){
                 .node = node,
                 .method = method,
-                .params = json_pack("{s:s, s:s}", "run", engine->run, "source", sources[j]),
+                .params = json_pack("{s:s, s:s}", "run", engine->run, "source", source_of(j)),
                 .timeout_ms = timeout_ms};
     }
     cluster_call_all(engine->cluster, requests, count);
     for (size_t i = 0; i < count; i++)
         if (requests[i].status != STATUS_OK)
-            journal_missing(engine, requests[i].node, sources[i % SOURCES],
-                            requests[i].error.message);
+            journal_missing(engine, requests[i].node, source_of(i), requests[i].error.message);
     *ret_count = count;
     return requests;
 }
@@ -88,11 +95,10 @@ static enum status collect_log(struct engine *engine, const char *node, const ch
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_FD int fd = memfd_create("log", MFD_CLOEXEC);
-    enum status status = fd < 0 ? error_system(err, "could not buffer %s", name)
-                                : collect_into(engine, node, name, fd, path, err);
 
-    if (status != STATUS_OK)
-        return status;
+    if (fd < 0)
+        return error_system(err, "could not buffer %s", name);
+    TRY(collect_into(engine, node, name, fd, path, err));
     off_t length = lseek(fd, 0, SEEK_CUR);
     char *text = arena_alloc(arena, (size_t) length + 1);
     if (length < 0 || pread(fd, text, (size_t) length, 0) != length)
@@ -123,10 +129,11 @@ void logs_fetch(struct engine *engine)
 
     for (size_t i = 0; i < count; i++) {
         OWNED_JSON json_t *result = requests[i].result;
-        const char *node = requests[i].node, *source = sources[i % SOURCES];
+        const struct logs_collect_reply *reply = REPLY_OF(engine->arena, logs_collect, result);
+        const char *node = requests[i].node, *source = source_of(i);
         struct error error = {0};
 
-        if (json_text(result, "file", NULL) != NULL &&
+        if (reply != NULL && reply->file != NULL &&
             fetch(engine, node, source, deadline_ns, &error) != STATUS_OK)
             journal_missing(engine, node, source, error.message);
     }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Every node's PostgreSQL, Patroni and kernel log lines for the run, into logs/ of the run
+ * Every node's PostgreSQL, HA manager and kernel log lines for the run, into logs/ of the run
  * directory. A log that cannot be had is journaled as logs.missing and never changes the verdict.
  */
 #ifndef ORDEAL_ORCHESTRATOR_ENGINE_LOGS_H

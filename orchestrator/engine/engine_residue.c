@@ -32,20 +32,6 @@ static struct residue_audit audit_of(struct engine *engine)
 
 /* ---- before ---- */
 
-/* What a run that nobody closed left would be taken for the node's own. */
-static void warn_of_unaudited(struct engine *engine, const char *node, const json_t *fingerprint)
-{
-    const char *other = json_text(fingerprint, "unaudited", NULL);
-
-    if (other != NULL)
-        preflight_warn(engine, "unaudited", node,
-                       arena_printf(engine->arena,
-                                    "run %s ended without confirming that %s is clean", other,
-                                    node),
-                       "Run `ordeal recover` first. It compares the node with its earlier state "
-                       "and lists any leftovers.");
-}
-
 static enum status take_before(struct engine *engine, const struct cluster_request *request,
                                struct error *err)
 {
@@ -53,7 +39,15 @@ static enum status take_before(struct engine *engine, const struct cluster_reque
         *err = request->error;
         return error_context(err, "could not record the state of %s before the run", request->node);
     }
-    warn_of_unaudited(engine, request->node, request->result);
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *other = REPLY_OF(arena, node_fingerprint, request->result)->unaudited;
+    if (other != NULL) /* what that run left would be taken for the node's own */
+        preflight_warn(engine, "unaudited", request->node,
+                       arena_printf(engine->arena,
+                                    "run %s ended without confirming that %s is clean", other,
+                                    request->node),
+                       "Run `ordeal recover` first. It compares the node with its earlier state "
+                       "and lists any leftovers.");
     json_object_del(request->result, "unaudited");
     json_object_set(engine->fingerprints, request->node, request->result);
     return keep(engine, request->node, "before", request->result, err);

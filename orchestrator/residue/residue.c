@@ -69,18 +69,12 @@ static json_t *state_of(const json_t *item)
 
 /* ---- one item ---- */
 
-static bool counts(const struct residue_class *class, const struct residue_item *item)
+static void report(const struct residue_class *class, const struct residue_item *item,
+                   json_t *found)
 {
     if ((class->reports & item->change) == 0 || (class->natural != NULL && class->natural(item)))
-        return false;
-    if (item->known)
-        return true;
-    return class->alone != NULL && class->alone(item);
-}
-
-static void judge(const struct residue_class *class, const struct residue_item *item, json_t *found)
-{
-    if (!counts(class, item))
+        return;
+    if (!item->known && (class->alone == NULL || !class->alone(item)))
         return;
     bool ours = class->ours != NULL && class->ours(item);
     if (!ours && residue_is_of_boot(class->name, item))
@@ -99,11 +93,10 @@ static void judge(const struct residue_class *class, const struct residue_item *
 
 /* ---- one section ---- */
 
-static json_t *unknown(const char *class, const char *what, const char *remedy)
+static json_t *unknown(const char *class, const char *what)
 {
-    return json_pack("{s:s, s:s, s:s, s:s, s:n, s:n, s:b, s:s?}", "class", class, "change",
-                     "unknown", "key", class, "what", what, "before", "after", "ours", 0, "remedy",
-                     remedy);
+    return json_pack("{s:s, s:s, s:s, s:s, s:n, s:n, s:b, s:n}", "class", class, "change",
+                     "unknown", "key", class, "what", what, "before", "after", "ours", 0, "remedy");
 }
 
 static void compare_item(const struct residue_class *class, struct residue_item *item,
@@ -116,17 +109,7 @@ static void compare_item(const struct residue_class *class, struct residue_item 
                    : item->after == NULL ? RESIDUE_REMOVED
                                          : RESIDUE_CHANGED;
     if (item->change != RESIDUE_CHANGED || !residue_same(item->before, item->after))
-        judge(class, item, found);
-}
-
-static const char **keys_of(struct arena *arena, const json_t *section)
-{
-    const char **keys = arena_array(arena, json_object_size(section) + 1, sizeof *keys), *key;
-    size_t count = 0;
-    json_t *value;
-
-    json_object_foreach((json_t *) (uintptr_t) section, key, value) keys[count++] = key;
-    return keys;
+        report(class, item, found);
 }
 
 /*
@@ -136,62 +119,74 @@ static const char **keys_of(struct arena *arena, const json_t *section)
 static void compare_sections(const struct residue_class *class, struct residue_item *item,
                              json_t *found)
 {
-    const char **new = keys_of(item->arena, item->all_after);
-    const char **old = keys_of(item->arena, item->all_before);
+    const struct values after = {item->all_after}, before = {item->all_before};
+    const char **new = arena_array(item->arena, values_count(after) + 1, sizeof *new);
+    size_t count = 0;
 
-    for (size_t i = json_object_size(item->all_after); i-- > 0;)
-        if (json_object_get(item->all_before, new[i]) == NULL)
-            compare_item(class, item, new[i], found);
-    for (size_t i = 0; old[i] != NULL; i++)
-        compare_item(class, item, old[i], found);
+    for (const char *key = NULL; (key = values_next_key(after, key)) != NULL;)
+        if (json_object_get(item->all_before, key) == NULL)
+            new[count++] = key;
+    while (count > 0)
+        compare_item(class, item, new[--count], found);
+    for (const char *key = NULL; (key = values_next_key(before, key)) != NULL;)
+        compare_item(class, item, key, found);
 }
 
-static void compare_class(const struct residue_class *class,
-                          const struct residue_question *question, bool database,
-                          struct arena *arena, json_t *found)
+/* `may_be_absent`: another difference, or the node's role, explains why `after` lacks the section.
+ */
+static void compare_class(const struct residue_class *class, struct residue_item item,
+                          bool may_be_absent, json_t *found)
 {
-    const json_t *old = class->cluster ? question->cluster_before : question->before;
-    const json_t *before = json_object_get(old, class->name);
+    const struct residue_question *question = item.question;
+    const json_t *before =
+        json_object_get(class->cluster ? question->cluster_before : question->before, class->name);
     const json_t *after = json_object_get(question->after, class->name);
-
     OWNED_JSON json_t *nothing = json_object();
-    struct residue_item item = {.question = question,
-                                .arena = arena,
-                                .known = json_is_object(before),
-                                .all_before = json_is_object(before) ? before : nothing,
-                                .all_after = after};
+    const char *when = NULL;
 
-    if (json_is_object(after))
+    item.known = before != NULL;
+    item.all_before = item.known ? before : nothing;
+    item.all_after = after;
+    if (!json_is_object(item.all_before))
+        when = "before";
+    else if (json_is_object(after))
         compare_sections(class, &item, found);
-    else if (json_is_object(before) && !database) /* of PostgreSQL its own section says why */
+    else if (after != NULL || (item.known && !may_be_absent))
+        when = "after";
+    if (when != NULL)
         json_array_append_new(
-            found,
-            unknown(class->name,
-                    arena_printf(arena, "could not read %s after the run", class->name), NULL));
+            found, unknown(class->name, arena_printf(item.arena, "could not read %s %s the run",
+                                                     class->name, when)));
 }
 
 json_t *residue_differences(const struct residue_question *asked)
 {
-    static const struct {
-        const struct residue_class *classes;
-        bool database;
-    } tables[] = {{residue_host_classes, false},
-                  {residue_network_classes, false},
-                  {residue_patroni_classes, true},
-                  {residue_postgres_classes, true}};
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *before = residue_with_present_names(asked);
-    struct residue_question renamed = *asked;
-    const struct residue_question *question = &renamed;
+    struct residue_question question = *asked;
+    struct residue_item item = {.question = &question, .arena = arena};
+    const char *answer = values_text((struct values){asked->after}, "postgres.server.answer");
+    bool silent = answer != NULL && strcmp(answer, "answers") != 0;
+    bool primary = residue_tells_cluster(asked->after);
+    const struct residue_class *class;
     json_t *found = json_array();
 
-    renamed.before = before;
-    for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++)
-        for (const struct residue_class *class = tables[i].classes; class->name != NULL; class ++)
-            compare_class(class, question, tables[i].database, arena, found);
-    const char *why = residue_patroni_unknown(arena, question);
-    if (why != NULL)
-        json_array_append_new(found, unknown(residue_patroni_classes[0].name, why, NULL));
+    question.before = before;
+    for (class = residue_host_classes; class->name != NULL; class ++)
+        compare_class(class, item, false, found);
+    for (class = residue_network_classes; class->name != NULL; class ++)
+        compare_class(class, item, false, found);
+    EACH_MANAGER (manager) {
+        const struct residue_class config = residue_config_class(arena, manager);
+        const char *why = residue_config_unknown(arena, manager, &question);
+
+        item.owner = manager;
+        compare_class(&config, item, !primary || why != NULL, found);
+        if (why != NULL)
+            json_array_append_new(found, unknown(config.name, why));
+    }
+    for (class = residue_postgres_classes; class->name != NULL; class ++)
+        compare_class(class, item, class->cluster ? !primary : silent, found);
     return found;
 }
 
@@ -203,8 +198,7 @@ json_t *residue_unknown(const char *why)
     json_t *found = json_array();
 
     json_array_append_new(
-        found,
-        unknown("node", arena_printf(arena, "could not check for leftovers: %s", why), NULL));
+        found, unknown("node", arena_printf(arena, "could not check for leftovers: %s", why)));
     return found;
 }
 

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Insides of residue.c: what it knows of each section of a fingerprint. A new section gets one
- * entry in residue_host.c, residue_network.c, residue_postgres.c or residue_patroni.c, and a line
+ * entry in residue_host.c, residue_network.c, residue_postgres.c or residue_manager.c, and a line
  * in docs/residue.md.
  */
 #ifndef ORDEAL_ORCHESTRATOR_RESIDUE_CLASS_H
 #define ORDEAL_ORCHESTRATOR_RESIDUE_CLASS_H
 
+#include "faults/manager.h"
 #include "orchestrator/residue/residue.h"
 
 enum { RESIDUE_ADDED = 1, RESIDUE_REMOVED = 2, RESIDUE_CHANGED = 4, RESIDUE_ANY = 7 };
@@ -14,6 +15,7 @@ enum { RESIDUE_ADDED = 1, RESIDUE_REMOVED = 2, RESIDUE_CHANGED = 4, RESIDUE_ANY 
 struct residue_item {
     const struct residue_question *question;
     struct arena *arena;
+    const struct node_manager *owner; /* of the section, if that is a manager's configuration */
     const char *key;
     unsigned change;                      /* one of the above */
     bool known;                           /* somebody looked at the section before */
@@ -36,7 +38,7 @@ struct residue_class {
 
 /* Each ends with an entry without a name. */
 extern const struct residue_class residue_host_classes[], residue_network_classes[],
-    residue_postgres_classes[], residue_patroni_classes[];
+    residue_postgres_classes[];
 
 /* A member of the item as it is, or as it was when it is gone. */
 const char *residue_member(const struct residue_item *item, const char *name);
@@ -55,21 +57,16 @@ const char *residue_disk_link(const json_t *item);
  */
 json_t *residue_with_present_names(const struct residue_question *question);
 
-/* ---- residue_patroni.c ---- */
-/* Why Patroni's dynamic configuration cannot be compared on this node; NULL: it can, or need not.
- */
-const char *residue_patroni_unknown(struct arena *arena, const struct residue_question *question);
-/* Patroni writes this node's postgresql.conf, whichever driver the topology names. */
-bool residue_is_under_patroni(const struct residue_question *question);
-/* The item is a slot that Patroni creates on every member (`slots` of its configuration). */
+/* ---- residue_manager.c ---- */
+struct residue_class residue_config_class(struct arena *arena, const struct node_manager *manager);
+/* Why that configuration cannot be compared on this node; NULL: it can, or need not. */
+const char *residue_config_unknown(struct arena *arena, const struct node_manager *manager,
+                                   const struct residue_question *question);
+/* The manager that wrote this item of file_settings, even if the topology names none; or NULL. */
+const struct node_manager *residue_writer(struct arena *arena, const json_t *line);
+/* The item is a slot that the manager creates on every member. */
 bool residue_is_permanent_slot(const struct residue_item *item);
-/* patronictl with that command ("reload") for this member. */
-const char *residue_patronictl(const struct residue_item *item, const char *command);
-
-/* ---- residue_words.c ---- */
-/* psql as the superuser with the statement, and a second one when it is not NULL. `database` NULL:
- * the superuser's own. */
-const char *residue_psql(const struct residue_item *item, const char *database,
-                         const char *statement, const char *second);
+/* A manager's command, with the cluster's and this member's name. */
+const char *residue_for_member(const struct residue_item *item, const char *command);
 
 #endif

@@ -12,6 +12,32 @@
 #include "lib/pg/slot_name.h"
 #include "orchestrator/residue/residue_class.h"
 
+/* psql as the superuser with one or two statements. `database` NULL: the superuser's own. */
+static const char *residue_psql(const struct residue_item *item, const char *database,
+                                const char *statement, const char *second)
+{
+    const struct topology *topology = item->question->topology;
+    const struct topology_node *node = item->question->node;
+    const char *own = topology->database.superuser.database;
+    struct arena *arena = item->arena;
+
+    if (database == NULL)
+        database = own != NULL ? own : "postgres";
+    const char *file = topology->database.superuser.password_file;
+    const char *password = file == NULL ? ""
+                                        : arena_printf(arena, "PGPASSWORD=\"$(head -n 1 %s)\" ",
+                                                       quote_shell(arena, file));
+    /* the agent's way in: on the Unix socket, peer authentication would refuse this user */
+    const char *host =
+        node == NULL ? "" : arena_printf(arena, " -h %s", quote_shell(arena, node->address));
+    const char *command = arena_printf(arena, "%spsql -X -p %" PRId64 "%s -U %s -d %s -c %s",
+                                       password, topology->database.port, host,
+                                       quote_shell(arena, topology->database.superuser.user),
+                                       quote_shell(arena, database), quote_shell(arena, statement));
+    return second == NULL ? command
+                          : arena_printf(arena, "%s -c %s", command, quote_shell(arena, second));
+}
+
 /* ---- the server ---- */
 
 static bool server_natural(const struct residue_item *item)
@@ -42,7 +68,7 @@ static bool is_in_auto_conf(const char *file)
     return strcmp(slash == NULL ? file : slash + 1, "postgresql.auto.conf") == 0;
 }
 
-/* Patroni adds these lines, with their defaults, when it first starts a node as a standby. */
+/* A manager adds these lines, with their defaults, when it first starts a node as a standby. */
 static bool is_default_recovery_target(const char *name, const json_t *line)
 {
     const char *standard = strcmp(name, "recovery_target_timeline") == 0 ? "latest" : "";
@@ -53,15 +79,15 @@ static bool is_default_recovery_target(const char *name, const json_t *line)
                             !is_in_auto_conf(json_text(line, "file", "")));
 }
 
-/* A Patroni that has joined a running standby writes its settings as SHOW spells them. */
+/* A manager that has joined a running standby writes its settings as SHOW spells them. */
 static bool is_respelled(const struct residue_item *item)
 {
     const json_t *in_force =
         json_object_get(json_object_get(item->question->before, "settings"), item->key);
     const char *old = json_text(item->before != NULL ? item->before : in_force, "value", NULL);
 
-    return old != NULL && json_flag(item->after, "_patroni", false) &&
-           (item->before == NULL || json_flag(item->before, "_patroni", false)) &&
+    return old != NULL && residue_writer(item->arena, item->after) != NULL &&
+           (item->before == NULL || residue_writer(item->arena, item->before) != NULL) &&
            setting_values_equal(json_text(item->after, "_type", ""),
                                 json_text(item->after, "_unit", ""), old,
                                 json_text(item->after, "value", ""));
@@ -113,9 +139,11 @@ static const char *file_setting_remedy(const struct residue_item *item)
 
     if (is_auto && !was_auto)
         return residue_psql(item, NULL, arena_printf(arena, "ALTER SYSTEM RESET %s", name), reload);
-    if (!was_auto &&
-        (json_flag(item->before, "_patroni", false) || json_flag(item->after, "_patroni", false)))
-        return residue_patronictl(item, "reload"); /* it writes that file anew */
+    const struct node_manager *writer = residue_writer(arena, item->before);
+    if (writer == NULL)
+        writer = residue_writer(arena, item->after);
+    if (!was_auto && writer != NULL)
+        return residue_for_member(item, writer->reload_command); /* it writes that file anew */
     if (setting_is_digest(residue_old(item, "value")))
         return NULL; /* what it was is known to its owner alone */
     if (was_auto)
@@ -154,11 +182,16 @@ static const char *setting_what(const struct residue_item *item)
 static const char *setting_remedy(const struct residue_item *item)
 {
     const struct topology *topology = item->question->topology;
+    const char *name;
+    json_t *line;
 
     if (strcmp(json_text(item->after, "_context", ""), "postmaster") != 0)
         return residue_psql(item, NULL, reload, NULL);
-    if (residue_is_under_patroni(item->question))
-        return residue_patronictl(item, "restart");
+    json_object_foreach(json_object_get(item->question->after, "file_settings"), name, line)
+    {
+        if (residue_writer(item->arena, line) != NULL)
+            return residue_for_member(item, residue_writer(item->arena, line)->restart_command);
+    }
     if (topology->database.stop != NULL && topology->database.start != NULL)
         return arena_printf(item->arena, "%s && %s",
                             quote_shell_words(item->arena, topology->database.stop),
@@ -254,7 +287,7 @@ static const char *replay_remedy(const struct residue_item *item)
     return residue_psql(item, NULL, "SELECT pg_wal_replay_resume()", NULL);
 }
 
-/* Patroni empties it while there is no leader. The check `recovery` waits for streaming. */
+/* A manager empties it while there is no leader. The check `recovery` waits for streaming. */
 static bool receiver_natural(const struct residue_item *item)
 {
     return ha_owns_setting(item->question->manager, "primary_conninfo");

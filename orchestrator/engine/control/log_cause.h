@@ -5,6 +5,7 @@
 
 struct log_cause {
     const struct log_sign *sign;
+    const char *repair;
     const char *file; /* NULL: no line has an error */
     char text[240];
 };

@@ -2,14 +2,14 @@
 /* Why a member has not recovered, in the words of its logs, and how to repair it. */
 #include <stdio.h>
 
+#include "faults/manager.h"
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "orchestrator/engine/control/log_cause.h"
 #include "orchestrator/engine/engine_state.h"
 
-/* Patroni sets cluster_name to its scope. Without a primary, a member's data may be the only copy.
- */
+/* Without a primary, a member's data may be the only copy. */
 static const char *rebuild_text(struct engine *engine, const struct ha_state *state,
                                 const struct topology_node *node)
 {
@@ -18,15 +18,15 @@ static const char *rebuild_text(struct engine *engine, const struct ha_state *st
 
     if (primary == NULL)
         return "";
-    const char *scope =
-        json_text(json_object_get(primary->state, "settings"), "cluster_name", "CLUSTER");
+    const char *scope = values_text(primary->server.settings, "cluster_name");
     if (command == NULL)
         return arena_printf(engine->arena,
                             ", or keep a copy of its data and rebuild it from a base backup of %s",
                             primary->node->name);
-    return arena_printf(
-        engine->arena, ", or keep a copy of its data and rebuild it with `%s %s %s`", command,
-        quote_shell(engine->arena, scope), quote_shell(engine->arena, node->application_name));
+    return arena_printf(engine->arena,
+                        ", or keep a copy of its data and rebuild it with `%s %s %s`", command,
+                        quote_shell(engine->arena, scope != NULL ? scope : "CLUSTER"),
+                        quote_shell(engine->arena, node->application_name));
 }
 
 void member_errors_note(struct engine *engine, const struct ha_state *state, const json_t *missing)
@@ -64,7 +64,8 @@ void member_errors_journal(struct engine *engine)
         struct log_cause cause = {0};
 
         read_log(engine, node, "postgresql", &cause);
-        read_log(engine, node, "patroni", &cause);
+        EACH_MANAGER (manager)
+            read_log(engine, node, manager->name, &cause);
         read_log(engine, node, "programs", &cause);
         journal_event(
             engine->journal, EVENT_member_error,

@@ -107,6 +107,7 @@ static enum status find_watchdog(struct ha *ha, const json_t *cluster, int64_t t
 {
     const char *name = patroni_leader(cluster);
     const struct topology_node *leader = name != NULL ? topology_member(ha->topology, name) : NULL;
+    OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *result = NULL;
 
     if (leader == NULL) {
@@ -118,96 +119,57 @@ static enum status find_watchdog(struct ha *ha, const json_t *cluster, int64_t t
                      err) != STATUS_OK)
         return error_context(err, "could not determine whether Patroni on %s has a watchdog",
                              leader->name);
-    if (json_text(result, "device", NULL) != NULL)
+    if (REPLY_OF(arena, ha_watchdog, result)->device != NULL)
         ha->settings.watchdog_ms = (ttl - SAFETY_MARGIN_S) * 1000;
     ha->settings.watchdog_known = true;
     return STATUS_OK;
 }
 
 static void keep_settings(struct ha *ha, struct arena *arena, const struct patroni_config *config,
-                          const char *version)
+                          json_t *slots, const char *version)
 {
+    OWNED_JSON json_t *names = json_array();
+
     ha->settings = patroni_settings(arena, config, ha->topology);
     ha->settings.values = patroni_config_json(config);
     json_object_set_new(ha->settings.values, "version", json_string(version));
     json_own(arena, ha->settings.values);
-}
-
-static void keep_permanent_slots(struct ha *ha, const json_t *config)
-{
-    OWNED_JSON json_t *names = json_array();
-    json_t *slots = json_object_get(config, "slots");
-
     for (void *at = json_object_iter(slots); at != NULL; at = json_object_iter_next(slots, at))
         json_array_append_new(names, json_string(json_object_iter_key(at)));
     if (json_array_size(names) > 0)
         json_object_set(ha->settings.values, "permanent_slots", names);
 }
 
-struct inspection {
-    struct patroni_replies configs, clusters, members;
-};
-
-static enum status ask_members(struct ha *ha, struct arena *arena, struct inspection *seen,
-                               struct error *err)
-{
-    enum status status = patroni_ask_all(ha, arena, "/config", &seen->configs, err);
-
-    if (status == STATUS_OK && first_body(&seen->configs) != NULL)
-        status = patroni_ask_all(ha, arena, "/cluster", &seen->clusters, err);
-    if (status == STATUS_OK && first_body(&seen->configs) != NULL)
-        status = patroni_ask_all(ha, arena, "/patroni", &seen->members, err);
-    return status;
-}
-
-static enum status refuse_any_silent(const struct inspection *seen, struct error *err)
-{
-    enum status status = refuse_silent(&seen->configs, err);
-
-    if (status == STATUS_OK)
-        status = refuse_silent(&seen->clusters, err);
-    return status == STATUS_OK ? refuse_silent(&seen->members, err) : status;
-}
-
-static enum status refuse_unready(const struct ha *ha, const struct inspection *seen,
-                                  const struct patroni_config *config, struct error *err)
-{
-    const json_t *cluster = first_body(&seen->clusters);
-    enum status status = refuse_any_silent(seen, err);
-
-    if (status == STATUS_OK)
-        status = refuse_old(&seen->members, err);
-    if (status == STATUS_OK)
-        status = refuse_paused(config, &seen->members, err);
-    if (status == STATUS_OK)
-        status = refuse_scheduled(cluster, first_body(&seen->members), err);
-    return status == STATUS_OK ? patroni_match_members(cluster, ha->topology, err) : status;
-}
-
 /* The settings are kept as long as one member reports them, also when a run must be refused. */
 static enum status patroni_inspect(struct ha *ha, struct arena *arena, struct error *err)
 {
     OWNED_ARENA struct arena *scratch = arena_new();
-    struct inspection seen = {0};
-    enum status status = ask_members(ha, scratch, &seen, err);
-    const char *version =
-        json_text(json_object_get(first_body(&seen.members), "patroni"), "version", NULL);
+    struct patroni_replies configs = {0}, clusters = {0}, members = {0};
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(patroni_ask_all(ha, scratch, "/config", &configs, err));
+    if (first_body(&configs) != NULL) {
+        TRY(patroni_ask_all(ha, scratch, "/cluster", &clusters, err));
+        TRY(patroni_ask_all(ha, scratch, "/patroni", &members, err));
+    }
+    const json_t *cluster = first_body(&clusters), *member = first_body(&members);
+    const char *version = json_text(json_object_get(member, "patroni"), "version", NULL);
+    struct patroni_config config = {0};
+    if (version != NULL) {
+        config = patroni_config_read(first_body(&configs), version);
+        keep_settings(ha, arena, &config, json_object_get(first_body(&configs), "slots"), version);
+    }
+    TRY(refuse_silent(&configs, err));
+    TRY(refuse_silent(&clusters, err));
+    TRY(refuse_silent(&members, err));
     if (version == NULL)
-        return refuse_any_silent(&seen, err) != STATUS_OK
-                   ? STATUS_REFUSED
-                   : error_set(err, STATUS_REFUSED,
-                               "the REST API on %s does not report a Patroni version",
-                               topology_first(ha->topology, ROLE_DATABASE)->name);
-    const struct patroni_config config = patroni_config_read(first_body(&seen.configs), version);
-    keep_settings(ha, arena, &config, version);
-    keep_permanent_slots(ha, first_body(&seen.configs));
-    status = refuse_unready(ha, &seen, &config, err);
-    if (status != STATUS_OK)
-        return status;
-    return find_watchdog(ha, first_body(&seen.clusters), config.ttl, err);
+        return error_set(err, STATUS_REFUSED,
+                         "the REST API on %s does not report a Patroni version",
+                         topology_first(ha->topology, ROLE_DATABASE)->name);
+    TRY(refuse_old(&members, err));
+    TRY(refuse_paused(&config, &members, err));
+    TRY(refuse_scheduled(cluster, member, err));
+    TRY(patroni_match_members(cluster, ha->topology, err));
+    return find_watchdog(ha, cluster, config.ttl, err);
 }
 
 static bool predict(const struct ha *ha, enum fault_failure failure, struct ha_window *ret_window)
@@ -226,12 +188,11 @@ static enum status patroni_state(struct ha *ha, struct arena *arena, struct ha_s
 {
     const struct patroni_config config = config_of(ha);
     struct patroni_replies clusters = {0};
-    enum status status = ha_ask(ha, arena, ret_state, err);
 
-    if (status == STATUS_OK && ha_healthy(ret_state, NULL))
-        status = patroni_ask_all(ha, arena, "/cluster", &clusters, err);
-    if (status == STATUS_OK)
-        patroni_read_tags(first_body(&clusters), ret_state);
+    TRY(ha_ask(ha, arena, ret_state, err));
+    if (ha_healthy(ret_state, NULL))
+        TRY(patroni_ask_all(ha, arena, "/cluster", &clusters, err));
+    patroni_read_tags(first_body(&clusters), ret_state);
     for (size_t i = 0; i < clusters.count && ret_state->manager_problem == NULL; i++) {
         const struct patroni_reply *answer = &clusters.items[i];
 
@@ -241,16 +202,14 @@ static enum status patroni_state(struct ha *ha, struct arena *arena, struct ha_s
                 : arena_printf(arena, "%s: could not get the cluster state from Patroni (%s)",
                                answer->node->name, answer->problem);
     }
-    return status;
+    return STATUS_OK;
 }
 
 static enum status patroni_begin(struct ha *ha, struct error *err)
 {
     struct watch *watch = NULL;
-    enum status status = watch_begin(ha, &watch, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(watch_begin(ha, &watch, err));
     struct patroni *patroni = calloc(1, sizeof *patroni);
     if (patroni == NULL)
         abort(); /* as an arena does */

@@ -15,25 +15,27 @@ static json_t *get_params(const char *path)
     return json_pack("{s:s, s:i}", "path", path, "timeout_ms", GET_MS);
 }
 
-static const json_t *body_of(const json_t *result)
+static const json_t *body_of(const struct ha_request_reply *reply)
 {
-    const json_t *body = json_object_get(result, "body");
+    const struct values body = values_in(reply->source, "body");
 
-    return json_number(result, "status", 0) == HTTP_OK && json_is_object(body) ? body : NULL;
+    return reply->status == HTTP_OK && values_is_object(body) ? body.json : NULL;
 }
 
 static void take_answer(struct arena *arena, const char *path, struct cluster_request *request,
                         struct patroni_reply *answer)
 {
-    json_own(arena, request->result);
+    OWNED_JSON json_t *result = request->result;
+
     if (request->status != STATUS_OK) {
         answer->problem = arena_strdup(arena, request->error.message);
         return;
     }
-    answer->body = body_of(request->result);
+    const struct ha_request_reply *reply = REPLY_OF(arena, ha_request, result);
+    answer->body = body_of(reply);
     if (answer->body == NULL)
         answer->problem = arena_printf(arena, "GET %s returned HTTP status %d and no JSON object",
-                                       path, (int) json_number(request->result, "status", 0));
+                                       path, (int) reply->status);
 }
 
 enum status patroni_ask_all(struct ha *ha, struct arena *arena, const char *path,
@@ -95,10 +97,12 @@ static struct call *keep(struct call call)
 static void on_got(void *argument, enum status status, const json_t *result,
                    const struct error *error)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     struct call *call = argument;
 
     (void) error;
-    call->got(call->argument, status == STATUS_OK ? body_of(result) : NULL);
+    call->got(call->argument,
+              status == STATUS_OK ? body_of(REPLY_OF(arena, ha_request, result)) : NULL);
     free(call);
 }
 
@@ -109,24 +113,19 @@ void patroni_ask(struct ha *ha, const struct topology_node *node, const char *pa
                  on_got, keep((struct call){.got = done, .argument = argument}));
 }
 
-/* 'Successfully switched over to "b"', or 'Switched over to "c" instead of "b"'. */
-static const struct topology_node *first_quoted(const struct topology *topology, const char *text)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    const char *open = strchr(text, '"');
-
-    if (open == NULL)
-        return NULL;
-    return topology_member(topology, arena_strndup(arena, open + 1, strcspn(open + 1, "\"")));
-}
-
 const struct topology_node *patroni_switched_to(const struct topology *topology,
                                                 const json_t *result, struct error *err)
 {
-    int64_t code = json_number(result, "status", 0);
-    const char *text = json_text(result, "body", "");
-    const struct topology_node *node = code == HTTP_OK ? first_quoted(topology, text) : NULL;
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct ha_switchover_reply *reply = REPLY_OF(arena, ha_switchover, result);
+    const char *body = values_text(reply->source, "body"), *text = body != NULL ? body : "";
+    const char *quote = strchr(text, '"');
+    const struct topology_node *node = NULL;
+    int64_t code = reply->status;
 
+    /* 'Successfully switched over to "b"', or 'Switched over to "c" instead of "b"' */
+    if (code == HTTP_OK && quote != NULL)
+        node = topology_member(topology, arena_strndup(arena, quote + 1, strcspn(quote + 1, "\"")));
     if (node != NULL)
         return node;
     /* after "Switchover status unknown" it may still happen */

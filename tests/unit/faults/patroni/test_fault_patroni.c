@@ -9,16 +9,15 @@
 #include <limits.h>
 #include <string.h>
 
-#include "agents/core/method_table.h"
 #include "agents/fault/fault_record.h"
 #include "agents/fingerprint/fingerprint.h"
 #include "faults/patroni/patroni_change.h"
 #include "faults/patroni/patroni_edit.h"
-#include "faults/patroni/patroni_watchdog.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/rpc/rpc.h"
+#include "tests/support/agents/direct_call.h"
 #include "tests/support/agents/residue_case.h"
 #include "tests/support/commands.h"
 #include "tests/support/faults/fault_drive.h"
@@ -96,11 +95,11 @@ static struct fault_context *on(size_t node)
 static enum status try_call(size_t node, const char *name, const char *params, json_t **ret_result,
                             struct error *err)
 {
-    const struct method_call call = {.session = sessions[node],
-                                     .params = kept(parsed(params)),
-                                     .deadline_ns = deadline_in_ms(CALL_MS)};
+    struct method_call call = {.session = sessions[node],
+                               .params = kept(parsed(params)),
+                               .deadline_ns = deadline_in_ms(CALL_MS)};
 
-    ck_assert_int_eq(method_check(method_find(name), call.params, NULL), STATUS_OK);
+    ck_assert_int_eq(method_read(arena, method_find(name), &call, NULL), STATUS_OK);
     return method_find(name)->call(&call, ret_result, err);
 }
 
@@ -211,19 +210,16 @@ static const char *watchdog_of(size_t node)
     const char *pid = fingerprint_text(arena, arena_printf(arena, HERE "%s.pid", nodes[node].name));
     const char *device = "";
 
-    ck_assert_int_eq(patroni_watchdog_of(arena, (pid_t) strtol(pid, NULL, 10), &device, NULL),
-                     STATUS_OK);
+    ck_assert_int_eq(
+        node_manager_patroni.watchdog(arena, (pid_t) strtol(pid, NULL, 10), &device, NULL),
+        STATUS_OK);
     return device;
 }
 
 START_TEST(an_open_watchdog_is_found)
 {
-    json_t *result = NULL;
-
     ck_assert_pstr_eq(watchdog_of(N1), HERE "watchdog");
     ck_assert_ptr_null(watchdog_of(N2));
-    sessions[N1]->ha.process = "absent";
-    ck_assert_int_eq(try_call(N1, "ha.watchdog", "{}", &result, NULL), STATUS_NOT_FOUND);
 }
 END_TEST
 
@@ -234,6 +230,7 @@ static void expect_rewind_login(const char *entry, const char *outcome)
     const json_t *result = call(N2, "ha.rewind-logins", "{}");
     OWNED_MEMORY char *text = json_dumps(result, 0);
 
+    assert_reply("ha.rewind-logins", result);
     must_shell("sed -i '/^    rewind:/d' " HERE "n2.yml");
     ck_assert_msg(strstr(text, outcome) != NULL && strstr(text, "-secret") == NULL, "%s", text);
     ck_assert(json_flag(result, "use_pg_rewind", false));
@@ -241,7 +238,7 @@ static void expect_rewind_login(const char *entry, const char *outcome)
 
 START_TEST(the_rewind_login_is_tried_as_patroni_would)
 {
-    expect_rewind_login("", "[{\"member\": \"n1\", \"denied\": null}]");
+    expect_rewind_login("", "[{\"member\": \"n1\", \"error\": null, \"denied\": null}]");
     expect_rewind_login("rewind: {username: admin, password: wrong-secret}",
                         "\"error\": \"password authentication failed for user");
     expect_rewind_login("rewind: {username: admin, password: null}", "no password supplied");
@@ -423,7 +420,7 @@ static json_t *fingerprint_of_node(void *node)
     json_t *fingerprint = json_object();
 
     ck_assert_int_eq(fingerprint_postgres(&method, fingerprint, NULL), STATUS_OK);
-    ck_assert_int_eq(fingerprint_patroni(&method, fingerprint, NULL), STATUS_OK);
+    ck_assert_int_eq(fingerprint_manager(&method, fingerprint, NULL), STATUS_OK);
     return fingerprint;
 }
 

@@ -70,6 +70,8 @@ static void use_driver(const char *name)
     ha.settings = (struct ha_settings){0};
 }
 
+#define LOGIN(member) "{'member': '" member "', 'error': null, 'denied': null"
+
 static void add_member(size_t i)
 {
     struct ha_member *member = &facts->state.members[facts->state.count++];
@@ -83,7 +85,8 @@ static void add_member(size_t i)
     answer(i, FACT_SERVER, preflight_reply);
     answer(i, FACT_REWIND,
            "{'user': 'rw', 'database': 'postgres', 'entry': 'rewind', 'use_pg_rewind': true,"
-           "'logins': [{'member': 'n1'}, {'member': 'n2'}, {'member': 'n3'}]}");
+           "'credential': 'password', 'hba_source': 'local', 'rebuilds': false,"
+           "'logins': [" LOGIN("n1") "}, " LOGIN("n2") "}, " LOGIN("n3") "}]}");
 }
 
 static void add_node(size_t i)
@@ -415,7 +418,7 @@ static void archiving_is_off(bool bad)
            "{'settings': {'archive_mode': 'off'}, 'archiver': {'timeout_s': 0}}");
 }
 
-#define LOGINS(outcome) "{'logins': [{'member': 'n2', " outcome "}, {'member': 'n3', " outcome "}]}"
+#define LOGINS(outcome) "{'logins': [" LOGIN("n2") ", " outcome "}, " LOGIN("n3") ", " outcome "}]}"
 #define SETTING(name, value) "{'settings': {'" name "': '" value "'}}"
 #define OWN(scope, value)                                                                          \
     "{'own_settings': [{'scope': '" scope "', 'name': 'app', 'setting': 'synchronous_commit',"     \

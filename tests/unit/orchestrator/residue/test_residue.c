@@ -129,6 +129,40 @@ START_TEST(sections_of_a_server_that_is_silent_are_told_once)
 }
 END_TEST
 
+START_TEST(no_section_of_a_primary_may_vanish_or_change_its_type)
+{
+    static const char *const names[] = {
+        "postgres",     "settings",      "file_settings", "slots",    "replay",
+        "receiver",     "role_settings", "databases",     "prepared", "subscriptions",
+        "publications", "schemas",       "patroni_config"};
+
+    put(before, "roles", "admin", "{}");
+    put(after, "roles", "admin", "{}");
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        const char *name = names[i];
+
+        section(before, name);
+        expect_one(arena_printf(arena, "could not read %s after the run", name), NULL);
+        json_object_set_new(after, name, json_array());
+        expect_one(arena_printf(arena, "could not read %s after the run", name), NULL);
+        json_object_set_new(after, name, json_object());
+        json_object_set_new(before, name, json_string(""));
+        expect_one(arena_printf(arena, "could not read %s before the run", name), NULL);
+        json_object_set_new(before, name, json_object());
+        expect_none();
+    }
+}
+END_TEST
+
+START_TEST(a_standby_need_not_report_the_cluster)
+{
+    section(before, "roles");
+    section(before, "prepared");
+    section(before, "patroni_config");
+    expect_none();
+}
+END_TEST
+
 START_TEST(what_is_not_in_both_looks_is_no_residue)
 {
     OWNED_JSON json_t *one =
@@ -564,9 +598,10 @@ END_TEST
 TEST_MAIN("residue", 20, setup, teardown, members_for_the_remedy_are_not_compared,
           a_section_that_cannot_be_read_any_more_is_told,
           sections_of_a_server_that_is_silent_are_told_once,
-          what_is_not_in_both_looks_is_no_residue, the_cluster_is_compared_with_its_primary,
-          alone_only_what_is_surely_ours_counts, a_volume_that_hangs_or_is_dead_is_told,
-          a_cleared_one_of_a_pair_comes_back_by_its_partner,
+          no_section_of_a_primary_may_vanish_or_change_its_type,
+          a_standby_need_not_report_the_cluster, what_is_not_in_both_looks_is_no_residue,
+          the_cluster_is_compared_with_its_primary, alone_only_what_is_surely_ours_counts,
+          a_volume_that_hangs_or_is_dead_is_told, a_cleared_one_of_a_pair_comes_back_by_its_partner,
           settings_of_devices_that_come_and_go_are_natural, what_hangs_below_a_root_is_told_with_it,
           the_kernels_own_disciplines_are_natural, a_new_device_counts_only_if_it_is_ours,
           a_stopped_process_that_went_on_is_natural, a_traced_process_goes_on_when_its_tracer_ends,

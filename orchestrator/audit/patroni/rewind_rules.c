@@ -5,26 +5,21 @@
 #include "lib/data/json.h"
 #include "orchestrator/audit/audit.h"
 
-static const char *reported(const struct audit *audit, const char *key)
+static const struct ha_rewind_logins_reply *reply_of(const struct audit *audit)
 {
-    return json_text(audit->fact->json, key, "?");
-}
-
-static bool reports(const struct audit *audit, const char *key, const char *value)
-{
-    return strcmp(reported(audit, key), value) == 0;
+    return REPLY_OF(audit->facts->arena, ha_rewind_logins, audit->fact->json);
 }
 
 /* ---- the settings ---- */
 
 static const char *why_no_rewind(const struct audit *audit)
 {
-    const json_t *settings = json_object_get(facts_server(audit->facts, audit->node), "settings");
+    const struct postgres_preflight_reply *server = facts_preflight(audit->facts, audit->node);
 
-    if (!json_flag(audit->fact->json, "use_pg_rewind", false))
+    if (!reply_of(audit)->use_pg_rewind)
         return "use_pg_rewind is off";
-    if (strcmp(json_text(settings, "data_checksums", ""), "off") == 0 &&
-        strcmp(json_text(settings, "wal_log_hints", ""), "off") == 0)
+    if (server != NULL && strcmp(server->settings.data_checksums, "off") == 0 &&
+        strcmp(server->settings.wal_log_hints, "off") == 0)
         return "pg_rewind needs data checksums or wal_log_hints, and both are off";
     return NULL;
 }
@@ -33,11 +28,11 @@ static void no_rewind(const struct audit *audit)
 {
     const char *why = why_no_rewind(audit);
     const char *fix =
-        json_flag(audit->fact->json, "use_pg_rewind", false)
+        reply_of(audit)->use_pg_rewind
             ? "Run `patronictl edit-config -p wal_log_hints=on`, and restart each member."
             : NULL;
 
-    if (why != NULL && !json_flag(audit->fact->json, "rebuilds", false))
+    if (why != NULL && !reply_of(audit)->rebuilds)
         audit_found_with(audit, NULL, fix, "a former primary cannot rejoin: %s", why);
 }
 
@@ -49,14 +44,14 @@ static const char *password_fix(const struct audit *audit)
         audit->facts->arena,
         "Give the role %s LOGIN and a password, set that as postgresql.authentication.%s.password "
         "in each member's Patroni configuration, and reload Patroni.",
-        reported(audit, "user"), reported(audit, "entry"));
+        reply_of(audit)->user, reply_of(audit)->entry);
 }
 
 static const char *hba_place(const struct audit *audit)
 {
-    if (reports(audit, "hba_source", "dcs"))
+    if (reply_of(audit)->hba_source == REWIND_HBA_DCS)
         return "postgresql.pg_hba with `patronictl edit-config`";
-    return reports(audit, "hba_source", "file")
+    return reply_of(audit)->hba_source == REWIND_HBA_FILE
                ? "each member's pg_hba.conf, and reload PostgreSQL"
                : "postgresql.pg_hba in each member's Patroni configuration, and reload Patroni";
 }
@@ -64,13 +59,13 @@ static const char *hba_place(const struct audit *audit)
 /* The method md5 works however the password is stored: it uses SCRAM where it can. */
 static const char *hba_fix(const struct audit *audit)
 {
-    bool certificate = reports(audit, "credential", "sslcert"),
-         none = reports(audit, "credential", "none");
+    bool certificate = reply_of(audit)->credential == REWIND_CERTIFICATE,
+         none = reply_of(audit)->credential == REWIND_NO_CREDENTIAL;
 
     return arena_printf(audit->facts->arena,
                         "For each member's address, put `%s %s %s ADDRESS/32 %s` first in %s.%s%s",
-                        certificate ? "hostssl" : "host", reported(audit, "database"),
-                        reported(audit, "user"), certificate ? "cert" : "md5", hba_place(audit),
+                        certificate ? "hostssl" : "host", reply_of(audit)->database,
+                        reply_of(audit)->user, certificate ? "cert" : "md5", hba_place(audit),
                         none ? " " : "", none ? password_fix(audit) : "");
 }
 
@@ -84,39 +79,40 @@ static const char *login_fix(const struct audit *audit, const char *error)
     if (strstr(error, "permission denied for database") != NULL)
         return arena_printf(audit->facts->arena,
                             "On the primary, run `GRANT CONNECT ON DATABASE \"%s\" TO \"%s\"`.",
-                            reported(audit, "database"), reported(audit, "user"));
+                            reply_of(audit)->database, reply_of(audit)->user);
     return NULL;
 }
 
 /* ---- the logins ---- */
 
-static const json_t *login_to(const struct audit *audit, const struct topology_node *node)
+static const struct rewind_login *login_to(const struct ha_rewind_logins_reply *reply,
+                                           const struct topology_node *node)
 {
-    const json_t *logins = json_object_get(audit->fact->json, "logins");
-
-    for (size_t i = 0; i < json_array_size(logins); i++)
-        if (strcmp(json_text(json_array_get(logins, i), "member", ""), node->application_name) == 0)
-            return json_array_get(logins, i);
+    EACH (login, reply->logins)
+        if (strcmp(login->member, node->application_name) == 0)
+            return login;
     return NULL;
 }
 
-/* {the text under `key` of a login: "n2, n3"}, of the other members that can become primary. */
-static json_t *members_by(const struct audit *audit, const char *key)
+/* {the error, or the denied functions: "n2, n3"}, of the other members that can become primary. */
+static json_t *members_by(const struct audit *audit, bool error)
 {
+    const struct ha_rewind_logins_reply *reply = reply_of(audit);
     const struct ha_state *state = &audit->facts->state;
     json_t *groups = json_own(audit->facts->arena, json_object());
 
     for (size_t i = 0; i < state->count; i++) {
         const struct ha_member *member = &state->members[i];
-        const json_t *login = login_to(audit, member->node);
-        const char *text = json_text(login, key, NULL), *name = member->node->name;
+        const struct rewind_login *login = login_to(reply, member->node);
+        const char *text = login == NULL ? NULL : error ? login->error : login->denied;
+        const char *name = member->node->name;
 
         if (member->node == audit->node || member->never_promoted)
             continue;
         if (login == NULL || !member->running) {
             audit_unchecked(audit, "%s is not a running member", name);
         } else if (text != NULL) {
-            const char *others = json_text(groups, text, NULL);
+            const char *others = json_string_value(json_object_get(groups, text));
 
             json_object_set_new(groups, text,
                                 others != NULL ? json_sprintf("%s, %s", others, name)
@@ -128,7 +124,7 @@ static json_t *members_by(const struct audit *audit, const char *key)
 
 static void refused_login(const struct audit *audit)
 {
-    json_t *refusals = members_by(audit, "error"), *members;
+    json_t *refusals = members_by(audit, true), *members;
     const char *error;
 
     json_object_foreach(refusals, error, members)
@@ -136,22 +132,22 @@ static void refused_login(const struct audit *audit)
         audit_found_with(
             audit, NULL, login_fix(audit, error),
             "a former primary cannot rejoin, since Patroni's rewind login as %s to %s fails: %s",
-            reported(audit, "user"), json_string_value(members), error);
+            reply_of(audit)->user, json_string_value(members), error);
     }
 }
 
 /* All members have the same catalogs, so one answer suffices. */
 static void denied_functions(const struct audit *audit)
 {
-    const char *functions = json_object_iter_key(json_object_iter(members_by(audit, "denied")));
-    const char *user = reported(audit, "user");
+    const char *functions = json_object_iter_key(json_object_iter(members_by(audit, false)));
+    const char *user = reply_of(audit)->user;
 
     if (functions == NULL || why_no_rewind(audit) != NULL)
         return;
     const char *fix = arena_printf(
         audit->facts->arena,
         "On the primary, in the database %s, run `GRANT EXECUTE ON FUNCTION %s TO \"%s\"`.",
-        reported(audit, "database"), functions, user);
+        reply_of(audit)->database, functions, user);
     audit_found_with(audit, NULL, fix,
                      "the role %s may not execute the functions that pg_rewind calls", user);
 }
