@@ -152,6 +152,8 @@ static inline json_t *fake_do(struct model_node *node, const char *method, const
 {
     if (strcmp(method, "postgres.state") == 0)
         return fake_state(node);
+    if (strcmp(method, "ha.request") == 0)
+        return json_pack("{s:i, s:s}", "status", 503, "body", "");
     if (strcmp(method, "postgres.fence") == 0 || strcmp(method, "postgres.stop") == 0)
         *node = stopped(node);
     else if (strcmp(method, "postgres.start") == 0)

@@ -195,7 +195,7 @@ START_TEST(a_switchover_waits_longer_than_patroni_does)
 }
 END_TEST
 
-/* The model's agents answer ha.request with nothing. */
+/* The model's agents answer ha.request with an HTTP error. */
 START_TEST(a_patroni_that_gives_no_answer_is_refused_and_not_healthy)
 {
     OWNED_ARENA struct arena *arena = arena_new();
