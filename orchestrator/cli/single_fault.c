@@ -6,7 +6,6 @@
 
 #include "lib/base/clock.h"
 #include "orchestrator/cli/command.h"
-#include "topologies/cluster/together.h"
 #include "topologies/ha/ha.h"
 
 enum { ASK_MS = 60000, LAST_OBSERVATION_MS = 1000, UNIT_POLL_MS = 2000 };
@@ -94,7 +93,7 @@ static void await_reboot(const struct single_fault *single, struct injection *in
 /* The first error is the caller's, any further one is printed. */
 static enum status begin_all(struct single_fault *single, struct error *err)
 {
-    int64_t at_ns = together_ns(single->nodes.count);
+    int64_t at_ns = injection_instant_ns(single->nodes.count);
     enum status first = STATUS_OK;
 
     single->begun = true;

@@ -180,8 +180,6 @@ enum status fit_settings(struct engine *engine, struct error *err)
     struct scenario *scenario = scenario_resolve(engine->arena, engine->options->scenario,
                                                  engine->topology, &engine->ha.settings);
     outlook_ask_hosts(engine->arena, &engine->ha, scenario);
-    for (size_t i = 0; i < scenario->step_count; i++)
-        step_read_expectations(&scenario->steps[i]);
     engine->scenario = scenario;
     TRY(record_limits(engine, before, err));
     ask_longer_holds(engine, before);

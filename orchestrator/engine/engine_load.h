@@ -3,7 +3,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_ENGINE_LOAD_H
 #define ORDEAL_ORCHESTRATOR_ENGINE_LOAD_H
 
-#include "orchestrator/engine/injection.h"
+#include "orchestrator/engine/step.h"
 #include "orchestrator/progress/status_line.h"
 #include "orchestrator/scenario/probe.h"
 

@@ -12,7 +12,7 @@
 #include "orchestrator/engine/engine_collect.h"
 #include "orchestrator/engine/engine_control.h"
 #include "orchestrator/engine/engine_load.h"
-#include "orchestrator/engine/injection.h"
+#include "orchestrator/engine/step.h"
 #include "orchestrator/progress/progress.h"
 #include "orchestrator/record/journal.h"
 #include "orchestrator/scenario/owners.h"

@@ -292,10 +292,9 @@ static bool may_fail_over(const struct scenario *scenario)
 {
     for (size_t i = 0; i < scenario->step_count; i++) {
         const struct step *step = &scenario->steps[i];
-        const char *expected = step->expect_failover != NULL ? step->expect_failover : "no";
 
-        if (strcmp(expected, "yes") == 0 ||
-            (strcmp(expected, "any") == 0 && target_has_role(&step->target, "primary")))
+        if (step->expect.failover == FAILOVER_YES ||
+            (step->expect.failover == FAILOVER_ANY && target_has_role(&step->target, "primary")))
             return true;
     }
     return false;

@@ -15,7 +15,6 @@
 #include "lib/data/json.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/scenario/step_outlook.h"
-#include "topologies/cluster/together.h"
 
 enum { WITNESS_MS = 5000 };
 
@@ -261,7 +260,7 @@ static void on_durable(void *argument, const struct error *error)
 {
     struct step_run *run = argument;
     struct engine *engine = run->engine;
-    int64_t at_ns = together_ns(run->open);
+    int64_t at_ns = injection_instant_ns(run->open);
 
     if (run->state != STEP_RUNNING)
         return; /* wound up meanwhile */

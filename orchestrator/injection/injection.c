@@ -8,9 +8,9 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/scenario/owners.h"
-#include "topologies/cluster/together.h"
 
 enum { ASK_MS = 5000, INJECT_MS = 60000, BOOT_REPORT_MS = 15000 };
+enum { TOGETHER_MS = 150 }; /* to prepare and record on every node before all begin */
 
 static void move(struct injection *injection, enum injection_event event)
 {
@@ -143,16 +143,24 @@ static void on_injected(void *argument, enum status status, const json_t *result
     }
 }
 
+int64_t injection_instant_ns(size_t count)
+{
+    return count > 1 ? deadline_in_ms(TOGETHER_MS) : 0;
+}
+
 void injection_send(struct injection *injection, int64_t at_ns, int64_t preparation_ms)
 {
     struct cluster *cluster = injection->injector->cluster;
     json_t *request = json_pack("{s:s, s:s, s:s, s:O, s:I}", "run", cluster_run(cluster), "uid",
                                 injection->uid, "fault", injection->fault->name, "params",
                                 injection->params, "hold_ms", (json_int_t) injection->hold_ms);
+    int64_t offset_ns = 0, error_ns = 0;
 
     if (preparation_ms > 0)
         json_object_set_new(request, "timeout_ms", json_integer(INJECT_MS + preparation_ms));
-    together_begin(cluster, injection->agent->name, at_ns, request);
+    if (at_ns != 0 &&
+        cluster_clock(cluster, injection->agent->name, &offset_ns, &error_ns, NULL) == STATUS_OK)
+        json_object_set_new(request, "at_ns", json_integer(at_ns + offset_ns));
     move(injection, ON_SEND);
     post(injection, "fault.inject", request, INJECT_MS + preparation_ms, on_injected);
 }

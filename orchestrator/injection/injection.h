@@ -68,7 +68,9 @@ struct injection *injection_new(const struct injector *injector, const struct fa
                                 int64_t hold_ms);
 /* Whether the agent can do it; with `policy`, first whether the node's policy allows it. */
 void injection_ask(struct injection *injection, bool policy);
-/* `at_ns` is of together_ns(), `preparation_ms` of the fault's forecast. */
+/* The instant at which so many faults begin together, on our clock; 0: one need not wait. */
+int64_t injection_instant_ns(size_t count);
+/* `at_ns` is such an instant. `preparation_ms` is of the fault's forecast. */
 void injection_send(struct injection *injection, int64_t at_ns, int64_t preparation_ms);
 void injection_observe(struct injection *injection, int64_t timeout_ms);
 /* Does nothing if it was not sent, or if it is or is being undone. */

@@ -374,8 +374,9 @@ static void write_step(struct writing *writing, size_t index)
     if (step->kind == STEP_FAULT && writing->params[index] != NULL)
         write_blast_radius(writing, writing->spans[index].start_ms);
     if (step->kind == STEP_FAULT || step->kind == STEP_SWITCHOVER)
-        buffer_printf(writing->text, "  expect   failover %s, writes %s\n", step->expect_failover,
-                      step->expect_writes);
+        buffer_printf(writing->text, "  expect   failover %s, writes %s\n",
+                      expect_failover_words[step->expect.failover],
+                      expect_writes_words[step->expect.writes]);
     write_unsupported(writing, step);
 }
 

@@ -57,12 +57,8 @@ struct step {
     int64_t offset_ms;
     const char *or_at; /* it starts earlier if the "election" or "promotion" does; or NULL */
     struct run_expect expect;
-    const char *expect_failover, *expect_writes; /* the same in words */
     bool optional;
 };
-
-/* Sets `expect` from the words. */
-void step_read_expectations(struct step *step);
 
 /* The checks whose `max` may be a named duration. */
 enum { LIMITED_CHECKS = 2 };

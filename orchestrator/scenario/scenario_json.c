@@ -68,7 +68,8 @@ static json_t *step_json(const struct scenario *scenario, const struct step *ste
 {
     json_t *json =
         json_pack("{s:s, s:b, s:{s:s, s:s}}", "name", step->name, "optional", step->optional,
-                  "expect", "failover", step->expect_failover, "writes", step->expect_writes);
+                  "expect", "failover", expect_failover_words[step->expect.failover], "writes",
+                  expect_writes_words[step->expect.writes]);
 
     if (step->kind == STEP_FAULT)
         add_fault(json, step);

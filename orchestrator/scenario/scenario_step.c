@@ -55,14 +55,18 @@ const struct yaml_field scenario_step_fields[] = {
 
 /* ---- expectations ---- */
 
+struct expect_words {
+    const char *failover, *writes;
+};
+
 const struct yaml_field scenario_expect_fields[] = {
     {.name = "failover",
      .type = YAML_CHOICE,
-     .offset = offsetof(struct step, expect_failover),
+     .offset = offsetof(struct expect_words, failover),
      .choices = "yes|no|any"},
     {.name = "writes",
      .type = YAML_CHOICE,
-     .offset = offsetof(struct step, expect_writes),
+     .offset = offsetof(struct expect_words, writes),
      .choices = "continue|stall|may-stall|return|auto|any"},
     {.type = YAML_END},
 };
@@ -76,10 +80,15 @@ static int value_of(const char *const *words, const char *word)
     return value;
 }
 
-void step_read_expectations(struct step *step)
+static struct run_expect read_expectations(struct scenario_reading *reading,
+                                           const struct step_fields *fields)
 {
-    step->expect = (struct run_expect){value_of(expect_failover_words, step->expect_failover),
-                                       value_of(expect_writes_words, step->expect_writes)};
+    struct expect_words words = {fields->switchover != NULL ? "yes" : "any", "any"};
+
+    if (fields->expect != NULL)
+        yaml_read(fields->expect, scenario_expect_fields, &words, reading->errors);
+    return (struct run_expect){value_of(expect_failover_words, words.failover),
+                               value_of(expect_writes_words, words.writes)};
 }
 
 /* ---- faults ---- */
@@ -462,11 +471,7 @@ static void read_step(struct scenario_reading *reading, struct step *step,
         refuse_extra(reading, step, "without-swap");
     step->optional = fields->optional;
     step->needs_manager = fields->only_if != NULL;
-    step->expect_failover = fields->switchover != NULL ? "yes" : "any";
-    step->expect_writes = "any";
-    if (fields->expect != NULL)
-        yaml_read(fields->expect, scenario_expect_fields, step, reading->errors);
-    step_read_expectations(step);
+    step->expect = read_expectations(reading, fields);
     read_timing(reading, step, fields);
     if (fields->fault != NULL) {
         step->kind = STEP_FAULT;

@@ -321,8 +321,8 @@ START_TEST(nothing_is_left_open)
     ck_assert_int_eq(scenario->seed, 7);
     ck_assert(scenario->steps[0].optional && !scenario->steps[2].optional);
     ck_assert_str_eq(json_text(scenario->steps[0].params, "process", ""), "walreceiver");
-    ck_assert_str_eq(scenario->steps[2].expect_failover, "yes");
-    ck_assert_str_eq(scenario->steps[2].expect_writes, "stall");
+    ck_assert_int_eq(scenario->steps[2].expect.failover, FAILOVER_YES);
+    ck_assert_int_eq(scenario->steps[2].expect.writes, WRITES_STALL);
     replay_compare_scenario(&replay, scenario);
     OWNED_MEMORY char *differences = json_dumps(replay.differences, JSON_COMPACT);
     ck_assert_str_eq(differences, "[]");

@@ -3,8 +3,8 @@
  * Steps of a run under way and their faults, one on each node of a step. Part of the insides of a
  * run, like engine_state.h, which includes this.
  */
-#ifndef ORDEAL_ORCHESTRATOR_INJECTION_H
-#define ORDEAL_ORCHESTRATOR_INJECTION_H
+#ifndef ORDEAL_ORCHESTRATOR_ENGINE_STEP_H
+#define ORDEAL_ORCHESTRATOR_ENGINE_STEP_H
 
 #include "orchestrator/injection/injection.h"
 #include "orchestrator/record/events.h"
