@@ -111,12 +111,11 @@ static json_t *missing_json(const struct ha_state *state, const struct error *wh
                                    : json_sprintf("%zu nodes are primary", state->primary_count)));
     for (size_t i = 0; i < state->count; i++) {
         const struct ha_member *member = &state->members[i];
+        const char *problem = ha_member_problem(state->arena, member, ha_primary(state));
 
-        if (member->primary || member->holding || (member->running && member->streaming))
-            continue;
-        json_array_append_new(
-            missing, json_pack("{s:s, s:s}", "node", member->node->name, "text",
-                               member->problem != NULL ? member->problem : "not streaming"));
+        if (problem != NULL)
+            json_array_append_new(
+                missing, json_pack("{s:s, s:s}", "node", member->node->name, "text", problem));
     }
     if (json_array_size(missing) == 0)
         json_array_append_new(missing,

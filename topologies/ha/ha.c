@@ -359,47 +359,49 @@ static void miss(struct buffer *missing, const char *node, const char *format, .
 }
 
 /* It streams, but under which name? The sync set counts names, and so does everybody else. */
-static void miss_name(struct buffer *missing, const char *name, const struct ha_member *primary)
+static const char *name_problem(struct arena *arena, const struct ha_member *sender)
 {
     OWNED_BUFFER struct buffer names = BUFFER(256);
 
-    EACH (row, primary->server.standbys)
-        buffer_printf(&names, "%s%s", row == primary->server.standbys.items ? "" : ", ", row->name);
-    miss(missing, name,
-         "not among the standbys streaming from %s (application_name of those: %s; it must match "
-         "the node's name or its application-name in the topology)",
-         primary->node->name, names.length > 0 ? buffer_text(&names) : "none is connected");
+    EACH (row, sender->server.standbys)
+        buffer_printf(&names, "%s%s", row == sender->server.standbys.items ? "" : ", ", row->name);
+    return arena_printf(
+        arena,
+        "not among the standbys streaming from %s (application_name of those: %s; it must match "
+        "the node's name or its application-name in the topology)",
+        sender->node->name, names.length > 0 ? buffer_text(&names) : "none is connected");
 }
 
-static void look_at_standby(const struct ha_member *member, const struct ha_member *primary,
-                            struct buffer *missing)
+const char *ha_member_problem(struct arena *arena, const struct ha_member *member,
+                              const struct ha_member *primary)
 {
-    const char *name = member->node->name;
     const char *application_name = member->node->application_name;
     const struct server_receiver *receiver = member->server.receiver;
     const struct ha_member *sender =
         member->cascading && member->upstream != NULL ? member->upstream : primary;
 
+    if (member->primary)
+        return NULL;
     if (!member->reachable || !member->running)
-        miss(missing, name, "%s", member->problem);
-    else if (member->server.replay_paused)
-        miss(missing, name, "WAL replay is paused (resume it with pg_wal_replay_resume())");
-    else if (member->holding)
-        return;
-    else if (!member->streaming)
-        miss(missing, name, "not streaming (walreceiver: %s)%s",
-             receiver != NULL ? receiver->status : "none", hindrance_of(member));
-    else if (member->timeline != primary->timeline)
-        miss(missing, name, "on timeline %u, but the primary %s is on timeline %u",
-             member->timeline, primary->node->name, primary->timeline);
-    else if (member->upstream == NULL && !layout_sends_to(primary, application_name))
-        miss(missing, name,
-             "streams from %s, which is no database node of the topology, or its "
-             "application_name is not %s",
-             receiver != NULL && receiver->sender_host != NULL ? receiver->sender_host : "a server",
-             application_name);
-    else if (!layout_sends_to(sender, application_name))
-        miss_name(missing, name, sender);
+        return member->problem != NULL ? member->problem : "PostgreSQL is down";
+    if (member->server.replay_paused)
+        return "WAL replay is paused (resume it with pg_wal_replay_resume())";
+    if (member->holding || (member->streaming && primary == NULL))
+        return NULL;
+    if (!member->streaming)
+        return arena_printf(arena, "not streaming (walreceiver: %s)%s",
+                            receiver != NULL ? receiver->status : "none", hindrance_of(member));
+    if (member->timeline != primary->timeline)
+        return arena_printf(arena, "on timeline %u, but the primary %s is on timeline %u",
+                            member->timeline, primary->node->name, primary->timeline);
+    if (member->upstream == NULL && !layout_sends_to(primary, application_name))
+        return arena_printf(
+            arena,
+            "streams from %s, which is no database node of the topology, or its "
+            "application_name is not %s",
+            receiver != NULL && receiver->sender_host != NULL ? receiver->sender_host : "a server",
+            application_name);
+    return layout_sends_to(sender, application_name) ? NULL : name_problem(arena, sender);
 }
 
 static void look_at_sync_set(const struct ha_state *state, const struct ha_member *primary,
@@ -449,9 +451,14 @@ bool ha_healthy(const struct ha_state *state, struct error *why)
     if (primary == NULL) {
         look_for_primary(state, &missing);
     } else {
-        for (size_t i = 0; i < state->count; i++)
-            if (&state->members[i] != primary)
-                look_at_standby(&state->members[i], primary, &missing);
+        OWNED_ARENA struct arena *arena = arena_new();
+
+        for (size_t i = 0; i < state->count; i++) {
+            const char *problem = ha_member_problem(arena, &state->members[i], primary);
+
+            if (problem != NULL)
+                miss(&missing, state->members[i].node->name, "%s", problem);
+        }
         look_at_sync_set(state, primary, &missing);
     }
     if (missing.length == 0 && state->manager_problem != NULL)

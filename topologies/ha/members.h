@@ -65,6 +65,9 @@ const struct ha_member *ha_primary(const struct ha_state *state);
 const char *ha_incarnation(const struct ha_member *member);
 /* Its server is up, does not accept and is not frozen: it may be in crash recovery. */
 bool ha_starting(const struct ha_member *member);
+/* Why the member is no healthy standby, or NULL. `primary` is NULL if there is not exactly one. */
+const char *ha_member_problem(struct arena *arena, const struct ha_member *member,
+                              const struct ha_member *primary);
 /* One primary, every other member streaming on its timeline or holding, sync set satisfied. */
 bool ha_healthy(const struct ha_state *state, struct error *why);
 /* Of a healthy one: no standby has more than that to replay, unless it is delayed. */
