@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * What a fault needs to know of PostgreSQL to speak SQL with it: the topology's `database` and
- * `endpoint`, as session.open brought them (docs/protocol.md).
+ * `endpoint`, as session.open brought them.
  *
  * On a database node it means this node's own server, at the address that context->peers has for
  * context->node; on any other node the servers behind the endpoint. Passwords stay in their files,

@@ -5,9 +5,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/owned.h"
 #include "lib/base/units.h"
 #include "lib/base/utf8.h"
 #include "lib/data/json.h"
+#include "lib/protocol/protocol.h"
 
 #define FAULT(descriptor) extern const struct fault descriptor;
 #include "faults/faults.def"
@@ -53,18 +55,20 @@ enum status fault_validate(const struct fault *fault, json_t *params, struct err
 
 enum status fault_check_answer(const struct fault *fault, const json_t *answer, struct error *err)
 {
-    if (!json_flag(answer, "supported", false)) {
-        error_set(err, STATUS_UNSUPPORTED, "%s",
-                  json_text(answer, "reason", "not supported on this node"));
-        error_hint(err, "%s", json_text(answer, "hint", ""));
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct fault_supported_reply *reply = REPLY_OF(arena, fault_supported, answer);
+
+    if (!reply->supported) {
+        error_set(err, STATUS_UNSUPPORTED, "%s", reply->reason);
+        error_hint(err, "%s", reply->hint);
         return STATUS_UNSUPPORTED;
     }
-    if (json_number(answer, "revision", 0) >= fault->revision)
+    if (reply->revision.value >= fault->revision)
         return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED,
               "the agent is from an earlier release, whose %s can damage the application's data",
               fault->name);
-    error_hint(err, "Upgrade the agent, for example with `ordeal deploy`.");
+    error_hint(err, "Run `ordeal deploy` to upgrade the agents.");
     return STATUS_UNSUPPORTED;
 }
 

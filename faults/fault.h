@@ -79,7 +79,7 @@ struct fault {
     const char *loses;    /* what can be lost, for `ordeal plan` */
     /* How it can erase or lock the application's data; NULL: it cannot. docs/safety.md has each. */
     const char *application_data;
-    /* Raised when the fault of an earlier agent does harm. Such an agent is not asked to inject. */
+    /* Raise it when agents of earlier releases must not run the fault; a new fault starts at 1. */
     int revision;
     const char *excludes; /* group: two active faults of one group on one target are refused */
     const char *secret;   /* member of its record that may hold one, and so stays on the node */

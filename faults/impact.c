@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "faults/fault.h"
+#include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/protocol/protocol.h"
 
 void forecast_add(struct forecast *forecast, const char *format, ...)
 {
@@ -28,11 +30,15 @@ json_t *forecast_json(const struct forecast *forecast)
 
 struct forecast forecast_from_json(const json_t *json)
 {
-    struct forecast forecast = {.impact = (unsigned) json_number(json, "impact", 0),
-                                .preparation_ms = json_number(json, "preparation_ms", 0),
-                                .lacks_swap = json_flag(json, "lacks_swap", false)};
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct fault_forecast_reply *reply = REPLY_OF(arena, fault_forecast, json);
 
-    snprintf(forecast.text, sizeof forecast.text, "%s", json_text(json, "text", ""));
+    if (reply == NULL)
+        return (struct forecast){0};
+    struct forecast forecast = {.impact = (unsigned) reply->impact,
+                                .preparation_ms = reply->preparation_ms,
+                                .lacks_swap = reply->lacks_swap};
+    snprintf(forecast.text, sizeof forecast.text, "%s", reply->text);
     return forecast;
 }
 

@@ -38,17 +38,37 @@ enum status protocol_read_request(struct arena *arena, const struct protocol_met
     return STATUS_OK;
 }
 
+const struct schema *protocol_reply_schema(const struct protocol_method *method, const json_t *json,
+                                           size_t index)
+{
+    const struct values reply = {json};
+    const struct schema *schemas[4] = {method->reply()};
+
+    if (method == &protocol_methods[METHOD_postgres_state] && values_is_true(reply, "accepting")) {
+        schemas[1] = server_answer_schema();
+        schemas[2] = values_is_true(reply, "in_recovery") ? standby_answer_schema() : NULL;
+    }
+    if (method == &protocol_methods[METHOD_postgres_preflight] &&
+        !values_is_object(values_in(reply, "database_error")))
+        schemas[1] = preflight_database_schema();
+    return schemas[index];
+}
+
 enum status protocol_check_reply(const struct protocol_method *method, const json_t *json,
                                  bool strict, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    void *reply = arena_alloc(arena, method->reply()->size);
+    const struct schema *schema;
 
-    if (schema_load(arena, method->reply(), json, "invalid reply", strict, reply, err) == STATUS_OK)
-        return STATUS_OK;
-    if (err != NULL)
-        err->code = STATUS_PROTOCOL;
-    return STATUS_PROTOCOL;
+    for (size_t i = 0; (schema = protocol_reply_schema(method, json, i)) != NULL; i++) {
+        if (schema_load(arena, schema, json, "invalid reply", strict && i == 0,
+                        arena_alloc(arena, schema->size), err) == STATUS_OK)
+            continue;
+        if (err != NULL)
+            err->code = STATUS_PROTOCOL;
+        return STATUS_PROTOCOL;
+    }
+    return STATUS_OK;
 }
 
 const void *protocol_reply(struct arena *arena, const struct protocol_method *method,

@@ -49,6 +49,12 @@ MUST_CHECK enum status protocol_read_request(struct arena *arena,
                                              const struct protocol_method *method,
                                              const json_t *json, const void **ret_request,
                                              struct error *err);
+/*
+ * The tables that this reply must fit, until NULL: that of the method, and then those that hold
+ * only for some replies, such as that of a server which has answered.
+ */
+const struct schema *protocol_reply_schema(const struct protocol_method *method, const json_t *json,
+                                           size_t index);
 /* STATUS_PROTOCOL names the member. Unless `strict`, those of a later agent are ignored. */
 MUST_CHECK enum status protocol_check_reply(const struct protocol_method *method,
                                             const json_t *json, bool strict, struct error *err);

@@ -117,7 +117,7 @@ json_t *diagnosis_json(const struct diagnosis *diagnosis)
                                                                       : findings,
                               finding_json(finding));
     return json_pack("{s:s, s:s, s:s, s:b, s:o, s:o, s:o, s:o, s:o}", "schema", "ordeal/doctor-1",
-                     "version", ORDEAL_VERSION, "topology", diagnosis->facts->topology->name, "ok",
+                     "version", ordeal_version, "topology", diagnosis->facts->topology->name, "ok",
                      diagnosis_count(diagnosis).errors == 0, "findings", findings, "notes", notes,
                      "not_checked", not_checked, "archive_rpo_ms",
                      rpo_ms > 0 ? json_integer(rpo_ms) : json_null(), "nodes",

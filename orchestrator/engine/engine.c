@@ -127,6 +127,12 @@ static void on_notification(void *argument, const struct topology_node *node, co
         load_notified(engine, node, method, params);
 }
 
+/* Whatever its caller makes of the error, the run's evidence is incomplete. */
+static void on_invalid_reply(void *argument, const struct error *reason)
+{
+    engine_abort(argument, reason);
+}
+
 static void on_connection(void *argument, const struct topology_node *node, bool connected,
                           const struct error *reason)
 {
@@ -279,7 +285,7 @@ static void journal_start(struct engine *engine)
     clock_wall_text(clock_wall_ns(), wall);
     json_t *start =
         json_pack("{s:i, s:s, s:s, s:o, s:o, s:I, s:s, s:b, s:I, s:b}", "version", 1, "ordeal",
-                  ORDEAL_VERSION, "run", engine->run, "scenario", scenario_json(engine->scenario),
+                  ordeal_version, "run", engine->run, "scenario", scenario_json(engine->scenario),
                   "topology", topology_json(engine->topology, engine->ha.driver), "seed",
                   (json_int_t) engine->options->seed, "wall", wall, "strict",
                   engine->options->strict, "delay_ms", (json_int_t) engine->options->delay_ms,
@@ -364,7 +370,8 @@ enum status engine_connect(struct engine *engine, struct error *err)
                                       .events = {.notification = on_notification,
                                                  .connection = on_connection,
                                                  .clock = on_clock,
-                                                 .heartbeat = injections_heartbeat},
+                                                 .heartbeat = injections_heartbeat,
+                                                 .invalid_reply = on_invalid_reply},
                                       .argument = engine};
     /* a node that the dead run took away is waited for once it was told to come back */
     int64_t patience_ms =

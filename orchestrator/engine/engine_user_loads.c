@@ -56,10 +56,8 @@ static void check_load(struct engine *engine, struct user_load_run *load)
                                       load_params(engine, load), CHECK_MS, &load->ready, &error);
 
     if (status != STATUS_OK && status != STATUS_ABORTED)
-        preflight_refuse(engine, "load", load->node,
-                         status == STATUS_UNSUPPORTED ? "Upgrade the agent on this node."
-                                                      : error.hint,
-                         "load %s: %s", load->name, cause_of(&error, "user-load.check"));
+        preflight_refuse(engine, "load", load->node, error.hint, "load %s: %s", load->name,
+                         cause_of(&error, "user-load.check"));
 }
 
 /* The preflight refuses a topology without a client node anyway. */

@@ -3,7 +3,7 @@
 #ifndef ORDEAL_TESTS_SUPPORT_REQUIRED_FIELDS_H
 #define ORDEAL_TESTS_SUPPORT_REQUIRED_FIELDS_H
 
-#include "lib/schema/schema.h"
+#include "lib/protocol/protocol.h"
 
 struct required_field {
     struct required_field *next;
@@ -34,6 +34,17 @@ static inline struct required_field *required_fields(struct arena *arena,
                 arena, field->of(), field->type == SCHEMA_A ? value : json_array_get(value, 0),
                 arena_printf(arena, "%s%s.", path, field->type == SCHEMA_A ? "" : "[0]"), list);
     }
+    return list;
+}
+
+static inline struct required_field *
+required_of_reply(struct arena *arena, const struct protocol_method *method, json_t *reply)
+{
+    struct required_field *list = NULL;
+    const struct schema *schema;
+
+    for (size_t i = 0; (schema = protocol_reply_schema(method, reply, i)) != NULL; i++)
+        list = required_fields(arena, schema, reply, "", list);
     return list;
 }
 

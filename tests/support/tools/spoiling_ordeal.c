@@ -23,7 +23,7 @@ enum status __wrap_protocol_check_reply(const struct protocol_method *method, co
     const char *order = getenv("SPOIL");
 
     for (const struct required_field *field =
-             required_fields(arena, method->reply(), (json_t *) (uintptr_t) json, "", NULL);
+             required_of_reply(arena, method, (json_t *) (uintptr_t) json);
          field != NULL && !is_done; field = field->next) {
         const char *name = arena_printf(arena, "%s %s", method->name, field->path);
 

@@ -378,7 +378,7 @@ START_TEST(an_earlier_agent_is_not_asked_to_tear)
 
     ck_assert_int_eq(fault_check_answer(fault_find("process.kill"), answer, &err), STATUS_OK);
     ck_assert_int_eq(fault_check_answer(fault, answer, &err), STATUS_UNSUPPORTED);
-    ck_assert_ptr_nonnull(strstr(err.hint, "Upgrade the agent"));
+    ck_assert_ptr_nonnull(strstr(err.hint, "ordeal deploy"));
     json_object_set_new(answer, "revision", json_integer(1));
     ck_assert_int_eq(fault_check_answer(fault, answer, &err), STATUS_OK);
 }

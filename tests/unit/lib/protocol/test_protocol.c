@@ -34,16 +34,26 @@ static json_t *example_value(const struct schema_field *field)
     }
 }
 
-/* With every member but those that would excuse the ones of ON_SUCCESS. */
+/* With every member but those that would excuse others. */
 static json_t *example(const struct schema *schema)
 {
     json_t *object = json_object();
 
     for (const struct schema_field *field = schema->fields; field->key != NULL; field++)
         if (field->presence != SCHEMA_OPTIONAL ||
-            (strcmp(field->key, "error") != 0 && strcmp(field->key, "skipped") != 0))
+            (strstr(field->key, "error") == NULL && strcmp(field->key, "skipped") != 0))
             json_object_set_new(object, field->key, example_value(field));
     return object;
+}
+
+static json_t *example_reply(const struct protocol_method *method)
+{
+    json_t *reply = json_object();
+    const struct schema *schema;
+
+    for (size_t i = 0; (schema = protocol_reply_schema(method, reply, i)) != NULL; i++)
+        json_object_update_new(reply, example(schema));
+    return reply;
 }
 
 static enum status check(const struct protocol_method *method, bool is_reply, const json_t *json,
@@ -61,9 +71,10 @@ static bool spoiled_is_refused(const struct protocol_method *method, bool is_rep
                                bool remove)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const struct schema *schema = is_reply ? method->reply() : method->request();
-    OWNED_JSON json_t *json = example(schema);
-    const struct required_field *field = required_fields(arena, schema, json, "", NULL);
+    OWNED_JSON json_t *json = is_reply ? example_reply(method) : example(method->request());
+    const struct required_field *field =
+        is_reply ? required_of_reply(arena, method, json)
+                 : required_fields(arena, method->request(), json, "", NULL);
     struct error err = {0};
 
     ck_assert_msg(check(method, is_reply, json, &err) == STATUS_OK, "%s", err.message);

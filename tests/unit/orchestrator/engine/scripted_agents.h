@@ -70,8 +70,9 @@ static json_t *result_of(struct agent *agent, const char *method, const json_t *
     if (strcmp(method, "postgres.state") == 0)
         return state_reply(json_pack("{s:b, s:b, s:i, s:{s:s}, s:[{s:s, s:s}]}", "accepting", true,
                                      "in_recovery", index != scene.primary, "timeline",
-                                     scene.timeline, "receiver", "status", "streaming", "standbys",
-                                     "name", nodes[1 - scene.primary].name, "state", "streaming"));
+                                     scene.diverged && index != scene.primary ? 1 : scene.timeline,
+                                     "receiver", "status", "streaming", "standbys", "name",
+                                     nodes[1 - scene.primary].name, "state", "streaming"));
     if (strcmp(method, "node.permits") == 0)
         return refusals_of(params);
     if (strcmp(method, "fault.inject") == 0) {

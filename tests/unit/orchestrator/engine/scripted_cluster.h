@@ -10,6 +10,7 @@
 #include "lib/rpc/rpc.h"
 #include "lib/rpc/tls.h"
 #include "orchestrator/engine/engine_state.h"
+#include "orchestrator/record/record.h"
 
 enum { NODES = 3, CLIENT = 2, WAIT_MS = 5000 };
 
@@ -39,6 +40,7 @@ static char folder[] = "/tmp/ordeal-steps-XXXXXX";
 static struct {
     size_t primary, successor;
     int timeline;
+    bool diverged;    /* the standby streams, but stays on timeline 1 */
     int64_t after_ms; /* from an injection until `then` */
     void (*then)(void *argument);
     bool stalled, fault_ended; /* nothing is acknowledged; the fault ends by itself */
@@ -141,5 +143,41 @@ static const struct ha_driver manager = {.name = "scripted",
                                          .switchover = switch_over,
                                          .state = ha_ask,
                                          .attend = attend};
+
+/* ---- the record ---- */
+
+/* As it was recorded, or NULL. */
+static const json_t *last_event(const char *name)
+{
+    const struct event *event = record->last[event_kind_of(name)];
+
+    return event == NULL ? NULL : event->source.json;
+}
+
+static void read_record(void)
+{
+    record_close(record);
+    ck_assert_int_eq(record_load(arena, options.folder, &record, NULL), STATUS_OK);
+    ck_assert_msg(!record->events_lost, "%s", record->defects[0]);
+}
+
+/* Returns how long the method took, in ms. */
+static int64_t run_method(void)
+{
+    int64_t began_ns = clock_boot_ns();
+    struct error err = {0};
+
+    ck_assert_msg(method_run(engine, &err) == STATUS_OK, "%s", err.message);
+    read_record();
+    return (clock_boot_ns() - began_ns) / NS_PER_MS;
+}
+
+static int64_t ms_between(const char *first, const char *second)
+{
+    ck_assert_ptr_nonnull(last_event(first));
+    ck_assert_ptr_nonnull(last_event(second));
+    return (record->last[event_kind_of(second)]->t - record->last[event_kind_of(first)]->t) /
+           NS_PER_MS;
+}
 
 #endif

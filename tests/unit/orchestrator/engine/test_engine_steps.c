@@ -161,40 +161,6 @@ static void begin(const char *method)
     begin_file(in_folder("s.yaml"), "run");
 }
 
-/* As it was recorded, or NULL. */
-static const json_t *last_event(const char *name)
-{
-    const struct event *event = record->last[event_kind_of(name)];
-
-    return event == NULL ? NULL : event->source.json;
-}
-
-static void read_record(void)
-{
-    record_close(record);
-    ck_assert_int_eq(record_load(arena, options.folder, &record, NULL), STATUS_OK);
-    ck_assert_msg(!record->events_lost, "%s", record->defects[0]);
-}
-
-/* Returns how long the method took, in ms. */
-static int64_t run_method(void)
-{
-    int64_t began_ns = clock_boot_ns();
-    struct error err = {0};
-
-    ck_assert_msg(method_run(engine, &err) == STATUS_OK, "%s", err.message);
-    read_record();
-    return (clock_boot_ns() - began_ns) / NS_PER_MS;
-}
-
-static int64_t ms_between(const char *first, const char *second)
-{
-    ck_assert_ptr_nonnull(last_event(first));
-    ck_assert_ptr_nonnull(last_event(second));
-    return (record->last[event_kind_of(second)]->t - record->last[event_kind_of(first)]->t) /
-           NS_PER_MS;
-}
-
 /* ---- for: until-failover ---- */
 
 #define HANG                                                                                       \
@@ -609,6 +575,46 @@ START_TEST(a_cluster_that_takes_no_writes_has_not_recovered)
 }
 END_TEST
 
+START_TEST(a_member_that_streams_on_an_old_timeline_is_named)
+{
+    begin("  - { pause: 1s }\n");
+    scene.diverged = true;
+    promote(NULL);
+    engine->stage = STAGE_CLEANUP;
+    ck_assert_int_eq(recovery_run(engine, &(struct error){0}), STATUS_TIMEOUT);
+    read_record();
+    const struct event_recovery_timeout *timeout = RECORD_LAST(record, recovery_timeout);
+    ck_assert_uint_eq(timeout->missing.count, 1);
+    ck_assert_str_eq(timeout->missing.items[0].node, "n1");
+    ck_assert_ptr_nonnull(json_object_get(engine->recovery.rebuilds, "n1"));
+}
+END_TEST
+
+START_TEST(an_invalid_reply_aborts_the_run_even_if_its_caller_goes_on)
+{
+    begin("  - { pause: 1s }\n");
+    cluster_shield(engine->cluster);
+    ck_assert_int_eq(cluster_call(engine->cluster, "n1", "file.list", NULL, WAIT_MS, NULL, NULL),
+                     STATUS_PROTOCOL);
+    ck_assert_int_eq(engine->outcome, OUTCOME_ABORTED);
+    ck_assert_ptr_nonnull(strstr(engine->reason.message, "\"files\" is missing"));
+}
+END_TEST
+
+START_TEST(a_fault_that_needs_a_newer_agent_is_refused_in_the_preflight)
+{
+    struct error err = {0};
+
+    begin("  - { fault: node.torn-write, target: n2 }\n");
+    owners_ask(arena, engine->cluster, &topology, engine->scenario, preflight_not_permitted,
+               engine);
+    ck_assert_int_eq(preflight_outcome(engine, &err), STATUS_REFUSED);
+    ck_assert_ptr_nonnull(
+        strstr(err.message, "needs a newer agent; the agent has version 1, and the orchestrator "));
+    ck_assert_ptr_nonnull(strstr(err.hint, "ordeal deploy"));
+}
+END_TEST
+
 START_TEST(a_late_answer_is_waited_for_before_the_method)
 {
     struct error err = {0};
@@ -758,6 +764,9 @@ TEST_MAIN("engine-steps", 30, setup, teardown, a_failed_injection_is_undone,
           a_driver_without_a_switchover_is_a_lack, the_record_and_the_policies_see_resolved_limits,
           a_watchdog_needs_the_permission_to_reboot,
           a_cluster_that_takes_no_writes_has_not_recovered,
+          a_member_that_streams_on_an_old_timeline_is_named,
+          an_invalid_reply_aborts_the_run_even_if_its_caller_goes_on,
+          a_fault_that_needs_a_newer_agent_is_refused_in_the_preflight,
           a_late_answer_is_waited_for_before_the_method,
           the_load_stops_when_late_answers_hold_up_the_recovery,
           the_load_stops_when_late_answers_hold_up_the_driver,
