@@ -23,7 +23,7 @@
  */
 MUST_CHECK enum status policy_load(struct arena *arena, const char *state_folder,
                                    struct policy *ret_policy, struct error *err);
-/* The member `policy` of the result of `hello` (docs/protocol.md). */
+/* The member `policy` of the result of `hello`. */
 json_t *policy_summary(const char *state_folder);
 /*
  * The rules, one by one; STATUS_REFUSED names the one that forbids it and what to do.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What an agent knows of the run that it serves: the parameters of session.open (docs/protocol.md),
+ * What an agent knows of the run that it serves: the parameters of session.open,
  * checked and kept for the time of the session. Methods read it; only session.open changes it.
  */
 #ifndef ORDEAL_AGENTS_SESSION_H

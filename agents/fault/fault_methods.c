@@ -237,14 +237,13 @@ static enum status tell_guardian(const struct fault_order *order, const char *ve
 static int64_t begin(const struct fault_order *order, struct fault_record *record)
 {
     int64_t at_ns = order->at_ns, now_ns = clock_boot_ns();
-    struct timespec at = {.tv_sec = at_ns / NS_PER_SECOND, .tv_nsec = at_ns % NS_PER_SECOND};
 
     if (order->fault->executor == EXECUTE_POWER && power_waits(&record->power)) {
         record->power.at_ns = at_ns;
         return MAX(at_ns, now_ns);
     }
-    while (at_ns > 0 && clock_nanosleep(CLOCK_BOOTTIME, TIMER_ABSTIME, &at, NULL) == EINTR)
-        continue;
+    if (at_ns > 0)
+        sleep_until(at_ns);
     return clock_boot_ns();
 }
 

@@ -6,7 +6,7 @@
  * mapping against a table and collect all errors in a list instead of stopping at the first:
  * unknown key (with the nearest known one), duplicate key, wrong type, value out of range, missing
  * key. In the tree, aliases and merge keys are resolved, and a key whose value is null is absent.
- * docs/input-files.md has the syntax and the limits.
+ * docs/formats.md has the syntax and the limits.
  */
 #ifndef ORDEAL_LIB_YAML_H
 #define ORDEAL_LIB_YAML_H

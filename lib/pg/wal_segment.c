@@ -69,19 +69,6 @@ void wal_name(uint32_t timeline, uint64_t lsn, uint64_t segment_bytes, char name
              (uint32_t) (lsn >> 32), (uint32_t) ((lsn & UINT32_MAX) / segment_bytes));
 }
 
-uint32_t wal_timeline_at(const json_t *history, uint32_t timeline, uint64_t end_lsn)
-{
-    const json_t *entry;
-    size_t i;
-
-    json_array_foreach(history, i, entry)
-    {
-        if (end_lsn <= pg_lsn_parse(json_text(entry, "lsn", "")))
-            return (uint32_t) json_number(entry, "timeline", 0);
-    }
-    return timeline;
-}
-
 /* --- pages ------------------------------------------------------------------------------------ */
 
 struct cursor {

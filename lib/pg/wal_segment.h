@@ -50,11 +50,6 @@ bool wal_name_parse(const char *name, uint64_t segment_bytes, uint32_t *ret_time
                     uint64_t *ret_lsn);
 void wal_name(uint32_t timeline, uint64_t lsn, uint64_t segment_bytes, char name[WAL_NAME_SIZE]);
 /*
- * Whose copy of a segment that ends there counts: the newest timeline that had begun before.
- * `history` is that of a server on `timeline`, oldest first: [{"timeline", "lsn"}].
- */
-uint32_t wal_timeline_at(const json_t *history, uint32_t timeline, uint64_t end_lsn);
-/*
  * STATUS_FAILED: it is not whole, and the message says where: "at 0/3002000: ...". `name` is the
  * file's.
  */

@@ -3,7 +3,7 @@
  * JSON-RPC 2.0 over mutual TLS on a poll loop: frames of a 4-byte big-endian length (at most
  * RPC_FRAME_MAX) and one object. The same connection type serves both sides.
  *
- * Methods, parameters and notifications are listed in docs/protocol.md.
+ * Methods, parameters and notifications are listed in lib/protocol.
  */
 #ifndef ORDEAL_LIB_RPC_H
 #define ORDEAL_LIB_RPC_H

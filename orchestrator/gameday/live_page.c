@@ -65,7 +65,7 @@ static int serve(void *argument)
             fprintf(stderr, "ordeal: the live page is not updated: %s\n", error.message);
         failing = failed;
         int64_t rest_ms = (clock_process_cpu_ns() - began_ns) * REST_FACTOR / NS_PER_MS;
-        poll(NULL, 0, rest_ms < REST_MAX_MS ? (int) rest_ms : REST_MAX_MS);
+        sleep_ms(MIN(rest_ms, REST_MAX_MS));
     }
     return 0;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Is a node as it was? Two fingerprints of it (node.fingerprint, docs/protocol.md) compared item by
+ * Is a node as it was? Two fingerprints of it (node.fingerprint) compared item by
  * item. A pure function: what differs, in words, and the command that puts it back
  * (docs/residue.md).
  *

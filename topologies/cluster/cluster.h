@@ -51,7 +51,7 @@ enum { CLUSTER_SILENCE_MS = 3000 };
 
 struct cluster_options {
     const char *run;
-    int64_t lease_ms, heartbeat_ms; /* defaults in docs/protocol.md */
+    int64_t lease_ms, heartbeat_ms; /* 0: 5000 and 500 */
     bool production;                /* production nodes may be used */
     /*
      * Only to look and to undo (fault.list, recover), beside whatever run holds the nodes: no

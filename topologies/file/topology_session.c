@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The topology as an agent gets it (session.open in docs/protocol.md). */
+/* The topology as an agent gets it (session.open). */
 #include <string.h>
 
 #include "lib/base/owned.h"

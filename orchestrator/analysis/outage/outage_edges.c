@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * How exactly a gap is known: for how long nobody could have noticed that service had ended, and
- * for how long nobody could have noticed that it was back. docs/verdicts.md has the reasons.
+ * for how long nobody could have noticed that it was back.
  */
 #include <string.h>
 #include <sys/param.h>

@@ -105,11 +105,6 @@ static enum status commit_once(const char *lab, const char *address, int port, i
     return status == STATUS_OK ? STATUS_OK : error_context(err, "test commit");
 }
 
-static int64_t sooner(int64_t one, int64_t other)
-{
-    return one < other ? one : other;
-}
-
 enum status probe_quorum(const char *lab, const char *address, int port, int standbys,
                          int64_t deadline_ns, struct error *err)
 {
@@ -118,7 +113,7 @@ enum status probe_quorum(const char *lab, const char *address, int port, int sta
     enum status status;
 
     for (;;) {
-        int64_t try_ns = sooner(deadline_in_ms(TRY_MS), deadline_ns);
+        int64_t try_ns = MIN(deadline_in_ms(TRY_MS), deadline_ns);
 
         status = connection != NULL ? STATUS_OK
                                     : login(lab, address, port, true, try_ns, &connection, err);
