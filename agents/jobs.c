@@ -16,7 +16,6 @@
 #include <unistd.h>
 
 #include "agents/core/agent.h"
-#include "agents/core/method_table.h"
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/base/log.h"

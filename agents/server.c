@@ -16,7 +16,6 @@
 
 #include "agents/core/agent.h"
 #include "agents/core/halt_file.h"
-#include "agents/core/method_table.h"
 #include "agents/core/permission.h"
 #include "agents/fingerprint/fingerprint.h"
 #include "agents/postgres/kept_session.h"
@@ -148,8 +147,8 @@ static enum status check_volume(const struct agent *agent, const char *name, con
 static enum status check_volumes(const struct agent *agent, struct values volumes,
                                  struct error *err)
 {
-    for (const char *name = NULL; (name = values_next_key(volumes, name)) != NULL;) {
-        const char *path = json_string_value(json_object_get(volumes.json, name));
+    EACH_KEY (name, volumes) {
+        const char *path = values_text(volumes, name);
 
         if (path == NULL)
             return error_set(err, STATUS_INVALID, "session.open: volume '%.64s' is not a path",
@@ -261,7 +260,8 @@ static json_t *carry_out(struct agent *agent, const json_t *message)
         error_set(&err, STATUS_UNSUPPORTED, "this agent has no method '%.64s'", name);
         return rpc_error(id, RPC_CODE_METHOD, &err);
     }
-    if (method_read(arena, method, &call, &err) != STATUS_OK)
+    if (protocol_read_request(arena, protocol_find(name), call.params, &call.request, &err) !=
+        STATUS_OK)
         return rpc_error(id, RPC_CODE_PARAMS, &err);
     if (call_method(method, &call, &result, &err) != STATUS_OK)
         return rpc_error(id, RPC_CODE_FAILED, &err);

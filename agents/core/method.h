@@ -4,7 +4,7 @@
  *
  * A job runs in a forked child of its own and blocks as it likes until its deadline; what it
  * returns goes to the caller as job.done. Everything else runs in the agent's poll loop and must
- * return at once. Parameters arrive checked against `params` (unknown names, types, required).
+ * return at once. The request has been checked against the protocol.
  */
 #ifndef ORDEAL_AGENTS_METHOD_H
 #define ORDEAL_AGENTS_METHOD_H
@@ -17,30 +17,28 @@ struct agent;
 
 struct method_call {
     struct agent *agent;           /* inline methods only: NULL in a job */
-    const struct session *session; /* NULL only for methods with no_session */
+    const struct session *session; /* NULL only for methods with NO_SESSION */
     const char *state_folder;      /* of the agent */
     const void *request;           /* the method's struct NAME_request */
     const json_t *params;          /* the same as it was received */
     int64_t deadline_ns; /* jobs: params.timeout_ms from now, or the method's own timeout */
 };
 
-/* Types of jansson, as in json_unpack: s string, i integer, b boolean, o object, a array, r real or
- * integer, n any. */
-struct method_param {
-    const char *name;
-    char type;
-    bool required; /* a null counts as absent when it is not */
-};
-
 struct method {
-    const char *name;
-    bool job, no_session;
-    int64_t timeout_ms;                /* of a job when params have none */
-    const struct method_param *params; /* ends with {0} */
+    const char *name;   /* in lib/protocol */
+    int64_t timeout_ms; /* of a job whose request has none */
     enum status (*call)(const struct method_call *call, json_t **ret_result, struct error *err);
     /* Of a job, optional: in the agent's poll loop, right before the job is forked. */
     void (*before)(const struct method_call *call);
 };
+
+/* NULL when there is none. */
+const struct method *method_find(const char *name);
+
+static inline bool method_has(const struct method *method, enum protocol_flag flag)
+{
+    return (protocol_find(method->name)->flags & flag) != 0;
+}
 
 /* What inline methods may use of the agent. */
 struct loop *agent_loop(struct agent *agent);

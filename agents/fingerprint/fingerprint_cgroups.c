@@ -31,10 +31,10 @@ struct walk {
 
 static void find_roots(struct walk *walk)
 {
-    struct disk_mount *mounts = NULL;
+    struct mount_entry *mounts = NULL;
     size_t count = 0;
 
-    if (disk_read_mounts(walk->arena, &mounts, &count, NULL) != STATUS_OK)
+    if (mounts_read(walk->arena, &mounts, &count, NULL) != STATUS_OK)
         return;
     for (size_t i = 0; i < count && walk->count < ROOTS_MAX; i++)
         if (strncmp(mounts[i].type, "cgroup", strlen("cgroup")) == 0)

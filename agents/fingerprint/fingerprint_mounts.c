@@ -45,7 +45,7 @@ static json_t *links_of(const char *name)
 }
 
 /* What comes and goes with logins, services and containers of others. */
-static bool is_fleeting(const struct disk_mount *mount)
+static bool is_fleeting(const struct mount_entry *mount)
 {
     static const char *const below[] = {"/run/user/", "/run/credentials/", "/run/netns/"};
 
@@ -55,7 +55,7 @@ static bool is_fleeting(const struct disk_mount *mount)
     return strcmp(mount->type, "nsfs") == 0;
 }
 
-static void add_mount(struct arena *arena, json_t *mounts, const struct disk_mount *mount)
+static void add_mount(struct arena *arena, json_t *mounts, const struct mount_entry *mount)
 {
     /* the file system itself may have become read-only, whatever the mount says */
     const char *whole =
@@ -104,9 +104,9 @@ enum status fingerprint_mounts(const struct method_call *call, json_t *fingerpri
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *mounted = json_object();
     json_t *all = fingerprint_of(fingerprint, "mounts");
-    struct disk_mount *mounts = NULL;
+    struct mount_entry *mounts = NULL;
     size_t count = 0;
-    enum status status = disk_read_mounts(arena, &mounts, &count, err);
+    enum status status = mounts_read(arena, &mounts, &count, err);
 
     for (size_t i = 0; i < count; i++) {
         if (!is_fleeting(&mounts[i]))

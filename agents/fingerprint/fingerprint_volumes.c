@@ -74,7 +74,7 @@ static enum status add_volume(json_t *fingerprint, const char *name, const char 
     OWNED_ARENA struct arena *arena = arena_new();
     struct disk_state state;
     struct mapper_device device = {0};
-    struct disk_mount mount;
+    struct mount_entry mount;
 
     TRY(disk_find_mount(arena, path, &mount, err));
     if (mapper_read(arena, mapper_number(mount.device), &device, NULL) == STATUS_OK)

@@ -19,7 +19,7 @@ static const struct store {
 
 struct search {
     struct arena *arena;
-    const struct disk_mount *mounts;
+    const struct mount_entry *mounts;
     size_t count;
     const char *name, *shared_mount;
 };
@@ -46,7 +46,7 @@ static void examine_files(struct search *search, const struct store *store,
     }
 }
 
-json_t *host_dcs_facts(const struct disk_mount *mounts, size_t count)
+json_t *host_dcs_facts(const struct mount_entry *mounts, size_t count)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct search search = {.arena = arena, .mounts = mounts, .count = count};

@@ -107,7 +107,7 @@ static void add_drive(const struct walk *walk, struct device device)
                               drive_facts(walk->arena, device, cache));
 }
 
-json_t *host_mount_facts(const char *root, const struct disk_mount *mount)
+json_t *host_mount_facts(const char *root, const struct mount_entry *mount)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct walk *walk = arena_alloc(arena, sizeof *walk);

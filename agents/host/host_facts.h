@@ -10,10 +10,10 @@
 
 #include "faults/disk/disk.h"
 
-json_t *host_mount_facts(const char *root, const struct disk_mount *mount);
+json_t *host_mount_facts(const char *root, const struct mount_entry *mount);
 /* Of the agent that this process belongs to. */
 json_t *host_boot_facts(const char *root, const char *state, pid_t pid);
 /* Of a DCS member on this host, or null. `mounts` are PostgreSQL's. */
-json_t *host_dcs_facts(const struct disk_mount *mounts, size_t count);
+json_t *host_dcs_facts(const struct mount_entry *mounts, size_t count);
 
 #endif

@@ -30,7 +30,7 @@ static enum status node_facts(const struct method_call *call, json_t **ret_resul
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *data = call->session->database.data;
-    struct disk_mount mounts[2] = {
+    struct mount_entry mounts[2] = {
         0}; /* of the data directory and the WAL, which may be the same */
     size_t count = 0;
 

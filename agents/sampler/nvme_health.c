@@ -43,7 +43,7 @@ _Static_assert(sizeof(struct reading) <= PIPE_BUF, "readings must arrive in one 
 
 static void add_drives(struct arena *arena, const char *path, json_t *names)
 {
-    struct disk_mount mount;
+    struct mount_entry mount;
 
     if (path == NULL || disk_find_mount(arena, path, &mount, NULL) != STATUS_OK)
         return;

@@ -91,15 +91,15 @@ enum status disk_shut_down(int fd, const char *point, struct error *err)
     return STATUS_OK;
 }
 
-enum status disk_find_mount(struct arena *arena, const char *path, struct disk_mount *ret_mount,
+enum status disk_find_mount(struct arena *arena, const char *path, struct mount_entry *ret_mount,
                             struct error *err)
 {
-    const struct disk_mount *best = NULL;
-    struct disk_mount *mounts = NULL;
+    const struct mount_entry *best = NULL;
+    struct mount_entry *mounts = NULL;
     char resolved[PATH_MAX];
     size_t count = 0;
 
-    TRY(disk_read_mounts(arena, &mounts, &count, err));
+    TRY(mounts_read(arena, &mounts, &count, err));
     /* what a dead file system does not answer is taken as it is called */
     if (realpath(path, resolved) == NULL)
         snprintf(resolved, sizeof resolved, "%s", path);
@@ -125,7 +125,7 @@ enum status disk_check_type(const struct fault_volume *volume, const char *const
                             const char *what_cannot_be_done, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    struct disk_mount mount;
+    struct mount_entry mount;
 
     TRY(disk_find_mount(arena, volume->path, &mount, err));
     for (size_t i = 0; types[i] != NULL; i++)
@@ -137,12 +137,12 @@ enum status disk_check_type(const struct fault_volume *volume, const char *const
     return STATUS_UNSUPPORTED;
 }
 
-enum status disk_find_dependent(struct arena *arena, const struct disk_mount *mount,
+enum status disk_find_dependent(struct arena *arena, const struct mount_entry *mount,
                                 const char **ret_point, struct error *err)
 {
-    struct disk_mount *mounts = NULL;
+    struct mount_entry *mounts = NULL;
     size_t count = 0;
-    enum status status = disk_read_mounts(arena, &mounts, &count, err);
+    enum status status = mounts_read(arena, &mounts, &count, err);
 
     *ret_point = NULL;
     for (size_t i = 0; i < count; i++)
@@ -158,7 +158,7 @@ enum status disk_touches(const struct fault_context *context, const json_t *para
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct fault_volume *volume = NULL;
-    struct disk_mount mount = {0};
+    struct mount_entry mount = {0};
 
     if (disk_choose(context, params, true, &volume, NULL) != STATUS_OK)
         return STATUS_OK; /* supported() says so */

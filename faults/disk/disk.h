@@ -61,9 +61,9 @@ MUST_CHECK enum status disk_check_type(const struct fault_volume *volume, const 
                                        const char *what_cannot_be_done, struct error *err);
 /* The mount on which a path lies; in the arena. */
 MUST_CHECK enum status disk_find_mount(struct arena *arena, const char *path,
-                                       struct disk_mount *ret_mount, struct error *err);
+                                       struct mount_entry *ret_mount, struct error *err);
 /* The point of another mount that lies below this one or shows the same device; NULL: none. */
-MUST_CHECK enum status disk_find_dependent(struct arena *arena, const struct disk_mount *mount,
+MUST_CHECK enum status disk_find_dependent(struct arena *arena, const struct mount_entry *mount,
                                            const char **ret_point, struct error *err);
 
 #endif

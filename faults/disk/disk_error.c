@@ -54,7 +54,7 @@ static bool panics_on_errors(const struct fault_volume *volume)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     char folder[PATH_MAX], options[OPTIONS_MAX];
-    struct disk_mount mount;
+    struct mount_entry mount;
 
     return disk_find_mount(arena, volume->path, &mount, NULL) == STATUS_OK &&
            disk_device_directory("/sys", mount.device, folder) &&

@@ -176,7 +176,7 @@ static enum status prepare(const struct fault_context *context, const json_t *va
                            json_t **ret_record, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    struct disk_mount mount;
+    struct mount_entry mount;
     struct fill fill;
 
     TRY(choose(context, values, &fill, err));
@@ -365,7 +365,7 @@ static enum status empty_folder(const struct fill *fill, int fd, struct error *e
 static enum status check_mounted(const struct fill *fill, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    struct disk_mount mount;
+    struct mount_entry mount;
 
     if (fill->point[0] == '\0') /* of a version that did not record it */
         return STATUS_OK;

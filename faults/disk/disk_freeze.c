@@ -45,7 +45,7 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     OWNED_ARENA struct arena *arena = arena_new();
     const struct fault_volume *volume = NULL;
     struct disk_state state;
-    struct disk_mount mount;
+    struct mount_entry mount;
 
     TRY(disk_choose(context, values, false, &volume, err));
     TRY(disk_find_mount(arena, volume->path, &mount, err));

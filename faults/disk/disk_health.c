@@ -114,7 +114,7 @@ static enum disk_health health_after(int write_problem, const char *point)
 enum status disk_look(const char *point, struct disk_state *ret_state, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    struct disk_mount mount;
+    struct mount_entry mount;
     int64_t hung_ms = 0;
     int problem = 0;
     enum status status = disk_find_mount(arena, point, &mount, err);

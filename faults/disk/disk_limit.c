@@ -68,7 +68,7 @@ static enum status record_limits(const struct fault_context *context, const json
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *disks = json_object();
     const struct fault_volume *volume = NULL;
-    struct disk_mount mount = {0};
+    struct mount_entry mount = {0};
     const char *group = NULL;
     int64_t per_second[DISK_LIMITS];
 

@@ -47,7 +47,7 @@ static enum status look(const json_t *record, const char *point, struct disk_sta
                         struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    struct disk_mount mount;
+    struct mount_entry mount;
 
     TRY(disk_find_mount(arena, point, &mount, err));
     if (strcmp(mount.point, point) == 0 && !disk_device_exists(sysfs_of(record), mount.device)) {
@@ -125,7 +125,7 @@ const char *disk_remount_source(struct arena *arena, const json_t *record)
 bool disk_remount_has_other_disk(const json_t *record)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    struct disk_mount mount;
+    struct mount_entry mount;
 
     return !disk_remount_is_this_boot(record) && json_object_get(record, "disk") != NULL &&
            disk_find_mount(arena, json_text(record, "path", ""), &mount, NULL) == STATUS_OK &&
@@ -236,7 +236,7 @@ enum status disk_remount_record(const struct fault_context *context,
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *dependent = NULL;
-    struct disk_mount mount;
+    struct mount_entry mount;
     char boot_id[BOOT_ID_SIZE];
 
     TRY(clock_boot_id(boot_id, err));

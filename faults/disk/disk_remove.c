@@ -28,13 +28,13 @@ static const struct param params[] = {
 /* ---- supported and prepare ---- */
 
 static enum status check_alone(struct arena *arena, const char *sysfs, const char *controller,
-                               const struct disk_mount *own, struct error *err)
+                               const struct mount_entry *own, struct error *err)
 {
     const char *other = nvme_user(arena, sysfs, controller);
-    struct disk_mount *mounts = NULL;
+    struct mount_entry *mounts = NULL;
     size_t count = 0;
 
-    TRY(disk_read_mounts(arena, &mounts, &count, err));
+    TRY(mounts_read(arena, &mounts, &count, err));
     for (size_t i = 0; i < count && other == NULL; i++)
         if (strcmp(mounts[i].device, own->device) != 0 &&
             nvme_has(sysfs, controller, mounts[i].device))
@@ -54,7 +54,7 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     const struct fault_volume *volume = NULL;
     const char *controller = NULL;
     OWNED_JSON json_t *record = NULL;
-    struct disk_mount mount;
+    struct mount_entry mount;
 
     TRY(disk_choose(context, values, false, &volume, err));
     TRY(disk_find_mount(arena, volume->path, &mount, err));

@@ -109,7 +109,7 @@ enum status disk_table_record(const struct fault_volume *volume, const char *tar
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct mapper_device device = {0};
-    struct disk_mount mount = {0};
+    struct mount_entry mount = {0};
     char boot_id[BOOT_ID_SIZE];
 
     TRY(clock_boot_id(boot_id, err));

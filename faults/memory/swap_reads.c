@@ -20,9 +20,9 @@ enum { DEVICE_SIZE = 32 };
 static enum status add_hidden(const char *sysfs, const char *area, json_t *disks, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    struct disk_mount *mounts = NULL;
+    struct mount_entry *mounts = NULL;
     size_t count = 0;
-    enum status status = disk_read_mounts(arena, &mounts, &count, err);
+    enum status status = mounts_read(arena, &mounts, &count, err);
 
     for (size_t i = 0; i < count; i++)
         if (path_is_within(area, mounts[i].point))

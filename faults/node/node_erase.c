@@ -257,7 +257,7 @@ static enum status observe(const struct fault_context *context, const json_t *re
     OWNED_ARENA struct arena *arena = arena_new();
     const char *before = json_text(record, "uuid", "");
     struct disk_identity identity;
-    struct disk_mount mount;
+    struct mount_entry mount;
 
     (void) context;
     if (*before == '\0')

@@ -27,7 +27,7 @@ static const char *unescape(char *text)
 }
 
 /* ID PARENT MAJOR:MINOR ROOT POINT OPTIONS [TAG]... - TYPE SOURCE SUPER-OPTIONS */
-static bool parse_mount(char *line, struct disk_mount *mount)
+static bool parse_mount(char *line, struct mount_entry *mount)
 {
     char *before[MOUNT_FIELDS_BEFORE] = {NULL};
     char *rest = strstr(line, " - ");
@@ -43,22 +43,22 @@ static bool parse_mount(char *line, struct disk_mount *mount)
     char *source = strsep(&rest, " ");
     if (before[MOUNT_FIELDS_BEFORE - 1] == NULL || source == NULL || rest == NULL)
         return false;
-    *mount = (struct disk_mount){.device = before[2],
-                                 .root = unescape(before[3]),
-                                 .point = unescape(before[4]),
-                                 .options = before[5],
-                                 .type = type,
-                                 .source = unescape(source),
-                                 .super = rest};
+    *mount = (struct mount_entry){.device = before[2],
+                                  .root = unescape(before[3]),
+                                  .point = unescape(before[4]),
+                                  .options = before[5],
+                                  .type = type,
+                                  .source = unescape(source),
+                                  .super = rest};
     return true;
 }
 
-enum status disk_read_mounts(struct arena *arena, struct disk_mount **ret_mounts, size_t *ret_count,
-                             struct error *err)
+enum status mounts_read(struct arena *arena, struct mount_entry **ret_mounts, size_t *ret_count,
+                        struct error *err)
 {
     OWNED_FILE FILE *file = fopen("/proc/self/mountinfo", "re");
     OWNED_MEMORY char *line = NULL;
-    struct disk_mount *mounts = NULL, mount;
+    struct mount_entry *mounts = NULL, mount;
     size_t capacity = 0, count = 0;
 
     if (file == NULL)

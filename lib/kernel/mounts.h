@@ -6,15 +6,15 @@
 #include "lib/base/arena.h"
 
 /* One line of proc(5)'s mountinfo. */
-struct disk_mount {
+struct mount_entry {
     const char *device, *root; /* "259:1"; which directory of the file system it shows */
     const char *point, *source, *type;
     const char *options, *super; /* of the mount, and of the file system behind it */
 };
 
 /* All mounts, in the order of mounting. */
-MUST_CHECK enum status disk_read_mounts(struct arena *arena, struct disk_mount **ret_mounts,
-                                        size_t *ret_count, struct error *err);
+MUST_CHECK enum status mounts_read(struct arena *arena, struct mount_entry **ret_mounts,
+                                   size_t *ret_count, struct error *err);
 
 /* One line of /proc/swaps. */
 struct swap_area {

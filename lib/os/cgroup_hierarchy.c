@@ -36,11 +36,11 @@ struct hierarchies hierarchies_find(void)
 {
     struct hierarchies found = {0};
     OWNED_ARENA struct arena *arena = arena_new();
-    struct disk_mount *mounts = NULL;
+    struct mount_entry *mounts = NULL;
     size_t count = 0;
     const char *unified = "";
 
-    if (disk_read_mounts(arena, &mounts, &count, NULL) != STATUS_OK)
+    if (mounts_read(arena, &mounts, &count, NULL) != STATUS_OK)
         return found;
     for (size_t i = 0; i < count; i++)
         if (strcmp(mounts[i].type, "cgroup") == 0)

@@ -76,6 +76,11 @@ bool values_has(struct values values, const char *key)
     return find(values.json, key) != NULL;
 }
 
+const char *values_first_text(struct values values, const char *key)
+{
+    return json_string_value(json_array_get(find(values.json, key), 0));
+}
+
 struct values values_in(struct values values, const char *key)
 {
     const json_t *value = find(values.json, key);

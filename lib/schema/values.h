@@ -37,6 +37,8 @@ struct opt_real values_real(struct values values, const char *key);
 const char *values_text(struct values values, const char *key);
 bool values_is_true(struct values values, const char *key);
 bool values_has(struct values values, const char *key);
+/* The first item of that member, an array; NULL when it has no such string. */
+const char *values_first_text(struct values values, const char *key);
 /* Is that member an array with this string? */
 bool values_lists(struct values values, const char *key, const char *text);
 /* An object or array within; empty when there is none. */
@@ -47,6 +49,8 @@ size_t values_count(struct values values);
 struct values values_at(struct values values, size_t index);
 /* The name of an object's first member (`previous` NULL) or next one; NULL after the last. */
 const char *values_next_key(struct values values, const char *previous);
+/* Iterates over the names in a map. */
+#define EACH_KEY(key, map) for (const char *key = NULL; (key = values_next_key(map, key)) != NULL;)
 /* Copies for output, of all of it and of one member; JSON null when there is none. */
 json_t *values_json(struct values values);
 json_t *values_member_json(struct values values, const char *key);

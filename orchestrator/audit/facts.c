@@ -181,17 +181,6 @@ void facts_ask_servers(struct facts *facts)
             *server = fact_not_asked("the agent could not connect to PostgreSQL");
     }
     facts_ask_nodes(facts, FACT_SERVER, "postgres.preflight");
-    for (size_t i = 0; i < facts->topology->node_count; i++) {
-        const struct postgres_preflight_reply *reply = facts_preflight(facts, facts->nodes[i].node);
-        struct preflight_database database;
-        struct error error = {0};
-
-        if (reply != NULL && reply->database_error == NULL &&
-            schema_load(facts->arena, preflight_database_schema(), reply->source.json,
-                        "postgres.preflight: invalid reply", false, &database, &error) != STATUS_OK)
-            facts->nodes[i].facts[FACT_SERVER] =
-                fact_of_status(facts->arena, STATUS_PROTOCOL, &error);
-    }
 }
 
 bool facts_manager_rewinds(const struct facts *facts)

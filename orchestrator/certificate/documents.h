@@ -20,9 +20,6 @@
 #include "lib/schema/schema_structs.def"
 #undef DOCUMENT
 
-/* Iterates over the names in a map. */
-#define EACH_KEY(key, map) for (const char *key = NULL; (key = values_next_key(map, key)) != NULL;)
-
 /* The error names the first member that is missing or mistyped. The arena keeps `json`. */
 MUST_CHECK enum status certificate_load(struct arena *arena, json_t *json,
                                         struct certificate *ret_certificate, struct error *err);

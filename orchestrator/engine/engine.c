@@ -74,7 +74,9 @@ void engine_journal_members(struct engine *engine, const struct ha_state *state,
         OWNED_JSON json_t *shape = json_copy(event);
 
         json_object_del(shape, "lsn"); /* moves all the time */
-        if (all || !json_equal(shape, json_object_get(engine->members, member->node->name))) {
+        if (all ||
+            !json_equal(shape,
+                        values_in((struct values){engine->members}, member->node->name).json)) {
             json_object_set(engine->members, member->node->name, shape);
             journal_event(engine->journal, EVENT_member, event);
         } else {
@@ -306,11 +308,12 @@ static void list_loads(struct engine *engine)
 {
     const struct topology *topology = engine->topology;
 
-    size_t clients = (size_t) json_number(engine->scenario->workload, "clients", 1);
+    size_t clients =
+        (size_t) values_int((struct values){engine->scenario->workload}, "clients").value;
 
     /* a node without a client would have no load to carry */
     engine->loads = arena_array(engine->arena, topology->node_count, sizeof *engine->loads);
-    for (size_t i = 0; i < topology->node_count && engine->load_count < clients; i++)
+    for (size_t i = 0; i < topology->node_count && engine->load_count < MAX(clients, 1); i++)
         if ((topology->nodes[i].roles & ROLE_CLIENT) != 0)
             engine->loads[engine->load_count++].node = &topology->nodes[i];
 }

@@ -128,12 +128,13 @@ static void refuse_missing_daemons(struct engine *engine)
         for (size_t j = 0; !runs && j < engine->topology->node_count; j++)
             runs = target_may_be(&step->target, &engine->topology->nodes[j]) &&
                    usage_of(&step->target, &scope, &engine->topology->nodes[j]) != USAGE_NO_DAEMON;
+        const char *process = values_text((struct values){step->params}, "process");
         engine->refused_lack = !runs;
         if (!runs)
             preflight_refuse(engine, "no-daemon", NULL,
                              "Name the process that this cluster uses, or leave the scenario out.",
                              "step %s: %s does not run on any node that it may hit", step->name,
-                             json_text(step->params, "process", "the daemon"));
+                             process != NULL ? process : "the daemon");
     }
 }
 

@@ -64,8 +64,8 @@ static void check_load(struct engine *engine, struct user_load_run *load)
 void user_loads_check(struct engine *engine)
 {
     for (size_t i = 0; i < json_array_size(engine->scenario->loads); i++) {
-        json_t *spec =
-            json_own(engine->arena, json_deep_copy(json_array_get(engine->scenario->loads, i)));
+        json_t *spec = json_own(
+            engine->arena, values_json(values_at((struct values){engine->scenario->loads}, i)));
         const struct topology_node *node = scenario_load_node(spec, engine->topology);
 
         if (node == NULL)

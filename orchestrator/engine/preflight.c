@@ -145,17 +145,17 @@ static void look_at_archive(struct looking *looking)
 
 static void look_at_restore(struct looking *looking)
 {
-    const json_t *check = json_object_get(looking->engine->scenario->checks, "restore");
+    const struct values check =
+        values_in((struct values){looking->engine->scenario->checks}, "restore");
+    const char *from = values_text(check, "from"), *at = values_text(check, "at");
 
-    if (json_object_get(check, "rate") != NULL &&
-        looking->engine->topology->archive.files != NULL) {
+    if (values_has(check, "rate") && looking->engine->topology->archive.files != NULL) {
         looking->refusals_lack++;
         preflight_refuse(
             looking->engine, "no-archive", NULL, "Remove `rate` from the restore check.",
             "only S3 object storage can be throttled, and this archive is a directory");
     }
-    if (strcmp(json_text(check, "from", ""), "latest") == 0 &&
-        strcmp(json_text(check, "at", "end"), "end") != 0)
+    if (from != NULL && strcmp(from, "latest") == 0 && at != NULL && strcmp(at, "end") != 0)
         preflight_refuse(looking->engine, "restore-point", NULL,
                          "Set `from: own` or `at: end` in the restore check.",
                          "the latest base backup may be newer than the recovery target");

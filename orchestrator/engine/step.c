@@ -282,7 +282,7 @@ static void inject_all(struct step_run *run, const struct target_nodes *nodes, j
 static void switch_over(struct step_run *run, const struct target_nodes *nodes,
                         const json_t *params, const struct ha_state *state)
 {
-    const char *to = json_string_value(json_array_get(json_object_get(params, "to"), 0));
+    const char *to = values_first_text((struct values){params}, "to");
     struct error error = {0};
 
     if (state->primary == NULL) {

@@ -110,18 +110,6 @@ static const char *problem_of(struct arena *arena, const struct ha_member *membe
     return error == NULL ? what : arena_printf(arena, "%s (%s)", what, error);
 }
 
-static enum status read_answer(struct arena *arena, const json_t *reply,
-                               struct server_answer *answer, struct error *err)
-{
-    static const char what[] = "postgres.state: invalid reply";
-    struct standby_answer standby;
-
-    TRY(schema_load(arena, server_answer_schema(), reply, what, false, answer, err));
-    if (!answer->in_recovery)
-        return STATUS_OK;
-    return schema_load(arena, standby_answer_schema(), reply, what, false, &standby, err);
-}
-
 enum status ha_read_member(struct arena *arena, const json_t *reply, struct ha_member *member,
                            struct error *err)
 {
@@ -129,10 +117,10 @@ enum status ha_read_member(struct arena *arena, const json_t *reply, struct ha_m
     /* A restarted standby forgets what it received, but not what it replayed. */
     uint64_t standby_lsn = MAX(server->receive_lsn.value, server->replay_lsn.value);
     struct server_answer answer = {0};
-    struct error why = {0};
 
-    if (server->accepting && read_answer(arena, reply, &answer, &why) != STATUS_OK)
-        return error_set(err, STATUS_PROTOCOL, "%s: %s", member->node->name, why.message);
+    if (server->accepting)
+        TRY(schema_load(arena, server_answer_schema(), reply, "postgres.state", false, &answer,
+                        err));
     member->reachable = true;
     member->state = reply;
     member->server = *server;

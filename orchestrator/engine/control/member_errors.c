@@ -33,8 +33,8 @@ void member_errors_note(struct engine *engine, const struct ha_state *state, con
 {
     engine->recovery.rebuilds = json_own(engine->arena, json_object());
     for (size_t i = 0; i < json_array_size(missing); i++) {
-        const struct topology_node *node =
-            topology_node(engine->topology, json_text(json_array_get(missing, i), "node", ""));
+        const struct topology_node *node = topology_node(
+            engine->topology, values_text(values_at((struct values){missing}, i), "node"));
 
         if (node != NULL && cluster_connected(engine->cluster, node->name))
             json_object_set_new(engine->recovery.rebuilds, node->name,
@@ -56,11 +56,9 @@ static void read_log(struct engine *engine, const char *node, const char *source
 
 void member_errors_journal(struct engine *engine)
 {
-    const char *node;
-    json_t *rebuild;
+    const struct values rebuilds = {engine->recovery.rebuilds};
 
-    json_object_foreach(engine->recovery.rebuilds, node, rebuild)
-    {
+    EACH_KEY (node, rebuilds) {
         struct log_cause cause = {0};
 
         read_log(engine, node, "postgresql", &cause);
@@ -71,6 +69,6 @@ void member_errors_journal(struct engine *engine)
             engine->journal, EVENT_member_error,
             json_pack("{s:s, s:s*, s:o*, s:o}", "node", node, "file", cause.file, "text",
                       cause.file != NULL ? json_lossy_string(cause.text) : NULL, "repair",
-                      json_sprintf("%s%s", log_cause_repair(&cause), json_string_value(rebuild))));
+                      json_sprintf("%s%s", log_cause_repair(&cause), values_text(rebuilds, node))));
     }
 }

@@ -5,7 +5,7 @@
 
 #include <check.h>
 
-#include "agents/core/method_table.h"
+#include "agents/core/method.h"
 #include "lib/base/owned.h"
 
 /* Fails the test unless the protocol describes the whole reply. */
@@ -15,8 +15,7 @@ static inline void assert_reply(const char *name, const json_t *reply)
     OWNED_JSON json_t *empty = json_object();
     struct error err = {0};
 
-    if (method != NULL &&
-        protocol_check_reply(method, reply != NULL ? reply : empty, true, &err) != STATUS_OK)
+    if (protocol_check_reply(method, reply != NULL ? reply : empty, true, &err) != STATUS_OK)
         ck_abort_msg("%s: %s", name, err.message);
 }
 
@@ -27,7 +26,7 @@ static inline enum status direct_call(const struct method *method, struct method
     OWNED_ARENA struct arena *arena = arena_new();
 
     *ret_result = NULL;
-    TRY(method_read(arena, method, &call, err));
+    TRY(protocol_read_request(arena, protocol_find(method->name), call.params, &call.request, err));
     TRY(method->call(&call, ret_result, err));
     assert_reply(method->name, *ret_result);
     return STATUS_OK;

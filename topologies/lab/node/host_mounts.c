@@ -30,9 +30,9 @@ static bool is_needed(const char *point, const char *const *needed)
 enum status host_mounts_drop(const char *const *needed, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    struct disk_mount *mounts = NULL;
+    struct mount_entry *mounts = NULL;
     size_t count = 0;
-    enum status status = disk_read_mounts(arena, &mounts, &count, err);
+    enum status status = mounts_read(arena, &mounts, &count, err);
 
     while (status == STATUS_OK && count-- > 0) { /* what is on top goes first */
         const char *point = mounts[count].point;

@@ -76,7 +76,7 @@ static void queue(const char *device, const char *write_cache, const char *fua)
 
 static json_t *mount_on(const char *device)
 {
-    const struct disk_mount mount = {
+    const struct mount_entry mount = {
         .device = device, .point = "/data", .type = "zfs", .super = "rw,nobarrier"};
 
     return json_own(arena, host_mount_facts(root, &mount));
@@ -186,7 +186,7 @@ START_TEST(a_dcs_member_is_found_by_its_open_files)
 {
     const char *program = place("bin", "etcd");
     const char *script = "cp /bin/sleep \"$0\" && exec \"$0\" 20 <\"$1\"";
-    const struct disk_mount mounts[] = {{.point = "/proc"}, {.point = root}};
+    const struct mount_entry mounts[] = {{.point = "/proc"}, {.point = root}};
     int64_t deadline_ns = deadline_in_ms(10000);
     bool found = false;
 

@@ -56,14 +56,6 @@ void agent_on_session_end(struct agent *of, void (*call)(void *argument), void *
     of->argument = argument;
 }
 
-/* The real one is linked with all methods, and with the real agent. */
-enum status method_read(struct arena *arena, const struct method *method, struct method_call *call,
-                        struct error *err)
-{
-    return protocol_read_request(arena, protocol_find(method->name), call->params, &call->request,
-                                 err);
-}
-
 /* --- calls ------------------------------------------------------------------------------------ */
 
 static struct postgres_fixture *fixture;

@@ -78,9 +78,9 @@ static void teardown(void)
     disk_volume_down(&xfs);
 }
 
-static struct disk_mount mount_now(struct arena *arena)
+static struct mount_entry mount_now(struct arena *arena)
 {
-    struct disk_mount mount = {0};
+    struct mount_entry mount = {0};
 
     ck_assert_int_eq(disk_find_mount(arena, xfs.path, &mount, NULL), STATUS_OK);
     return mount;

@@ -77,7 +77,7 @@ static void die_and_come_back(const char *params, const struct disk_volume *volu
     OWNED_ARENA struct arena *arena = arena_new();
     const char *synced = arena_printf(arena, "%s/synced", volume->path);
     const char *lost = arena_printf(arena, "%s/lost", volume->path);
-    struct disk_mount before, after;
+    struct mount_entry before, after;
 
     ck_assert_int_eq(disk_find_mount(arena, volume->path, &before, NULL), STATUS_OK);
     write_synced(synced, true);

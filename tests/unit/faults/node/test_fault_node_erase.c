@@ -60,7 +60,7 @@ static const char *put(struct arena *arena, const struct disk_volume *volume)
 }
 
 static void look(struct arena *arena, const struct disk_volume *volume,
-                 struct disk_mount *ret_mount, struct stat *ret_info)
+                 struct mount_entry *ret_mount, struct stat *ret_info)
 {
     ck_assert_int_eq(disk_find_mount(arena, volume->path, ret_mount, NULL), STATUS_OK);
     ck_assert_int_eq(stat(volume->path, ret_info), 0);
@@ -72,7 +72,7 @@ static void erase(const char *params, const struct disk_volume *meant,
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *gone = put(arena, meant), *kept = put(arena, other);
-    struct disk_mount mount_before, mount_after;
+    struct mount_entry mount_before, mount_after;
     struct stat before, after;
 
     ck_assert_int_eq(chmod(meant->path, 0751), 0);

@@ -99,7 +99,9 @@ static enum status try_call(size_t node, const char *name, const char *params, j
                                .params = kept(parsed(params)),
                                .deadline_ns = deadline_in_ms(CALL_MS)};
 
-    ck_assert_int_eq(method_read(arena, method_find(name), &call, NULL), STATUS_OK);
+    ck_assert_int_eq(
+        protocol_read_request(arena, protocol_find(name), call.params, &call.request, NULL),
+        STATUS_OK);
     return method_find(name)->call(&call, ret_result, err);
 }
 

@@ -75,10 +75,10 @@ FILE *fopen(const char *path, const char *mode)
 START_TEST(mounts_are_read_with_any_tags_and_escapes)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    struct disk_mount *mounts = NULL;
+    struct mount_entry *mounts = NULL;
     size_t count = 0;
 
-    ck_assert_int_eq(disk_read_mounts(arena, &mounts, &count, NULL), STATUS_OK);
+    ck_assert_int_eq(mounts_read(arena, &mounts, &count, NULL), STATUS_OK);
     ck_assert_uint_eq(count, 2);
     ck_assert_str_eq(mounts[0].device, "259:1");
     ck_assert_str_eq(mounts[0].options, "rw,relatime");

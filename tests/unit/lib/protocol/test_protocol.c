@@ -3,7 +3,7 @@
 /* Every required member of every request and reply is enforced, and named when it is wrong. */
 #include <string.h>
 
-#include "agents/core/method_table.h"
+#include "agents/core/method.h"
 #include "lib/base/owned.h"
 #include "tests/support/required_fields.h"
 #include "tests/support/suite.h"

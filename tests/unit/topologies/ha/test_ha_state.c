@@ -161,17 +161,13 @@ START_TEST(the_fork_is_the_end_of_the_timeline_before)
 }
 END_TEST
 
-/* Either the check on arrival or ha_read_member() must refuse the reply, and name the key. */
 static void assert_refused(json_t *reply, const char *key)
 {
-    struct ha_member member = {0};
     struct error err = {0};
     enum status status = protocol_check_reply(&protocol_methods[METHOD_postgres_state],
                                               json_own(arena, reply), false, &err);
 
-    if (status == STATUS_OK)
-        status = read_reply(json_incref(reply), &member, &err);
-    ck_assert_msg(status == STATUS_PROTOCOL && !member.reachable, "%s has a default", key);
+    ck_assert_msg(status == STATUS_PROTOCOL, "%s has a default", key);
     ck_assert_msg(strstr(err.message, key) != NULL, "%s", err.message);
 }
 
