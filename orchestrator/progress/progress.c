@@ -168,15 +168,18 @@ static void print_event(struct progress *progress, const char *text, const char 
 /* Returns whether the event changes the phase or the running steps. */
 static bool follow(struct progress *progress, const struct event *event)
 {
-    if (event->kind == EVENT_phase) {
-        snprintf(progress->phase, sizeof progress->phase, "%s",
-                 run_phase_words[EVENT_AS(event, phase)->phase]);
+    const struct event_phase *phase = EVENT_AS(event, phase);
+    const struct event_step_start *start = EVENT_AS(event, step_start);
+    const struct event_step_end *end = EVENT_AS(event, step_end);
+
+    if (phase != NULL) {
+        snprintf(progress->phase, sizeof progress->phase, "%s", run_phase_words[phase->phase]);
         progress->activity = NULL;
         json_object_clear(progress->steps); /* an aborted run does not end its steps */
-    } else if (event->kind == EVENT_step_start) {
-        json_object_set_new(progress->steps, EVENT_AS(event, step_start)->step, json_true());
-    } else if (event->kind == EVENT_step_end) {
-        json_object_del(progress->steps, EVENT_AS(event, step_end)->step);
+    } else if (start != NULL) {
+        json_object_set_new(progress->steps, start->step, json_true());
+    } else if (end != NULL) {
+        json_object_del(progress->steps, end->step);
     } else {
         return false;
     }
