@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "faults/manager.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -189,7 +190,7 @@ bool facts_manager_rewinds(const struct facts *facts)
 
     for (size_t i = 0; i < facts->topology->node_count; i++)
         members += fact_applies(FACT_REWIND, facts->nodes[i].node);
-    return facts->ha->driver->uses_dcs && members > 1;
+    return node_manager_find(facts->ha->driver->process)->rewind_logins != NULL && members > 1;
 }
 
 const json_t *facts_server(const struct facts *facts, const struct topology_node *node)

@@ -20,6 +20,7 @@
 #include "orchestrator/scenario/plan.h"
 
 enum { LOCAL_MIB_MIN = 64 }; /* under the run directory */
+enum { ASK_MS = 15000 };
 
 #define MIB INT64_C(1048576)
 
@@ -210,6 +211,42 @@ void preflight_not_permitted(void *argument, const struct owner_refusal *refusal
     preflight_refuse(engine, "not-permitted", refusal->node, refusal->hint, "%s", text);
 }
 
+/* Has the node's agent an earlier revision of the step's fault, or none? */
+static bool is_too_old(struct engine *engine, const struct step *step, const char *node)
+{
+    const struct fault_supported_reply *reply;
+    struct error error = {0};
+    enum status status =
+        CLUSTER_CALL(engine->arena, engine->cluster, node, fault_supported,
+                     json_pack("{s:s, s:O?}", "fault", step->fault->name, "params", step->params),
+                     ASK_MS, &reply, &error);
+
+    if (status != STATUS_OK)
+        return status == STATUS_NOT_FOUND;
+    return reply->supported && reply->revision.value < step->fault->revision;
+}
+
+void preflight_check_revisions(struct engine *engine)
+{
+    for (size_t i = 0; i < engine->scenario->step_count; i++) {
+        const struct step *step = &engine->scenario->steps[i];
+
+        if (step->kind != STEP_FAULT || step->fault->revision == 0)
+            continue;
+        for (size_t j = 0; j < engine->topology->node_count; j++) {
+            const struct topology_node *node = &engine->topology->nodes[j];
+            struct error old = {0};
+
+            if (!target_may_be(&step->target, node) || !is_too_old(engine, step, node->name))
+                continue;
+            error_set(&old, STATUS_UNSUPPORTED, "%s needs a newer agent", step->fault->name);
+            cluster_explain_version(engine->cluster, node->name, &old);
+            preflight_not_permitted(
+                engine, &(struct owner_refusal){node->name, old.message, old.hint, step});
+        }
+    }
+}
+
 /* ---- the cluster ---- */
 
 static enum status look_at_cluster(struct looking *looking, struct error *err)
@@ -353,6 +390,7 @@ enum status preflight_run(struct engine *engine, struct error *err)
         return status;
     facts_ask_nodes(looking.facts, FACT_FAULTS, "fault.list");
     apply_rules(&looking, FACT_FAULTS);
+    preflight_check_revisions(engine);
     owners_ask(arena, engine->cluster, engine->topology, engine->scenario, preflight_not_permitted,
                engine);
     user_loads_check(engine);

@@ -25,34 +25,14 @@ static json_t *pose(const char *run, const struct topology_node *node,
                      "faults", faults);
 }
 
-/* Fails if the node's agent has an earlier revision of the fault, or none. */
-static enum status check_revision(struct arena *arena, struct cluster *cluster, const char *node,
-                                  const struct step *step, struct error *err)
-{
-    const struct fault_supported_reply *reply;
-
-    if (step->fault->revision == 0)
-        return STATUS_OK;
-    enum status status =
-        CLUSTER_CALL(arena, cluster, node, fault_supported,
-                     json_pack("{s:s, s:O?}", "fault", step->fault->name, "params", step->params),
-                     ASK_MS, &reply, err);
-    if (status == STATUS_OK ? !reply->supported || reply->revision.value >= step->fault->revision
-                            : status != STATUS_NOT_FOUND)
-        return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED, "%s needs a newer agent", step->fault->name);
-    cluster_explain_version(cluster, node, err);
-    return STATUS_UNSUPPORTED;
-}
-
 void owners_ask(struct arena *arena, struct cluster *cluster, const struct topology *topology,
                 const struct scenario *scenario,
                 void (*refused)(void *argument, const struct owner_refusal *refusal),
                 void *argument)
 {
-    size_t count = topology->node_count, most = scenario->step_count + 1; /* with a NULL */
+    size_t count = topology->node_count, most = scenario->step_count;
     struct cluster_request *requests = arena_array(arena, count, sizeof *requests);
-    const struct step **steps = arena_array(arena, count * most, sizeof(struct step *));
+    const struct step **steps = arena_array(arena, count * most + 1, sizeof(struct step *));
 
     for (size_t i = 0; i < count; i++)
         requests[i] = (struct cluster_request){
@@ -68,13 +48,6 @@ void owners_ask(struct arena *arena, struct cluster *cluster, const struct topol
         if (requests[i].status != STATUS_OK) {
             refused(argument, &(struct owner_refusal){node, requests[i].error.message, "", NULL});
             continue;
-        }
-        for (const struct step **step = &steps[i * most]; *step != NULL; step++) {
-            struct error old = {0};
-
-            if (check_revision(arena, cluster, node, *step, &old) != STATUS_OK)
-                refused(argument, &(struct owner_refusal){node, arena_strdup(arena, old.message),
-                                                          arena_strdup(arena, old.hint), *step});
         }
         const struct node_permits_reply *reply = REPLY_OF(arena, node_permits, result);
         EACH (refusal, reply->refusals) {

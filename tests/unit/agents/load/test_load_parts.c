@@ -267,8 +267,8 @@ START_TEST(plan_cuts_clients_into_workers)
     struct error err = {0};
     const struct load_workload workload = {
         .clients = {600, true}, .rate = {1000, true}, .first_client = {11, true}};
-    const struct load_start_request request = {.workload = &workload,
-                                               .probes = &(struct load_probes){0}};
+    static const struct load_probes probes;
+    const struct load_start_request request = {.workload = &workload, .probes = &probes};
 
     make_spool();
     make_file("c1-worker-2.ledger");

@@ -606,8 +606,7 @@ START_TEST(a_fault_that_needs_a_newer_agent_is_refused_in_the_preflight)
     struct error err = {0};
 
     begin("  - { fault: node.torn-write, target: n2 }\n");
-    owners_ask(arena, engine->cluster, &topology, engine->scenario, preflight_not_permitted,
-               engine);
+    preflight_check_revisions(engine);
     ck_assert_int_eq(preflight_outcome(engine, &err), STATUS_REFUSED);
     ck_assert_ptr_nonnull(
         strstr(err.message, "needs a newer agent; the agent has version 1, and the orchestrator "));
