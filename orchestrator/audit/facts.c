@@ -193,16 +193,13 @@ bool facts_manager_rewinds(const struct facts *facts)
     return node_manager_find(facts->ha->driver->process)->rewind_logins != NULL && members > 1;
 }
 
-const json_t *facts_server(const struct facts *facts, const struct topology_node *node)
-{
-    return node != NULL ? facts->nodes[node - facts->topology->nodes].facts[FACT_SERVER].json
-                        : NULL;
-}
-
 const struct postgres_preflight_reply *facts_preflight(const struct facts *facts,
                                                        const struct topology_node *node)
 {
-    return REPLY_OF(facts->arena, postgres_preflight, facts_server(facts, node));
+    if (node == NULL)
+        return NULL;
+    return REPLY_OF(facts->arena, postgres_preflight,
+                    facts->nodes[node - facts->topology->nodes].facts[FACT_SERVER].json);
 }
 
 const char *facts_asynchronous(const struct facts *facts)

@@ -75,13 +75,11 @@ void facts_ask_nodes(struct facts *facts, enum fact_source source, const char *m
 void facts_ask_servers(struct facts *facts);
 /* Does nothing if the topology has no archive. */
 void facts_ask_backups(struct facts *facts);
-/* Is it up to Patroni to bring a former primary back? */
+/* Does the HA manager rewind a former primary, with logins that its agents can try? */
 bool facts_manager_rewinds(const struct facts *facts);
 /* The node's answer to postgres.preflight; NULL if it is unknown, or `node` is NULL. */
 const struct postgres_preflight_reply *facts_preflight(const struct facts *facts,
                                                        const struct topology_node *node);
-/* The same as it was received. */
-const json_t *facts_server(const struct facts *facts, const struct topology_node *node);
 /* The primary's archive_timeout, which limits the archive's RPO; 0: off, unknown or no archive. */
 int64_t facts_archive_rpo_ms(const struct facts *facts);
 /* The setting by which the workload's commits wait for no standby; NULL if none is known. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Rules about the HA manager, its DCS and the health of the members. */
+#include "faults/manager.h"
 #include "lib/base/owned.h"
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/promise.h"
@@ -12,6 +13,11 @@ static double seconds(int64_t ms)
 static bool uses_dcs(const struct facts *facts)
 {
     return facts->ha->driver->uses_dcs;
+}
+
+static bool can_use_watchdog(const struct facts *facts)
+{
+    return node_manager_find(facts->ha->driver->process)->watchdog != NULL;
 }
 
 static bool promises_failover(const struct facts *facts)
@@ -227,7 +233,7 @@ const struct audit_rule manager_rules[] = {
      .fix = "Load a watchdog driver (`modprobe softdog`), let the HA manager's user write to "
             "/dev/watchdog, and set watchdog.mode to automatic or required.",
      .check = no_watchdog,
-     .applies = uses_dcs},
+     .applies = can_use_watchdog},
     {.id = "dcs-members",
      .source = FACT_TOPOLOGY,
      .risk = RISK_OUTAGE,

@@ -122,7 +122,6 @@ enum status ha_read_member(struct arena *arena, const json_t *reply, struct ha_m
         TRY(schema_load(arena, server_answer_schema(), reply, "postgres.state", false, &answer,
                         err));
     member->reachable = true;
-    member->state = reply;
     member->server = *server;
     member->answer = answer;
     member->running = server->accepting;

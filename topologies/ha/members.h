@@ -22,7 +22,6 @@ struct ha_member {
     bool potential; /* of those: under FIRST, it confirms commits only when another fails */
     struct postgres_state_reply server; /* all zero unless it is reachable */
     struct server_answer answer;        /* all zero unless it is running */
-    const json_t *state;                /* `server` as it was received, or NULL */
     const char *problem; /* in words, why it is not reachable or not running; NULL: it is */
     /* Of a standby that runs (layout.h): */
     const struct ha_member *upstream; /* whom it streams from or is pointed to; NULL: no member */
