@@ -177,6 +177,28 @@ START_TEST(test_no_data_folder)
 }
 END_TEST
 
+/* The preflight says what such a role lacks; an invalid reply would abort the run before that. */
+START_TEST(test_a_role_that_sees_no_statistics_gets_a_valid_reply)
+{
+    postgres_fixture_query(fixture, 0, "GRANT pg_read_all_settings TO ordeal_load");
+    postgres_fixture_wait(
+        fixture, 1, "SELECT pg_has_role('ordeal_load', 'pg_read_all_settings', 'member')", "t");
+    for (size_t server = 0; server < 2; server++) {
+        struct session session = *postgres_fixture_session(fixture, server);
+        OWNED_JSON json_t *state = NULL;
+
+        session.database.superuser = session.database.workload;
+        session.database.superuser_password_file = session.database.workload_password_file;
+        ck_assert_int_eq(
+            postgres_describe(&session, 0, deadline_in_ms(5000), &state, &(struct error){0}),
+            STATUS_OK);
+        ck_assert_msg(json_flag(state, "accepting", false), "%s", json_text(state, "error", ""));
+        assert_reply("postgres.state", state);
+    }
+    postgres_fixture_query(fixture, 0, "REVOKE pg_read_all_settings FROM ordeal_load");
+}
+END_TEST
+
 START_TEST(test_session_setting_of_the_role_is_shown)
 {
     /* what a new session of the superuser would have, not what the control session set */
@@ -242,6 +264,7 @@ int main(void)
     tcase_add_test(servers, test_down);
     tcase_add_test(servers, test_frozen_server_does_not_hang_the_method);
     tcase_add_test(servers, test_no_data_folder);
+    tcase_add_test(servers, test_a_role_that_sees_no_statistics_gets_a_valid_reply);
     tcase_add_test(servers, test_session_setting_of_the_role_is_shown);
     tcase_add_test(servers, test_a_restore_command_that_hangs_is_seen);
     tcase_add_test(servers, test_a_slow_server_is_asked_over_one_session);
