@@ -154,7 +154,8 @@ void settings_end(struct engine *engine)
             injection_observe(injection, OBSERVE_MS);
     EACH_SETTING (injection, engine) {
         if (injection_await(injection, INJECTION_OBSERVING, INT64_MAX, NULL) == STATUS_OK &&
-            injection->state == INJECTION_ACTIVE)
+            injection->state == INJECTION_ACTIVE &&
+            cluster_connected(engine->cluster, injection->node->name))
             journal_end(engine, injection);
         injection_undo(injection);
     }

@@ -190,8 +190,7 @@ void preflight_refuse(struct engine *engine, const char *finding, const char *no
                       const char *hint, const char *format, ...) PRINTF_LIKE(5, 6);
 /* STATUS_REFUSED with the first refusal, if there has been one. */
 MUST_CHECK enum status preflight_outcome(const struct engine *engine, struct error *err);
-/* Refuses the faults that need a newer agent than a node has. */
-void preflight_check_revisions(struct engine *engine);
+void preflight_check_revisions(struct engine *engine); /* refuses faults that need a newer agent */
 /* For owners_ask(); `argument` is the engine. An optional step only causes a warning. */
 void preflight_not_permitted(void *argument, const struct owner_refusal *refusal);
 /* The HA driver and the steady state ask for no synchronous standby. The checks still do. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Child processes end with _exit(), which would drop their counts; the Makefile wraps it. */
-#include <gcov.h>
 
+void __gcov_dump(void);
 _Noreturn void __real__exit(int status);
 _Noreturn void __wrap__exit(int status);
 

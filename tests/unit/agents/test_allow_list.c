@@ -201,8 +201,10 @@ START_TEST(each_parameter_of_a_method_must_be_listed)
         {"postgres.rebuild", "'source': 'n1', 'argv': ['/x']", "archiver"},
         {"postgres.restore", "'argv': ['/x'], 'restore_command': 'get %f'", "archiver"},
         {"postgres.restore", "'argv': ['/a'], 'restore_command': '/x'", "archiver"},
-        {"user-load.check", "'load': {'name': 'x', 'password-file': '/x'}", "password-file: \"/x\""},
-        {"user-load.start", "'load': {'name': 'x', 'password-file': '/x'}", "password-file: \"/x\""},
+        {"user-load.check", "'load': {'name': 'x', 'password-file': '/x'}",
+         "password-file: \"/x\""},
+        {"user-load.start", "'load': {'name': 'x', 'password-file': '/x'}",
+         "password-file: \"/x\""},
     };
 
     agent_fixture_put("policy.yaml",

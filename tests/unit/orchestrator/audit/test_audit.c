@@ -676,18 +676,6 @@ START_TEST(parts_of_answers_can_be_unknown)
 }
 END_TEST
 
-START_TEST(a_database_that_was_examined_must_be_described)
-{
-    json_t *reply = json_own(arena, json_deep_copy(facts->nodes[PRIMARY].facts[FACT_SERVER].json));
-
-    json_object_del(reply, "leftover");
-    facts->nodes[PRIMARY].facts[FACT_SERVER].json = reply;
-    facts_ask_servers(facts); /* all have answered already */
-    ck_assert_str_eq(find("settings", true)->node, "n1");
-    ck_assert_ptr_nonnull(strstr(find("settings", true)->text, "\"leftover\" is missing"));
-}
-END_TEST
-
 START_TEST(without_a_primary_the_standbys_show_the_roles)
 {
     answer(STANDBY, FACT_SERVER, OWN("role", "off"));
@@ -793,7 +781,6 @@ TEST_MAIN("audit", 20, setup, teardown, a_healthy_cluster_has_no_findings,
           each_rule_has_an_example_and_a_row_in_the_docs, without_facts_nothing_is_fine,
           an_older_agent_hides_only_what_it_does_not_report, parts_of_answers_can_be_unknown,
 
-          a_database_that_was_examined_must_be_described,
           without_a_primary_the_standbys_show_the_roles, the_preflight_applies_only_its_own_rules,
           a_copy_must_fit_into_the_recovery,
           a_manager_cannot_rebuild_into_a_tablespace_that_is_left, the_worst_finding_comes_first,

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* The members of a restore's reply that are required only by what was asked. */
 #include <check.h>
 #include <string.h>
