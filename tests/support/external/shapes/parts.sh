@@ -4,9 +4,12 @@
 STAGING_INIT=systemd
 virtual_ip=10.92.0.100
 
+# The primary's pg_stat_replication would also count the WAL streams of pg_basebackup.
 is_healthy() {
+    local host
     sleep 0.5
-    [ "$(do_sql "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'")" = 2 ] &&
+    [ "$(for host in "${databases[@]}"; do sql_on "$host" 'SELECT status FROM pg_stat_wal_receiver'; done |
+        grep -cx streaming)" = 2 ] &&
         in_switch "$bin/pg_isready" -t 2 -h "${endpoint%:*}" -p "${endpoint#*:}"
 }
 
