@@ -34,7 +34,8 @@ const char *schema_type_name(enum schema_type type)
         [SCHEMA_LSN] = "an LSN",          [SCHEMA_ONE_OF] = "a string",
         [SCHEMA_SET_OF] = "an array",     [SCHEMA_TEXTS] = "an array of strings",
         [SCHEMA_VALUES] = "an object",    [SCHEMA_A] = "an object",
-        [SCHEMA_VALUE_LIST] = "an array", [SCHEMA_LIST] = "an array"};
+        [SCHEMA_VALUE_LIST] = "an array", [SCHEMA_ANY] = "any value",
+        [SCHEMA_LIST] = "an array"};
 
     return names[type];
 }
@@ -101,6 +102,8 @@ static bool has_type(const json_t *json, enum schema_type type)
     case SCHEMA_VALUES:
     case SCHEMA_A:
         return json_is_object(json);
+    case SCHEMA_ANY:
+        return true;
     }
     return false;
 }
@@ -244,6 +247,7 @@ static bool read_value(const struct schema_field *field, const json_t *json, voi
         return read_texts(json, out, place, reader);
     case SCHEMA_VALUES:
     case SCHEMA_VALUE_LIST:
+    case SCHEMA_ANY:
         *(struct values *) out = (struct values){json};
         return true;
     case SCHEMA_A:

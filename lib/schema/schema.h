@@ -21,6 +21,7 @@
  *     TEXTS      struct texts                          empty
  *     VALUES     struct values                         empty
  *     VALUE_LIST the same, of an array                 empty
+ *     ANY        the same, of any type                 empty
  *     A(o)       struct o                              const struct o *, NULL
  *     LIST(o)    {count, const struct o *items}        empty
  *
@@ -62,6 +63,7 @@ enum schema_type {
     SCHEMA_TEXTS,
     SCHEMA_VALUES,
     SCHEMA_VALUE_LIST,
+    SCHEMA_ANY,
     SCHEMA_A,
     SCHEMA_LIST
 };

@@ -67,7 +67,8 @@ struct remote_command node_manager_command(struct arena *arena, struct remote *r
 
     words[0] = manager->program;
     words[1] = data != NULL ? data : "";
-    memcpy(words + 2, action, 3 * sizeof *words);
+    for (size_t i = 0; i < 3; i++)
+        words[2 + i] = action[i];
     return (struct remote_command){
         .remote = remote,
         .script = arena_printf(arena, "%s%s_run \"$@\"\n", manager->shell, manager->name),

@@ -106,7 +106,7 @@ MUST_CHECK enum status cluster_call(struct cluster *cluster, const char *node, c
 /* The same for the method NAME of the protocol. `ret_reply` is a const struct NAME_reply **. */
 #define CLUSTER_CALL(arena, cluster, node, name, params, timeout_ms, ret_reply, err)               \
     cluster_call_typed(arena, cluster, node, &protocol_methods[METHOD_##name], params, timeout_ms, \
-                       _Generic(ret_reply, const struct name##_reply * * : (ret_reply)), err)
+                       (const struct name##_reply **){ret_reply}, err)
 MUST_CHECK enum status cluster_call_typed(struct arena *arena, struct cluster *cluster,
                                           const char *node, const struct protocol_method *method,
                                           json_t *params, int64_t timeout_ms, void *ret_reply,

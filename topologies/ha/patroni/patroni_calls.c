@@ -17,9 +17,7 @@ static json_t *get_params(const char *path)
 
 static const json_t *body_of(const struct ha_request_reply *reply)
 {
-    const struct values body = values_in(reply->source, "body");
-
-    return reply->status == HTTP_OK && values_is_object(body) ? body.json : NULL;
+    return reply->status == HTTP_OK && values_is_object(reply->body) ? reply->body.json : NULL;
 }
 
 static void take_answer(struct arena *arena, const char *path, struct cluster_request *request,
