@@ -385,8 +385,10 @@ static const char *candidate_files(const struct database_plan *plan,
     FOR_EACH_TEXT (host->records, line)
         if (names_hba_file(line))
             list_add(lines, line);
-    if (host->server != NULL)
+    if (host->server != NULL) {
         list_add(lines, arena_printf(plan->arena, "hba %s", hba_file(host)));
+        list_add(lines, arena_printf(plan->arena, "hba %s.backup", hba_file(host)));
+    }
     if (host->hba.source.file != NULL)
         list_add(lines, arena_printf(plan->arena, "%s %s", host->hba.manager->name,
                                      host->hba.source.file));
