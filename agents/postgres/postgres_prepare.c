@@ -100,6 +100,22 @@ static enum status make(PGconn *connection, const struct method_call *call, json
     return STATUS_OK;
 }
 
+/*
+ * A pooler keeps the transaction of a client that has vanished, as behind a virtual IP that moved.
+ * Only the workload writes to these tables, and it has ended.
+ */
+static enum status end_writers(PGconn *connection, const char *schema, int64_t deadline_ns,
+                               struct error *err)
+{
+    return pg_query_params(
+        connection,
+        "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+        " WHERE datname = current_database() AND state LIKE 'idle in transaction%'"
+        " AND pid IN (SELECT pid FROM pg_locks WHERE mode = 'RowExclusiveLock'"
+        " AND relation = to_regclass($1::text || '.journal'))",
+        1, &schema, deadline_ns, NULL, err);
+}
+
 /* This run's, whatever its name is by now, and no other. */
 static enum status drop(PGconn *connection, const struct method_call *call, json_t **ret_result,
                         struct error *err)
@@ -110,6 +126,7 @@ static enum status drop(PGconn *connection, const struct method_call *call, json
     bool exists = status == STATUS_OK;
 
     if (exists) {
+        TRY(end_writers(connection, name, call->deadline_ns, err));
         snprintf(sql, sizeof sql, "DROP SCHEMA %s CASCADE", name);
         status = pg_query(connection, sql, call->deadline_ns, NULL, err);
     }

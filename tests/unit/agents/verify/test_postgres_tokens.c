@@ -256,6 +256,27 @@ START_TEST(test_prepare_and_remove)
 }
 END_TEST
 
+/* A pooler keeps it open when its client vanishes. Other sessions are not Ordeal's to end. */
+START_TEST(test_an_abandoned_transaction_does_not_block_the_removal)
+{
+    json_decref(call(0, "load.prepare", NULL));
+    OWNED_PG PGconn *abandoned = postgres_fixture_connect(fixture, 0);
+    OWNED_PG PGconn *other = postgres_fixture_connect(fixture, 0);
+
+    ck_assert_int_eq(pg_query(abandoned,
+                              "BEGIN; INSERT INTO ordeal.journal VALUES (1, 1, 0, 1, 0, '')",
+                              deadline_in_ms(5000), NULL, NULL),
+                     STATUS_OK);
+    ck_assert_int_eq(pg_query(other, "BEGIN; CREATE TABLE public.other AS SELECT 1",
+                              deadline_in_ms(5000), NULL, NULL),
+                     STATUS_OK);
+    OWNED_JSON json_t *gone =
+        call(0, "load.prepare", json_pack("{s:b, s:i}", "drop", 1, "timeout_ms", 5000));
+    ck_assert(json_flag(gone, "dropped", false));
+    ck_assert_int_eq(pg_query(other, "ROLLBACK", deadline_in_ms(5000), NULL, NULL), STATUS_OK);
+}
+END_TEST
+
 /* As a standby has it that was promoted before it got the undo. */
 START_TEST(test_what_a_failover_brought_back_of_a_stress)
 {
@@ -419,6 +440,7 @@ int main(void)
     tcase_add_unchecked_fixture(servers, up, down);
     tcase_set_timeout(servers, 60);
     tcase_add_test(servers, test_prepare_and_remove);
+    tcase_add_test(servers, test_an_abandoned_transaction_does_not_block_the_removal);
     tcase_add_test(servers, test_what_a_failover_brought_back_of_a_stress);
     tcase_add_test(servers, test_the_evidence_of_runs_that_died);
     tcase_add_test(servers, test_tokens_on_primary_and_standby);
