@@ -207,7 +207,7 @@ const char *facts_asynchronous(const struct facts *facts)
     const struct topology_node *primary = facts->state.primary;
     const struct postgres_preflight_reply *server = facts_preflight(facts, primary);
 
-    if (server == NULL)
+    if (primary == NULL || server == NULL)
         return NULL;
     const char *commit = server->workload != NULL ? server->workload->synchronous_commit
                                                   : server->settings.synchronous_commit;
