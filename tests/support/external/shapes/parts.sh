@@ -38,6 +38,7 @@ add_pgbouncer() { # HOST; pgbouncer.ini on stdin
 }
 
 # HAProxy leads to the members' poolers, and keepalived gives one running HAProxy the virtual IP.
+# Without higher_prio_send_advert, clients may keep the wrong MAC address after a partition.
 add_balancer() { # HOST CHECK_OPTIONS
     haproxy_cfg "${endpoint#*:}" 6432 8008 "$2" | put "$1" /etc/haproxy/haproxy.cfg
     add_service "$1" haproxy root '/usr/sbin/haproxy -Ws -f /etc/haproxy/haproxy.cfg' KillMode=mixed
@@ -52,6 +53,7 @@ vrrp_instance endpoint {
     interface eth0
     virtual_router_id 100
     advert_int 2
+    higher_prio_send_advert true
     virtual_ipaddress {
         $virtual_ip
     }
