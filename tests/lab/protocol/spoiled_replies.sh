@@ -14,7 +14,7 @@ workload: { kind: ledger, clients: 2, rate: 100/s }
 baseline: { for: 1s }
 method:
   - fault: process.freeze
-    target: { role: standby, count: 1, process: walreceiver }
+    target: { role: standby, mode: one, process: walreceiver }
     for: 500ms
 recovery: { settle: 0s }
 checks:
