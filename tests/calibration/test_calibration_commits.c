@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What can happen to commits, to the rows that they wrote, and to those who saw them. */
 #include <check.h>
 #include <stdio.h>

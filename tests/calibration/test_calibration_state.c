@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The cluster after the faults, and what makes a whole run worth nothing. */
 #include <check.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Who took writes and when: two writers, outages, failovers, and everything that blinds the view.
  */
 #include <check.h>

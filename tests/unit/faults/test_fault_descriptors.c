@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Every descriptor has a valid example and consistent metrics, and the checks find bad ones. */
 #include <check.h>
 #include <stdio.h>

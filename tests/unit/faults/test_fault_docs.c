@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /*
  * Each fault has a page in docs/faults, whose parameters and example match the descriptor.
  * Run from the top of the source tree, as tests/run does.

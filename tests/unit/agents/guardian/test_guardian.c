@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Records, leases and injectors of the guardian. */
 #include <fcntl.h>
 #include <inttypes.h>

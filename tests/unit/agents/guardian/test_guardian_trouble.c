@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What the guardian does when agent, guardian, writer, helper or disk fail. */
 #include <fcntl.h>
 #include <inttypes.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The facts of a host, from a directory that stands for its root. */
 #include <signal.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Writing ledgers: growth, durability, kill -9 of the writer, a full disk. */
 #include <errno.h>
 #include <poll.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The parts of a load worker that need no database: schedule, timers, statements, plan. */
 #include <stdio.h>
 #include <stdlib.h>

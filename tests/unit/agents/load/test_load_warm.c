@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /*
  * Where the ticks of the probe on warm connections go. Its clients are played by this file: which
  * of them are free, and what they were told.

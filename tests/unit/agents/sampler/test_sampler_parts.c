@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The texts of the kernel, recorded and odd; lines of JSON; a stream with its gaps. */
 #include <check.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What is counted in a load's output, which scripts run a shell, and pgbench's command line. */
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /*
  * The control law of memory.pressure on a simulated group: a limit, a server with memory of its
  * own, and a kernel that swaps what was not touched for longest. Simulated time: nobody waits.

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Edits of Patroni's configuration by overlapping faults, and which keys and values are allowed. */
 #include <string.h>
 

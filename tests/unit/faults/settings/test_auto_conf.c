@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* postgresql.auto.conf as text and as a file, in the forms that PostgreSQL and people write. */
 #include <check.h>
 #include <stdio.h>

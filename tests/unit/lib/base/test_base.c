@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Errors, arenas, buffers, clocks, CRC-32C and JSON helpers. */
 #include <errno.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/mman.h>

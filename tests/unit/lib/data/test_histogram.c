@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The histogram's stated error, against an exact sort. */
 #include <math.h>
 #include <stdbool.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Reading of ledgers and present sets, and the whole table of outcome classes. */
 #include <check.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Text broken into lines. */
 #include "lib/base/owned.h"
 #include "lib/data/wrap.h"

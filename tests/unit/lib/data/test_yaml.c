@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 #include <check.h>
 #include <stddef.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 #include <errno.h>
 #include <string.h>
 #include <sys/prctl.h>

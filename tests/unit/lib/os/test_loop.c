@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 #include <poll.h>
 #include <signal.h>
 #include <unistd.h>

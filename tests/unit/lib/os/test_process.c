@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 #include <pwd.h>
 #include <signal.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The error of a program that failed reaches the message, and its output the keeper. */
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 #include "lib/base/owned.h"
 #include "lib/pg/conninfo.h"
 #include "tests/support/suite.h"

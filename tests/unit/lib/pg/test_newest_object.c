@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 #include "lib/pg/newest_object.h"
 
 #include <check.h>

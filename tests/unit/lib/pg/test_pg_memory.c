@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Memory of processes, held against what they were seen to allocate. */
 #include <poll.h>
 #include <signal.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 #include "lib/pg/setting_value.h"
 #include "tests/support/suite.h"
 

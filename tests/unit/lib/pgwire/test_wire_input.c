@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /*
  * What a server sends is input: every message cut at every byte, and wrong in every byte, must
  * leave the client in order. Sanitizers see the rest (make check SAN=address,undefined).

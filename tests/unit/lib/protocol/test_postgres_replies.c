@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The members whose absence could be taken for a healthy server are required. */
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Every required member of every request and reply is enforced, and named when it is wrong. */
 #include <string.h>
 

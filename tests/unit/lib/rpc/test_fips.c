@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /*
  * Certificates and TLS with an OpenSSL that lacks Ed25519 and X25519, as RHEL 9's does in FIPS
  * mode. The only provider here is the default one without those algorithms.

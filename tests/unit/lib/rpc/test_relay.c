@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The relay between two sockets of the test: one is the SSH session, the other the agent. */
 #include <arpa/inet.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 #include <fcntl.h>
 #include <limits.h>
 #include <openssl/ssl.h>

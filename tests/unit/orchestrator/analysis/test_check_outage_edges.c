@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /*
  * How exactly an outage is known. The standard run loses n1 at 5 s and is served by n2 from 6.8 s
  * on; here the looks at its two edges are set by hand. A resolution is a claim: half of these tests

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Quantiles by nearest rank, and the place of a value in a sorted series. */
 #include <check.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Stalls that a step requires or allows: how long they last, and how exactly they are measured. */
 #include <check.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The walk over the ledgers: names of servers, clocks, and memory. */
 #include <check.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The probes write again: the outage is over only when the workload does, too. */
 #include <check.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The times of log lines, and which lines of a long log are kept. */
 #include <check.h>
 #include <string.h>

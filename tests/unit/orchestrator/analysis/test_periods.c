@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Sets of periods, the stalls of load workers, and the decision on an interval. */
 #include <check.h>
 

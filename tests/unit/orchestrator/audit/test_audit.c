@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* For each rule, facts that raise it and similar facts that do not. */
 #include <string.h>
 

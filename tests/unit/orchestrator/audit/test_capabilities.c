@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Rules apply by what an HA manager can do; an API port or a DCS does not make it Patroni. */
 #include "lib/base/owned.h"
 #include "orchestrator/audit/audit.h"

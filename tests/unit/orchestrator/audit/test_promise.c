@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What a promise of durability asks of the settings. */
 #include "orchestrator/audit/promise.h"
 #include "tests/support/suite.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What a run counts for in a certificate, and the verdict that follows from all runs. */
 #include <check.h>
 

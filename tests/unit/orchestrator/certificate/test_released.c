@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The certificate in tests/fixtures, which an earlier release issued. */
 #include <check.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* A certificate verifies until any of its files, its signer or the date is wrong. */
 #include <check.h>
 #include <openssl/pem.h>

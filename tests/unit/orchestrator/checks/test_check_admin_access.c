@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /*
  * How long a superuser stands before the door. In a built run n1 dies at 5 s and n2 takes writes at
  * 6.8 s; the baseline is from 1 to 4 s, and the load ends at 10 s.

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What an archive must hold after a failover, and what a restore from it must bring back. */
 #include <check.h>
 #include <inttypes.h>

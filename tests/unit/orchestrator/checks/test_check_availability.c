@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Restarts in place, switchovers, new connections, and outages that the endpoint causes. */
 #include <check.h>
 #include <string.h>

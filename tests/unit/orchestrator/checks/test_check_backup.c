@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Which base backups there must have been when a run began; and how each archiver lists them. */
 #include <check.h>
 

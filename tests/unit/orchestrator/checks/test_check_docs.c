@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /*
  * Every registered check has its section in docs/verdicts.md with all four parts, and its negative
  * control is there: the file that it names, with the words that it names.

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Each defect that the check must find, beside the harmless neighbour that it must not. */
 #include <check.h>
 #include <string.h>

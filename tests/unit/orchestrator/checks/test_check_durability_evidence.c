@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What durability needs to know: whole ledgers, and present sets of every node that fit them. */
 #include <check.h>
 #include <fcntl.h>

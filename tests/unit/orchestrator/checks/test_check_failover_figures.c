@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What reports get from the analysis of outages, and what incomplete evidence does to it. */
 #include <check.h>
 #include <math.h>

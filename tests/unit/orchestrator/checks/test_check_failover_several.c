@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Runs in which writes were interrupted more than once: each time is measured and judged. */
 #include <check.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Outage, failover time, expectations, and everything that makes the measurement worthless. */
 #include <check.h>
 #include <math.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What servers hold at the end against the baseline, and what a connection costs. */
 #include <check.h>
 

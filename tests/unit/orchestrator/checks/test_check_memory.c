@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /*
  * Recovery is over when the nodes are not short of memory any more. In a built run it begins at 7.8
  * s, every member is back 3.2 s later, and the samples end at 12 s.

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The check durability under each promise, when commits do not wait for a standby. */
 #include <check.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What a restore from the archive alone must bring back: all that was acknowledged before its end.
  */
 #include <check.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /*
  * Checks `latency` and `throughput`: service at the end and while a fault holds, against the
  * baseline. In a built run 400 writes a second are answered after 2 ms until the fault at 5 s; it

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Two writers at once, and everything that only looks like it. */
 #include <check.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What is judged by PostgreSQL's own views and by volumes: checks slru, vacuum and space. */
 #include <check.h>
 #include <stdio.h>

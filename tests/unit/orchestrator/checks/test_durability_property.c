@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /*
  * The check `durability` against a model, on random histories. The model judges one transaction at
  * a time by the definitions of docs/verdicts.md; the check reads ledger files and ranges. The seeds

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The command `faults` with an invocation of the test's own; stdout is caught in a file. */
 #include <check.h>
 #include <jansson.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /*
  * One fault on several nodes, without a scenario. The functions of cluster.h and command_fail() are
  * the test's own: an answer comes when it is waited for, and each can be replaced by a failure.

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What runs measured, and what rounds of them say: which rounds count, in which words, which code.
  */
 #include <check.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Ratios of what was measured in turn: known values, equal servers, and a server 10 % slower. */
 #include <check.h>
 #include <math.h>

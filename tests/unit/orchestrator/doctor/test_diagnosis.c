@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The text and the JSON of a diagnosis. */
 #include <string.h>
 

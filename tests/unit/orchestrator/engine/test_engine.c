@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /*
  * What a run decides by itself, without a cluster: whether a scenario could not be done here, which
  * failover it still waits for, which faults of a run that died may be active, that a step ends of

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The members of a restore's reply that are required only by what was asked. */
 #include <check.h>
 #include <string.h>

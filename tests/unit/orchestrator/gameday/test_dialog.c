@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The dialog of a game day, on a pseudo-terminal and from a pipe. */
 #include <fcntl.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Where a game day waits, and what it shows there. */
 #include <glob.h>
 #include <string.h>

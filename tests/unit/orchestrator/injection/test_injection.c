@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /*
  * An injection against an agent that answers in any order, with any error, and notifies at any
  * time. The functions of cluster.h are the test's own. The choices are random, with a fixed seed.

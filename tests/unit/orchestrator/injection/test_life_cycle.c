@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The table of an injection's transitions: all of its rows, and what follows from them. */
 #include <fcntl.h>
 #include <signal.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The table at the end of a profile: what each scenario did, what it cost, and how wide that is. */
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What repeats of a run say together. */
 #include <check.h>
 #include <string.h>

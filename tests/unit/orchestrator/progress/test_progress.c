@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /*
  * Progress on a real pseudo-terminal and on a pipe. primary-kill.ndjson is the journal of a lab
  * run, without its clock events and its largest members.

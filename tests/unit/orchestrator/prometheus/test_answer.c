@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Responses of the query API, and the metrics of a query. tests/lab/gameday has a real server. */
 #include <string.h>
 

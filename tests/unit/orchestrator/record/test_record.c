@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Journals whole, torn and damaged; ledgers that cannot be read; clocks. */
 #include <check.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The index of a file of samples, cursors over it, and what the reports show of it. */
 #include <check.h>
 #include <math.h>

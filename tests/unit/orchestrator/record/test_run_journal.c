@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The journal of a run: durable before somebody is told so, on a full disk, after its writer died.
  */
 #include <signal.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /*
  * The schedule of a recorded run once more: a seed decides what a target leaves open, a replay
  * leaves nothing open, and a recorded scenario reads back as the same scenario.

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What faults measured, as the reports show it from their descriptors. */
 #include <check.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What reports say about predictions, phases, the watchdog, warnings, the RPO and the logs. */
 #include <check.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What report.html says without its scripts, and the data that it gives them. */
 #include <check.h>
 #include <math.h>

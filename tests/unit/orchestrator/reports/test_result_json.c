@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* result.json: against its schema, and what a chart needs of it. */
 #include <check.h>
 #include <stdio.h>

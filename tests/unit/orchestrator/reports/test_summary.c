@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The summary, the full report, and the files that a report writes. */
 #include <check.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What counts as a difference between two fingerprints, in which words, and what is natural. */
 #include <string.h>
 

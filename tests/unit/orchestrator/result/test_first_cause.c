@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The headline names the cause, and the summary says what the cluster did. */
 #include <check.h>
 

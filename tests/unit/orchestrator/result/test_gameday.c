@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The result of a game day: time to detect and to recover, notes, skips and waits. */
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* User loads in the result: their figures, series and lines, and their effect on the verdict. */
 #include <math.h>
 #include <string.h>

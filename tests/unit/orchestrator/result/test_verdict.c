@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The verdict on a run, its reasons and its exit code. */
 #include <check.h>
 

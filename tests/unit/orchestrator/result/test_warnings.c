@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What counts although no check of the scenario says so, and what makes a pass weaker. */
 #include <check.h>
 

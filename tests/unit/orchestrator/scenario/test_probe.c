@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Probes of a scenario: what is not known holds no bound, above or below. */
 #include <math.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Scenarios and profiles as people type them, and files beyond the limits. */
 #include <glob.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* A scenario's `loads`: read, planned, written again for a replay, and every mistake in them. */
 #include <string.h>
 

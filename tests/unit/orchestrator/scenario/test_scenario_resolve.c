@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* A scenario on one cluster: named durations, `only-if`, and what is known of a step beforehand. */
 #include <stdio.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* A fault on a proxy, a pooler or a DCS member goes to one that is in use, whatever the seed. */
 #include <check.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What archivers print when they are asked what they think of their own archive. */
 #include <check.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Every decision of the runbook as a function of what is seen and remembered. */
 #include "lib/base/owned.h"
 #include "tests/unit/topologies/ha/ha_scene.h"

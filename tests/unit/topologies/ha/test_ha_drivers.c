@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What every HA driver must keep, and the Patroni driver's requests during a run. */
 #include "tests/unit/topologies/ha/ha_post.h"
 #include "tests/unit/topologies/ha/ha_scene.h"

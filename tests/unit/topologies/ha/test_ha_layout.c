@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The runbook of `ha: manual` on layouts other than a star with a slot for each standby. */
 #include "lib/base/owned.h"
 #include "tests/unit/topologies/ha/ha_scene.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The runbook of `ha: manual` against a model of three nodes: what it does, and in which order. */
 #include "lib/base/owned.h"
 #include "tests/unit/topologies/ha/ha_scene.h"

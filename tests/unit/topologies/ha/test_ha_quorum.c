@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Sync sets in all of PostgreSQL's forms, and the arithmetic of loss. */
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* When `ha: manual` replaces a member's data, and how long it waits. */
 #include "tests/unit/topologies/ha/ha_scene.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /*
  * The process that follows the runbook of `ha: manual` dies at every single call of a failover and
  * of the recovery after it. Another one, which knows what the run's journal tells, brings the

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What the members say, read into one state; health in words; `observe`, which only looks. */
 #include "lib/base/owned.h"
 #include "tests/unit/topologies/ha/ha_post.h"

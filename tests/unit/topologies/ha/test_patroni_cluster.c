@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What Patroni's answers to GET /cluster and POST /switchover mean. */
 #include "tests/support/suite.h"
 #include "tests/unit/topologies/ha/patroni_answers.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Patroni's settings as they are in effect, the predicted failover times, and the advice. */
 #include <stdlib.h>
 #include <unistd.h>

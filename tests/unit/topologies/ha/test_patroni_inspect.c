@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* What the Patroni driver learns before a run, and what it refuses. */
 #define fake_do fake_do_postgres
 #include "tests/unit/topologies/ha/ha_actions.h"

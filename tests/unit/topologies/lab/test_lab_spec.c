@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* The files that the lab writes: PostgreSQL's, the pooler's, and the topology. */
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 #include "lib/base/owned.h"
 #include "orchestrator/deploy/database/hba_rules.h"
 #include "orchestrator/deploy/database/hba_text.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: unit */
 /* Only a slow server changes the probes and the workload, and only toward less load. */
 #include <check.h>
 
