@@ -67,6 +67,7 @@ struct commit_figures {
 struct restore_figures {
     struct opt_int took_ms;
     struct lost_amount lost, unarchived;
+    const char *unarchived_cause; /* if `unarchived` is known: cause_of_unarchived() */
 };
 
 struct figures {

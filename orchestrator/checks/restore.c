@@ -403,6 +403,8 @@ static void add_details(const struct restoring *all, struct check_result *result
     if (event->target == NULL) { /* what lies after a target was left out on purpose: no RPO */
         figures->unarchived = (struct lost_amount){true, (int64_t) all->beyond,
                                                    (int64_t) rpo_bytes(all), rpo_ns(all)};
+        figures->unarchived_cause =
+            all->beyond > 0 ? cause_of_unarchived(all->record, all->arena) : "";
         check_detail(result, "rpo",
                      json_pack("{s:I, s:I, s:f}", "transactions", (json_int_t) all->beyond, "bytes",
                                (json_int_t) rpo_bytes(all), "ms",

@@ -288,9 +288,9 @@ void text_figures(const struct text *text)
         put_rpo(text, &figures->commits);
     if (figures->restore.unarchived.known)
         text_entry(text, "archive RPO",
-                   "%s: %" PRId64 " commits were not archived when the load ended",
+                   "%s: %" PRId64 " commits were not archived when the load ended%s",
                    text_seconds(text, figures->restore.unarchived.ns),
-                   figures->restore.unarchived.transactions);
+                   figures->restore.unarchived.transactions, figures->restore.unarchived_cause);
 }
 
 /* A command is never wrapped or shortened: it will be copied. */
