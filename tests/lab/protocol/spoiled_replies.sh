@@ -50,7 +50,7 @@ while read -ru 3 how method path; do
     # A reply need not have an optional part, or an item of an array, in every run.
     grep -q '^spoiled ' "$work/err" || continue
     [ "$status" -ne 0 ] || fail "the run passes after: $how $method $path"
-    cat "$work/err" <(unwrapped "$work/out") | grep -qF "$method: invalid reply: \"$path\"" ||
+    grep -qF "$method: invalid reply: \"$path\"" "$work/err" - <<<"$(unwrapped "$work/out")" ||
         { cat "$work/err" "$work/out" && fail "not named: $how $method $path"; }
     [ "$status" -ne 5 ] || expect 0 "$ordeal" recover -t "$labs/$lab/topology.yaml" "$work/run"
     spoiled=$((spoiled + 1))
