@@ -235,7 +235,8 @@ static enum status plan_probes(struct load_plan *plan, struct load_probes probes
     plan_fresh(plan, made, &next);
     for (size_t i = 0; probes.nodes.items == NULL && i < plan->endpoint_count; i++)
         plan_direct(plan, kept, made, plan->endpoint[i], interval_ms, &next);
-    for (size_t i = 0; i < probes.nodes.count && i < LEDGER_NODES_MAX; i++) {
+    for (size_t i = 0; probes.nodes.items != NULL && i < probes.nodes.count && i < LEDGER_NODES_MAX;
+         i++) {
         const char *name = probes.nodes.items[i];
         int node = load_plan_node(plan, name);
         if (node < 0)

@@ -44,7 +44,6 @@ struct engine {
     struct progress *progress;
     struct cluster *cluster;
     struct ha ha;
-    bool ha_begun;
 
     size_t load_count;
     struct load_node *loads;
@@ -54,6 +53,7 @@ struct engine {
     bool prepared;   /* the workload's tables exist */
     bool stopping;   /* the workload has been told to stop */
     bool sampling;   /* samplers are wanted on every node */
+    bool ha_begun, surveying;
 
     struct user_load_run *user_loads;
     struct {
@@ -75,7 +75,6 @@ struct engine {
     struct injection *settings;      /* of --set, one for each database node */
     int64_t method_ns;               /* start of the method, 0 before */
     const struct ha_state *at_start; /* the roles then; NULL before */
-    bool surveying;
     loop_handle survey_timer, stop_timer;
     struct open_stop *stops;
     struct query_watch *queries;
