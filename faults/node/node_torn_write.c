@@ -60,9 +60,11 @@ static enum status read_record(const json_t *record, struct torn_page *ret_page,
                   "data_directory", &page.data_directory, "page", "file", &page.file, "programs",
                   &page.programs, "redo", &page.redo, "block", &page.block, "offset", &page.offset,
                   "half_bytes", &page.half_bytes, "repairable", &repairable));
-    if (page.half_bytes <= 0 || page.half_bytes > HALF_MAX)
-        return error_set(err, STATUS_INVALID, "record: invalid half-page size of %lld bytes",
-                         page.half_bytes);
+    if (page.half_bytes <= 0 || page.half_bytes > HALF_MAX) {
+        error_set(err, STATUS_INVALID, "record: invalid half-page size of %lld bytes",
+                  page.half_bytes);
+        return STATUS_INVALID;
+    }
     page.repairable = repairable != 0;
     *ret_page = page;
     return STATUS_OK;

@@ -189,7 +189,7 @@ static bool is_marked(pid_t pid, const char *mark)
 size_t process_kill_marked(const char *mark)
 {
     OWNED_DIR DIR *proc = proc_open();
-    struct process_id id;
+    struct process_id id = {0};
     size_t count = 0;
 
     for (pid_t pid; (pid = proc_next(proc)) != 0;)

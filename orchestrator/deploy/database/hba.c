@@ -149,7 +149,9 @@ static void locate_all(struct database_plan *plan)
     FOR_EACH_MANAGER (manager) {
         struct remote_command *commands = hosts_commands(plan);
 
-        for (size_t i = 0; manager->locate_hba != NULL && i < plan->count; i++)
+        if (manager->locate_hba == NULL)
+            continue;
+        for (size_t i = 0; i < plan->count; i++)
             if (changes(&plan->hosts[i]) && !plan->hosts[i].hba.located &&
                 plan->hosts[i].hba.manager == NULL)
                 commands[i] = host_action(plan, manager, "describe", NULL);
