@@ -30,7 +30,7 @@ void progress_end(struct progress *progress);
 void progress_free(struct progress *progress); /* ends it; NULL is allowed */
 
 /* The journal's watcher; `argument` is the progress. Time counts from the first event. */
-void progress_event(void *argument, const json_t *event);
+void progress_event(void *argument, const json_t *json);
 /* A line that is no event. */
 void progress_say(struct progress *progress, const char *text);
 /* Whole lines as they are, so that they can be copied. */
