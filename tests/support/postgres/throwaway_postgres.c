@@ -13,9 +13,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -280,18 +282,22 @@ struct reading {
     int file, mib;
 };
 
-/* Who reads a page first has it on its account. */
+/*
+ * A page is charged to the cgroup that reads it first. The pages stay locked until all are read,
+ * because a host with proactive reclaim (DAMON) may evict them nearly as fast.
+ */
 static int read_into_group(void *argument)
 {
-    static char chunk[1024 * 1024];
     const struct reading *reading = argument;
+    size_t size = (size_t) reading->mib * 1024 * 1024;
 
+    if (size == 0)
+        return 0;
     if (cgroup_join(reading->own, getpid(), NULL) != STATUS_OK)
         return 1;
-    for (int i = 0; i < reading->mib; i++)
-        if (read(reading->file, chunk, sizeof chunk) != (ssize_t) sizeof chunk)
-            return 1;
-    return 0;
+    const void *pages = mmap(NULL, size, PROT_READ, MAP_SHARED, reading->file, 0);
+    /* The sanitizers replace mlock() with a function that does nothing. */
+    return pages == MAP_FAILED || syscall(SYS_mlock, pages, size) != 0;
 }
 
 const char *throwaway_own_group(const struct throwaway *server, int cache_mib)
