@@ -95,6 +95,12 @@ struct fault {
 
     /* Pure: what param tables cannot say. Optional. */
     enum status (*validate)(const json_t *params, struct error *err);
+    /*
+     * Optional and pure, of a fault that also works through a connection string, with an ordinary
+     * role. Lowers valid parameters until it uses at most so many connections, the one that
+     * observes included. STATUS_UNSUPPORTED if they are too few, or the parameters need agents.
+     */
+    enum status (*fit_url)(json_t *params, int64_t connections, struct error *err);
     /* No side effect: STATUS_UNSUPPORTED with the reason and a remedy. */
     enum status (*supported)(const struct fault_context *context, const json_t *params,
                              struct error *err);

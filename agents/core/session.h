@@ -13,6 +13,8 @@
 #include "lib/base/arena.h"
 #include "lib/base/error.h"
 #include "lib/pg/pg.h"
+#include "lib/pg/pg_url.h"
+#include "lib/schema/schema.h"
 
 enum { LEASE_MIN_MS = 500, LEASE_MAX_MS = 60000 }; /* of session.open and heartbeat */
 
@@ -41,6 +43,9 @@ struct session {
     bool has_database;              /* this topology has a database section */
     bool is_database;               /* and this node serves one */
     struct session_database database;
+    /* Of the child of `ordeal`: its only way to the database, which has no `data` then; or NULL. */
+    const struct pg_url *url;
+    struct texts members; /* with `url`: "HOST:PORT" of the servers that are probed directly */
     size_t endpoint_count;
     const struct fault_peer *endpoint; /* hosts of the endpoint, in order */
     bool endpoint_managed;

@@ -15,7 +15,7 @@
 #include "lib/base/owned.h"
 #include "lib/os/process.h"
 
-enum { CANCEL_MS = 500, PARAMETERS_MAX = 20, PASSWORD_SIZE = 512 };
+enum { CANCEL_MS = 500, PARAMETERS_MAX = 20 };
 
 /* Keyword and value arrays as libpq wants them, NULL-terminated. */
 struct parameters {
@@ -60,11 +60,16 @@ static void one_line(const char *text, char *line, size_t size)
     line[length] = '\0';
 }
 
+/* A later parameter overrides an earlier one, and so those of the user's string. */
 static void fill(struct parameters *parameters, const struct pg_target *target, const char *port,
                  const char *password)
 {
     bool local = target->host[0] == '/';
 
+    add(parameters, "keepalives_idle", "5");
+    add(parameters, "keepalives_interval", "2");
+    add(parameters, "keepalives_count", "3");
+    add(parameters, "dbname", target->conninfo);
     add(parameters, "host", target->host);
     add(parameters, "hostaddr", target->address);
     add(parameters, "port", port);
@@ -73,6 +78,11 @@ static void fill(struct parameters *parameters, const struct pg_target *target, 
     add(parameters, "password", password);
     add(parameters, "application_name",
         target->application != NULL ? target->application : "ordeal");
+    if (target->conninfo != NULL) {
+        add(parameters, "target_session_attrs", "any");
+        add(parameters, "client_encoding", "UTF8");
+        return;
+    }
     add(parameters, "sslmode",
         local                     ? "disable"
         : target->sslmode != NULL ? target->sslmode
@@ -83,9 +93,6 @@ static void fill(struct parameters *parameters, const struct pg_target *target, 
     /* options of the session outrank what a role or a database sets for itself */
     if (!target->pooled)
         add(parameters, "options", PG_SESSION_STARTUP);
-    add(parameters, "keepalives_idle", "5");
-    add(parameters, "keepalives_interval", "2");
-    add(parameters, "keepalives_count", "3");
 }
 
 enum status pg_connect_start(const struct pg_target *target, PGconn **ret_connection,
@@ -93,14 +100,15 @@ enum status pg_connect_start(const struct pg_target *target, PGconn **ret_connec
 {
     struct parameters parameters = {0};
     char port[16];
-    char password[PASSWORD_SIZE] = "";
+    char password[PG_PASSWORD_SIZE] = "";
 
     if (target->password_file != NULL &&
         pg_password(target->password_file, password, sizeof password, err) != STATUS_OK)
         return error_context(err, "could not connect to %s port %d", target->host, target->port);
     snprintf(port, sizeof port, "%d", target->port);
     fill(&parameters, target, port, target->password_file != NULL ? password : NULL);
-    PGconn *connection = PQconnectStartParams(parameters.keywords, parameters.values, 0);
+    PGconn *connection =
+        PQconnectStartParams(parameters.keywords, parameters.values, target->conninfo != NULL);
     explicit_bzero(password, sizeof password);
     if (connection == NULL)
         abort();

@@ -16,7 +16,11 @@
 #include "lib/base/error.h"
 #include "lib/pg/pg_session.h"
 
+enum { PG_PASSWORD_SIZE = 16384 }; /* a cloud's access token takes several kB */
+
 struct pg_target {
+    /* The user's (pg_url.h), which decides everything about the login and TLS; or NULL. */
+    const char *conninfo;
     const char *host; /* address, or directory of a Unix socket */
     int port;
     const char *address; /* numeric address of `host`, if the caller has resolved it, or NULL */

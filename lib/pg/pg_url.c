@@ -1,0 +1,262 @@
+/* SPDX-License-Identifier: MIT */
+#include "lib/pg/pg_url.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/os/host_lookup.h"
+
+enum { DEFAULT_PORT = 5432, HOSTS_MAX = 10, HOST_MS = 5000 };
+
+/* ---- parsing ---- */
+
+static bool set_host(struct arena *arena, const char *name, const char *port, int64_t number,
+                     struct pg_host *host)
+{
+    if (name[0] == '\0' || (name[0] != '/' && strpbrk(name, "@ ,=/") != NULL) ||
+        (port[0] != '\0' && units_integer(port, &number, NULL) != STATUS_OK) || number < 1 ||
+        number > UINT16_MAX)
+        return false;
+    host->host = name;
+    host->port = (int) number;
+    host->name =
+        arena_printf(arena, strchr(name, ':') != NULL ? "[%s]:%d" : "%s:%d", name, host->port);
+    return true;
+}
+
+bool pg_host_parse(struct arena *arena, const char *text, int default_port,
+                   struct pg_host *ret_host)
+{
+    bool bracketed = text[0] == '[' && strchr(text, ']') != NULL;
+    size_t length = host_is_numeric(text) ? strlen(text) : strcspn(text, bracketed ? "]" : ":");
+    const char *rest = text + length + bracketed;
+
+    *ret_host = (struct pg_host){0};
+    return set_host(arena, arena_strndup(arena, text + bracketed, length - bracketed),
+                    rest + (*rest == ':'), default_port, ret_host);
+}
+
+static char *option_of(struct arena *arena, PGconn *connection, const char *keyword)
+{
+    PQconninfoOption *options = PQconninfo(connection);
+    const char *value = "";
+
+    for (const PQconninfoOption *at = options; at != NULL && at->keyword != NULL; at++)
+        if (strcmp(at->keyword, keyword) == 0 && at->val != NULL)
+            value = at->val;
+    char *copy = arena_strdup(arena, value);
+    PQconninfoFree(options);
+    return copy;
+}
+
+static const char *next_item(char **list, const char *otherwise)
+{
+    const char *item = strsep(list, ",");
+
+    return item != NULL ? item : otherwise;
+}
+
+static bool read_hosts(struct arena *arena, PGconn *connection, struct pg_url *url)
+{
+    char *names = option_of(arena, connection, "host");
+    char *addresses = option_of(arena, connection, "hostaddr");
+    char *ports = option_of(arena, connection, "port");
+    const char *port = "";
+
+    url->items = arena_array(arena, HOSTS_MAX, sizeof *url->items);
+    while ((names != NULL || addresses != NULL) && url->count < HOSTS_MAX) {
+        struct pg_host *host = &url->items[url->count++];
+        const char *name = next_item(&names, ""), *address = next_item(&addresses, "");
+
+        port = next_item(&ports, port);
+        host->address = address[0] != '\0' ? address : NULL;
+        if (name[0] == '\0')
+            name = address[0] != '\0' ? address : arena_strdup(arena, PQhost(connection));
+        if (!set_host(arena, name, port, DEFAULT_PORT, host))
+            return false;
+    }
+    return names == NULL && addresses == NULL;
+}
+
+/* What libpq quotes may be part of a password that was not escaped. */
+static enum status invalid(const char *message, struct error *err)
+{
+    bool harmless = strncmp(message, "definition of service", 21) == 0 ||
+                    strncmp(message, "service file", 12) == 0 ||
+                    strncmp(message, "invalid URI query parameter", 27) == 0;
+    size_t length = strcspn(message, harmless ? "\n" : "\"\n");
+
+    error_set(err, STATUS_INVALID, "invalid connection string: %.*s%s", (int) length, message,
+              message[length] == '"' ? "..." : "");
+    error_hint(err, "Write postgres://USER@HOST:PORT/DATABASE, or host=HOST dbname=DATABASE. In a "
+                    "URI, percent-encode the characters @ : / ? %% of a password.");
+    return STATUS_INVALID;
+}
+
+static bool is_uri(const char *text)
+{
+    return strncmp(text, "postgres://", 11) == 0 || strncmp(text, "postgresql://", 13) == 0;
+}
+
+/* libpq applies its defaults only to a connection; an invalid option keeps that from starting. */
+enum status pg_url_parse(struct arena *arena, const char *text, struct pg_url *ret_url,
+                         struct error *err)
+{
+    const char *const keywords[] = {"dbname", "target_session_attrs", NULL};
+    struct pg_url url = {.secret = arena_strdup(arena, text)};
+
+    if (!is_uri(text) && text[strcspn(text, "=:")] != '=')
+        return invalid(text[0] == '\0' ? "it is empty" : "it is neither a URI nor KEYWORD=VALUE",
+                       err);
+    OWNED_PG PGconn *connection =
+        PQconnectStartParams(keywords, (const char *const[]){text, "none", NULL}, 1);
+    if (strstr(PQerrorMessage(connection), keywords[1]) == NULL ||
+        strcmp(option_of(arena, connection, keywords[1]), "none") != 0)
+        return invalid(PQerrorMessage(connection), err);
+    url.user = option_of(arena, connection, "user");
+    url.database = option_of(arena, connection, "dbname");
+    if (!read_hosts(arena, connection, &url) || (is_uri(text) && strchr(url.database, '@') != NULL))
+        return invalid("a host or port is invalid, or there are more than 10 hosts", err);
+    url.text = url.user;
+    for (size_t i = 0; i < url.count; i++)
+        url.text = arena_printf(arena, "%s%c%s", url.text, i == 0 ? '@' : ',', url.items[i].name);
+    url.text = arena_printf(arena, "%s/%s", url.text, url.database);
+    *ret_url = url;
+    return STATUS_OK;
+}
+
+const struct pg_url *pg_url_inherited(void)
+{
+    static struct arena *arena;
+    static struct pg_url url;
+    const char *text = getenv(PG_URL_VARIABLE);
+
+    if (text == NULL)
+        return NULL;
+    if (arena == NULL) {
+        arena = arena_new();
+        if (pg_url_parse(arena, text, &url, NULL) != STATUS_OK)
+            abort(); /* `ordeal` has parsed it */
+        url.password_file = getenv(PG_URL_PASSWORD_VARIABLE);
+        url.run = getenv(PG_URL_RUN_VARIABLE);
+    }
+    return &url;
+}
+
+/* ---- connecting ---- */
+
+struct pg_target pg_url_target(const struct pg_url *url, const struct pg_host *host)
+{
+    return (struct pg_target){.conninfo = url->secret,
+                              .host = host->host,
+                              .address = host->address,
+                              .port = host->port,
+                              .database = url->database,
+                              .user = url->user,
+                              .password_file = url->password_file,
+                              .pooled = true};
+}
+
+/* The password is renewed when its file is old. */
+void pg_url_login_failed(const char *sqlstate)
+{
+    const char *file = getenv(PG_URL_PASSWORD_VARIABLE);
+
+    /* PgBouncer reports every error as 08P01 */
+    if (file != NULL && (strncmp(sqlstate, "28", 2) == 0 || strcmp(sqlstate, "08P01") == 0))
+        utimensat(AT_FDCWD, file, (const struct timespec[2]){{0}, {0}}, 0);
+}
+
+/* A pooler gives its clients a process ID of its own making; a TCP proxy passes on the server's. */
+bool pg_is_pooled(PGconn *connection, int64_t deadline_ns)
+{
+    char pid[16] = "";
+
+    return pg_query_text(connection, "SELECT pg_catalog.pg_backend_pid()", deadline_ns, pid,
+                         sizeof pid, NULL) != STATUS_OK ||
+           strtol(pid, NULL, 10) != PQbackendPID(connection);
+}
+
+static enum status connect_writer(const struct pg_target *target, int64_t deadline_ns,
+                                  PGconn **ret_connection, struct error *err)
+{
+    OWNED_BUFFER struct buffer sql = BUFFER(4 * PG_SESSION_TEXT_MAX);
+    OWNED_PG PGconn *connection = NULL;
+    char standby[2] = "";
+
+    TRY(pg_connect(target, deadline_ns, &connection, err));
+    pg_session_unless_pooled(&sql, PG_SESSION_CONTROL, PQserverVersion(connection) / 10000,
+                             PQbackendPID(connection));
+    buffer_puts(&sql, "SELECT pg_catalog.pg_is_in_recovery()");
+    TRY(pg_query_text(connection, buffer_text(&sql), deadline_ns, standby, sizeof standby, err));
+    if (standby[0] != 'f')
+        return error_set(err, STATUS_UNREACHABLE, "%s port %d leads to a standby", target->host,
+                         target->port);
+    *ret_connection = connection;
+    connection = NULL;
+    return STATUS_OK;
+}
+
+/* A silent host must leave time for the others. */
+static int64_t share_of(int64_t deadline_ns, size_t left)
+{
+    return left == 1 ? deadline_ns
+                     : deadline_in_ms(MIN(deadline_left_ms(deadline_ns) / (int) left, HOST_MS));
+}
+
+/* A server's refusal explains more than the silence of the next address. */
+static void keep_failure(struct error *kept, const struct error *failure)
+{
+    pg_url_login_failed(failure->detail);
+    if (kept->code != STATUS_DATABASE)
+        *kept = *failure;
+}
+
+static bool try_host(struct pg_target target, int64_t deadline_ns, PGconn **ret_connection,
+                     struct error *kept)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct host_lookup lookup = {.host = target.host};
+    struct error failure = {0};
+
+    if (target.address == NULL && target.host[0] != '/')
+        host_lookup_all(arena, &lookup, 1, deadline_ns);
+    else
+        lookup = (struct host_lookup){.count = 1, .addresses = &target.address};
+    if (lookup.count == 0) {
+        error_set(&failure, STATUS_UNREACHABLE, "could not resolve host name %s: %s", target.host,
+                  lookup.problem);
+        keep_failure(kept, &failure);
+    }
+    for (size_t i = 0; i < lookup.count; i++) {
+        target.address = lookup.addresses[i];
+        if (connect_writer(&target, share_of(deadline_ns, lookup.count - i), ret_connection,
+                           &failure) == STATUS_OK)
+            return true;
+        keep_failure(kept, &failure);
+    }
+    return false;
+}
+
+enum status pg_url_connect(const struct pg_url *url, const char *application, int64_t deadline_ns,
+                           PGconn **ret_connection, struct error *err)
+{
+    struct error kept = {.code = STATUS_UNREACHABLE};
+
+    for (size_t i = 0; i < url->count; i++) {
+        struct pg_target target = pg_url_target(url, &url->items[i]);
+
+        target.application = application;
+        if (try_host(target, share_of(deadline_ns, url->count - i), ret_connection, &kept))
+            return STATUS_OK;
+    }
+    if (err != NULL)
+        *err = kept;
+    return kept.code;
+}
