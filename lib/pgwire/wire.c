@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "lib/pgwire/wire_inside.h"
@@ -178,8 +179,8 @@ static bool begin(struct wire *wire)
         return begin_tls(wire);
     if (!flush(wire))
         return false;
-    wire->phase = wire->client->tls != NULL ? WIRE_ENCRYPT : WIRE_AUTHENTICATE;
-    wire->step = wire->client->tls != NULL ? STEP_ASKED : STEP_TALK;
+    wire->phase = wire->client->encryption == WIRE_TLS ? WIRE_ENCRYPT : WIRE_AUTHENTICATE;
+    wire->step = wire->client->encryption == WIRE_TLS ? STEP_ASKED : STEP_TALK;
     return true;
 }
 
@@ -249,6 +250,8 @@ static struct wire *new_wire(struct wire_client *client, int fd)
 
 static socklen_t address_size(const struct sockaddr_storage *address)
 {
+    if (address->ss_family == AF_UNIX)
+        return sizeof(struct sockaddr_un);
     return address->ss_family == AF_INET6 ? sizeof(struct sockaddr_in6)
                                           : sizeof(struct sockaddr_in);
 }
@@ -263,16 +266,33 @@ static bool bind_source(int fd, const struct sockaddr_storage *source)
             bind(fd, (const struct sockaddr *) source, address_size(source)) == 0);
 }
 
+static bool set_option(int fd, int level, int name, int value)
+{
+    return setsockopt(fd, level, name, &value, sizeof value) == 0;
+}
+
+/* No delay: two small messages in a row are usual here. A DNS failover may close no connection. */
+static bool tune(const struct wire_client *client, int fd)
+{
+    enum { PROBE_SECONDS = 3, SILENCE_MS = 11000 };
+
+    return set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1) &&
+           (client->login.url == NULL ||
+            (set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1) &&
+             set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, PROBE_SECONDS) &&
+             set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, PROBE_SECONDS) &&
+             set_option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, SILENCE_MS)));
+}
+
 struct wire *wire_open(struct wire_client *client, const struct sockaddr_storage *server,
                        const struct sockaddr_storage *source)
 {
-    int yes = 1;
+    if (server == NULL)
+        server = &client->server;
     int fd = socket(server->ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     struct wire *wire = new_wire(client, fd);
 
-    /* without a delay: two small messages in a row are usual here */
-    if (fd < 0 || setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes) != 0 ||
-        !bind_source(fd, source) ||
+    if (fd < 0 || (server->ss_family != AF_UNIX && !tune(client, fd)) || !bind_source(fd, source) ||
         (connect(fd, (const struct sockaddr *) server, address_size(server)) != 0 &&
          errno != EINPROGRESS))
         fail_errno(wire, errno);

@@ -23,6 +23,7 @@
 #include <sys/socket.h>
 
 #include "lib/base/error.h"
+#include "lib/pg/pg_url.h"
 #include "lib/pgwire/wire_frame.h"
 
 enum wire_encryption {
@@ -38,13 +39,26 @@ struct wire_login {
     enum wire_encryption encryption;
     const char *ssl_root; /* CA file; NULL: the server's certificate is not checked */
     bool mute;            /* asks to be let in, and never says who it is: the server waits */
+    /* Or NULL. It decides server, password and TLS; the texts above must then outlive the client.
+     */
+    const struct pg_url *url;
+    bool pooled; /* with `url`: it may lead to a pooler */
 };
 
 struct wire_client;
-/* Copies what it needs. */
+/* Copies what it needs. With `url` it blocks for one login by libpq. */
 MUST_CHECK enum status wire_client_new(const struct wire_login *login,
                                        struct wire_client **ret_client, struct error *err);
 void wire_client_free(struct wire_client *client); /* after its connections; NULL is allowed */
+/* With `url`: one blocking login, STATUS_UNSUPPORTED if it fails. SIGPIPE stays ignored. */
+MUST_CHECK enum status wire_client_try(struct wire_client *client, struct error *err);
+/* A connection failed, or led to a standby: the primary or its password may have changed. */
+void wire_client_suspect(struct wire_client *client);
+/*
+ * Call it before opening connections. With `url`, once a second, it resolves the name and reads the
+ * password file again. After a change or a suspicion, it blocks for another login by libpq.
+ */
+void wire_client_refresh(struct wire_client *client);
 
 /* How far a connection had come. */
 enum wire_phase {
@@ -80,7 +94,10 @@ struct wire_answer {
 };
 
 struct wire;
-/* Never NULL; what fails at once shows in wire_advance(). `source`: a local address or NULL. */
+/*
+ * Never NULL; what fails at once shows in wire_advance(). `server`: NULL for that of the client's
+ * `url`. `source`: a local address or NULL.
+ */
 struct wire *wire_open(struct wire_client *client, const struct sockaddr_storage *server,
                        const struct sockaddr_storage *source);
 /* The same on a socket that is connected already, and non-blocking; takes it. */

@@ -108,7 +108,7 @@ static enum status answer_md5(const struct wire_secret *secret, struct wire_fram
 static enum status answer_cleartext(const struct wire_auth *auth, const struct wire_secret *secret,
                                     struct buffer *out, struct error *err)
 {
-    if (!auth->encrypted || !secret->checked)
+    if (!secret->trusted && (!auth->encrypted || !secret->checked))
         return error_set(
             err, STATUS_REFUSED,
             "the server requests a cleartext password, but its identity has not been verified");

@@ -17,6 +17,7 @@
 struct wire_secret {
     const char *user, *password; /* NULL: none */
     struct scram_keys *keys;
+    bool trusted; /* libpq logs in there, and would send the password in clear text, too */
     bool checked; /* the server's certificate is */
 };
 

@@ -46,6 +46,32 @@ static char *copy(const char *text)
     return copied;
 }
 
+static void forget_password(struct wire_client *client)
+{
+    if (client->password != NULL)
+        explicit_bzero(client->password, strlen(client->password));
+    free(client->password);
+    explicit_bzero(&client->keys, sizeof client->keys);
+}
+
+enum status wire_client_set(struct wire_client *client, const struct wire_login *login,
+                            struct error *err)
+{
+    forget_password(client);
+    client->encryption = login->encryption;
+    client->password = login->password != NULL ? copy(login->password) : NULL;
+    client->secret = (struct wire_secret){.user = client->user,
+                                          .password = client->password,
+                                          .keys = &client->keys,
+                                          .checked = login->ssl_root != NULL,
+                                          .trusted = login->url != NULL};
+    buffer_reset(&client->startup);
+    write_startup(&client->startup, login);
+    if (client->startup.overflow)
+        return error_set(err, STATUS_INVALID, "user, database or application name is too long");
+    return STATUS_OK;
+}
+
 enum status wire_client_new(const struct wire_login *login, struct wire_client **ret_client,
                             struct error *err)
 {
@@ -54,20 +80,16 @@ enum status wire_client_new(const struct wire_login *login, struct wire_client *
 
     if (client == NULL)
         abort();
-    client->encryption = login->encryption;
     client->mute = login->mute;
     client->user = copy(login->user);
-    client->password = login->password != NULL ? copy(login->password) : NULL;
-    client->secret = (struct wire_secret){.user = client->user,
-                                          .password = client->password,
-                                          .keys = &client->keys,
-                                          .checked = login->ssl_root != NULL};
     client->startup = BUFFER(WIRE_FRAME_MAX);
-    write_startup(&client->startup, login);
-    if (client->startup.overflow)
-        status = error_set(err, STATUS_INVALID, "user, database or application name is too long");
-    if (status == STATUS_OK && login->encryption != WIRE_PLAIN)
+    if (login->url != NULL)
+        client->login = *login;
+    if (login->url != NULL || login->encryption != WIRE_PLAIN)
         status = wire_tls_new(login->ssl_root, &client->tls, err);
+    if (status == STATUS_OK)
+        status = login->url != NULL ? wire_client_imitate(client, err)
+                                    : wire_client_set(client, login, err);
     if (status != STATUS_OK) {
         wire_client_free(client);
         return status;
@@ -81,11 +103,8 @@ void wire_client_free(struct wire_client *client)
     if (client == NULL)
         return;
     wire_tls_free(client->tls);
-    if (client->password != NULL)
-        explicit_bzero(client->password, strlen(client->password));
-    free(client->password);
+    forget_password(client);
     free(client->user);
     buffer_done(&client->startup);
-    explicit_bzero(&client->keys, sizeof client->keys);
     free(client);
 }

@@ -6,6 +6,8 @@
 #ifndef ORDEAL_LIB_WIRE_INSIDE_H
 #define ORDEAL_LIB_WIRE_INSIDE_H
 
+#include <netinet/in.h>
+
 #include "lib/pgwire/wire.h"
 #include "lib/pgwire/wire_auth.h"
 
@@ -16,7 +18,7 @@ enum {
 };
 
 struct wire_client {
-    struct wire_tls *tls; /* NULL: plain */
+    struct wire_tls *tls; /* NULL: always plain */
     enum wire_encryption encryption;
     bool mute;
     char *user, *password;
@@ -24,6 +26,14 @@ struct wire_client {
     struct wire_secret secret;
     struct buffer startup;
     uint8_t chunk[CHUNK_SIZE]; /* what was just read, of whichever connection */
+
+    /* With a connection string. */
+    struct wire_login login;
+    struct sockaddr_storage server;
+    const char *name; /* that resolved to `address`, or NULL */
+    char address[INET6_ADDRSTRLEN];
+    bool suspect;
+    int64_t refresh_ns;
 };
 
 enum step { STEP_BEGIN, STEP_ASKED, STEP_SHAKE, STEP_TALK };
@@ -43,6 +53,11 @@ struct wire {
     struct wire_answer answer;
 };
 
+/* Password, encryption and startup message of the next connections. */
+MUST_CHECK enum status wire_client_set(struct wire_client *client, const struct wire_login *login,
+                                       struct error *err);
+/* The same and the server, as libpq finds them for the connection string now. */
+MUST_CHECK enum status wire_client_imitate(struct wire_client *client, struct error *err);
 /* For good; the first reason counts. */
 void wire_fail(struct wire *wire, int errnum, const char *text);
 /* Every whole message of `data`; how many bytes they had. */

@@ -29,7 +29,8 @@ struct certificate {
 
 struct wire_tls {
     SSL_CTX *context;
-    bool checks;
+    bool checks, pinned; /* pinned: only the known certificates are accepted */
+    char server_name[TLSEXT_MAXLEN_host_name + 1];
     size_t next;
     struct certificate known[KNOWN];
 };
@@ -60,7 +61,7 @@ static const struct certificate *find(const struct wire_tls *tls, const uint8_t 
     for (size_t i = 0; i < KNOWN; i++) {
         const struct certificate *known = &tls->known[i];
         if (known->leaf != NULL && known->length == length &&
-            now_ns - known->checked_ns < KNOWN_NS &&
+            (tls->pinned || now_ns - known->checked_ns < KNOWN_NS) &&
             memcmp(known->leaf, leaf, (size_t) length) == 0)
             return known;
     }
@@ -95,7 +96,9 @@ static int verify(X509_STORE_CTX *store, void *argument)
     const struct certificate *known = find(tls, leaf, length);
     if (known != NULL)
         OPENSSL_free(leaf);
-    else if (tls->checks && X509_verify_cert(store) != 1) {
+    else if (tls->pinned || (tls->checks && X509_verify_cert(store) != 1)) {
+        if (tls->pinned)
+            X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_UNTRUSTED);
         OPENSSL_free(leaf);
         return 0;
     } else
@@ -145,6 +148,40 @@ enum status wire_tls_new(const char *ssl_root, struct wire_tls **ret_tls, struct
     return STATUS_OK;
 }
 
+/* OpenSSL completes the client's chain from the CA file. */
+static bool copy_identity(SSL_CTX *context, SSL *model)
+{
+    X509 *own = SSL_get_certificate(model);
+    STACK_OF(X509) *chain = NULL;
+
+    SSL_CTX_set1_cert_store(context, SSL_CTX_get_cert_store(SSL_get_SSL_CTX(model)));
+    return own == NULL ||
+           (SSL_get0_chain_certs(model, &chain) == 1 &&
+            SSL_CTX_use_cert_and_key(context, own, SSL_get_privatekey(model), chain, 1) == 1);
+}
+
+enum status wire_tls_imitate(struct wire_tls *tls, SSL *model, struct error *err)
+{
+    const STACK_OF(X509) *chain = model != NULL ? SSL_get_peer_cert_chain(model) : NULL;
+    X509 *certificate = sk_X509_value(chain, 0);
+    uint8_t *leaf = NULL;
+
+    if (certificate == NULL || !copy_identity(tls->context, model) ||
+        SSL_CTX_set_min_proto_version(tls->context, SSL_version(model)) != 1 ||
+        SSL_CTX_set_max_proto_version(tls->context, SSL_version(model)) != 1)
+        return error_set(err, STATUS_UNSUPPORTED, "could not copy the TLS settings of libpq");
+    const char *name = SSL_get_servername(model, TLSEXT_NAMETYPE_host_name);
+    snprintf(tls->server_name, sizeof tls->server_name, "%s", name != NULL ? name : "");
+    tls->pinned = true;
+    SSL_CTX_set_verify(tls->context, SSL_VERIFY_PEER, NULL);
+    int length = i2d_X509(certificate, &leaf);
+    if (length > 0 && find(tls, leaf, length) == NULL)
+        remember(tls, certificate, leaf, length);
+    else
+        OPENSSL_free(leaf);
+    return STATUS_OK;
+}
+
 void wire_tls_free(struct wire_tls *tls)
 {
     if (tls == NULL)
@@ -159,7 +196,8 @@ SSL *wire_tls_start(struct wire_tls *tls, int fd, struct wire_peer *peer)
 {
     SSL *ssl = SSL_new(tls->context);
 
-    if (ssl == NULL || SSL_set_fd(ssl, fd) != 1) {
+    if (ssl == NULL || SSL_set_fd(ssl, fd) != 1 ||
+        (tls->server_name[0] != '\0' && SSL_set_tlsext_host_name(ssl, tls->server_name) != 1)) {
         SSL_free(ssl);
         return NULL;
     }
