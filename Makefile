@@ -273,6 +273,7 @@ $(MAKE) $(JOBS) --silent --no-print-directory selected-programs $(ALSO) \
 	SELECTED="$$($(SELECTION) tests/run --list '$(T)' | tr '\n' ' ')" || \
 	{ printf 'FAIL build\n\n0 passed, 1 failed, 0 skipped\n'; exit 1; }; \
 echo "built in $$(($$(date +%s) - since)) s"
+$(if $(COVERAGE),@tests/coverage/reset $(BUILD))
 @$(SELECTION) tests/run $(BUILD) '$(T)'
 endef
 
@@ -287,10 +288,9 @@ check check-full: patroni
 	@PACKAGES="$(PACKAGES_TEST) $(if $(T),,$(PACKAGES_LINT))" tests/install-packages
 	$(run_tests)
 
-# Processes of other users write counts, too. The table is printed even if a test fails.
+# The table is printed even if a test fails.
 coverage:
-	@[ ! -d build-coverage ] || find build-coverage -name '*.gcda' -delete
-	@umask 0; $(MAKE) --no-print-directory check COVERAGE=yes; status=$$?; \
+	@$(MAKE) --no-print-directory check COVERAGE=yes; status=$$?; \
 	tests/coverage/report build-coverage && exit $$status
 
 .PHONY: check-versions

@@ -89,7 +89,7 @@ START_TEST(a_process_that_ends_during_the_look_is_not_found)
         pid_t child = fork();
 
         if (child == 0)
-            _exit(0);
+            raise(SIGKILL); /* an exit would write the counts of `make coverage` */
         ck_assert_int_gt(child, 0);
         while (status == STATUS_OK)
             status = cgroup_of(arena, child, &path, &err);
