@@ -500,7 +500,8 @@ enum status agent_run(const struct agent_options *options, struct error *err)
 
     if (status == STATUS_OK) {
         fingerprint_tidy(options->state);
-        protect_self();
+        if (pg_url_inherited() == NULL) /* an ordinary user's limit would soon be reached */
+            protect_self();
         announce(options);
         status = loop_run(agent.loop, err);
     }

@@ -12,6 +12,7 @@
 #include "lib/base/units.h"
 #include "lib/data/json.h"
 #include "lib/data/yaml.h"
+#include "lib/pg/pg_url.h"
 
 /* --- the file -------------------------------------------------------------------------------- */
 
@@ -61,7 +62,9 @@ enum status policy_load(struct arena *arena, const char *state_folder, struct po
     struct stat info;
     enum status status = STATUS_OK;
 
-    if (stat(policy.path, &info) == 0) {
+    if (pg_url_inherited() != NULL) { /* its user has agreed on the command line */
+        policy.there = policy.target = true;
+    } else if (stat(policy.path, &info) == 0) {
         policy.there = true;
         status = check_owner(policy.path, &info, err);
         if (status == STATUS_OK)

@@ -146,6 +146,26 @@ static enum status read_database(struct session *session,
     return read_command(given->stop, "database.stop", &session->database.stop, err);
 }
 
+static enum status read_url(struct session *session, const struct opened_url *given,
+                            struct error *err)
+{
+    const struct pg_url *url = pg_url_inherited();
+
+    if (url == NULL)
+        return error_set(err, STATUS_INVALID, "session.open: this agent has no connection string");
+    session->url = url;
+    session->members = given->members;
+    session->has_database = true;
+    session->database = (struct session_database){.version = (int) given->version,
+                                                  .port = url->items[0].port,
+                                                  .bin = "",
+                                                  .superuser = url->user,
+                                                  .superuser_database = url->database,
+                                                  .workload = url->user,
+                                                  .workload_database = url->database};
+    return STATUS_OK;
+}
+
 static enum status read_power(struct session *session, const struct opened_power *power,
                               struct error *err)
 {
@@ -179,6 +199,8 @@ static enum status read_session(struct session *session, struct values params, s
     TRY(read_endpoint(session, &request->endpoint, err));
     if (request->database != NULL)
         TRY(read_database(session, request, err));
+    if (request->url != NULL)
+        TRY(read_url(session, request->url, err));
     session->database.cgroup = request->node.cgroup;
     if (request->power != NULL)
         TRY(read_power(session, request->power, err));

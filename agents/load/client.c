@@ -30,12 +30,30 @@ bool client_uses_address(const struct client *client)
     return client->worker->plan->has_address && client->group->role != LEDGER_DIRECT;
 }
 
+/* Where connections are limited, each persistent client may leave one write on the server. */
+static bool has_own_backlog(const struct client *client)
+{
+    return client->worker->plan->by_url && !client->group->one_shot;
+}
+
+static unsigned backlog_limit(const struct client *client)
+{
+    return has_own_backlog(client) ? 1 : client->group->backlog;
+}
+
+static bool may_be_proxied(const struct client *client)
+{
+    return client->worker->plan->by_url || client_uses_address(client);
+}
+
 struct statement_style client_style(const struct client *client)
 {
+    uint32_t owner = has_own_backlog(client) ? client->id : client->group->first_client;
+
     return (struct statement_style){
         .rollback_first = PQtransactionStatus(client->connection) != PQTRANS_IDLE,
-        .pooled = client_uses_address(client),
-        .mark = client->group->backlog > 0 ? client->group->first_client : 0};
+        .pooled = may_be_proxied(client),
+        .mark = backlog_limit(client) > 0 ? client->worker->plan->mark + owner : 0};
 }
 
 /* --- tokens ---------------------------------------------------------------------------------- */
@@ -305,8 +323,10 @@ void client_refused(struct client *client, const char *sqlstate)
 
 /* --- a transaction --------------------------------------------------------------------------- */
 
-static struct worker_backlog *backlog_of(const struct client *client)
+static struct worker_backlog *backlog_of(struct client *client)
 {
+    if (has_own_backlog(client))
+        return &client->own_backlog;
     return &client->worker->backlogs[client->group - client->worker->own->groups];
 }
 
@@ -321,7 +341,8 @@ static void in_flight(struct client *client, int change)
 static void conclude(struct client *client, bool lost)
 {
     bool misrouted =
-        client_uses_address(client) && strcmp(client->reply.sqlstate, LEDGER_READ_ONLY) == 0;
+        (client_uses_address(client) || (may_be_proxied(client) && client->group->node < 0)) &&
+        strcmp(client->reply.sqlstate, LEDGER_READ_ONLY) == 0;
 
     record_outcome(client, lost);
     in_flight(client, -1);
@@ -358,7 +379,7 @@ static void send_insert(struct client *client)
 static void begin(struct client *client)
 {
     const struct worker_backlog *backlog = backlog_of(client);
-    unsigned limit = client->group->backlog;
+    unsigned limit = backlog_limit(client);
     bool may_be_full = limit > 0 && backlog->in_flight + backlog->abandoned >= limit;
 
     client->seq = client->next_seq++;
@@ -388,7 +409,7 @@ static void checked(struct client *client, bool lost)
 
     if (lost) {
         conclude(client, true);
-    } else if (client->backlog >= client->group->backlog) {
+    } else if (client->backlog >= backlog_limit(client)) {
         client->reply = (struct client_reply){.severity = "ERROR", .sqlstate = LEDGER_BACKLOG};
         conclude(client, false);
     } else {

@@ -86,6 +86,7 @@ struct client {
     int64_t scheduled_ns, begun_ns, commit_ns;
     uint64_t seq, lsn; /* of the transaction */
     uint64_t read_clients[2], read_seqs[2];
+    struct worker_backlog own_backlog;
     struct client_reply reply;
     bool in_recovery, set_up; /* what the set-up query said */
     unsigned backlog;         /* what the server said when checking */

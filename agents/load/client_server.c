@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Which server a client has reached, and the settings that are in effect there. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -56,6 +57,23 @@ static uint16_t identify(const struct client *client, uint64_t identity, const P
     return node >= 0 ? (uint16_t) node : plan->address;
 }
 
+/* The number that stands for the timeline (lib/data/ledger_server.h); 0 when there are too many. */
+static uint32_t number_primary(struct load_shared *shared, uint64_t identity, const PGresult *row)
+{
+    for (uint32_t i = 0; i < LOAD_PRIMARIES_MAX; i++) {
+        struct load_primary *primary = &shared->primaries[i];
+        uint64_t known = 0;
+
+        if (atomic_compare_exchange_strong(&primary->identity, &known, identity) &&
+            !PQgetisnull(row, 0, SERVER_ADDRESS))
+            snprintf(primary->address, sizeof primary->address, "%s:%s",
+                     PQgetvalue(row, 0, SERVER_ADDRESS), PQgetvalue(row, 0, SERVER_PORT));
+        if (known == 0 || known == identity)
+            return i + 1;
+    }
+    return 0;
+}
+
 /* --- the session ----------------------------------------------------------------------------- */
 
 void server_record_session(struct client *client)
@@ -84,6 +102,8 @@ bool server_take_row(struct client *client, const PGresult *result)
     uint32_t timeline = statement_timeline(PQgetvalue(result, 0, SERVER_WAL_FILE));
 
     client->in_recovery = PQgetvalue(result, 0, SERVER_IN_RECOVERY)[0] == 't';
+    if (client->worker->plan->by_url && !client->in_recovery)
+        timeline = number_primary(client->worker->shared, identity, result);
     if (client->in_session && identity == client->server && node == client->node &&
         timeline == client->timeline)
         return true;
@@ -112,7 +132,9 @@ void server_take_in_force(struct client *client, const PGresult *result)
         return;
     enum ledger_level level = ledger_level_from_name(PQgetvalue(result, 0, IN_FORCE_LEVEL));
     enum ledger_sync_set sync_set = sync_set_of(PQgetvalue(result, 0, IN_FORCE_SYNC_SET));
-    uint32_t timeline = statement_timeline(PQgetvalue(result, 0, IN_FORCE_WAL_FILE));
+    uint32_t timeline = client->worker->plan->by_url
+                            ? client->timeline
+                            : statement_timeline(PQgetvalue(result, 0, IN_FORCE_WAL_FILE));
 
     client->lsn = pg_lsn_parse(PQgetvalue(result, 0, IN_FORCE_LSN));
     client->warnings_hidden = hides_warnings(PQgetvalue(result, 0, IN_FORCE_MESSAGES));

@@ -11,6 +11,7 @@
 #include "agents/load/client.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/pg/pg_url.h"
 
 enum {
     TURN_HANDSHAKES_MS = 4,
@@ -174,7 +175,7 @@ static bool start_login(struct client *client)
     struct worker *worker = client->worker;
     const char *name = worker->plan->nodes[client->peer].target.host;
 
-    if (!resolver_is_needed(name))
+    if (worker->plan->nodes[client->peer].target.address != NULL || !resolver_is_needed(name))
         return start_connecting(client);
     if (!resolver_ask(&worker->resolver, name,
                       (uint64_t) client->generation << 32 | client->index)) {
@@ -355,11 +356,11 @@ void session_expired(struct client *client)
 
 static void send_set_up(struct client *client)
 {
-    OWNED_BUFFER struct buffer sql = BUFFER(PG_SESSION_TEXT_MAX + sizeof(STATEMENT_SERVER));
+    OWNED_BUFFER struct buffer sql = BUFFER(2 * PG_SESSION_TEXT_MAX);
 
     pg_session_unless_pooled(&sql, PG_SESSION_WORKLOAD, PQserverVersion(client->connection) / 10000,
                              PQbackendPID(client->connection));
-    buffer_puts(&sql, STATEMENT_SERVER);
+    buffer_puts(&sql, client->worker->statement.server);
     set_socket(PQsocket(client->connection));
     PQsetErrorVerbosity(client->connection, PQERRORS_DEFAULT);
     PQsetNoticeReceiver(client->connection, on_notice, client);
@@ -412,6 +413,7 @@ void session_connecting(struct client *client)
     default:
         if (pg_connect_sqlstate(client->connection, sqlstate))
             forget_server(client);
+        pg_url_login_failed(sqlstate);
         session_host_failed(client, sqlstate);
     }
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "agents/load/load.h"
 
+#include <assert.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +12,7 @@
 
 #include "agents/load/worker.h"
 #include "lib/base/clock.h"
+#include "lib/base/crc32c.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
@@ -189,6 +192,18 @@ static const struct load_counters *own_worker(const struct load *load, unsigned 
     return NULL;
 }
 
+static json_t *primaries_json(const struct load_shared *shared)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < LOAD_PRIMARIES_MAX && shared->primaries[i].identity != 0; i++)
+        json_array_append_new(
+            list, json_pack("{s:o, s:s}", "started",
+                            json_sprintf("%" PRIu64, atomic_load(&shared->primaries[i].identity)),
+                            "address", shared->primaries[i].address));
+    return list;
+}
+
 json_t *load_ended(const struct load *load, const char *spool, const char *client_node)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -215,8 +230,9 @@ json_t *load_ended(const struct load *load, const char *spool, const char *clien
             ledgers, json_pack("{s:s, s:b, s:o?}", "file", name, "complete", problem == NULL,
                                "error", problem == NULL ? NULL : json_lossy_string(problem)));
     }
-    return json_pack("{s:i, s:b, s:o}", "workers", (int) json_array_size(ledgers), "complete", all,
-                     "ledgers", ledgers);
+    return json_pack("{s:i, s:b, s:o, s:o*}", "workers", (int) json_array_size(ledgers), "complete",
+                     all, "ledgers", ledgers, "servers",
+                     load != NULL && load->plan.by_url ? primaries_json(load->shared) : NULL);
 }
 
 /* --- workers --------------------------------------------------------------------------------- */
@@ -339,6 +355,50 @@ static void keep_texts(struct load *load)
     }
 }
 
+static struct pg_target url_target(const struct session *session, const struct pg_host *host)
+{
+    struct pg_target target = pg_url_target(session->url, host);
+
+    target.application = "ordeal-load";
+    return target;
+}
+
+/* A host of the connection string may be one of the members. */
+static uint16_t add_url_node(struct load *load, const struct session *session,
+                             const struct pg_host *host)
+{
+    struct load_plan *plan = &load->plan;
+
+    for (size_t i = 0; i < plan->node_count; i++)
+        if (strcmp(plan->nodes[i].target.host, host->host) == 0 &&
+            plan->nodes[i].target.port == host->port)
+            return (uint16_t) i;
+    assert(plan->node_count < LEDGER_NODES_MAX);
+    plan->nodes[plan->node_count] = (struct load_node){
+        pg_host_label(load->arena, host->name, plan->node_count), url_target(session, host)};
+    return (uint16_t) plan->node_count++;
+}
+
+/* One host is an endpoint address; several are tried in turn. */
+static enum status plan_url(struct load *load, const struct session *session, struct error *err)
+{
+    struct load_plan *plan = &load->plan;
+    struct pg_host member;
+
+    plan->by_url = true;
+    plan->mark = crc32c(plan->run, strlen(plan->run)) / 2;
+    EACH (text, session->members) {
+        if (!pg_host_parse(load->arena, *text, 0, &member))
+            return error_set(err, STATUS_INVALID, "member %s is not HOST:PORT", *text);
+        add_url_node(load, session, &member);
+    }
+    if (session->url->count == 1)
+        return load_plan_address(plan, url_target(session, session->url->items), err);
+    EACH (host, *session->url)
+        plan->endpoint[plan->endpoint_count++] = add_url_node(load, session, host);
+    return STATUS_OK;
+}
+
 static enum status plan_session(struct load *load, const struct session *session,
                                 const struct load_start_request *request, struct error *err)
 {
@@ -349,6 +409,10 @@ static enum status plan_session(struct load *load, const struct session *session
     plan->run = arena_strdup(load->arena, session->run);
     plan->client_node = arena_strdup(load->arena, session->node);
     plan->managed = session->endpoint_managed;
+    if (session->url != NULL) {
+        TRY(plan_url(load, session, err));
+        return load_plan_fill(plan, load->arena, request, load->spool, err);
+    }
     for (size_t i = 0; i < session->peer_count; i++)
         TRY(add_node(load, session, &session->peers[i], err));
     if (session->endpoint_address != NULL)

@@ -151,14 +151,15 @@ static enum status time_statements(PGconn *connection, int count, int64_t deadli
 }
 
 /* The statements share one round trip, which is taken off: a distant server is not a slow one. */
-static enum status measure_once(const struct pg_target *target, int64_t deadline_ns,
-                                struct speed *best, struct error *err)
+static enum status measure_once(const struct pg_url *url, const struct pg_target *target,
+                                int64_t deadline_ns, struct speed *best, struct error *err)
 {
     OWNED_PG PGconn *connection = NULL;
     int64_t begun_ns = clock_boot_ns(), trip_ns = 0, all_ns = 0;
     int count = FEW_STATEMENTS;
 
-    TRY(pg_connect(target, deadline_ns, &connection, err));
+    TRY(url != NULL ? pg_url_connect(url, "ordeal-control", deadline_ns, &connection, err)
+                    : pg_connect(target, deadline_ns, &connection, err));
     best->login_ns = MIN(best->login_ns, clock_boot_ns() - begun_ns);
     TRY(time_query(connection, "SELECT 1", deadline_ns, &trip_ns, err));
     TRY(time_statements(connection, count, deadline_ns, &all_ns, err));
@@ -183,7 +184,7 @@ static enum status measure(const struct method_call *call, json_t **ret_result, 
                          request->host);
     struct pg_target target = session_target(call->session, peer->address, SESSION_WORKLOAD);
     for (int i = 0; i < ROUNDS && (i == 0 || !deadline_passed(enough_ns)); i++)
-        TRY(measure_once(&target, call->deadline_ns, &best, err));
+        TRY(measure_once(call->session->url, &target, call->deadline_ns, &best, err));
     *ret_result = json_pack("{s:I, s:I}", "login_ms", (json_int_t) (best.login_ns / NS_PER_MS),
                             "statement_us", (json_int_t) (best.statement_ns / 1000));
     return STATUS_OK;

@@ -204,7 +204,7 @@ static void plan_fresh(const struct load_plan *plan, struct load_worker_plan *ma
                                   .rate = per_second(new_interval_ms(plan)),
                                   .node = -1,
                                   .one_shot = true,
-                                  .backlog = NEW_BACKLOG},
+                                  .backlog = plan->by_url ? DIRECT_BACKLOG : NEW_BACKLOG},
               next);
 }
 

@@ -69,6 +69,10 @@ struct load_plan {
     int route;                           /* managed, at the start: node or LOAD_ROUTE_CLOSED */
     bool has_address; /* the endpoint is one address; its hosts are only probed directly */
     uint16_t address; /* then: index of LEDGER_UNKNOWN_NODE, whose target is that address */
+    /* Connections are limited (orchestrator/scenario/scenario_url.c counts them), any host may be
+       a pooler, and servers are numbered (lib/data/ledger_server.h). */
+    bool by_url;
+    uint32_t mark; /* tells this run's writes from those of another on the same server */
     uint64_t seed;
     int64_t commit_timeout_ms, drain_ms;
     int64_t login_timeout_ms; /* a longer wait for a login counts as a failed attempt */

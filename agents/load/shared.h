@@ -27,6 +27,13 @@ struct load_counters { /* written by one worker */
     char problem[1024];       /* why a connection failed for a reason of ours, the last one */
 };
 
+enum { LOAD_PRIMARIES_MAX = 1024 };
+
+struct load_primary { /* written by the worker that sees it first */
+    _Atomic uint64_t identity;
+    char address[64];
+};
+
 struct load_shared {
     _Atomic int32_t route;     /* written by the agent: node index or LOAD_ROUTE_CLOSED */
     _Atomic int64_t routed_ns; /* and just before that: the route before it held until then */
@@ -36,6 +43,7 @@ struct load_shared {
     _Atomic uint64_t servers[LEDGER_NODES_MAX];
     _Atomic int64_t served_ns; /* start of the latest new connection whose write was acknowledged */
     _Atomic int64_t writable_ns; /* the same of any connection, direct ones included */
+    struct load_primary primaries[LOAD_PRIMARIES_MAX]; /* behind a connection string, in order */
     struct load_counters workers[LOAD_WORKERS_MAX];
 };
 

@@ -13,6 +13,7 @@
 
 enum { FIXED_SIZE = 2048, ROW_SIZE = 128 }; /* without payload: six numbers and punctuation */
 
+#define WAL_FILE "pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn())"
 #define UNTRACKED "pg_catalog.current_setting('track_activities')='off'"
 #define LOCK_CLASS "1869767788" /* "ordl": the first key of the advisory locks */
 
@@ -26,6 +27,16 @@ void statement_init(struct statement *statement, struct arena *arena, unsigned r
     statement->room = FIXED_SIZE + (size_t) rows * (ROW_SIZE + payload);
     statement->length = 0;
     statement->text = arena_alloc(arena, statement->room);
+    statement->schema = "ordeal";
+    statement->server = STATEMENT_SERVER(WAL_FILE) ";";
+    statement->in_force = STATEMENT_IN_FORCE("pg_catalog.pg_current_wal_insert_lsn()", WAL_FILE);
+}
+
+void statement_use_url(struct statement *statement, const char *schema)
+{
+    statement->schema = schema;
+    statement->server = STATEMENT_SERVER("NULL") ";";
+    statement->in_force = STATEMENT_IN_FORCE("NULL", "NULL");
 }
 
 static void put(struct statement *statement, const char *text)
@@ -114,12 +125,14 @@ const char *statement_insert(struct statement *statement, struct statement_style
     put(statement, "BEGIN;");
     put_local_settings(statement, style);
     if (style.pooled)
-        put(statement, STATEMENT_SERVER ";");
+        put(statement, statement->server);
     put_lock(statement, style.mark);
-    put(statement, "INSERT INTO ordeal.journal(client,seq,row,rows,digest,payload)VALUES");
+    put(statement, "INSERT INTO ");
+    put(statement, statement->schema);
+    put(statement, ".journal(client,seq,row,rows,digest,payload)VALUES");
     for (unsigned row = 1; row <= rows; row++)
         put_row(statement, client, seq, row, rows, payload);
-    put(statement, STATEMENT_IN_FORCE);
+    put(statement, statement->in_force);
     return statement->text;
 }
 
@@ -152,11 +165,11 @@ const char *statement_read(struct statement *statement, struct statement_style s
                            const uint64_t clients[2], const uint64_t seqs[2])
 {
     int length = snprintf(statement->text, statement->room,
-                          "%s%sSELECT client,seq FROM ordeal.journal WHERE(client,seq)IN((%" PRIu64
+                          "%s%sSELECT client,seq FROM %s.journal WHERE(client,seq)IN((%" PRIu64
                           ",%" PRIu64 "),(%" PRIu64 ",%" PRIu64 "))GROUP BY client,seq",
                           style.pooled ? statement->local_settings : "",
-                          style.pooled ? STATEMENT_SERVER ";" : "", clients[0], seqs[0], clients[1],
-                          seqs[1]);
+                          style.pooled ? statement->server : "", statement->schema, clients[0],
+                          seqs[0], clients[1], seqs[1]);
 
     statement->length = (size_t) length;
     return statement->text;

@@ -16,19 +16,22 @@
 #include <stdint.h>
 
 #include "lib/base/arena.h"
+#include "lib/data/ledger_server.h"
 
 struct statement {
     char *text;
     size_t room, length;
     const char *local_settings; /* with which a transaction begins behind a pooler */
+    const char *schema;
+    const char *server, *in_force; /* STATEMENT_SERVER and STATEMENT_IN_FORCE */
 };
 
 /* Which server this is and what it does: asked before a connection is used. */
-#define STATEMENT_SERVER                                                                           \
-    "SELECT(pg_catalog.date_part('epoch',pg_catalog.pg_postmaster_start_time())*1e6)::bigint,"     \
+#define STATEMENT_SERVER(wal_file)                                                                 \
+    "SELECT" LEDGER_SERVER_IDENTITY ","                                                            \
     "pg_catalog.inet_server_addr(),pg_catalog.inet_server_port(),pg_catalog.pg_is_in_recovery(),"  \
     "CASE WHEN NOT pg_catalog.pg_is_in_recovery()THEN"                                             \
-    " pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn())END,"                             \
+    " " wal_file " END,"                                                                           \
     "pg_catalog.current_setting('synchronous_commit'),"                                            \
     "pg_catalog.current_setting('synchronous_standby_names')"
 enum {
@@ -46,9 +49,8 @@ enum {
  * What is in force for the COMMIT that follows. Triggers may set it for their transaction alone, at
  * the end of their statement or, when deferred, at the commit itself: those are made to run first.
  */
-#define STATEMENT_IN_FORCE                                                                         \
-    ";SET CONSTRAINTS ALL IMMEDIATE;SELECT pg_catalog.pg_current_wal_insert_lsn(),"                \
-    "pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()),"                                 \
+#define STATEMENT_IN_FORCE(lsn, wal_file)                                                          \
+    ";SET CONSTRAINTS ALL IMMEDIATE;SELECT " lsn "," wal_file ","                                  \
     "pg_catalog.current_setting('synchronous_commit'),"                                            \
     "pg_catalog.current_setting('client_min_messages'),"                                           \
     "pg_catalog.current_setting('synchronous_standby_names')"
@@ -74,6 +76,8 @@ struct statement_style {
 /* For transactions of at most `rows` rows with `payload` bytes each. */
 void statement_init(struct statement *statement, struct arena *arena, unsigned rows,
                     unsigned payload);
+/* Through a connection string: the run has its own schema, and calls no WAL function. */
+void statement_use_url(struct statement *statement, const char *schema);
 /* Rows are numbered from 1; their payload follows from client, token and row alone. */
 const char *statement_insert(struct statement *statement, struct statement_style style,
                              uint64_t client, uint64_t seq, unsigned rows, unsigned payload);

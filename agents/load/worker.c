@@ -16,6 +16,7 @@
 #include "agents/load/warm.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/pg/pg_url.h"
 
 enum {
     EVENTS_AT_ONCE = 64,
@@ -231,6 +232,8 @@ static void make_clients(struct worker *worker)
     worker->clients = arena_array(worker->arena, worker->client_count, sizeof(struct client));
     worker->running = worker->client_count;
     statement_init(&worker->statement, worker->arena, rows, payload);
+    if (worker->plan->by_url)
+        statement_use_url(&worker->statement, pg_url_schema(worker->arena, worker->plan->run));
     timers_init(&worker->timers, worker->arena, worker->client_count + 3);
     for (size_t i = 0; i < own->group_count; i++)
         for (size_t j = 0; j < own->groups[i].clients; j++, index++)

@@ -28,6 +28,8 @@ enum status postgres_connect(const struct session *session, const char *address,
         session_target(session, address != NULL ? address : session->address, SESSION_SUPERUSER);
     OWNED_PG PGconn *connection = NULL;
 
+    if (session->url != NULL)
+        return pg_url_connect(session->url, "ordeal-control", deadline_ns, ret_connection, err);
     if (database != NULL)
         target.database = database;
     target.application = "ordeal-control";

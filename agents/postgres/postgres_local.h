@@ -15,7 +15,10 @@
 #include "lib/os/process.h"
 #include "lib/pg/pg_processes.h"
 
-/* Superuser on `address` (NULL: this node) in `database` (NULL: the session's default). */
+/*
+ * Superuser on `address` (NULL: this node) in `database` (NULL: the session's default); or the
+ * primary behind the session's connection string, where commits do wait for standbys.
+ */
 MUST_CHECK enum status postgres_connect(const struct session *session, const char *address,
                                         const char *database, int64_t deadline_ns,
                                         PGconn **ret_connection, struct error *err);

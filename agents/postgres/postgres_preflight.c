@@ -13,10 +13,14 @@
 
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
+#include "agents/postgres/url/url_server.h"
+#include "faults/common/local_server.h"
 #include "faults/common/server_settings.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+
+enum { LOGIN_MS = 20000 };
 
 #define OWN_SETTINGS "'client_min_messages', 'default_transaction_read_only', 'synchronous_commit'"
 
@@ -42,7 +46,8 @@ static const char server_query[] =
     "'prepared_transactions', (SELECT coalesce(json_agg(json_build_object('gid', gid,"
     " 'database', database, 'owner', owner) ORDER BY gid), '[]') FROM pg_prepared_xacts),"
     "'databases', (SELECT json_object_agg(datname, oid::bigint) FROM pg_database),"
-    "'data_bytes', (SELECT sum(pg_database_size(oid)) FROM pg_database),"
+    "'data_bytes', CASE WHEN $1 THEN (SELECT sum(pg_database_size(oid)) FROM pg_database)"
+    " ELSE 0 END,"
     "'sessions', (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'"
     " AND pid <> pg_backend_pid()))"
     " FROM pg_settings WHERE name IN ('archive_command', 'archive_mode', 'autovacuum',"
@@ -75,7 +80,7 @@ static const char workload_database_query[] =
 static const char workload_query[] =
     "SELECT json_build_object('user', current_user, 'database', current_database(),"
     "'synchronous_commit', current_setting('synchronous_commit'),"
-    "'read_only', current_setting('default_transaction_read_only'),"
+    "'read_only', (SELECT reset_val FROM pg_settings WHERE name = 'default_transaction_read_only'),"
     "'statement_timeout', current_setting('statement_timeout'),"
     "'may_create', has_database_privilege(current_database(), 'CREATE'),"
     "'superuser', (SELECT rolsuper FROM pg_roles WHERE rolname = current_user))";
@@ -108,6 +113,16 @@ static void add_alter_system(const struct method_call *call, PGconn *connection,
         json_object_set_new(facts, "alter_system_error", json_from_error(&why));
 }
 
+/* An ordinary role may not measure all databases. */
+static enum status ask_settings(const struct method_call *call, PGconn *connection,
+                                json_t **ret_facts, struct error *err)
+{
+    const char *with_size = call->session->url == NULL ? "yes" : "no";
+
+    return local_server_json_query(connection, server_query, 1, &with_size, call->deadline_ns,
+                                   ret_facts, err);
+}
+
 /* The settings as they are without what a control session sets for itself. */
 static enum status ask_server(const struct method_call *call, json_t **ret_facts, struct error *err)
 {
@@ -116,7 +131,7 @@ static enum status ask_server(const struct method_call *call, json_t **ret_facts
 
     TRY(postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err));
     TRY(pg_query(connection, "RESET synchronous_commit", call->deadline_ns, NULL, err));
-    TRY(postgres_query_json(connection, server_query, call->deadline_ns, ret_facts, err));
+    TRY(ask_settings(call, connection, ret_facts, err));
     add_alter_system(call, connection, *ret_facts);
     add_archiver(call, connection, *ret_facts);
     if (json_flag(*ret_facts, "in_recovery", false))
@@ -225,14 +240,37 @@ static enum status keep_databases(const struct session *session, const json_t *f
                            json_object_get(facts, "databases"), err);
 }
 
+static enum status ask_through_url(const struct method_call *call, json_t **ret_facts,
+                                   struct error *err)
+{
+    OWNED_PG PGconn *connection = NULL;
+    json_t *workload = NULL;
+
+    TRY(postgres_connect(call->session, NULL, NULL, postgres_deadline(call->deadline_ns, LOGIN_MS),
+                         &connection, err));
+    TRY(ask_settings(call, connection, ret_facts, err));
+    TRY(url_server_access(connection, call->deadline_ns, *ret_facts, err));
+    TRY(postgres_query_json(connection, workload_query, call->deadline_ns, &workload, err));
+    json_object_update_new(*ret_facts, json_pack("{s:o, s:n, s:[], s:[], s:{s:[], s:[]}}",
+                                                 "workload", workload, "replay_pause", "volumes",
+                                                 "logins", "layout", "obstacles", "outside"));
+    return STATUS_OK;
+}
+
 enum status postgres_preflight(const struct method_call *call, json_t **ret_result,
                                struct error *err)
 {
     OWNED_JSON json_t *facts = NULL;
     json_t *layout = NULL;
     struct error ignored = {0};
-    enum status status = ask_server(call, &facts, err);
 
+    if (call->session->url != NULL) {
+        TRY(ask_through_url(call, &facts, err));
+        TRY(ask_database(call, facts, err));
+        *ret_result = json_incref(facts);
+        return STATUS_OK;
+    }
+    enum status status = ask_server(call, &facts, err);
     if (status == STATUS_OK)
         status = keep_databases(call->session, facts, err);
     if (status == STATUS_OK)

@@ -10,9 +10,11 @@
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
 #include "agents/postgres/postgres_schema.h"
+#include "agents/postgres/url/url_server.h"
 #include "faults/postgres/stress.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 
 /* What bears the name now. */
 struct own_schema {
@@ -56,32 +58,30 @@ static enum status look(PGconn *connection, const struct method_call *call,
 }
 
 /* One message of several statements is one transaction. */
-static enum status create(PGconn *connection, const struct method_call *call,
+static enum status create(PGconn *connection, const struct method_call *call, const char *name,
                           const struct own_schema *other, struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     OWNED_BUFFER struct buffer sql = BUFFER(8192);
-    OWNED_BUFFER struct buffer mark = BUFFER(1024);
-    const char *user = call->session->database.workload;
+    const struct session *session = call->session;
+    /* a pooler may log in under another name than it was given */
+    const char *owner =
+        session->url != NULL ? "CURRENT_USER" : quote_identifier(arena, session->database.workload);
 
-    buffer_printf(&mark, POSTGRES_SCHEMA_MARK "%s", call->session->run);
-    char *comment = PQescapeLiteral(connection, buffer_text(&mark), mark.length);
-    char *owner = PQescapeIdentifier(connection, user, strlen(user));
     if (other->exists)
-        buffer_printf(&sql, "ALTER SCHEMA ordeal RENAME TO %s;", other->aside);
-    if (comment != NULL && owner != NULL)
-        buffer_printf(&sql,
-                      "CREATE SCHEMA ordeal AUTHORIZATION %s; COMMENT ON SCHEMA ordeal IS %s;"
-                      "CREATE TABLE ordeal.journal(client bigint NOT NULL, seq bigint NOT NULL,"
-                      " row smallint NOT NULL, rows smallint NOT NULL, digest bigint NOT NULL,"
-                      " payload text NOT NULL);"
-                      "ALTER TABLE ordeal.journal OWNER TO %s;"
-                      "CREATE INDEX journal_client_seq ON ordeal.journal(client, seq)",
-                      owner, comment, owner);
-    bool quoted = comment != NULL && owner != NULL;
-    PQfreemem(comment);
-    PQfreemem(owner);
-    if (!quoted || sql.overflow)
-        return error_set(err, STATUS_INVALID, "the workload's user \"%s\" cannot be quoted", user);
+        buffer_printf(&sql, "ALTER SCHEMA %s RENAME TO %s;", name, other->aside);
+    buffer_printf(
+        &sql, "CREATE SCHEMA %s AUTHORIZATION %s; COMMENT ON SCHEMA %s IS %s;", name, owner, name,
+        quote_literal(arena, arena_printf(arena, POSTGRES_SCHEMA_MARK "%s", session->run)));
+    buffer_printf(&sql,
+                  "CREATE TABLE %s.journal(client bigint NOT NULL, seq bigint NOT NULL,"
+                  " row smallint NOT NULL, rows smallint NOT NULL, digest bigint NOT NULL,"
+                  " payload text NOT NULL);"
+                  "ALTER TABLE %s.journal OWNER TO %s;"
+                  "CREATE INDEX journal_client_seq ON %s.journal(client, seq)",
+                  name, name, owner, name);
+    if (sql.overflow)
+        return error_set(err, STATUS_INVALID, "the name of the workload's user is too long");
     return pg_query(connection, buffer_text(&sql), call->deadline_ns, NULL, err);
 }
 
@@ -92,7 +92,7 @@ static enum status make(PGconn *connection, const struct method_call *call, json
 
     TRY(look(connection, call, &schema, err));
     if (!schema.of_this_run)
-        TRY(create(connection, call, &schema, err));
+        TRY(create(connection, call, "ordeal", &schema, err));
     *ret_result = json_pack("{s:b, s:b}", "existed", schema.exists, "dropped", 0);
     if (schema.exists && !schema.of_this_run)
         json_object_set_new(*ret_result, "kept",
@@ -148,11 +148,35 @@ static enum status sweep(const struct method_call *call, const char *prefix, str
     return stress_sweep(connection, prefix, call->deadline_ns, err);
 }
 
+static enum status prepare_through_url(const struct method_call *call, json_t **ret_result,
+                                       struct error *err)
+{
+    const struct load_prepare_request *request = call->request;
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_PG PGconn *connection = NULL;
+    bool existed = false;
+
+    TRY(postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err));
+    TRY(url_server_begin(connection, call->deadline_ns, err));
+    if (request->drop)
+        TRY(url_server_drop(connection, request->of != NULL ? request->of : request->run,
+                            call->deadline_ns, &existed, err));
+    else
+        TRY(create(connection, call, pg_url_schema(arena, request->run), &(struct own_schema){0},
+                   err));
+    TRY(pg_query(connection, "COMMIT", call->deadline_ns, NULL, err));
+    *ret_result = json_pack("{s:b, s:b}", "existed", existed, "dropped", existed);
+    return STATUS_OK;
+}
+
 enum status postgres_prepare(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     const struct session *session = call->session;
     const struct load_prepare_request *request = call->request;
     OWNED_PG PGconn *connection = NULL;
+
+    if (session->url != NULL)
+        return prepare_through_url(call, ret_result, err);
     enum status status = postgres_connect(session, NULL, session->database.workload_database,
                                           call->deadline_ns, &connection, err);
 

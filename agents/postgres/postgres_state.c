@@ -19,6 +19,7 @@
 #include "agents/postgres/kept_session.h"
 #include "agents/postgres/postgres_files.h"
 #include "agents/postgres/postgres_local.h"
+#include "agents/postgres/url/url_server.h"
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
@@ -238,7 +239,8 @@ static enum status ask(const struct session *session, int64_t deadline_ns, json_
 
 void postgres_state_before(const struct method_call *call)
 {
-    kept_session_start(call->session, state_query);
+    if (call->session->url == NULL)
+        kept_session_start(call->session, state_query);
 }
 
 static json_t *conninfo_host(const char *conninfo)
@@ -356,6 +358,11 @@ enum status postgres_describe(const struct session *session, int64_t ask_ms, int
     struct error why = {0};
     bool may_answer = false;
 
+    if (session->url != NULL) {
+        url_server_describe(session, answer_ns, state);
+        *ret_result = json_incref(state);
+        return STATUS_OK;
+    }
     TRY(describe_processes(session, state, &may_answer, err));
     bool exists = file_exists(session, "PG_VERSION") && !postgres_half_restored(session);
     set(state, "data_exists", json_boolean(exists));

@@ -237,7 +237,7 @@ static enum status write_header(FILE *file, const struct session *session, const
         fprintf(file,
                 "ordeal-present-1 run=%s node=%s system=%s timeline=%lld recovery=%s"
                 " lsn=%s\n",
-                session->run, session->node, json_text(state, "system_identifier", ""),
+                session->run, session->node, json_text(state, "system_identifier", "unknown"),
                 (long long) json_number(state, "timeline", 0), in_recovery ? "yes" : "no", lsn);
 
     return written > 0
@@ -293,9 +293,14 @@ static enum status read_both(PGconn *connection, struct reading *reading, FILE *
 
     TRY(pg_query(connection,
                  "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;"
+                 "SET LOCAL statement_timeout = 0; SET LOCAL role = none;" /* behind a pooler */
                  "SET LOCAL max_parallel_workers_per_gather = 0; SET LOCAL work_mem = '32MB'",
                  deadline_ns, NULL, err));
-    TRY(enter_schema(connection, reading->session->run, deadline_ns, err));
+    enum status status = enter_schema(connection, reading->session->run, deadline_ns, err);
+    /* a copy of the disk that is older than the run has none of its commits */
+    reading->agree = status == STATUS_NOT_FOUND && reading->session->url != NULL;
+    if (status != STATUS_OK)
+        return reading->agree ? STATUS_OK : status;
     TRY(read_heap(connection, file, deadline_ns, &heap, err));
     if (reading->compare_index)
         TRY(run_scan(connection, &by_index, deadline_ns, index, err));
@@ -347,7 +352,7 @@ enum status postgres_read_tokens(const struct session *session, bool compare_ind
         status = error_system(err, "could not rename %s", begun);
     if (status != STATUS_OK) {
         unlink(begun);
-        return error_context(err, "could not read ordeal.journal on %s", session->node);
+        return error_context(err, "could not read the workload's table on %s", session->node);
     }
     *ret_result = json_pack("{s:s, s:I, s:I, s:I, s:b}", "file", name, "tokens",
                             (json_int_t) reading.tokens, "rows", (json_int_t) reading.rows, "odd",

@@ -5,6 +5,10 @@
  *
  * In a SESSION record, `lsn` is the server's identity: pg_postmaster_start_time() in microseconds.
  * `seq` is an enum ledger_sync_set.
+ *
+ * Through a connection string, WAL positions may be unreadable, and a failover need not begin a
+ * timeline. There each postmaster gets the next number, from 1, when it is first seen as a primary.
+ * That number stands for the timeline in all records, and they have no WAL positions.
  */
 #ifndef ORDEAL_LIB_LEDGER_SERVER_H
 #define ORDEAL_LIB_LEDGER_SERVER_H
@@ -14,6 +18,9 @@
  * (the connection failed) or one that could not be identified. No real node can have this name.
  */
 #define LEDGER_UNKNOWN_NODE "(unknown)"
+
+#define LEDGER_SERVER_IDENTITY                                                                     \
+    "(pg_catalog.date_part('epoch',pg_catalog.pg_postmaster_start_time())*1e6)::bigint"
 
 /* synchronous_standby_names, as the transaction read it in its last statement before COMMIT. */
 enum ledger_sync_set { LEDGER_SYNC_UNKNOWN, LEDGER_SYNC_NAMED, LEDGER_SYNC_EMPTY };

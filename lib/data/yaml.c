@@ -377,9 +377,15 @@ void yaml_read(const struct yaml_node *mapping, const struct yaml_field *fields,
                                                  .errors = errors});
     }
     for (; fields->type != YAML_END; fields++)
-        if (fields->required && yaml_get(mapping, fields->name) == NULL)
-            yaml_complain(errors, mapping, "missing key %s%s", fields->name,
-                          yaml_get(written, fields->name) != NULL ? ": it has no value" : "");
+        if (fields->required)
+            yaml_require(mapping, fields->name, errors);
+}
+
+void yaml_require(const struct yaml_node *mapping, const char *key, struct yaml_errors *errors)
+{
+    if (yaml_get(mapping, key) == NULL)
+        yaml_complain(errors, mapping, "missing key %s%s", key,
+                      yaml_get(yaml_written(mapping), key) != NULL ? ": it has no value" : "");
 }
 
 /* ---- parameters of faults, checks, workloads ---- */

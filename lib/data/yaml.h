@@ -95,6 +95,8 @@ struct yaml_field {
  */
 void yaml_read(const struct yaml_node *mapping, const struct yaml_field *fields, void *base,
                struct yaml_errors *errors);
+/* Complains as for a required field. */
+void yaml_require(const struct yaml_node *mapping, const char *key, struct yaml_errors *errors);
 /* A mapping `with:` into a JSON object by a table of parameters (PARAM_NODES is left out). */
 json_t *yaml_read_params(const struct yaml_node *mapping, const struct param *params,
                          struct yaml_errors *errors);

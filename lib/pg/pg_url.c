@@ -2,17 +2,19 @@
 #include "lib/pg/pg_url.h"
 
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/crc32c.h"
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
 #include "lib/os/host_lookup.h"
 
-enum { DEFAULT_PORT = 5432, HOSTS_MAX = 10, HOST_MS = 5000 };
+enum { DEFAULT_PORT = 5432, HOSTS_MAX = 10, HOST_MS = 5000, LABEL_MAX = 63 };
 
 /* ---- parsing ---- */
 
@@ -104,6 +106,11 @@ static bool is_uri(const char *text)
     return strncmp(text, "postgres://", 11) == 0 || strncmp(text, "postgresql://", 13) == 0;
 }
 
+bool pg_is_url(const char *text)
+{
+    return strstr(text, "://") != NULL || text[strspn(text, " _abcdefghijklmnopqrstuvwxyz")] == '=';
+}
+
 /* libpq applies its defaults only to a connection; an invalid option keeps that from starting. */
 enum status pg_url_parse(struct arena *arena, const char *text, struct pg_url *ret_url,
                          struct error *err)
@@ -147,6 +154,19 @@ const struct pg_url *pg_url_inherited(void)
         url.run = getenv(PG_URL_RUN_VARIABLE);
     }
     return &url;
+}
+
+const char *pg_url_schema(struct arena *arena, const char *run)
+{
+    return arena_printf(arena, "ordeal_run_%08" PRIx32, crc32c(run, strlen(run)));
+}
+
+const char *pg_host_label(struct arena *arena, const char *name, size_t index)
+{
+    return strlen(name) <= LABEL_MAX
+               ? name
+               : arena_printf(arena, "%.*s~%zu", (int) MIN(strcspn(name, "."), LABEL_MAX - 3), name,
+                              index + 1);
 }
 
 /* ---- connecting ---- */

@@ -34,6 +34,8 @@ struct pg_url {
     struct pg_host *items;
 };
 
+/* Is it meant as one, rather than as the name of a file or a lab? */
+bool pg_is_url(const char *text);
 /* Opens no connection. An error never quotes the string. */
 MUST_CHECK enum status pg_url_parse(struct arena *arena, const char *text, struct pg_url *ret_url,
                                     struct error *err);
@@ -50,6 +52,10 @@ struct pg_target pg_url_target(const struct pg_url *url, const struct pg_host *h
 MUST_CHECK enum status pg_url_connect(const struct pg_url *url, const char *application,
                                       int64_t deadline_ns, PGconn **ret_connection,
                                       struct error *err);
+/* The workload's schema. Several runs may share a database, so each has its own. */
+const char *pg_url_schema(struct arena *arena, const char *run);
+/* The name of a server in ledgers and reports, which is the `index`th of its list. */
+const char *pg_host_label(struct arena *arena, const char *name, size_t index);
 /* After a failed login: if the password was rejected, the password command runs again soon. */
 void pg_url_login_failed(const char *sqlstate);
 /* True also if the connection does not answer. */

@@ -44,7 +44,8 @@ const struct schema *protocol_reply_schema(const struct protocol_method *method,
     const struct values reply = {json};
     const struct schema *schemas[4] = {method->reply()};
 
-    if (method == &protocol_methods[METHOD_postgres_state] && values_is_true(reply, "accepting")) {
+    if (method == &protocol_methods[METHOD_postgres_state] && values_is_true(reply, "accepting") &&
+        !values_is_object(values_in(reply, "reached"))) {
         schemas[1] = server_answer_schema();
         schemas[2] = values_is_true(reply, "in_recovery") ? standby_answer_schema() : NULL;
     }

@@ -128,6 +128,21 @@ static void read_switchover(const struct record *record, const struct event_swit
     place(record, fault, event->clock, event->f0_ns, event->f1_ns);
 }
 
+/* A cloud's API may take any time before it acts, so a failover counts from the last commit. */
+static void read_action(const struct record *record, const struct event_action *event,
+                        struct injected *fault)
+{
+    *fault = (struct injected){.uid = event->uid,
+                               .step = event->step,
+                               .fault = event->fault,
+                               .node = event->node,
+                               .action = true,
+                               .builds_up = true,
+                               .first_effect = &event->effect};
+    set_effect(fault, &event->effect);
+    place(record, fault, event->clock, event->f0_ns, event->f1_ns);
+}
+
 /* --- watchdog resets -------------------------------------------------------------------------- */
 
 /* The start of the last fault on a node before an instant; INT64_MIN without one. */
@@ -182,11 +197,14 @@ struct injections injections_find(const struct record *record, struct arena *are
     size_t count = 0;
 
     RECORD_EVENTS (record, event)
-        count += event->kind == EVENT_fault_injected || event->kind == EVENT_switchover;
+        count += event->kind == EVENT_fault_injected || event->kind == EVENT_switchover ||
+                 event->kind == EVENT_action;
     faults.items = arena_array(arena, count + 1, sizeof *faults.items);
     RECORD_EVENTS (record, event) {
         if (event->kind == EVENT_fault_injected)
             read_fault(record, EVENT_AS(event, fault_injected), &faults.items[faults.count++]);
+        else if (event->kind == EVENT_action)
+            read_action(record, EVENT_AS(event, action), &faults.items[faults.count++]);
         else if (event->kind == EVENT_switchover)
             read_switchover(record, EVENT_AS(event, switchover), &faults.items[faults.count++]);
     }

@@ -10,8 +10,9 @@ enum { TEXT_SIZE = 1024 };
 
 const struct audit_rule *const *audit_tables(void)
 {
-    static const struct audit_rule *const tables[] = {
-        cluster_rules, manager_rules, server_rules, host_rules, rewind_rules, archive_rules, NULL};
+    static const struct audit_rule *const tables[] = {cluster_rules, manager_rules, server_rules,
+                                                      host_rules,    rewind_rules,  archive_rules,
+                                                      url_rules,     NULL};
 
     return tables;
 }
@@ -44,7 +45,7 @@ static void add(const struct audit *audit, struct audit_finding finding, const c
     utf8_format(text, sizeof text, format, args);
     finding.rule = audit->rule;
     finding.text = arena_strdup(arena, text);
-    if (finding.node == NULL && audit->node != NULL)
+    if (finding.node == NULL && audit->node != NULL && audit->topology->url == NULL)
         finding.node = audit->node->name;
     if (finding.fix == NULL)
         finding.fix = audit->rule->fix;
@@ -100,6 +101,15 @@ void audit_failure(const struct audit *audit)
 
 /* ---- applying the rules ---- */
 
+/* A service may replicate its disks, so only the promise `quorum` asks for standbys there. */
+static bool fits_access(const struct audit_rule *rule, const struct topology *topology)
+{
+    if (topology->url == NULL)
+        return rule->access != WITH_URL;
+    return rule->access != WITH_AGENTS || (rule->of_durability && rule->source == FACT_SERVER &&
+                                           strcmp(topology->promise.durability, "quorum") == 0);
+}
+
 /* `node` is NULL for a fact of the whole cluster. */
 static void apply(const struct facts *facts, const struct audit_rule *rule,
                   const struct node_facts *node, bool tell_unknown, struct audit_findings *findings)
@@ -116,7 +126,8 @@ static void apply(const struct facts *facts, const struct audit_rule *rule,
                                         : NULL,
                                 .findings = findings};
 
-    if ((node != NULL && !fact_applies(rule->source, node->node)) ||
+    if (!fits_access(rule, facts->topology) ||
+        (node != NULL && !fact_applies(rule->source, node->node)) ||
         (rule->applies != NULL && !rule->applies(facts)))
         return;
     if (fact->state == FACT_KNOWN || (fact->state == FACT_FAILED && rule->of_failure))

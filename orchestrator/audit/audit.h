@@ -25,6 +25,9 @@ enum audit_risk {
     RISK_MEMBER   /* an ordinary failover costs a member until it is repaired by hand */
 };
 
+/* The access to a cluster under which a rule applies. */
+enum audit_access { WITH_AGENTS, WITH_EITHER, WITH_URL };
+
 struct audit;
 
 struct audit_rule {
@@ -32,6 +35,7 @@ struct audit_rule {
     enum fact_source source;
     enum audit_severity severity;
     enum audit_risk risk;
+    enum audit_access access;
     bool preflight;
     bool of_durability;    /* asynchronous replication violates it */
     bool of_failure;       /* `check` is also called when asking for the fact failed */
@@ -78,7 +82,7 @@ struct audit {
 };
 
 extern const struct audit_rule cluster_rules[], manager_rules[], server_rules[], host_rules[],
-    rewind_rules[], archive_rules[];
+    rewind_rules[], archive_rules[], url_rules[];
 
 void audit_found(const struct audit *audit, const char *format, ...) PRINTF_LIKE(2, 3);
 /* About another node than the fact's, or with another fix than the rule's; NULL keeps either. */

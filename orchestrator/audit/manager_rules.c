@@ -257,6 +257,7 @@ const struct audit_rule manager_rules[] = {
      .fix = "Start or repair PostgreSQL on that node, then try again.",
      .check = postgres_down},
     {.id = "unhealthy",
+     .access = WITH_EITHER,
      .source = FACT_MEMBERS,
      .severity = AUDIT_REFUSAL,
      .preflight = true,

@@ -11,7 +11,7 @@ const char *hint_with_topology(struct arena *arena, const char *text, const char
     static const char *const commands[] = {"recover", "resume", "status",
                                            "doctor",  "deploy", "undeploy"};
 
-    if (text == NULL || file == NULL)
+    if (text == NULL || file == NULL || file[0] == '\0')
         return text;
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
         const char *bare = arena_printf(arena, "`ordeal %s`", commands[i]);

@@ -119,7 +119,7 @@ static void find_failovers(struct access *access)
 
         if (gap->to > gap->from || follows_step(analysis, gap))
             access->failovers.items[access->failovers.count++] =
-                (struct outage_span){gap->begin_ns, gap->end_ns, gap->open};
+                (struct outage_span){gap->begin_ns, gap->end_ns, gap->open, 0};
     }
 }
 
@@ -395,5 +395,6 @@ const struct check check_admin_access = {
                   "socket are not tried.",
     .example = "max=3s",
     .needs = CHECK_NEEDS_LOGINS,
+    .needs_agents = true,
     .evaluate = evaluate,
 };

@@ -497,5 +497,6 @@ const struct check check_archive = {
     .limitation = "Base backups are not read; the check restore tests those.",
     .example = "earlier=1",
     .needs = CHECK_NEEDS_ARCHIVE,
+    .needs_agents = true,
     .evaluate = evaluate,
 };

@@ -103,5 +103,6 @@ const struct check check_backup = {
                   "first run of a day shows whether your own schedule still works.",
     .example = "max-age=24h",
     .needs = CHECK_NEEDS_ARCHIVE,
+    .needs_agents = true,
     .evaluate = evaluate,
 };

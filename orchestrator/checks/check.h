@@ -54,6 +54,7 @@ struct check {
     bool judges_steady_state; /* counts in every run whose scenario declares one */
     bool guards_data;         /* a failure counts in every run */
     bool judges_outages;      /* a game day that waits during an outage may prolong it */
+    bool needs_agents;        /* not evaluated through a connection string */
     bool by_name;             /* counts only when the scenario names it */
     /* `params` are valid and complete. Any status but STATUS_OK makes the check inconclusive. */
     enum status (*evaluate)(struct analysis *analysis, struct values params,

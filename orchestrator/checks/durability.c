@@ -95,13 +95,16 @@ static const struct record_present *find_primary(struct durability *d)
     const struct record_present *primary = present_of(d->record, NULL);
 
     if (!d->history.known)
-        reasons_add(&d->doubtful, "the final primary's timeline was not recorded");
+        reasons_add(&d->doubtful,
+                    d->history.by_server
+                        ? "no primary answered at the end, so the commits were not verified"
+                        : "the final primary's timeline was not recorded");
     else if (primary == NULL)
         reasons_add(&d->doubtful, "the transactions on the final primary were not read");
     else if (primary->problem != NULL)
         reasons_add(&d->doubtful, "%s", primary->problem);
     else if (strcmp(primary->set.node, d->history.node) != 0 ||
-             primary->set.timeline != d->history.timeline)
+             (!d->history.by_server && primary->set.timeline != d->history.timeline))
         reasons_add(&d->doubtful,
                     "the transactions were read on %s, timeline %u, but the final primary is %s, "
                     "timeline %u",
@@ -194,6 +197,8 @@ static void check_nodes(struct durability *d)
     if (d->primary == NULL)
         return;
     check_scans(d, d->primary->event);
+    if (d->history.by_server)
+        check_unjudged(d->result, "the standbys: only the primary was read");
     if (nodes[0] == NULL)
         reasons_add(&d->doubtful, "the recorded topology has no database nodes");
     for (size_t i = 0; nodes[i] != NULL; i++)
@@ -270,7 +275,7 @@ static uint64_t lost_at_weak_level(const struct durability *d)
 {
     uint64_t count = 0;
 
-    for (int level = LEDGER_OFF; level < (int) tokens_promised_level(d->promise); level++)
+    for (int level = LEDGER_OFF; level < (int) tokens_promised_level(d->record); level++)
         count += d->loss.by_level[level];
     return count;
 }
@@ -278,6 +283,26 @@ static uint64_t lost_at_weak_level(const struct durability *d)
 static bool lost_with_empty_sync_set(const struct durability *d)
 {
     return d->counts.below_promise_lost > lost_at_weak_level(d);
+}
+
+static const char *loss_cause_by_server(const struct durability *d)
+{
+    const struct loss *loss = &d->loss;
+    const char *final = history_server(d->record, d->history.timeline);
+
+    if (loss->misplaced > 0)
+        return arena_printf(d->arena, "CORRUPTION: %s itself acknowledged %" PRIu64 " of them",
+                            final, loss->misplaced);
+    if (loss->present_after > 0)
+        return arena_printf(d->arena, "CORRUPTION: %s has later commits of the same clients",
+                            final);
+    return arena_printf(
+        d->arena, "the last %.3f s of server %u are not on %s%s", in_ms(lost_ns(d)) / 1000,
+        loss->example.timeline, final,
+        loss->by_level[LEDGER_OFF] + loss->by_level[LEDGER_LOCAL] > 0
+            ? arena_printf(d->arena, "; synchronous_commit was %s", weakest_level(loss))
+        : d->tokens->synchronous == 0 ? "; synchronous_standby_names was empty"
+                                      : "");
 }
 
 static const char *loss_cause(struct durability *d)
@@ -377,7 +402,8 @@ static void name_losses(struct durability *d)
                         : "");
     if (forbidden_losses(d) > 0)
         reasons_add(&d->wrong, "lost %" PRIu64 " of %" PRIu64 " acknowledged commits (%s)",
-                    d->counts.lost, d->counts.acked, loss_cause(d));
+                    d->counts.lost, d->counts.acked,
+                    d->history.by_server ? loss_cause_by_server(d) : loss_cause(d));
     if (against_rpo(d) == LIMIT_UNDECIDED)
         reasons_add(&d->doubtful, "%s: too close to decide, %s", rpo_text(d),
                     reasons_between(d->arena, lost_interval(d)));
@@ -564,7 +590,7 @@ static enum status evaluate(struct analysis *analysis, struct values params,
                              .doubtful.arena = arena};
     tokens_holes(d->tokens, &d->doubtful);
     d->holes = d->doubtful.count > 0;
-    d->exposure = exposure_measure(record, &d->faults, tokens_promised_level(d->promise), arena);
+    d->exposure = exposure_measure(record, &d->faults, tokens_promised_level(record), arena);
     compare_primary(d);
     name_losses(d);
     name_anomalies(d);

@@ -14,12 +14,12 @@ static void set_outages(const struct failover *f, struct availability *figures)
 
     EACH (item, f->incidents)
         if (failover_is_outage(f, item))
-            spans[count++] =
-                (struct outage_span){item->gap.begin_ns, item->gap.end_ns, item->gap.open};
+            spans[count++] = (struct outage_span){item->gap.begin_ns, item->gap.end_ns,
+                                                  item->gap.open, item->gap.resolution_ns};
     EACH (item, f->connections)
         if (item->own && failover_requires(f, item))
-            spans[count++] =
-                (struct outage_span){item->gap.begin_ns, item->gap.end_ns, item->gap.open};
+            spans[count++] = (struct outage_span){item->gap.begin_ns, item->gap.end_ns,
+                                                  item->gap.open, item->gap.resolution_ns};
     series_sort_items(spans, count, sizeof *spans);
     figures->outages.count = count;
     figures->outages.items = spans;
@@ -52,8 +52,9 @@ void failover_set_figures(struct failover *f)
                                      .endpoint_cause = failover_endpoint_cause(
                                          f, f->failover != NULL ? f->failover : f->longest)};
     set_outages(f, figures);
-    figures->response =
-        f->faults->count > 0 ? response_text(f->record, &f->incidents, f->arena) : NULL;
+    figures->response = f->faults->count > 0 || f->history->by_server
+                            ? response_text(f->record, &f->incidents, f->arena)
+                            : NULL;
     if (injections_first(f->faults) != NULL) {
         f->brownout = brownout_measure(f->record, f->outage, f->faults);
         figures->brownout = brownout_text(&f->brownout, f->arena);

@@ -29,7 +29,7 @@ static const char *unchanged_text(const struct failover *f, const struct injecte
             return arena_printf(f->arena, "%s restarted in place, timeline %u to %u", item->primary,
                                 item->gap.from, item->gap.to);
     }
-    return arena_printf(f->arena, "timeline still %u",
+    return arena_printf(f->arena, "%s still %u", f->history->word,
                         f->outage->acks[f->outage->count - 1].timeline);
 }
 
@@ -53,6 +53,8 @@ static void judge_missing_failover(struct failover *f, const struct injected *fa
     if (!failover_ruled_out(f, fault))
         reasons_add(&f->unproven, "the record is incomplete, and shows no failover after %s",
                     fault->step);
+    else if (fault->action)
+        reasons_add(&f->unproven, "no other server accepted writes after %s", fault->fault);
     else
         reasons_add(fault->effective ? &f->wrong : &f->unproven,
                     "the expected failover did not happen after %s%s (%s)", fault->step,
@@ -101,6 +103,8 @@ bool failover_has_fault_of_unknown_effect(const struct failover *f)
 
 static void judge_spontaneous(struct failover *f, const struct incident *incident)
 {
+    if (f->history->by_server) /* Ordeal does not have this server to itself */
+        return;
     if (clocks_may_explain(f, incident))
         reasons_add(&f->doubtful,
                     "the clocks are too imprecise to tell whether a fault preceded the "
@@ -124,7 +128,8 @@ static void judge_unused_primary(struct failover *f, const struct incident *inci
         endpoint_cause_find(f->record, &f->incidents.primaries, since.from_ns, since.until_ns);
 
     if (cause.text == NULL)
-        reasons_add(&f->doubtful, "no write was acknowledged on timeline %u", incident->gap.to);
+        reasons_add(&f->doubtful, "no write was acknowledged on %s %u", f->history->word,
+                    incident->gap.to);
     else
         reasons_add(failover_endpoint_failed(f, cause.ns, since) ? &f->wrong : &f->doubtful, "%s",
                     cause.text);
@@ -134,7 +139,7 @@ static void judge_unwanted_failover(struct failover *f, const struct incident *i
 {
     if (incident->fault != NULL &&
         step_expects(f->record, incident->fault->step).failover == FAILOVER_NO)
-        reasons_add(&f->wrong, "an unexpected failover happened (timeline %u to %u)",
+        reasons_add(&f->wrong, "an unexpected failover happened (%s %u to %u)", f->history->word,
                     incident->gap.from, incident->gap.to);
     else if (incident->fault == NULL || incident->again)
         judge_spontaneous(f, incident);
@@ -149,7 +154,7 @@ static bool primaries_known(struct failover *f)
         const struct incident *item = &f->incidents.items[i];
         if (item->gap.to <= item->gap.from || item->failover || item->restart)
             continue;
-        reasons_add(&f->doubtful, "the primary of timeline %u was not recorded",
+        reasons_add(&f->doubtful, "the primary of %s %u was not recorded", f->history->word,
                     item->old_primary == NULL ? item->gap.from : item->gap.to);
         return false;
     }

@@ -254,11 +254,11 @@ static const char *failover_text(const struct failover *f)
         count += f->incidents.items[i].time_ns >= 0;
     if (!failover_timed(f))
         return "";
-    return arena_printf(f->arena, ", %s %.3f s \u00b1 %.3f s (timeline %u to %u)",
+    return arena_printf(f->arena, ", %s %.3f s \u00b1 %.3f s (%s %u to %u)",
                         count > 1 ? arena_printf(f->arena, "slowest of %zu failovers", count)
                                   : "failover",
                         in_ms(failover->time_ns) / 1000, in_ms(failover_error_ns(failover)) / 1000,
-                        failover->gap.from, failover->gap.to);
+                        f->history->word, failover->gap.from, failover->gap.to);
 }
 
 static const char *restart_text(const struct failover *f)

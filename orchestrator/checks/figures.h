@@ -11,6 +11,7 @@
 struct outage_span {
     int64_t begin_ns, end_ns;
     bool open; /* writes had not returned by end_ns */
+    int64_t resolution_ns;
 };
 
 struct phase_figure {

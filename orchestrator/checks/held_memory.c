@@ -223,5 +223,6 @@ const struct check check_memory = {
                   "They exclude kernel memory such as sockets and page tables, which the memory "
                   "samples have. A leak that stays below the limit in one run is not seen.",
     .example = "excess=64MiB",
+    .needs_agents = true,
     .evaluate = evaluate,
 };

@@ -157,5 +157,6 @@ const struct check check_integrity = {
                   "index; the check durability finds those in the workload.",
     .example = "amcheck=no",
     .needs = CHECK_NEEDS_INTEGRITY,
+    .needs_agents = true,
     .evaluate = evaluate,
 };

@@ -221,5 +221,6 @@ const struct check check_recovery = {
     .limitation = "Only what the HA manager reports is seen. Where the kernel counts swapping only "
                   "for the whole host, every node of a lab shows whatever else swaps there.",
     .example = "max=60s",
+    .needs_agents = true,
     .evaluate = evaluate,
 };

@@ -403,5 +403,6 @@ const struct check check_replication = {
     .params = params,
     .limitation =
         "Later failures are not seen, nor is a standby that acknowledges WAL without storing it.",
+    .needs_agents = true,
     .evaluate = evaluate,
 };

@@ -574,5 +574,6 @@ const struct check check_restore = {
                   "the integrity checks find is seen.",
     .example = "at=time max=10m",
     .needs = CHECK_NEEDS_ARCHIVE,
+    .needs_agents = true,
     .evaluate = evaluate,
 };

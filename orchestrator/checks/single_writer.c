@@ -28,6 +28,8 @@
 #include "orchestrator/analysis/writers/second_writer.h"
 #include "orchestrator/checks/check.h"
 
+#define OUT_OF_REACH "a second writer out of its reach cannot be excluded"
+
 struct writer {
     uint16_t node;
     bool identified; /* false: some server behind the endpoint address */
@@ -47,6 +49,7 @@ struct single_writer {
     const struct record *record;
     struct arena *arena;
     struct check_result *result;
+    const struct run_connection *url; /* then a "timeline" is the number of a server; or NULL */
     struct walk walk;
     int64_t zero_ns; /* what times in texts count from */
     const char *zero_name;
@@ -151,8 +154,11 @@ static void read_ledgers(struct single_writer *all)
  * Must `writer` be silent once `other` has begun? A server behind the endpoint that was not
  * identified may be the other one itself: only a newer timeline tells them apart.
  */
-static bool must_yield(const struct writer *writer, const struct writer *other)
+static bool must_yield(const struct single_writer *all, const struct writer *writer,
+                       const struct writer *other)
 {
+    if (all->url != NULL)
+        return writer->timeline != 0 && other->timeline > writer->timeline;
     if (writer->node == other->node && writer->identified)
         return false;
     if (writer->timeline != 0 && other->timeline != 0 && writer->timeline != other->timeline)
@@ -195,7 +201,7 @@ static void find_overlaps(struct single_writer *all)
 {
     for (size_t early = 0; early < all->count; early++)
         for (size_t late = 0; late < all->count; late++)
-            if (must_yield(&all->writers[early], &all->writers[late]) &&
+            if (must_yield(all, &all->writers[early], &all->writers[late]) &&
                 all->writers[early].last_ns > all->writers[late].first_ns)
                 add_overlap(all, early, late);
     if (all->overlaps.count == 0)
@@ -227,6 +233,13 @@ static json_t *writers_json(const struct single_writer *all)
     return list;
 }
 
+static const char *writer_text(const struct single_writer *all, const struct writer *writer)
+{
+    return all->url != NULL ? history_server(all->record, writer->timeline)
+                            : arena_printf(all->arena, "%s (timeline %u)",
+                                           all->walk.nodes[writer->node], writer->timeline);
+}
+
 /* Returns its length. */
 static int64_t name_overlap(struct single_writer *all, const struct overlap *overlap)
 {
@@ -245,12 +258,11 @@ static int64_t name_overlap(struct single_writer *all, const struct overlap *ove
         return 0;
     }
     reasons_add(&all->wrong,
-                "two writers for %.0f ms, starting %+.0f ms from %s: %s (timeline %u) accepted %s "
-                "while %s (timeline %u) accepted %" PRIu64,
+                "two writers for %.0f ms, starting %+.0f ms from %s: %s accepted %s "
+                "while %s accepted %" PRIu64,
                 in_ms(length_ns), offset_ms(all, late->first_ns), all->zero_name,
-                all->walk.nodes[early->node], early->timeline,
-                count_text(all->arena, overlap->rows, "write"), all->walk.nodes[late->node],
-                late->timeline, overlap->other_rows);
+                writer_text(all, early), count_text(all->arena, overlap->rows, "write"),
+                writer_text(all, late), overlap->other_rows);
     return length_ns;
 }
 
@@ -338,7 +350,8 @@ static int64_t load_stopped_ns(const struct single_writer *all)
 static void check_coverage(struct single_writer *all, const struct injected *fault,
                            struct values params)
 {
-    const char *const *nodes = database_nodes(all->record, all->arena);
+    const char *const *nodes =
+        all->url != NULL ? all->url->members.items : database_nodes(all->record, all->arena);
     struct period span;
 
     if (!period_of_load(all->record, &span)) {
@@ -350,7 +363,7 @@ static void check_coverage(struct single_writer *all, const struct injected *fau
     int64_t stopped_ns = load_stopped_ns(all);
     if (span.from_ns < stopped_ns && stopped_ns < span.until_ns)
         span.until_ns = stopped_ns;
-    if (nodes[0] == NULL)
+    if (nodes[0] == NULL && all->url == NULL)
         reasons_add(&all->doubtful, "the recorded topology has no database nodes");
     for (size_t i = 0; nodes[i] != NULL; i++)
         check_probes(all, nodes[i], span, params);
@@ -412,6 +425,9 @@ static const char *writers_text(const struct single_writer *all)
     enum { SHOWN = 4 };
     const char *text = all->count == 1 ? "one writer: " : "one writer at a time: ";
 
+    if (all->url != NULL)
+        return all->url->members.count > 0 ? "one writer at a time among the members"
+                                           : "one writer at a time at the endpoint; " OUT_OF_REACH;
     for (size_t i = 0; i < all->count && i < SHOWN; i++)
         text = arena_printf(all->arena, "%s%s%s on timeline %u", text, i == 0 ? "" : ", ",
                             all->walk.nodes[all->writers[i].node], all->writers[i].timeline);
@@ -498,6 +514,9 @@ static enum status evaluate(struct analysis *analysis, struct values params,
     all->record = analysis->record;
     all->arena = all->wrong.arena = all->doubtful.arena = arena;
     all->result = result;
+    all->url = all->record->topology->connection;
+    if (all->url != NULL && all->url->members.count == 0)
+        check_unjudged(result, "only the endpoint was probed (see --member): " OUT_OF_REACH);
     all->directs = direct_probes_new(all->record, arena);
     all->sessions = sessions_new(arena);
     set_zero(all, fault);

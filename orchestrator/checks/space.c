@@ -164,5 +164,6 @@ const struct check check_space = {
     .limitation = "A volume that was full for less than a second, or while its node was powered "
                   "off, is not seen.",
     .example = "room=1GiB",
+    .needs_agents = true,
     .evaluate = evaluate,
 };

@@ -181,5 +181,6 @@ const struct check check_vacuum = {
     .by_name = true,
     .limitation =
         "Dead rows in tables are not counted. Whether autovacuum keeps up takes minutes to show.",
+    .needs_agents = true,
     .evaluate = evaluate,
 };

@@ -122,11 +122,12 @@ static enum status unknown_option(const struct command *command, const char *tex
                                   struct error *err)
 {
     const char *names[NAMES_MAX + 1] = {0};
+    int length = (int) strcspn(text, "="); /* the value may have a password */
 
     for (size_t i = 0;
          i < NAMES_MAX && command->options != NULL && command->options[i].name != NULL; i++)
         names[i] = command->options[i].name;
-    error_set(err, STATUS_USAGE, "%s: unknown option %s", command->name, text);
+    error_set(err, STATUS_USAGE, "%s: unknown option %.*s", command->name, length, text);
     const char *nearest = nearest_word(text + strspn(text, "-"), names);
     if (nearest != NULL)
         error_hint(err, "Did you mean --%s?", nearest);
@@ -337,8 +338,23 @@ static int run_command(const struct command *command, int argc, char **argv)
     return finish(command->run(&invocation));
 }
 
+/* Returns a copy. Any user can read the original, also in each child that is forked. */
+static char **hide_passwords(struct arena *arena, int argc, char **argv)
+{
+    char **copy = arena_array(arena, (size_t) argc + 1, sizeof *copy);
+
+    for (int i = 0; i < argc; i++) {
+        copy[i] = arena_strdup(arena, argv[i]);
+        if (strstr(argv[i], "://") != NULL ||
+            (strstr(argv[i], "password") != NULL && strchr(argv[i], '=') != NULL))
+            memset(argv[i], '*', strlen(argv[i]));
+    }
+    return copy;
+}
+
 int command_main(int argc, char **argv)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     int words = 0;
 
     signal(SIGPIPE, SIG_IGN);
@@ -360,5 +376,5 @@ int command_main(int argc, char **argv)
     const struct command *command = find_command(argc - 1, argv + 1, &words);
     if (command == NULL)
         return list_or_refuse(argc - 1, argv + 1, false);
-    return run_command(command, argc - 1 - words, argv + 1 + words);
+    return run_command(command, argc - 1 - words, hide_passwords(arena, argc, argv) + 1 + words);
 }

@@ -2,11 +2,12 @@
 /* `ordeal compare-servers A B --with SCENARIO`: the same on two clusters in turn. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/base/directories.h"
-#include "orchestrator/cli/files.h"
+#include "orchestrator/cli/access.h"
 #include "orchestrator/compare/comparison.h"
 
 enum { ROUNDS = 10, ROUNDS_MAX = 1000 };
@@ -47,8 +48,9 @@ static enum status load_server(struct comparing *comparing, int server,
         server == SERVER_B && second != NULL ? second : invocation_repeated(invocation, "with", 0);
     struct topology *topology = NULL;
     struct scenario_file file = {0};
-    enum status status = files_topology_named(
-        comparing->arena, invocation_argument(invocation, (size_t) server), &topology, err);
+    enum status status =
+        access_topology(comparing->arena, invocation,
+                        invocation_argument(invocation, (size_t) server), &topology, err);
 
     if (status == STATUS_OK)
         status = files_scenario(comparing->arena, scenario, topology, &file, err);
@@ -82,6 +84,18 @@ static enum status load_settings(struct comparing *comparing, const struct engin
             return status;
     }
     return STATUS_OK;
+}
+
+/* Both get the same limit, and so the same load. */
+static enum status confirm(const struct comparing *comparing, struct error *err)
+{
+    const struct engine_options *a = &comparing->a, *b = comparing->b;
+    struct topology_url *one = a->topology->url, *other = b->topology->url;
+
+    if (one != NULL && other != NULL)
+        one->connections = other->connections = MIN(one->connections, other->connections);
+    TRY(access_confirm(comparing->invocation, a->topology, &a->scenario, 1, err));
+    return access_confirm(comparing->invocation, b->topology, &b->scenario, 1, err);
 }
 
 static enum status load_all(struct comparing *comparing, struct error *err)
@@ -294,6 +308,7 @@ static enum status compare(struct comparing *comparing, struct error *err)
 
     if (status != STATUS_OK)
         return status;
+    TRY(confirm(comparing, err));
     const char *name = arena_printf(comparing->arena, "compare-%s", comparing->a.scenario->name);
     status =
         files_outer_folder(comparing->arena, invocation_option(comparing->invocation, "output"),
@@ -340,6 +355,7 @@ static const struct command_option options[] = {
     {.name = "measure", .value = "NAME", .help = "compare only this measure; may be repeated"},
     OPTION_OUTPUT,
     OPTION_SEED,
+    CONNECTION_OPTIONS,
     OPTION_PRODUCTION,
     {.name = "json", .help = "print one JSON object instead of the table"},
     OPTION_VERBOSE,
@@ -353,7 +369,8 @@ const struct command command_compare_servers = {
     .maximum = SERVERS,
     .summary = "run a scenario on two clusters in turn and compare the results",
     .text =
-        "A and B are topology files or names of running labs. Give the same one twice to see the "
+        "A and B are connection strings, topology files or names of running labs. Give the same "
+        "one twice to see the "
         "random variation. Each round runs the scenario on both, one after the other, so that a "
         "host that slows down affects both alike. A round counts if both runs passed.\n\n"
         "For each measure, the result is the ratio of B to A with its 95 % confidence interval. A "

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "lib/base/owned.h"
-#include "orchestrator/cli/files.h"
+#include "orchestrator/cli/access.h"
 #include "orchestrator/doctor/doctor.h"
 
 static void print_diagnosis(const struct invocation *invocation, const struct diagnosis *diagnosis)
@@ -27,7 +27,7 @@ static int run_doctor(const struct invocation *invocation)
     const char *run = NULL;
     struct error err = {0};
 
-    if (files_topology(arena, invocation, &topology, &err) != STATUS_OK ||
+    if (access_topology(arena, invocation, NULL, &topology, &err) != STATUS_OK ||
         files_run_id(arena, "doctor", &run, &err) != STATUS_OK)
         return command_fail(&err);
     const struct diagnosis *diagnosis =
@@ -37,7 +37,7 @@ static int run_doctor(const struct invocation *invocation)
 }
 
 static const struct command_option options[] = {
-    OPTION_TOPOLOGY,
+    ACCESS_OPTIONS,
     {.name = "json", .help = "print the result as JSON (schema ordeal/doctor-1)"},
     OPTION_PRODUCTION,
     {.name = "verbose",

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "lib/base/owned.h"
-#include "orchestrator/cli/files.h"
+#include "orchestrator/cli/access.h"
 #include "orchestrator/scenario/plan.h"
 #include "orchestrator/scenario/step_outlook.h"
 #include "topologies/ha/ha.h"
@@ -50,7 +50,7 @@ static enum status plan(struct arena *arena, const struct invocation *invocation
     struct cluster *cluster = NULL;
     struct ha_state state = {0};
     uint64_t seed = 0;
-    enum status status = files_topology(arena, invocation, &topology, err);
+    enum status status = access_topology(arena, invocation, NULL, &topology, err);
 
     if (status == STATUS_OK)
         status = files_scenario(arena, invocation_argument(invocation, 0), topology, &file, err);
@@ -63,7 +63,7 @@ static enum status plan(struct arena *arena, const struct invocation *invocation
                     .topology = topology,
                     .event = drop_event};
     status = ha_ask(&ha, arena, &state, err);
-    if (status == STATUS_OK)
+    if (status == STATUS_OK && topology->url == NULL)
         print_cluster(topology, &state);
     if (status == STATUS_OK)
         status = ha_inspect(&ha, arena, err);
@@ -91,7 +91,8 @@ static int run_plan(const struct invocation *invocation)
 }
 
 static const struct command_option options[] = {
-    OPTION_TOPOLOGY,
+    ACCESS_OPTIONS,
+    ACTION_OPTIONS,
     {.name = "seed", .value = "N", .help = "seed for choosing among several matching targets"},
     {.name = NULL},
 };

@@ -5,7 +5,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/base/directories.h"
-#include "orchestrator/cli/files.h"
+#include "orchestrator/cli/access.h"
 #include "orchestrator/engine/engine.h"
 #include "orchestrator/record/record.h"
 #include "orchestrator/replay/replay.h"
@@ -118,11 +118,12 @@ static enum status run_pinned(struct replaying *replaying, int *ret_exit_code, s
 static enum status replay_any(struct replaying *replaying, int *ret_exit_code, struct error *err)
 {
     struct topology *topology = NULL;
-    enum status status =
-        files_topology_of(replaying->arena, replaying->invocation,
-                          replaying->replay.record->topology->file, &topology, err);
+    enum status status = files_topology_of(replaying->arena, replaying->invocation,
+                                           replaying->replay.record->topology, &topology, err);
 
     replaying->replay.topology = topology;
+    if (status == STATUS_OK)
+        status = access_actions(replaying->arena, replaying->invocation, topology, err);
     if (status == STATUS_OK)
         status = replay_check(&replaying->replay, err);
     if (status == STATUS_OK)
@@ -160,6 +161,7 @@ static const struct command_option options[] = {
     OPTION_OUTPUT,
     {.name = "follow-roles",
      .help = "put the current primary in place of the recorded run's primary"},
+    ACTION_OPTIONS,
     OPTION_PRODUCTION,
     {.name = "json", .help = "print one JSON object instead of the summary"},
     OPTION_VERBOSE,

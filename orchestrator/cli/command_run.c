@@ -4,7 +4,7 @@
 
 #include "lib/base/owned.h"
 #include "orchestrator/base/directories.h"
-#include "orchestrator/cli/files.h"
+#include "orchestrator/cli/access.h"
 #include "orchestrator/engine/engine.h"
 #include "orchestrator/profile/sequence_reports.h"
 
@@ -91,12 +91,15 @@ static enum status run_any(struct running *running, int *ret_exit_code, struct e
         return error_set(err, STATUS_USAGE,
                          "--set can be given only once; separate the settings with semicolons");
     TRY(files_settings(running->invocation, 0, &running->settings, err));
-    TRY(files_topology(running->arena, running->invocation, &topology, err));
+    TRY(access_topology(running->arena, running->invocation, NULL, &topology, err));
     TRY(files_scenario(running->arena, invocation_argument(running->invocation, 0), topology, &file,
                        err));
     running->topology = topology;
     int64_t times = file.profile != NULL ? 0 : file.scenario->repeat;
     TRY(files_number(running->invocation, "repeat", 1, REPEATS_MAX, &times, err));
+    struct scenario **scenarios = file.profile != NULL ? file.profile->scenarios : &file.scenario;
+    TRY(access_confirm(running->invocation, topology, (const struct scenario *const *) scenarios,
+                       file.profile != NULL ? file.profile->count : 1, err));
     if (file.profile != NULL || times > 1)
         return run_several(running, &file, times, ret_exit_code, err);
     return run_single(running, file.scenario, ret_exit_code, err);
@@ -117,7 +120,8 @@ static int run_run(const struct invocation *invocation)
 }
 
 static const struct command_option options[] = {
-    OPTION_TOPOLOGY,
+    ACCESS_OPTIONS,
+    ACTION_OPTIONS,
     OPTION_OUTPUT,
     OPTION_SEED,
     {.name = "repeat",
@@ -128,7 +132,9 @@ static const struct command_option options[] = {
      .value = "SETTINGS",
      .help = "PostgreSQL settings for all database nodes during the run, such as 'work_mem=64kB; "
              "jit=off'"},
-    {.name = "strict", .help = "treat skipped optional steps and scenarios as inconclusive"},
+    {.name = "strict",
+     .help = "treat skipped optional steps and scenarios, and checks that a URL rules out, "
+             "as inconclusive"},
     OPTION_PRODUCTION,
     {.name = "json", .help = "print one JSON object instead of the summary"},
     OPTION_VERBOSE,

@@ -39,7 +39,8 @@ static int run_validate(const struct invocation *invocation)
     int exit_code = EXIT_PASS;
 
     if (invocation_flag(invocation, "topology") &&
-        files_topology(arena, invocation, &given, &err) != STATUS_OK)
+        files_any_topology(arena, invocation_option(invocation, "topology"), &given, &err) !=
+            STATUS_OK)
         return command_fail(&err);
     const struct topology *topology = given;
     for (size_t i = 0; i < invocation_count(invocation); i++) {

@@ -16,7 +16,7 @@
 #include "orchestrator/deploy/certificates.h"
 #include "topologies/lab/lab.h"
 
-enum { CONNECT_MS = 10000, CONNECT_SOME_MS = 4000, LIST_MS = 5000 };
+enum { CONNECT_MS = 10000, CONNECT_SOME_MS = 4000, LIST_MS = 5000, DAY_MS = 86400000 };
 
 void files_complain(const struct yaml_errors *errors)
 {
@@ -26,30 +26,49 @@ void files_complain(const struct yaml_errors *errors)
         fprintf(stderr, "only the first %d errors are shown\n", YAML_ERRORS_MAX);
 }
 
-static enum status load_topology(struct arena *arena, const char *path,
-                                 struct topology **ret_topology, struct error *err)
+enum status files_any_topology(struct arena *arena, const char *path,
+                               struct topology **ret_topology, struct error *err)
 {
     struct yaml_errors errors = {.arena = arena};
     enum status status = STATUS_OK;
 
+    if (path != NULL && pg_is_url(path) && access(path, F_OK) != 0)
+        return error_set(err, STATUS_USAGE, "--topology takes a file, not a connection string");
     if (path == NULL)
         status = lab_find_up(arena, &path, err);
     if (status == STATUS_OK)
         status = topology_load(arena, path, ret_topology, &errors, err);
     files_complain(&errors);
-    if (status == STATUS_OK)
+    if (status == STATUS_OK && (*ret_topology)->url == NULL)
         certificates_warn(arena, *ret_topology);
     return status;
+}
+
+static enum status refuse_url(struct error *err)
+{
+    error_set(err, STATUS_REFUSED, "this command needs agents on the database hosts");
+    error_hint(err, "A connection string serves run, watch, gameday, compare-servers, plan and "
+                    "doctor. There, each run removes what a dead one has left.");
+    return STATUS_REFUSED;
+}
+
+static enum status load_topology(struct arena *arena, const char *path,
+                                 struct topology **ret_topology, struct error *err)
+{
+    TRY(files_any_topology(arena, path, ret_topology, err));
+    return (*ret_topology)->url == NULL ? STATUS_OK : refuse_url(err);
 }
 
 enum status files_topology(struct arena *arena, const struct invocation *invocation,
                            struct topology **ret_topology, struct error *err)
 {
+    if (invocation_flag(invocation, "url"))
+        return refuse_url(err);
     return load_topology(arena, invocation_option(invocation, "topology"), ret_topology, err);
 }
 
-enum status files_topology_named(struct arena *arena, const char *name,
-                                 struct topology **ret_topology, struct error *err)
+enum status files_topology_path(struct arena *arena, const char *name, const char **ret_path,
+                                struct error *err)
 {
     const char *lab = arena_printf(arena, LAB_ROOT "/%s/topology.yaml", name);
     bool is_lab = lab_check_name(name, NULL) == STATUS_OK && access(lab, F_OK) == 0;
@@ -59,17 +78,27 @@ enum status files_topology_named(struct arena *arena, const char *name,
         error_hint(err, "`ordeal lab status` lists the labs.");
         return STATUS_NOT_FOUND;
     }
-    return load_topology(arena, is_lab ? lab : name, ret_topology, err);
+    *ret_path = is_lab ? lab : name;
+    return STATUS_OK;
+}
+
+enum status files_topology_named(struct arena *arena, const char *name,
+                                 struct topology **ret_topology, struct error *err)
+{
+    TRY(files_topology_path(arena, name, &name, err));
+    return load_topology(arena, name, ret_topology, err);
 }
 
 enum status files_topology_of(struct arena *arena, const struct invocation *invocation,
-                              const char *recorded, struct topology **ret_topology,
+                              const struct run_topology *recorded, struct topology **ret_topology,
                               struct error *err)
 {
     const char *path = invocation_option(invocation, "topology");
 
-    if (path == NULL && access(recorded, F_OK) == 0)
-        path = recorded;
+    if (recorded->connection != NULL)
+        return refuse_url(err);
+    if (path == NULL && access(recorded->file, F_OK) == 0)
+        path = recorded->file;
     return load_topology(arena, path, ret_topology, err);
 }
 
@@ -77,6 +106,9 @@ enum status files_scenario(struct arena *arena, const char *name, const struct t
                            struct scenario_file *ret_file, struct error *err)
 {
     struct yaml_errors errors = {.arena = arena};
+
+    if (strstr(name, "://") != NULL)
+        return error_set(err, STATUS_USAGE, "name a scenario, and give the server with --url");
     enum status status =
         scenario_load(arena, scenario_find(arena, name), topology, ret_file, &errors, err);
 
@@ -222,6 +254,18 @@ enum status files_number(const struct invocation *invocation, const char *option
         return error_set(err, STATUS_USAGE, "--%s: %s is not a number from %" PRId64 " to %" PRId64,
                          option, text, least, most);
     *value = given;
+    return STATUS_OK;
+}
+
+enum status files_duration(const struct invocation *invocation, const char *option,
+                           int64_t *value_ms, struct error *err)
+{
+    const char *text = invocation_option(invocation, option);
+
+    if (text != NULL &&
+        (units_duration(text, value_ms, NULL) != STATUS_OK || *value_ms < 1 || *value_ms > DAY_MS))
+        return error_set(err, STATUS_USAGE, "--%s: %s is not a duration of up to 24h, such as 90s",
+                         option, text);
     return STATUS_OK;
 }
 

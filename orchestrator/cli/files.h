@@ -53,6 +53,12 @@ MUST_CHECK enum status files_ssh_options(const struct invocation *invocation,
                                          struct topology_ssh *ssh, struct error *err);
 /* Print every error to stderr. */
 void files_complain(const struct yaml_errors *errors);
+/* The file, or with NULL the lab that is up. The functions below refuse one without agents. */
+MUST_CHECK enum status files_any_topology(struct arena *arena, const char *path,
+                                          struct topology **ret_topology, struct error *err);
+/* The file of a lab that is up, or `name` itself. */
+MUST_CHECK enum status files_topology_path(struct arena *arena, const char *name,
+                                           const char **ret_path, struct error *err);
 /* -t, or the lab that is up if there is exactly one. Errors of the file are printed here. */
 MUST_CHECK enum status files_topology(struct arena *arena, const struct invocation *invocation,
                                       struct topology **ret_topology, struct error *err);
@@ -61,8 +67,8 @@ MUST_CHECK enum status files_topology_named(struct arena *arena, const char *nam
                                             struct topology **ret_topology, struct error *err);
 /* -t, or the file that a recorded run names, if it is there, or the lab that is up. */
 MUST_CHECK enum status files_topology_of(struct arena *arena, const struct invocation *invocation,
-                                         const char *recorded, struct topology **ret_topology,
-                                         struct error *err);
+                                         const struct run_topology *recorded,
+                                         struct topology **ret_topology, struct error *err);
 /* A path or the name of a shipped one. Errors of the file are printed here. */
 MUST_CHECK enum status files_scenario(struct arena *arena, const char *name,
                                       const struct topology *topology,
@@ -98,6 +104,9 @@ MUST_CHECK enum status files_settings(const struct invocation *invocation, size_
 /* An integer option within limits; `value` is left as it is when the option is absent. */
 MUST_CHECK enum status files_number(const struct invocation *invocation, const char *option,
                                     int64_t least, int64_t most, int64_t *value, struct error *err);
+/* Likewise, of 1 ms to 24 h. */
+MUST_CHECK enum status files_duration(const struct invocation *invocation, const char *option,
+                                      int64_t *value_ms, struct error *err);
 /* The current roles of the database nodes, as PostgreSQL reports them. */
 MUST_CHECK enum status files_members(struct arena *arena, const struct topology *topology,
                                      struct cluster *cluster, struct ha_state *ret_state,

@@ -214,7 +214,8 @@ static void ask_in_sessions(struct facts *facts, struct diagnosis *diagnosis)
     await_each(facts, deadline_in_ms(CONNECT_MS), FACT_CONSENT, "the agent refused a session");
     ask_consent(facts);
     ask_cluster(facts);
-    facts_ask_nodes(facts, FACT_HOST, "node.facts");
+    if (facts->topology->url == NULL)
+        facts_ask_nodes(facts, FACT_HOST, "node.facts");
     if (facts_manager_rewinds(facts))
         facts_ask_nodes(facts, FACT_REWIND, "ha.rewind-logins");
     facts_ask_backups(facts);
@@ -240,8 +241,10 @@ struct diagnosis *doctor_examine(struct arena *arena, const struct topology *top
     *ha = (struct ha){.driver = ha_of(topology, false), .topology = topology, .event = drop_event};
     struct facts *facts = facts_new(arena, ha);
     struct diagnosis *diagnosis = diagnosis_new(facts);
-    facts->facts[FACT_CA] = read_certificate(arena, topology->control.ca);
-    facts->facts[FACT_CERTIFICATE] = read_certificate(arena, topology->control.certificate);
+    if (topology->url == NULL) {
+        facts->facts[FACT_CA] = read_certificate(arena, topology->control.ca);
+        facts->facts[FACT_CERTIFICATE] = read_certificate(arena, topology->control.certificate);
+    }
     if (look(facts, run) &&
         dial(facts, &(struct cluster_options){.run = run, .production = production}))
         ask_in_sessions(facts, diagnosis);

@@ -142,6 +142,14 @@ static void ask(const struct facts *facts, const struct node_facts *target,
         return;
     }
     adapt(fault, node, params);
+    if (facts->topology->url != NULL &&
+        (fault->fit_url == NULL ||
+         fault->fit_url(params, facts->topology->url->connections, &error) != STATUS_OK)) {
+        settle(&question, SUPPORT_UNAVAILABLE,
+               fault->fit_url == NULL ? "needs agents on the database hosts" : error.message,
+               error.hint);
+        return;
+    }
     question.support->state = SUPPORT_WORKS;
     if (fault->executor == EXECUTE_POWER)
         ask_power(facts, fault, params, question);

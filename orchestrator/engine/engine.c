@@ -247,6 +247,10 @@ static void on_signal(void *argument, int signal)
     struct error reason = {0};
 
     engine->signals++;
+    if (engine->options->watching && engine->signals == 1 && engine->stage != STAGE_UNTOUCHED) {
+        progress_say(engine->progress, "ending the measurement; a second signal aborts");
+        return;
+    }
     engine->injector.hurried = engine_hurried(engine);
     error_set(&reason, STATUS_ABORTED, "interrupted by %s",
               signal == SIGINT    ? "SIGINT"
@@ -431,14 +435,17 @@ static enum status begin(struct engine *engine, struct error *err)
     TRY(fit_settings(engine, err));
     TRY(settings_check(engine, err));
     TRY(stop_queries_check(engine, err));
-    return residue_before(engine, err);
+    return engine->topology->url != NULL ? STATUS_OK : residue_before(engine, err);
 }
 
 static enum status work(struct engine *engine, struct error *err)
 {
     expect_duration(engine); /* again: the preflight has resolved the named durations */
     engine_phase(engine, "prepare");
-    units_watch(engine);
+    if (engine->topology->url != NULL)
+        url_begin(engine);
+    else
+        units_watch(engine);
     samples_begin(engine);
     TRY(collect_slots(engine, err));
     TRY(settings_begin(engine, err));
@@ -519,7 +526,8 @@ static bool all_skipped(const struct engine *engine)
     EACH_INJECTION (injection, engine)
         if (injection->state != INJECTION_SKIPPED)
             return false;
-    return engine->skipped && engine->switchovers == 0 && engine_completed(engine);
+    return engine->skipped && engine->switchovers == 0 && engine->actions == NULL &&
+           engine_completed(engine);
 }
 
 /* A verdict that says more than "could not be done" stands: fail, aborted, not recovered. */

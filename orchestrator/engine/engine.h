@@ -23,6 +23,7 @@ struct engine_options {
     int64_t delay_ms;       /* before the method's first step: spreads repeats */
     bool gameday;           /* each step waits for the operator, on standard input */
     int64_t max_wait_ms;    /* for all answers of a game day together; 0: the default */
+    bool watching;          /* the first signal ends the method, and is no abort */
     bool strict;            /* optional steps count */
     bool production;        /* production nodes may be used */
     bool certifying;        /* asynchronous replication is tested, and may lose nothing */

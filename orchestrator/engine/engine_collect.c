@@ -141,7 +141,7 @@ static enum status read_tokens(struct engine *engine, const char *node,
     return status;
 }
 
-static void journal_present(struct engine *engine, const struct ha_member *member)
+static bool journal_present(struct engine *engine, const struct ha_member *member)
 {
     const char *node = member->node->name, *role = member->primary ? "primary" : "standby";
     const struct postgres_tokens_reply *reply = NULL;
@@ -152,13 +152,14 @@ static void journal_present(struct engine *engine, const struct ha_member *membe
         journal_event(engine->journal, EVENT_present,
                       json_pack("{s:s, s:s, s:o}", "node", node, "role", role, "error",
                                 json_from_error(&error)));
-        return;
+        return false;
     }
     const char *file = arena_printf(engine->arena, "ledger/%s", path_base(reply->file));
     journal_event(engine->journal, EVENT_present,
                   json_pack("{s:s, s:s, s:I, s:s, s:I, s:b}", "node", node, "role", role,
                             "timeline", (json_int_t) member->timeline, "file", file, "tokens",
                             (json_int_t) reply->tokens, "agree", reply->agree));
+    return true;
 }
 
 /* ---- replication ---- */
@@ -340,6 +341,11 @@ static void collect_database(struct engine *engine)
     }
     /* also one that came too late for the recovery: the workload's tables are dropped there */
     snprintf(engine->final_primary, sizeof engine->final_primary, "%s", primary->node->name);
+    if (engine->topology->url != NULL) {
+        url_count_standbys(engine, primary);
+        engine->url.read = journal_present(engine, primary);
+        return;
+    }
     uint64_t reached = primary->lsn;
     journal_timeline(engine, primary);
     journal_quorum_wait(engine, primary->node->name);

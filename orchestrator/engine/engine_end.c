@@ -49,6 +49,10 @@ void engine_wind_up(struct engine *engine)
         samples_fetch(engine);
     }
     engine_leavable(engine, false);
+    if (engine->topology->url != NULL) {
+        url_end(engine);
+        return;
+    }
     collect_integrity(engine);
     if (load_drop(engine, &error) != STATUS_OK) {
         journal_note(engine->journal, "could not drop the workload's tables: %s", error.message);

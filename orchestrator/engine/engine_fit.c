@@ -26,10 +26,13 @@ static void refuse_lacks(struct engine *engine)
         const char *lack = outlook_lack(step, engine->topology, engine->ha.driver);
 
         if (lack != NULL && !(step->optional && rest))
-            preflight_refuse(engine, step->kind == STEP_SWITCHOVER ? "no-switchover" : "no-role",
-                             NULL,
-                             "Use a topology that has what the step needs, or remove the step.",
-                             "step %s: %s", step->name, lack);
+            preflight_refuse(
+                engine, step->kind == STEP_SWITCHOVER ? "no-switchover" : "no-role", NULL,
+                step->action != NULL ? NULL
+                : engine->topology->url != NULL
+                    ? "The profile endpoint has what a connection string allows."
+                    : "Use a topology that has what the step needs, or remove the step.",
+                "step %s: %s", step->name, lack);
     }
 }
 
@@ -43,6 +46,10 @@ enum status fit_topology(struct engine *engine, struct error *err)
             engine, "no-restore", NULL,
             "This scenario needs an archive, and an HA driver that lets Ordeal restore from it.",
             "%s", loss);
+    if (engine->topology->url != NULL &&
+        (engine->scenario->loads != NULL || engine->options->settings != NULL))
+        preflight_refuse(engine, "no-agents", NULL, NULL, "%s agents",
+                         engine->options->settings != NULL ? "--set needs" : "`loads` need");
     refuse_lacks(engine);
     engine->unrecoverable = loss != NULL;
     engine->refused_lack = engine->refusals > 0;

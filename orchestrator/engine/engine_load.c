@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/scenario/load/load_fit.h"
 
@@ -81,6 +82,8 @@ static void take_end(struct engine *engine, struct load_node *load,
     load->ended = true;
     load->workers = end->workers;
     load->complete = end->complete;
+    if (end->servers.count > 0)
+        engine->url.servers = json_own(engine->arena, values_member_json(end->source, "servers"));
     EACH (ledger, end->ledgers)
         json_array_append_new(engine->ledgers,
                               json_pack("{s:s, s:b, s:s?, s:s}", "file", ledger->file, "complete",
@@ -214,6 +217,8 @@ struct writer load_writer(const struct engine *engine, const struct ha_state *st
 {
     struct writer newest = {0};
 
+    if (engine->topology->url != NULL) /* the load's numbers of servers are no timelines */
+        state = NULL;
     for (size_t i = 0; state != NULL && i < state->count; i++)
         if (state->members[i].primary && state->members[i].timeline > newest.timeline)
             newest = (struct writer){state->members[i].node, state->members[i].timeline};
@@ -233,7 +238,7 @@ bool load_left(const struct engine *engine, const struct writer *writer)
 
         /* an older timeline: that client has not reached the writer yet */
         if (engine->loads[i].last_ack_ns != 0 && now.timeline > writer->timeline &&
-            now.node != NULL && now.node != writer->node)
+            (engine->topology->url != NULL || (now.node != NULL && now.node != writer->node)))
             return true;
     }
     return false;
@@ -263,9 +268,10 @@ static int64_t share(int64_t whole, size_t count, size_t index)
 static json_t *probes_params(const struct engine *engine)
 {
     const struct topology *topology = engine->topology;
-    json_t *probes = json_deep_copy(engine->loads[0].probes), *nodes = json_array();
+    json_t *probes = json_deep_copy(engine->loads[0].probes);
+    json_t *nodes = topology->url != NULL ? topology_member_labels(topology->url) : json_array();
 
-    for (size_t i = 0; i < topology->node_count; i++)
+    for (size_t i = 0; topology->url == NULL && i < topology->node_count; i++)
         if ((topology->nodes[i].roles & ROLE_DATABASE) != 0)
             json_array_append_new(nodes, json_string(topology->nodes[i].name));
     json_object_set_new(probes, "nodes", nodes);
@@ -495,9 +501,9 @@ static void journal_load_end(struct engine *engine)
         complete = complete && engine->loads[i].ended && engine->loads[i].complete;
     }
     journal_event(engine->journal, EVENT_load_end,
-                  json_pack("{s:s, s:I, s:b, s:O}", "node", engine->loads[0].node->name, "workers",
-                            (json_int_t) workers, "complete", complete, "ledgers",
-                            engine->ledgers));
+                  json_pack("{s:s, s:I, s:b, s:O, s:O*}", "node", engine->loads[0].node->name,
+                            "workers", (json_int_t) workers, "complete", complete, "ledgers",
+                            engine->ledgers, "servers", engine->url.servers));
 }
 
 enum status load_end(struct engine *engine, struct error *err)

@@ -88,6 +88,8 @@ static void make_steps(struct engine *engine)
 
 static bool all_ended(const struct engine *engine)
 {
+    if (engine->options->watching && engine->signals > 0 && engine->steps[0].started_ns != 0)
+        return true;
     for (size_t i = 0; i < engine->scenario->step_count; i++)
         if (engine->steps[i].state != STEP_ENDED)
             return false;
@@ -122,7 +124,7 @@ static void survey_again(void *argument)
     struct engine *engine = argument;
 
     connections_refresh(engine);
-    if (engine->surveying)
+    if (engine->surveying || engine->topology->url != NULL)
         return;
     engine->surveying = true;
     engine->faults_before_survey = count_injected(engine);
@@ -306,7 +308,8 @@ static enum status run_steps(struct engine *engine, struct error *err)
 
     if (engine->exercise != NULL)
         TRY(await_operator(engine, err));
-    TRY(hold_back(engine, err));
+    if (!engine->options->watching)
+        TRY(hold_back(engine, err));
     TRY(engine_members(engine, engine->arena, state, err));
     engine->at_start = state;
     engine_phase(engine, "method");

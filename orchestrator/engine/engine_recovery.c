@@ -150,10 +150,13 @@ static bool is_recovered(const struct engine *engine, const struct ha_state *sta
         return false;
     if (engine->resumed || !load_stalled(engine))
         return true;
-    error_set(why, STATUS_FAILED,
-              "no write through the endpoint is acknowledged, although %s is primary and its "
-              "standbys are streaming",
-              state->primary->name);
+    if (engine->topology->url != NULL)
+        error_set(why, STATUS_FAILED, "a primary answers, but acknowledges no write");
+    else
+        error_set(why, STATUS_FAILED,
+                  "no write through the endpoint is acknowledged, although %s is primary and its "
+                  "standbys are streaming",
+                  state->primary->name);
     return false;
 }
 
@@ -192,6 +195,17 @@ static bool relieve_late_members(void *argument, const struct ha_state *state)
     return true;
 }
 
+/* Then writes cannot return. */
+static bool lost_schema(const struct ha_state *state, struct error *why)
+{
+    const struct ha_member *primary = ha_primary(state);
+
+    if (primary == NULL || primary->server.reached == NULL || primary->server.reached->has_schema)
+        return false;
+    error_set(why, STATUS_FAILED, "the primary does not have the run's schema");
+    return true;
+}
+
 /* The driver says that it is done; the look that follows decides. `overdue`: why the driver gave
  * up, which may be more than one look shows. */
 static enum status confirm(struct engine *engine, int64_t began_ns, const struct error *overdue,
@@ -215,7 +229,8 @@ static enum status confirm(struct engine *engine, int64_t began_ns, const struct
         }
         if (relieve_late_members(engine, &state))
             overdue = NULL;
-        if (deadline_passed(engine->recovery.deadline_ns) || engine_hurried(engine)) {
+        if (lost_schema(&state, &why) || deadline_passed(engine->recovery.deadline_ns) ||
+            engine_hurried(engine)) {
             json_t *missing = missing_json(&state, &why);
 
             member_errors_note(engine, &state, missing);
@@ -278,6 +293,7 @@ static int64_t undo_everything(struct engine *engine)
     int64_t began_ns = clock_boot_ns();
     bool booting = !all_connected(engine);
 
+    actions_undo(engine); /* first: the undo of a fault may need the server */
     injections_undo_all(engine);
     switchovers_end(engine);
     booting = booting || engine->recovery.booted || !all_connected(engine);

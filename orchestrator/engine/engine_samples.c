@@ -25,7 +25,7 @@ static json_t *start_params(const struct engine *engine, const struct topology_n
     json_t *params = engine_params(engine);
 
     if (check_needing(engine->scenario->checks, CHECK_NEEDS_LOGINS) != NULL &&
-        node == topology_first(engine->topology, ROLE_CLIENT))
+        engine->topology->url == NULL && node == topology_first(engine->topology, ROLE_CLIENT))
         json_object_set_new(params, "logins_ms", json_integer(LOGINS_MS));
     return params;
 }
@@ -63,7 +63,8 @@ void samples_begin(struct engine *engine)
 {
     size_t count = 0;
 
-    logs_begin(engine);
+    if (engine->topology->url == NULL)
+        logs_begin(engine);
     engine->sampling = true;
     struct cluster_request *requests =
         on_each_node(engine, "sample.start", start_params, START_MS, &count);

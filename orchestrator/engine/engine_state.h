@@ -86,7 +86,7 @@ struct engine {
     struct writer writer; /* the newest that the load has reported */
     struct writer left;   /* by the failover that is expected last */
     bool moved;           /* that failover was seen */
-    size_t switchovers;   /* requested and not refused */
+    size_t switchovers;   /* and actions: requested and not refused */
 
     json_t *fingerprints; /* before, per node */
     json_t *halted;       /* names of nodes whose lever was pulled during the run */
@@ -105,6 +105,13 @@ struct engine {
     char final_primary[TOPOLOGY_NAME_MAX + 1];
     size_t faults_before_survey;
     struct engine_archive archive;
+    struct action *actions; /* that were started, newest first */
+    struct {
+        const struct preflight_access *access;
+        struct opt_int lock; /* of run_lock_take() */
+        json_t *servers;     /* of load.ended */
+        bool read;           /* the workload's table */
+    } url;
 };
 
 /* ---- engine.c ---- */
@@ -175,6 +182,13 @@ void samples_begin(struct engine *engine);
 void samples_connected(struct engine *engine, const struct topology_node *node);
 void samples_end(struct engine *engine);
 void samples_fetch(struct engine *engine); /* once they have ended */
+
+/* ---- control/url_run.c: a run through a connection string ---- */
+/* Part of the preflight; `server` may be NULL. */
+void url_preflight(struct engine *engine, const struct postgres_preflight_reply *server);
+void url_begin(struct engine *engine); /* before the run's schema is created */
+void url_count_standbys(struct engine *engine, const struct ha_member *primary);
+void url_end(struct engine *engine); /* drops the schema, which is all that could be left */
 
 /* ---- engine_residue.c ---- */
 MUST_CHECK enum status residue_before(struct engine *engine, struct error *err);

@@ -137,7 +137,7 @@ static void look_at_archive(struct looking *looking)
     const struct engine *engine = looking->engine;
     const struct check *check = check_needing(engine->scenario->checks, CHECK_NEEDS_ARCHIVE);
 
-    if (check == NULL || engine->topology->archive.tool != NULL)
+    if (check == NULL || engine->topology->archive.tool != NULL || engine->topology->url != NULL)
         return;
     looking->refusals_lack++;
     preflight_refuse(looking->engine, "no-archive", NULL, "Add an archive section to the topology.",
@@ -402,6 +402,9 @@ enum status preflight_run(struct engine *engine, struct error *err)
     facts_ask_servers(looking.facts);
     look_at_replication(&looking);
     apply_rules(&looking, FACT_SERVER);
+    if (engine->topology->url != NULL)
+        url_preflight(engine, REPLY_OF(engine->arena, postgres_preflight,
+                                       looking.facts->nodes[0].facts[FACT_SERVER].json));
     look_at_rebuild(&looking);
     engine->data_mib = rebuild_largest_mib(looking.facts);
     if (engine->refusals == 0)

@@ -30,7 +30,8 @@ static bool is_relative(const struct step_run *run)
 
     if (other == NULL)
         return false;
-    bool open_ended = other->step->until_failover || other->step->kind == STEP_SWITCHOVER;
+    bool open_ended = other->step->until_failover || other->step->kind == STEP_SWITCHOVER ||
+                      other->step->kind == STEP_ACTION;
     return (open_ended && run->step->timing != STEP_AT_STEP) || is_relative(other);
 }
 
@@ -55,7 +56,8 @@ static void schedule(const struct step_run *run, const char *node, const json_t 
     static const char *const actions[] = {[STEP_FAULT] = "inject",
                                           [STEP_POWER] = "power",
                                           [STEP_PAUSE] = "pause",
-                                          [STEP_SWITCHOVER] = "switchover"};
+                                          [STEP_SWITCHOVER] = "switchover",
+                                          [STEP_ACTION] = "action"};
     const struct step *step = run->step;
     struct journal *journal = run->engine->journal;
     OWNED_JSON json_t *none = json_object();
@@ -158,7 +160,7 @@ static void journal_begin(struct step_run *run, const struct target_nodes *nodes
         json_pack("{s:s, s:s, s:I, s:o, s:o}", "step", run->step->name, "fault",
                   outlook_action(run->step), "offset_ms", (json_int_t) offset_ms(run), "targets",
                   targets, "params", params != NULL ? json_deep_copy(params) : json_object());
-    if (run->step->kind == STEP_FAULT && nodes != NULL)
+    if (run->step->kind == STEP_FAULT && nodes != NULL && run->engine->topology->url == NULL)
         json_object_set_new(event, "blast_radius", blast_radius_json(run, nodes, params, state));
     if (is_relative(run))
         json_object_set_new(event, "relative", json_true());
@@ -291,8 +293,21 @@ static void switch_over(struct step_run *run, const struct target_nodes *nodes,
         return;
     }
     announce(run, nodes, params, state);
-    if (switchover_start(run, to != NULL ? topology_node(run->engine->topology, to) : NULL, state,
-                         &error) != STATUS_OK)
+    const struct topology_node *node = to != NULL ? topology_node(run->engine->topology, to) : NULL;
+    if ((run->step->action != NULL ? action_start(run, to, state, &error)
+                                   : switchover_start(run, node, state, &error)) != STATUS_OK)
+        fail_step(run, &error);
+}
+
+/* It needs no primary: the command may be what promotes one. */
+static void act(struct step_run *run, const struct ha_state *state)
+{
+    struct error error = {0};
+
+    run->writer = load_writer(run->engine, state);
+    journal_begin(run, NULL, NULL, NULL);
+    schedule(run, "-", NULL);
+    if (action_start(run, NULL, state, &error) != STATUS_OK)
         fail_step(run, &error);
 }
 
@@ -421,8 +436,12 @@ static void on_survey(void *argument, const struct ha_state *state)
     /* after a fault, a member that does not answer may be its effect and must not delay the step */
     if (engine->injections == NULL && ha_awaits_answer(state) && look_again(run, state))
         return;
-    if (target_resolve(engine->arena, &run->step->target, &scope, &nodes, &error) != STATUS_OK ||
-        outlook_params(engine->arena, run->step, &scope, &nodes, &params, &error) != STATUS_OK) {
+    if (run->step->kind == STEP_ACTION) {
+        act(run, state);
+    } else if (target_resolve(engine->arena, &run->step->target, &scope, &nodes, &error) !=
+                   STATUS_OK ||
+               outlook_params(engine->arena, run->step, &scope, &nodes, &params, &error) !=
+                   STATUS_OK) {
         if (!look_again(run, state))
             fail_step(run, &error);
     } else if (awaits_boot(run, &nodes)) {
@@ -477,6 +496,8 @@ void step_begin(void *argument)
                              on_pause_over, run);
     } else if (lack != NULL) {
         skip_whole(run, lack);
+    } else if (engine->topology->url != NULL) { /* its one node has no roles that could change */
+        on_survey(run, engine->at_start);
     } else {
         release_earlier_units(run);
         survey_start(engine->cluster, engine->topology, SURVEY_MS, on_survey, run);

@@ -61,6 +61,14 @@ MUST_CHECK enum status switchover_start(struct step_run *run, const struct topol
 /* Blocking, at the end: a switchover that is under way is waited for. */
 void switchovers_end(struct engine *engine);
 
+/* ---- control/action.c ---- */
+
+/* `to` is the candidate of a switchover, or NULL. The step ends with the command. */
+MUST_CHECK enum status action_start(struct step_run *run, const char *to,
+                                    const struct ha_state *state, struct error *err);
+/* Blocks: ends the commands that still run, and runs the undo commands, newest first. */
+void actions_undo(struct engine *engine);
+
 /* ---- step_fault.c ---- */
 
 #define EACH_INJECTION(each, engine)                                                               \

@@ -132,7 +132,7 @@ const char *briefing_text(const struct briefing *briefing)
                       briefing->seed, &text);
     write_timing(briefing, &text);
     write_pauses(briefing, &text);
-    if (step->kind == STEP_FAULT || step->kind == STEP_SWITCHOVER)
+    if (step->kind != STEP_PAUSE && step->kind != STEP_POWER)
         write_entry(&text, "detect",
                     "type note TEXT when the team notices it: the first note after the fault, and "
                     "before the next go, gives the time to detect");

@@ -93,6 +93,11 @@ static enum event_level write_method(const struct event *event, struct buffer *l
                     thousands(AS(ha_prediction)->max_ms));
     case EVENT_fault_injected:
         return write_effect(event, AS(fault_injected)->fault, &AS(fault_injected)->effect, line);
+    case EVENT_action:
+        return LINE(AS(action)->effect.state == STATE_ACTIVE ? EVENT_MILESTONE : EVENT_PROBLEM,
+                    "%s: %s", AS(action)->fault, AS(action)->effect.text);
+    case EVENT_action_undone:
+        return LINE(AS(action_undone)->ok ? EVENT_MILESTONE : EVENT_PROBLEM, "%s", event->text);
     case EVENT_switchover:
         return write_effect(event, AS(switchover)->fault, &AS(switchover)->effect, line);
     case EVENT_fault_observed:
@@ -125,6 +130,7 @@ enum event_level event_line(const struct event *event, struct buffer *line)
     case EVENT_recovery_timeout:
     case EVENT_stop_condition:
     case EVENT_node_halted:
+    case EVENT_warning:
     case EVENT_note:
         return LINE(EVENT_PROBLEM, "%s", text);
     case EVENT_phase:

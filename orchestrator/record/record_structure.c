@@ -40,7 +40,7 @@ static void check_step(struct record *record, const struct run_step *step)
     bool resolved = step->expect.writes != WRITES_AUTO;
 
     if ((step->fault != NULL) + (step->power != NULL) + (step->switchover.json != NULL) +
-            step->pause.known !=
+            (step->action != NULL) + step->pause.known !=
         1) {
         record_defect(record, "journal.ndjson line 1, run.start: step %s has no action, or several",
                       step->name);
@@ -56,7 +56,9 @@ static void check_step(struct record *record, const struct run_step *step)
         record_defect(record, "journal.ndjson does not say what step %s expected of writes",
                       step->name);
     record->faults_unknown |= !resolved;
-    if (step->switchover.json != NULL)
+    if (step->action != NULL)
+        record->faults_unknown |= !require(record, EVENT_action, "step", step->name);
+    else if (step->switchover.json != NULL && !has(record, EVENT_action, "step", step->name))
         record->faults_unknown |= !require(record, EVENT_switchover, "step", step->name);
     else if (step->fault != NULL && !has(record, EVENT_fault_injected, "step", step->name) &&
              !has(record, EVENT_fault_failed, "step", step->name))
@@ -68,6 +70,9 @@ static void check_faults(struct record *record)
     RECORD_EACH (record, fault_inject, sent)
         if (!has(record, EVENT_fault_failed, "uid", sent->uid))
             record->faults_unknown |= !require(record, EVENT_fault_injected, "uid", sent->uid);
+    RECORD_EACH (record, action, action)
+        if (action->holds)
+            require(record, EVENT_action_undone, "uid", action->uid);
     RECORD_EACH (record, fault_injected, fault) {
         require(record, EVENT_fault_inject, "uid", fault->uid);
         require(record, EVENT_fault_heartbeats, "uid", fault->uid);

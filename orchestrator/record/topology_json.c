@@ -27,9 +27,13 @@ static json_t *endpoint_json(const struct topology *topology)
     for (size_t i = 0; i < topology->endpoint.count; i++)
         json_array_append_new(hosts, json_string(topology->endpoint.hosts[i]->name));
     json_t *json = json_pack("{s:o, s:b}", "hosts", hosts, "managed", topology->endpoint.managed);
-    if (topology->endpoint.address != NULL) {
-        json_object_set_new(json, "address", json_string(topology->endpoint.address));
-        json_object_set_new(json, "port", json_integer(topology->endpoint.port));
+    struct pg_host host = {.host = topology->endpoint.address,
+                           .port = (int) topology->endpoint.port};
+    if (topology->url != NULL && topology->url->url.count == 1)
+        host = topology->url->url.items[0];
+    if (host.host != NULL) {
+        json_object_set_new(json, "address", json_string(host.host));
+        json_object_set_new(json, "port", json_integer(host.port));
     }
     return json;
 }
@@ -43,15 +47,22 @@ static json_t *ha_json(const struct topology *topology, const struct ha_driver *
                      ha_may(driver, HA_REPOINT), "uses_dcs", driver->uses_dcs);
 }
 
+static json_t *connection_json(const struct topology_url *url)
+{
+    return url == NULL ? NULL
+                       : json_pack("{s:s, s:o}", "server", url->url.text, "members",
+                                   topology_member_labels(url));
+}
+
 json_t *topology_json(const struct topology *topology, const struct ha_driver *driver)
 {
     OWNED_MEMORY char *path = realpath(topology->file, NULL);
 
-    return json_pack("{s:s, s:s, s:s, s:{s:I}, s:{s:s, s:I}, s:o, s:o, s:o}", "name",
-                     topology->name, "kind", topology->kind, "file",
-                     path != NULL ? path : topology->file, "database", "version",
-                     (json_int_t) topology->database.version, "promise", "durability",
-                     topology->promise.durability, "failover_ms",
-                     (json_int_t) topology->promise.failover_ms, "ha", ha_json(topology, driver),
-                     "endpoint", endpoint_json(topology), "nodes", nodes_json(topology));
+    return json_pack(
+        "{s:s, s:s, s:s, s:{s:I}, s:{s:s, s:I}, s:o, s:o, s:o, s:o*}", "name", topology->name,
+        "kind", topology->kind, "file", path != NULL ? path : topology->file, "database", "version",
+        (json_int_t) topology->database.version, "promise", "durability",
+        topology->promise.durability, "failover_ms", (json_int_t) topology->promise.failover_ms,
+        "ha", ha_json(topology, driver), "endpoint", endpoint_json(topology), "nodes",
+        nodes_json(topology), "connection", connection_json(topology->url));
 }

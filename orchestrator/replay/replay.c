@@ -306,6 +306,8 @@ static json_t *action_file(const struct replay *replay, const struct run_step *s
 
     if (step->pause.known)
         return json_pack("{s:o}", "pause", scenario_duration(step->pause.value));
+    if (step->action != NULL)
+        return json_pack("{s:s}", "action", step->action);
     if (step->switchover.json != NULL)
         return json_pack("{s:{s:o*}}", "switchover", "to",
                          to.json != NULL ? names_now(replay, to) : NULL);

@@ -27,6 +27,11 @@ static bool is_shown(const struct result *result, const struct result_check *slo
            (result->verdict != RUN_ABORTED && result->verdict != RUN_NOT_RECOVERED);
 }
 
+static bool is_by_url(const struct result *result)
+{
+    return result->run->topology.connection != NULL;
+}
+
 static void put_names(const struct text *text, enum verdict verdict, size_t skip)
 {
     const char *names = NULL;
@@ -41,7 +46,10 @@ static void put_names(const struct text *text, enum verdict verdict, size_t skip
                                   : arena_printf(text->arena, "%s, %s", names, slot->check->name);
     }
     if (names != NULL)
-        text_entry(text, verdict_name(verdict), "%s", names);
+        text_entry(text,
+                   verdict == VERDICT_SKIPPED && is_by_url(text->result) ? "not evaluated"
+                                                                         : verdict_name(verdict),
+                   "%s", names);
 }
 
 /* The first `most` checks with a verdict get an entry each; the others share one. */
@@ -72,7 +80,8 @@ static void put_body(const struct text *text, const struct brevity *brevity)
     put_checks(*text, VERDICT_FAIL, brevity->items);
     put_checks(*text, VERDICT_INCONCLUSIVE, brevity->items);
     put_checks(*text, VERDICT_PASS, brevity->passes ? result->checks.count : 0);
-    put_checks(*text, VERDICT_SKIPPED, brevity->passes ? result->checks.count : 0);
+    put_checks(*text, VERDICT_SKIPPED,
+               brevity->passes && !is_by_url(result) ? result->checks.count : 0);
     text_leftovers(text, brevity->items);
     text_list(text, "warning", result->warnings, brevity->items);
     if (result->advice != NULL)
@@ -103,7 +112,8 @@ static void render(const struct result *result, bool color, struct buffer *out)
         if (result->verdict != RUN_REFUSED)
             put_body(&text, &brevities[i]);
         buffer_printf(&summary, "\nfull report: %s/%s\n", result->folder, report_html.file);
-        if (count_lines(buffer_text(&summary)) <= SCREEN_LINES)
+        /* the few checks of such a run say what they could not exclude */
+        if (count_lines(buffer_text(&summary)) <= SCREEN_LINES || is_by_url(result))
             break;
     }
     buffer_puts(out, buffer_text(&summary));

@@ -4,8 +4,11 @@
 #include <ctype.h>
 #include <inttypes.h>
 #include <math.h>
+#include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
+#include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
 #include "lib/base/utf8.h"
@@ -141,6 +144,8 @@ void text_identity(const struct text *text)
     const struct event_run_start *run = text->result->run;
 
     text_entry(text, "scenario", "%s", run->scenario.title);
+    if (run->topology.connection != NULL)
+        text_entry(text, "server", "%s", run->topology.connection->server);
     text_entry(text, "run", "%s, seed %" PRId64 ", exit code %d", run->run, run->seed,
                text->result->exit_code);
     if (text->result->recorded_verdict != NULL)
@@ -225,6 +230,24 @@ void text_faults(const struct text *text, size_t most)
     text_list(text, "fault", (struct texts){count, lines}, most);
 }
 
+/* With the time of day, since somebody else may have caused them. */
+static void put_each_outage(const struct text *text, const struct availability *writes)
+{
+    struct tm start = {0};
+    const char *fraction = strptime(text->result->run->wall, "%FT%T", &start);
+    double start_s = fraction != NULL ? (double) timegm(&start) + strtod(fraction, NULL) : 0;
+    char wall[WALL_TEXT_SIZE];
+
+    EACH (span, writes->outages) {
+        double at_s = result_ms(text->result, span->begin_ns).value / 1000;
+
+        clock_wall_text((int64_t) ((start_s + at_s) * NS_PER_SECOND), wall);
+        text_entry(text, "outage", "writes unavailable for %s%s \u00b1 %s at %.1f s (%.8s UTC)",
+                   span->open ? "at least " : "", text_seconds(text, span->end_ns - span->begin_ns),
+                   text_seconds(text, span->resolution_ns), at_s, wall + sizeof "YYYY-MM-DD");
+    }
+}
+
 static void put_outage(const struct text *text, const struct availability *writes)
 {
     const char *length = text_seconds(text, writes->outage_ns);
@@ -233,6 +256,9 @@ static void put_outage(const struct text *text, const struct availability *write
         text_entry(text, "response", "%s", writes->response);
     if (!writes->interrupted)
         text_entry(text, "outage", "none");
+    else if (text->result->run->topology.connection != NULL &&
+             (writes->outages.count > 1 || text->result->faults.count == 0))
+        put_each_outage(text, writes);
     else if (writes->open)
         text_entry(text, "outage", "writes unavailable for at least %s, until the load ended",
                    length);
@@ -241,7 +267,7 @@ static void put_outage(const struct text *text, const struct availability *write
                    text_seconds(text, writes->resolution_ns),
                    writes->of_new_connections ? "; on established connections " : "",
                    writes->of_new_connections ? text_seconds(text, writes->established_ns) : "");
-    if (writes->failover_ns.known)
+    if (writes->failover_ns.known && text->result->run->topology.connection == NULL)
         text_entry(text, "failover",
                    "%s \u00b1 %s from the fault to the first write on the new primary",
                    text_seconds(text, writes->failover_ns.value),
@@ -268,6 +294,8 @@ static void put_rpo(const struct text *text, const struct commit_figures *commit
 {
     if (!commits->verified || !commits->rpo.known)
         text_entry(text, "RPO", "not measured");
+    else if (text->result->run->topology.connection != NULL)
+        text_entry(text, "RPO", "%s", text_seconds(text, commits->rpo.ns));
     else
         text_entry(text, "RPO",
                    "%s: %" PRId64 " acknowledged commits lost, at least %" PRId64 " bytes of WAL",
@@ -318,7 +346,7 @@ void text_leftovers(const struct text *text, size_t most)
     }
     if (count > most)
         text_entry(text, "", "and %zu more", count - most);
-    if (count > 0)
+    if (count > 0 && text->result->run->topology.connection == NULL)
         put_command(text, arena_printf(text->arena, "afterwards run `ordeal recover -t %s`",
                                        quote_shell(text->arena, text->result->run->topology.file)));
 }

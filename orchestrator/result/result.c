@@ -48,8 +48,12 @@ static void check_names(struct record *record)
 static bool is_asked_for(const struct check *check, const struct analysis *analysis)
 {
     const struct run_scenario *scenario = analysis->record->scenario;
+    const struct run_topology *topology = analysis->record->topology;
 
-    return (values_count(scenario->checks) == 0 && !check->by_name) ||
+    if (topology->connection != NULL && check->needs_agents)
+        return values_has(scenario->checks, check->name);
+    return (topology->connection != NULL && check->guards_data) ||
+           (values_count(scenario->checks) == 0 && !check->by_name) ||
            values_has(scenario->checks, check->name) ||
            (check->judges_expectations && scenario_has_expectations(analysis->record)) ||
            (check->judges_faults && analysis->faults.count > 0) ||
@@ -89,6 +93,9 @@ static void evaluate_check(struct result *result, struct result_check *slot)
     if (record->plan_unknown)
         check_conclude(found, VERDICT_INCONCLUSIVE,
                        "not evaluated: the recorded scenario or topology is damaged");
+    else if (check->needs_agents && record->topology->connection != NULL)
+        check_conclude(found, record->start->strict ? VERDICT_INCONCLUSIVE : VERDICT_SKIPPED,
+                       "not evaluated: it needs agents on the database hosts");
     else if (check_evaluate(check, result->analysis,
                             values_in(record->scenario->checks, check->name), found,
                             &problem) != STATUS_OK)

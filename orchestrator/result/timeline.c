@@ -6,7 +6,7 @@
 
 static const char *member_text(struct arena *arena, const struct event_member *member)
 {
-    if (member->role == MEMBER_DOWN || member->role == MEMBER_UNKNOWN)
+    if (member->role == MEMBER_DOWN || member->role == MEMBER_UNKNOWN || member->timeline == 0)
         return member_role_words[member->role];
     return arena_printf(arena, "%s on timeline %" PRId64 "%s%s", member_role_words[member->role],
                         member->timeline, member->streaming ? ", streaming" : "",
@@ -40,6 +40,8 @@ static const char *text_of(struct arena *arena, const struct event *event)
         return ((const struct event_fault_undone *) any)->fault;
     case EVENT_fault_failed:
         return ((const struct event_fault_failed *) any)->error.message;
+    case EVENT_action:
+        return ((const struct event_action *) any)->effect.text;
     case EVENT_switchover:
         return ((const struct event_switchover *) any)->effect.text;
     case EVENT_member:

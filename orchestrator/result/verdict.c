@@ -31,6 +31,9 @@ const char *run_verdict_name(enum run_verdict verdict)
 
 static void find_leftovers(const struct result *result, struct reasons *dirty)
 {
+    RECORD_EACH (result->analysis->record, action_undone, undo)
+        if (!undo->ok)
+            reasons_add(dirty, "%s", undo->text);
     EACH (node, result->nodes) {
         if (!node->audited || node->clean)
             continue;
@@ -112,7 +115,9 @@ static void check_effect(const struct injected *fault, struct reasons *reasons)
 
     if (fault->effective)
         return;
-    if (fault->switchover)
+    if (fault->action)
+        reasons_add(reasons, "%s failed: %s", fault->fault, fault->effect->text);
+    else if (fault->switchover)
         reasons_add(reasons, "the switchover from %s %s: %s", fault->node,
                     fault->effect->state == STATE_ABSENT ? "was refused" : "was not confirmed",
                     fault->effect->text);
@@ -191,7 +196,7 @@ static void explain_no_fault(const struct record *record, struct reasons *reason
     bool planned = false;
 
     EACH (step, record->scenario->method)
-        planned |= step->fault != NULL;
+        planned |= step->fault != NULL || step->action != NULL;
     if (planned && skipped != NULL)
         reasons_add(reasons, "no fault was injected: step %s was skipped, %s", skipped->step,
                     skipped->reason);
@@ -283,6 +288,8 @@ static enum run_verdict of_checks(struct result *result)
 {
     add_defects(result);
     check_conduct(result);
+    if (result->analysis->history.by_server && !result->figures.commits.verified)
+        return RUN_INCONCLUSIVE;
     if (first_with(result, VERDICT_FAIL) != NULL)
         return RUN_FAIL;
     if (first_with(result, VERDICT_INCONCLUSIVE) != NULL)
@@ -335,14 +342,18 @@ static const struct result_check *deciding_check(const struct result *result)
 static const char *main_reason(const struct result *result)
 {
     const struct result_check *check = result->deciding;
-    size_t passed = 0;
+    size_t passed = 0, skipped = 0;
 
     if (check != NULL)
         return arena_printf(result->arena, "%s: %s", check->check->name, check->result.text);
     if (result->reasons.count > 0)
         return result->reasons.texts[0];
-    EACH (slot, result->checks)
+    EACH (slot, result->checks) {
         passed += slot->counts && slot->result.verdict == VERDICT_PASS;
+        skipped += slot->counts && slot->result.verdict == VERDICT_SKIPPED;
+    }
+    if (skipped > 0 && result->analysis->history.by_server)
+        return arena_printf(result->arena, "%zu checks passed, %zu not evaluated", passed, skipped);
     return passed == 1 ? "its check passed"
                        : arena_printf(result->arena, "all %zu checks passed", passed);
 }

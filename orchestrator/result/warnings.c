@@ -66,6 +66,8 @@ static void add_user_load(struct result *result, const struct user_load *load)
 
 void result_find_warnings(struct result *result)
 {
+    RECORD_EACH (result->analysis->record, warning, warning)
+        texts_add(result->arena, &result->warnings, "%s", warning->text);
     add_preflight(result, result->analysis->record);
     add_failovers(result, result->analysis->record);
     RECORD_EACH (result->analysis->record, load_reduced, reduced)

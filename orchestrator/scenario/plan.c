@@ -315,6 +315,11 @@ static void write_action(struct writing *writing, const struct step *step,
         buffer_puts(writing->text, "  power    on, ");
         write_target(writing, step, nodes);
         buffer_puts(writing->text, "\n");
+    } else if (step->action != NULL) {
+        const struct topology_action *action = topology_action(writing->topology, step->action);
+
+        buffer_printf(writing->text, "  action   %s, on this host, %s an undo command\n",
+                      step->action, action != NULL && action->undo != NULL ? "with" : "without");
     } else if (step->kind == STEP_SWITCHOVER) {
         write_switchover(writing, step, nodes);
     } else {
@@ -371,9 +376,10 @@ static void write_step(struct writing *writing, size_t index)
     if (step->or_at != NULL)
         buffer_printf(writing->text, "  or at    the %s, if that comes first\n", step->or_at);
     write_action(writing, step, &writing->targets[index]);
-    if (step->kind == STEP_FAULT && writing->params[index] != NULL)
+    if (step->kind == STEP_FAULT && writing->params[index] != NULL &&
+        writing->topology->url == NULL)
         write_blast_radius(writing, writing->spans[index].start_ms);
-    if (step->kind == STEP_FAULT || step->kind == STEP_SWITCHOVER)
+    if (step->kind != STEP_PAUSE && step->kind != STEP_POWER)
         buffer_printf(writing->text, "  expect   failover %s, writes %s\n",
                       expect_failover_words[step->expect.failover],
                       expect_writes_words[step->expect.writes]);

@@ -20,7 +20,7 @@
 #include "orchestrator/scenario/target.h"
 #include "topologies/topology.h"
 
-enum step_kind { STEP_FAULT, STEP_POWER, STEP_PAUSE, STEP_SWITCHOVER };
+enum step_kind { STEP_FAULT, STEP_POWER, STEP_PAUSE, STEP_SWITCHOVER, STEP_ACTION };
 enum step_timing {
     STEP_IN_TURN,  /* after the step before has ended; the first at once */
     STEP_AT_START, /* offset from the start of the method */
@@ -39,6 +39,8 @@ struct step {
     const char *name;
     enum step_kind kind;
     const struct fault *fault;
+    const char *action; /* its name; the topology has the command */
+    const char *lack;   /* why scenario_resolve() found that it cannot run, or NULL */
     const struct yaml_node *at;
     struct target target;
     json_t *params;                   /* without those that name nodes */
@@ -82,7 +84,10 @@ struct scenario {
     struct probe_use *steady, *stops;
     struct prometheus_query *queries; /* the stop conditions that are no probes */
     struct step *steps;
-    json_t *checks; /* name -> parameters, complete */
+    /* Through a connection string: */
+    int64_t connections; /* the most that it uses */
+    const char *reduced; /* what was lowered for that, or NULL */
+    json_t *checks;      /* name -> parameters, complete */
 };
 
 struct profile {
@@ -116,6 +121,11 @@ void scenario_read(struct arena *arena, const char *path, const struct yaml_node
 struct scenario *scenario_resolve(struct arena *arena, const struct scenario *written,
                                   const struct topology *topology,
                                   const struct ha_settings *settings);
+/* The part of scenario_resolve() for a connection string. */
+void scenario_fit_url(struct arena *arena, const struct topology *topology,
+                      struct scenario *scenario);
+/* Of the workload and the probes together; 0: as many as the server takes. */
+double scenario_writes_per_second(const struct scenario *scenario, const struct topology_url *url);
 /* The longest time for which the step holds its fault. */
 int64_t scenario_hold_ms(const struct step *step, const struct limits *limits);
 /* The file of that name, or else the shipped one, or else NAME.yaml or NAME.yml. */

@@ -73,6 +73,8 @@ static json_t *step_json(const struct scenario *scenario, const struct step *ste
 
     if (step->kind == STEP_FAULT)
         add_fault(json, step);
+    else if (step->kind == STEP_ACTION)
+        json_object_set_new(json, "action", json_string(step->action));
     else if (step->kind == STEP_POWER)
         json_object_set_new(json, "power", json_string("on"));
     else if (step->kind == STEP_SWITCHOVER)

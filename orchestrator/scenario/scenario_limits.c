@@ -12,6 +12,7 @@ enum {
     CYCLE_MS = 1000,     /* where the manager's settings are unknown */
     MARGIN_MS = 10000,   /* tells a late failover from none */
     RECOVERY_MS = 60000, /* beside the time that the manager takes to notice a member */
+    SERVICE_MS = 600000, /* instead, for a managed service that promises nothing */
 };
 
 static const char *const names[] = {"promise",       "failover-limit", "recovery-limit",
@@ -32,11 +33,13 @@ struct limits limits_of(const struct topology *topology, const struct ha_setting
     int64_t promise_ms = topology != NULL && topology->promise.failover_ms > 0
                              ? topology->promise.failover_ms
                              : PROMISE_MS;
+    bool patient = topology != NULL && topology->url != NULL && topology->promise.failover_ms == 0;
 
     return (struct limits){
         .promise_ms = promise_ms,
         .failover_ms = failover_ms(topology, settings, promise_ms) + MARGIN_MS,
-        .recovery_ms = RECOVERY_MS + (settings != NULL ? settings->rejoin_ms : 0) +
+        .recovery_ms = (patient ? SERVICE_MS : RECOVERY_MS) +
+                       (settings != NULL ? settings->rejoin_ms : 0) +
                        (topology != NULL ? topology->ha.rebuild_ms : 0),
         .boot_ms = topology != NULL ? topology->boot_ms : TOPOLOGY_BOOT_MS,
         .cycle_ms = settings != NULL && settings->cycle_ms > 0 ? settings->cycle_ms : CYCLE_MS};

@@ -80,6 +80,17 @@ static void resolve_checks(struct arena *arena, const struct limits *limits,
     }
 }
 
+static void resolve_action(struct arena *arena, const struct topology *topology,
+                           const struct ha_driver *driver, struct step *step)
+{
+    if (step->kind == STEP_SWITCHOVER && driver->switchover == NULL &&
+        topology_action(topology, "switchover") != NULL)
+        step->action = "switchover";
+    if (step->action != NULL && topology_action(topology, step->action) == NULL)
+        step->lack =
+            arena_printf(arena, "it needs a command, as in --action '%s=COMMAND'", step->action);
+}
+
 struct scenario *scenario_resolve(struct arena *arena, const struct scenario *written,
                                   const struct topology *topology,
                                   const struct ha_settings *settings)
@@ -94,6 +105,7 @@ struct scenario *scenario_resolve(struct arena *arena, const struct scenario *wr
     for (size_t i = 0; i < scenario->step_count; i++) {
         struct step *step = &scenario->steps[i];
 
+        resolve_action(arena, topology, ha_of(topology, written->manager_must), step);
         if (step->kind == STEP_PAUSE)
             step->pause_ms = limit_ms(&limits, step->length, step->pause_ms);
         else
@@ -106,5 +118,7 @@ struct scenario *scenario_resolve(struct arena *arena, const struct scenario *wr
     }
     scenario->recovery_ms = limit_ms(&limits, scenario->recovery, scenario->recovery_ms);
     resolve_checks(arena, &limits, scenario);
+    if (topology->url != NULL)
+        scenario_fit_url(arena, topology, scenario);
     return scenario;
 }

@@ -23,7 +23,7 @@ enum { STEPS_MAX = 200, NODES_PARAMS_MAX = 4, WORDS_MAX = 200 };
 #define OFFSET_MAX_DAYS 365 /* above the longest method, whose replay has offsets for all steps */
 
 struct step_fields {
-    const char *name, *fault, *power, *at, *after, *with_step, *or_at, *only_if;
+    const char *name, *fault, *action, *power, *at, *after, *with_step, *or_at, *only_if;
     const struct yaml_node *pause, *hold, *switchover, *target, *with, *without_swap, *expect;
     bool optional;
 };
@@ -36,6 +36,7 @@ struct step_fields {
 const struct yaml_field scenario_step_fields[] = {
     FIELD("name", YAML_TEXT, name),
     FIELD("fault", YAML_TEXT, fault, .schema = scenario_schema_fault_name),
+    FIELD("action", YAML_TEXT, action),
     FIELD("power", YAML_CHOICE, power, .choices = "on"),
     FIELD("pause", YAML_NODE, pause),
     FIELD("switchover", YAML_NODE, switchover),
@@ -318,6 +319,23 @@ static void read_candidate(struct scenario_reading *reading, struct step *step,
         yaml_complain(reading->errors, node, "to: a switchover needs exactly one standby");
 }
 
+static void aim_at_primary(struct scenario_reading *reading, struct step *step)
+{
+    refuse_extra(reading, step, "target");
+    refuse_extra(reading, step, "with");
+    refuse_extra(reading, step, "for");
+    step->target = (struct target){.role = "primary", .mode = TARGET_ONE};
+}
+
+static void read_action_step(struct scenario_reading *reading, struct step *step, const char *name)
+{
+    aim_at_primary(reading, step);
+    step->action = name;
+    if (!topology_name_is_valid(name, TOPOLOGY_NAME_MAX))
+        yaml_complain(reading->errors, yaml_get(step->at, "action"),
+                      "action takes a name; its command belongs in --action or in the topology");
+}
+
 static void read_switchover_step(struct scenario_reading *reading, struct step *step,
                                  const struct yaml_node *node)
 {
@@ -325,10 +343,7 @@ static void read_switchover_step(struct scenario_reading *reading, struct step *
                                                {.type = YAML_END}};
     const struct yaml_node *to = NULL;
 
-    refuse_extra(reading, step, "target");
-    refuse_extra(reading, step, "with");
-    refuse_extra(reading, step, "for");
-    step->target = (struct target){.role = "primary", .mode = TARGET_ONE};
+    aim_at_primary(reading, step);
     if (node->kind == YAML_MAPPING)
         yaml_read(node, fields, &to, reading->errors);
     else if (!param_same_word("yes", node->text))
@@ -460,11 +475,12 @@ static void read_step(struct scenario_reading *reading, struct step *step,
                       const struct step_fields *fields)
 {
     int kinds = (fields->fault != NULL) + (fields->power != NULL) + (fields->pause != NULL) +
-                (fields->switchover != NULL);
+                (fields->switchover != NULL) + (fields->action != NULL);
 
     if (kinds != 1) {
         yaml_complain(reading->errors, step->at,
-                      "step %s needs one of fault, power, pause and switchover", step->name);
+                      "step %s needs one of fault, action, power, pause and switchover",
+                      step->name);
         return;
     }
     if (fields->fault == NULL)
@@ -476,6 +492,9 @@ static void read_step(struct scenario_reading *reading, struct step *step,
     if (fields->fault != NULL) {
         step->kind = STEP_FAULT;
         read_fault_step(reading, step, fields);
+    } else if (fields->action != NULL) {
+        step->kind = STEP_ACTION;
+        read_action_step(reading, step, fields->action);
     } else if (fields->power != NULL) {
         step->kind = STEP_POWER;
         read_power_step(reading, step, fields);

@@ -29,8 +29,10 @@ static const char *role_lack(const struct target *target, const struct topology 
 
 const char *outlook_action(const struct step *step)
 {
-    static const char *const names[] = {
-        [STEP_POWER] = "power", [STEP_PAUSE] = "pause", [STEP_SWITCHOVER] = "switchover"};
+    static const char *const names[] = {[STEP_POWER] = "power",
+                                        [STEP_PAUSE] = "pause",
+                                        [STEP_SWITCHOVER] = "switchover",
+                                        [STEP_ACTION] = "action"};
 
     return step->kind == STEP_FAULT ? step->fault->name : names[step->kind];
 }
@@ -40,8 +42,11 @@ const char *outlook_lack(const struct step *step, const struct topology *topolog
 {
     const char *lack = role_lack(&step->target, topology, false);
 
-    if (step->kind == STEP_SWITCHOVER && driver->switchover == NULL)
-        return "Ordeal cannot request a switchover from this HA manager";
+    if (step->lack != NULL)
+        return step->lack;
+    if (step->kind == STEP_SWITCHOVER && driver->switchover == NULL && step->action == NULL)
+        return "Ordeal cannot request a switchover from this HA manager without an action named "
+               "switchover";
     for (size_t i = 0; lack == NULL && i < step->node_count; i++)
         lack = role_lack(&step->nodes[i].target, topology, true);
     return lack;

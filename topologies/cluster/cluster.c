@@ -380,7 +380,9 @@ static enum status dial_inside(const struct link *link, int *ret_fd, struct erro
     enum status status = cluster_enter_network(link->cluster, err);
     if (status != STATUS_OK)
         return status;
-    status = rpc_dial(link->resolved->address, (int) link->node->agent_port, ret_fd, err);
+    int port = link->cluster->child.port;
+    status = rpc_dial(link->resolved->address, port != 0 ? port : (int) link->node->agent_port,
+                      ret_fd, err);
     enum status left = cluster_leave_network(link->cluster, err);
     if (left != STATUS_OK && status == STATUS_OK)
         close(*ret_fd);
@@ -472,8 +474,13 @@ static enum status open_all(struct cluster *cluster, struct error *err)
     struct tls_files files = {.ca = topology->control.ca,
                               .certificate = topology->control.certificate,
                               .key = topology->control.key};
-    enum status status = open_namespaces(cluster, err);
 
+    if (topology->url != NULL) {
+        TRY(child_agent_start(cluster->arena, topology->url, cluster->options.run, &cluster->child,
+                              err));
+        files = cluster->child.files;
+    }
+    enum status status = open_namespaces(cluster, err);
     if (status == STATUS_OK)
         status = tls_context(TLS_ORCHESTRATOR, &files, &cluster->tls, err);
     if (status == STATUS_OK)
@@ -491,6 +498,7 @@ static void release(struct cluster *cluster)
         rpc_free(cluster->links[i].rpc);
         tunnel_close(&cluster->links[i]);
     }
+    keeper_end(&cluster->child.keeper);
     loop_free(cluster->loop);
     SSL_CTX_free(cluster->tls);
     if (cluster->network >= 0)
@@ -518,7 +526,9 @@ enum status cluster_new(const struct topology *topology, const struct cluster_op
     enum status status = open_all(cluster, err);
     if (status != STATUS_OK) {
         release(cluster);
-        return error_context(err, "connecting to topology %s", topology->name);
+        return topology->url != NULL
+                   ? status
+                   : error_context(err, "connecting to topology %s", topology->name);
     }
     *ret_cluster = cluster;
     return STATUS_OK;

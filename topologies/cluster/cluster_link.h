@@ -13,6 +13,7 @@
 #include "lib/base/arena.h"
 #include "lib/base/clock.h"
 #include "lib/rpc/rpc.h"
+#include "topologies/cluster/child_agent.h"
 #include "topologies/cluster/cluster.h"
 
 enum { TUNNEL_LOGIN_MS = 20000 };
@@ -75,6 +76,7 @@ struct cluster {
     struct cluster_options options;
     struct loop *loop;
     SSL_CTX *tls;
+    struct child_agent child; /* of a topology with a connection string */
     struct ssh_client *ssh;   /* NULL until a link has a tunnel */
     struct error no_ssh;      /* why there is none; STATUS_OK: it was not needed, or is there */
     int own_network, network; /* namespaces: ours and the topology's, or -1 */

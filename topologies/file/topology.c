@@ -18,7 +18,7 @@ struct sections {
     const char *schema, *name, *kind;
     int64_t boot_ms;
     const struct yaml_node *promise, *ha, *control, *database, *endpoint, *power, *archive, *logs,
-        *ssh, *nodes;
+        *ssh, *nodes, *connection, *actions;
 };
 
 #define SECTION(key, kind, ...)                                                                    \
@@ -149,7 +149,8 @@ static const char *folder_of(struct arena *arena, const char *path)
 
 static void read_promise(struct loading *loading, const struct yaml_node *section)
 {
-    loading->topology->promise.durability = "quorum";
+    if (loading->topology->promise.durability == NULL)
+        loading->topology->promise.durability = "quorum";
     if (section != NULL)
         yaml_read(section, promise_fields, loading->topology, loading->errors);
 }
@@ -397,14 +398,16 @@ const struct yaml_field topology_file_fields[] = {
      .maximum = 120 * MINUTE_MS},
     SECTION(promise, YAML_NODE, .fields = promise_fields),
     SECTION(ha, YAML_NODE, .fields = topology_ha_fields),
-    SECTION(control, YAML_NODE, .fields = control_fields, .required = true),
+    SECTION(control, YAML_NODE, .fields = control_fields),
     SECTION(ssh, YAML_NODE, .fields = ssh_fields),
     SECTION(database, YAML_NODE, .fields = database_fields),
     SECTION(endpoint, YAML_NODE, .fields = topology_endpoint_fields),
     SECTION(power, YAML_NODE, .fields = power_fields),
     SECTION(archive, YAML_NODE, .fields = archive_fields),
     SECTION(logs, YAML_NODE, .fields = log_fields),
-    SECTION(nodes, YAML_NODE, .fields = topology_node_fields, .list = true, .required = true),
+    SECTION(nodes, YAML_NODE, .fields = topology_node_fields, .list = true),
+    SECTION(connection, YAML_NODE, .fields = topology_connection_fields),
+    SECTION(actions, YAML_NODE, .fields = topology_action_fields, .list = true),
     {.type = YAML_END},
 };
 
@@ -415,11 +418,18 @@ static void read_root(struct loading *loading, const struct yaml_node *root)
     yaml_read(root, topology_file_fields, &sections, loading->errors);
     if (root->kind != YAML_MAPPING)
         return;
+    if (sections.connection != NULL)
+        topology_read_connection(loading, root);
+    topology_read_actions(loading, sections.actions);
     topology_want_name(loading, yaml_get(root, "name"), sections.name, "topology name");
     loading->topology->name = sections.name;
     loading->topology->kind = sections.kind;
     loading->topology->boot_ms = sections.boot_ms != 0 ? sections.boot_ms : TOPOLOGY_BOOT_MS;
     read_promise(loading, sections.promise);
+    if (sections.connection != NULL)
+        return;
+    yaml_require(root, "control", loading->errors);
+    yaml_require(root, "nodes", loading->errors);
     topology_read_ha(loading, sections.ha);
     read_control(loading, sections.control);
     if (sections.ssh != NULL)

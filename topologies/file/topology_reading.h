@@ -23,7 +23,7 @@ struct loading {
     }
 
 extern const struct yaml_field topology_ha_fields[], topology_endpoint_fields[],
-    topology_node_fields[];
+    topology_node_fields[], topology_connection_fields[], topology_action_fields[];
 
 /* Each of these complains when its value is given (not NULL) and malformed. */
 void topology_want_name(struct loading *loading, const struct yaml_node *at, const char *name,
@@ -34,6 +34,9 @@ void topology_want_address(struct loading *loading, const struct yaml_node *at,
 void topology_want_placeholders(struct loading *loading, const struct yaml_node *section,
                                 const char *key, const char *const *argv);
 
+/* Of a file with the section `connection`, before its promise. */
+void topology_read_connection(struct loading *loading, const struct yaml_node *root);
+void topology_read_actions(struct loading *loading, const struct yaml_node *list);
 void topology_read_ha(struct loading *loading, const struct yaml_node *section);
 /* After all sections were read. */
 void topology_check_ha(struct loading *loading, const struct yaml_node *root);

@@ -133,14 +133,25 @@ static json_t *archive_json(const struct topology *topology)
         archiver->stages_tablespaces, "ignores_pgoptions", archiver->ignores_pgoptions);
 }
 
+static json_t *url_json(const struct topology *topology)
+{
+    if (topology->url == NULL)
+        return NULL;
+    json_t *members = json_array();
+    EACH (member, topology->url->members)
+        json_array_append_new(members, json_string(member->name));
+    return json_pack("{s:I, s:o}", "version", (json_int_t) topology->database.version, "members",
+                     members);
+}
+
 json_t *topology_session(const struct topology *topology, const struct topology_node *node,
                          const char *run, int64_t lease_ms)
 {
-    return json_pack("{s:i, s:s, s:I, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:{s:s*, s:s*}}",
+    return json_pack("{s:i, s:s, s:I, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:{s:s*, s:s*}, s:o*}",
                      "protocol", RPC_PROTOCOL, "run", run, "lease_ms", (json_int_t) lease_ms,
                      "node", node_json(node), "peers", peers_json(topology), "database",
                      database_json(topology), "power", power_json(topology, node), "endpoint",
                      endpoint_json(topology), "archive", archive_json(topology), "ha",
                      ha_json(topology, node), "logs", "postgresql", topology->logs.postgresql,
-                     "patroni", topology->logs.patroni);
+                     "patroni", topology->logs.patroni, "url", url_json(topology));
 }

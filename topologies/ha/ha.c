@@ -15,12 +15,14 @@
 #include "topologies/ha/quorum.h"
 
 /* An agent gives a hung server two seconds and then describes it from outside. */
-enum { ASK_TIMEOUT_MS = 3000, ASK_AGAIN_MS = 200, WHY_MAXIMUM = 900 };
+enum { ASK_TIMEOUT_MS = 3000, URL_ASK_MS = 10000, ASK_AGAIN_MS = 200, WHY_MAXIMUM = 900 };
 enum { RESTORE_HANGS_MS = 3000 }; /* a segment, or that there is none, comes sooner */
 
 #define HA(driver) extern const struct ha_driver driver;
 #include "topologies/ha/ha.def"
 #undef HA
+
+extern const struct ha_driver ha_endpoint; /* no topology can name it */
 
 static const struct ha_driver *const drivers[] = {
 #define HA(driver) &driver,
@@ -41,6 +43,8 @@ const struct ha_driver *ha_of(const struct topology *topology, bool observe_only
     const struct ha_driver *driver =
         topology->ha.manager == NULL ? NULL : ha_find(topology->ha.manager);
 
+    if (topology->url != NULL)
+        return &ha_endpoint;
     return driver == NULL || (observe_only && driver->ordeal_may != 0) ? &ha_observe : driver;
 }
 
@@ -118,7 +122,7 @@ enum status ha_read_member(struct arena *arena, const json_t *reply, struct ha_m
     uint64_t standby_lsn = MAX(server->receive_lsn.value, server->replay_lsn.value);
     struct server_answer answer = {0};
 
-    if (server->accepting)
+    if (server->accepting && server->reached == NULL)
         TRY(schema_load(arena, server_answer_schema(), reply, "postgres.state", false, &answer,
                         err));
     member->reachable = true;
@@ -160,12 +164,18 @@ static void take_reply(struct arena *arena, struct cluster_request *request,
                                                        request->error.message);
 }
 
+/* A connection string may lead far away, and over several hosts. */
+static int64_t patience_ms(const struct ha *ha)
+{
+    return MAX(ha->slow_poll_ms, ha->topology->url != NULL ? URL_ASK_MS : 0);
+}
+
 /* The agent waits for its server for half of timeout_ms. */
 static json_t *state_params(const struct ha *ha)
 {
-    return ha->slow_poll_ms == 0
+    return patience_ms(ha) == 0
                ? NULL
-               : json_pack("{s:I}", "timeout_ms", 2 * (json_int_t) ha->slow_poll_ms);
+               : json_pack("{s:I}", "timeout_ms", 2 * (json_int_t) patience_ms(ha));
 }
 
 /* A connection that is known to be lost is not waited for. */
@@ -185,7 +195,7 @@ static enum status ask_all(struct ha *ha, struct arena *arena, struct ha_state *
         requests[count] = (struct cluster_request){.node = member->node->name,
                                                    .method = "postgres.state",
                                                    .params = state_params(ha),
-                                                   .timeout_ms = ASK_TIMEOUT_MS + ha->slow_poll_ms};
+                                                   .timeout_ms = ASK_TIMEOUT_MS + patience_ms(ha)};
         asked[count++] = member;
     }
     if (count > 0)
@@ -446,7 +456,8 @@ bool ha_healthy(const struct ha_state *state, struct error *why)
             if (problem != NULL)
                 miss(&missing, state->members[i].node->name, "%s", problem);
         }
-        look_at_sync_set(state, primary, &missing);
+        if (primary->server.reached == NULL)
+            look_at_sync_set(state, primary, &missing);
     }
     if (missing.length == 0 && state->manager_problem != NULL)
         miss(&missing, NULL, "%s", state->manager_problem);

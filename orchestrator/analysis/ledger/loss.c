@@ -18,6 +18,7 @@ struct examination {
     const struct history *history;
     struct loss *loss;
     struct pending *pending; /* by slot */
+    uint32_t *lost_on;       /* by slot: the last server that lost a flushed commit of the client */
     struct walk walk;
 };
 
@@ -82,6 +83,8 @@ static uint64_t *kind_of_loss(struct examination *exam, const struct pending *pe
         return &loss->unplaced;
     if (outcome->timeline == exam->history->timeline)
         return pending->level == LEDGER_OFF ? &loss->restarted : &loss->misplaced;
+    if (exam->history->by_server)
+        return &loss->tail;
     if (!history_end(exam->history, outcome->timeline, &end))
         return &loss->branch;
     if (hi <= end)
@@ -96,6 +99,13 @@ static void place_lost(struct examination *exam, const struct pending *pending, 
     note_lost(exam->walk.arena, exam->loss, pending);
     list_lost(exam->walk.arena, exam->loss, pending);
     ++*kind_of_loss(exam, pending, hi);
+}
+
+/* Without WAL positions, only the order of a client's commits shows a hole. */
+static bool follows_a_loss(const struct examination *exam, const struct ledger_record *outcome)
+{
+    return exam->history->by_server && outcome->timeline != 0 &&
+           exam->lost_on[walk_slot(&exam->walk, outcome->client)] == outcome->timeline;
 }
 
 /* `hi`: the commit record ends at or before it; UINT64_MAX when nothing is known. */
@@ -113,10 +123,12 @@ static void settle(struct examination *exam, struct pending *pending, uint64_t h
         *state |= TOKEN_BEFORE_FORK;
     if ((*state & TOKEN_PRESENT) != 0) {
         bool committed = outcome->class <= LEDGER_IN_DOUBT;
-        if (ancestor && committed && outcome->lsn > end)
+        if (committed && (ancestor ? outcome->lsn > end : follows_a_loss(exam, outcome)))
             exam->loss->present_after++;
     } else if ((*state & TOKEN_ODD) == 0 && outcome->class == LEDGER_ACKED) {
         place_lost(exam, pending, hi);
+        if (exam->history->by_server && pending->level != LEDGER_OFF)
+            exam->lost_on[walk_slot(&exam->walk, outcome->client)] = outcome->timeline;
     }
 }
 
@@ -227,6 +239,7 @@ void loss_examine(struct tokens *tokens, const struct history *history, struct l
 
     *ret_loss = (struct loss){0};
     exam.pending = arena_array(arena, tokens->walk.client_count + 1, sizeof *exam.pending);
+    exam.lost_on = arena_array(arena, tokens->walk.client_count + 1, sizeof *exam.lost_on);
     walk_begin(&exam.walk, tokens->walk.record, arena); /* the same files give the same slots */
     while (walk_next(&exam.walk)) {
         if (exam.walk.slot == SIZE_MAX)

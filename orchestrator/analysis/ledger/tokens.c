@@ -24,8 +24,13 @@ bool tokens_promises_standby(enum promise promise)
     return promise == PROMISE_QUORUM || promise == PROMISE_NO_LOSS;
 }
 
-enum ledger_level tokens_promised_level(enum promise promise)
+enum ledger_level tokens_promised_level(const struct record *record)
 {
+    enum promise promise = record->topology->promise.durability;
+
+    /* a service may keep this promise with any settings, by replicating its disks */
+    if (promise == PROMISE_NO_LOSS && record->topology->connection != NULL)
+        return LEDGER_OFF;
     if (tokens_promises_standby(promise))
         return LEDGER_ON;
     if (promise == PROMISE_LOCAL)
@@ -244,7 +249,7 @@ struct tokens *tokens_of(struct analysis *analysis)
 {
     const struct record *record = analysis->record;
     struct arena *arena = analysis->arena;
-    enum ledger_level promised = tokens_promised_level(record->topology->promise.durability);
+    enum ledger_level promised = tokens_promised_level(record);
 
     if (analysis->ledger != NULL)
         return &analysis->ledger->tokens;

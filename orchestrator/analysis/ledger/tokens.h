@@ -81,7 +81,7 @@ struct tokens {
 void commit_span_add(struct commit_span *span, int64_t done_ns);
 /* Must an acknowledged commit survive the loss of the primary (`quorum`, `no-loss`)? */
 bool tokens_promises_standby(enum promise promise);
-enum ledger_level tokens_promised_level(enum promise promise);
+enum ledger_level tokens_promised_level(const struct record *record);
 /* All ledgers, merged on first use. Never fails: records that do not fit together are counted. */
 struct tokens *tokens_of(struct analysis *analysis);
 /* Reasons why the ledgers may hide something: files, ends, gaps between a client's tokens. */

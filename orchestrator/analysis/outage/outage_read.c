@@ -73,7 +73,8 @@ static void add_ack(const struct reading *reading, struct client_state *client,
         .client = workload ? workload_index(outage, client) : 0,
         .node = (uint8_t) walk->node,
         .workload = workload,
-        .serves = !reading->history->known || timeline_of(walk) == reading->history->timeline,
+        .serves = !reading->history->known || reading->history->by_server ||
+                  timeline_of(walk) == reading->history->timeline,
         .new_connection = walk->client->role == LEDGER_ENDPOINT_NEW,
     };
     client->open = ack->serves || at->lsn == 0 ? NULL : ack;
@@ -347,7 +348,7 @@ static void summarize_acks(struct outage *outage, const struct history *history)
         series_add(&latencies, ack->done_ns - ack->begun_ns);
         if (ack->done_ns - ack->scheduled_ns > outage->slowest_ns)
             outage->slowest_ns = ack->done_ns - ack->scheduled_ns;
-        if (!history->known && ack->timeline != outage->acks[0].timeline)
+        if (!history->known && !history->by_server && ack->timeline != outage->acks[0].timeline)
             outage->branches_unknown = true;
         if (ack->workload)
             note_workload_ack(outage, ack);

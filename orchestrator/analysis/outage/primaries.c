@@ -59,12 +59,40 @@ static void add_client_writes(struct claims *claims, const struct outage *outage
         add_period(claims, periods[i]);
 }
 
+static void add_servers(struct claims *claims, const struct analysis *analysis,
+                        const struct outage *outage)
+{
+    const struct event_load_end *end = RECORD_LAST(analysis->record, load_end);
+    size_t count = end != NULL ? end->servers.count : 0;
+    struct write_period *periods = arena_array(claims->arena, count + 1, sizeof *periods);
+
+    for (size_t i = 0; i < outage->count; i++) {
+        const struct ack *ack = &outage->acks[i];
+        struct write_period *period = &periods[ack->timeline <= count ? ack->timeline : 0];
+
+        if (period->node == NULL)
+            *period = (struct write_period){history_server(analysis->record, ack->timeline),
+                                            ack->timeline, ack->done_ns, 0};
+        period->until_ns = ack->done_ns;
+    }
+    for (uint32_t number = 1; number <= count; number++) {
+        struct claim unused = {.term = {history_server(analysis->record, number), number, 0, 0}};
+
+        add_period(claims, periods[number]);
+        ROOM_APPEND(claims->list, claims->arena, unused);
+    }
+}
+
 static struct claims find_claims(struct analysis *analysis)
 {
     const struct record *record = analysis->record;
     const struct outage *outage = outage_of(analysis);
     struct claims claims = {.arena = analysis->arena};
 
+    if (analysis->history.by_server) {
+        add_servers(&claims, analysis, outage);
+        return claims;
+    }
     EACH (period, outage->direct)
         add_period(&claims, *period);
     RECORD_EACH (record, member, member)

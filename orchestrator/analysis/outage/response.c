@@ -45,11 +45,30 @@ static const char *members_text(const struct record *record, struct arena *arena
                               last->node);
 }
 
+/* Behind a connection string, a restart can look like a failover by disk. */
+static const char *servers_text(const struct record *record, const struct incidents *incidents,
+                                struct arena *arena)
+{
+    const char *text = NULL;
+
+    EACH (item, *incidents)
+        if (item->failover)
+            text = arena_printf(arena, "%s%s %s", text != NULL ? text : item->old_primary,
+                                history_servers_differ(record, item->gap.from, item->gap.to)
+                                    ? ", then"
+                                    : ", then (possibly just restarted)",
+                                item->primary);
+    return text != NULL ? arena_printf(arena, "the primary was %s", text)
+                        : "no other server accepted writes";
+}
+
 const char *response_text(const struct record *record, const struct incidents *incidents,
                           struct arena *arena)
 {
     const char *failovers = failovers_text(incidents, arena);
 
+    if (record->topology->connection != NULL)
+        return servers_text(record, incidents, arena);
     if (RECORD_LAST(record, ha_restore) != NULL)
         return "was restored from its archive";
     return failovers != NULL ? failovers : members_text(record, arena);

@@ -118,6 +118,7 @@ static int run_certify(const struct invocation *invocation)
 
 static const struct command_option options[] = {
     OPTION_TOPOLOGY,
+    {.name = "url", .value = "URL", .help = "refused: a certificate needs agents on all nodes"},
     {.name = "output",
      .letter = 'o',
      .value = "DIR",

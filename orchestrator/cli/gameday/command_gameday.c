@@ -5,7 +5,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
 #include "orchestrator/base/directories.h"
-#include "orchestrator/cli/files.h"
+#include "orchestrator/cli/access.h"
 #include "orchestrator/engine/engine.h"
 
 enum { MAX_WAIT_LEAST_MS = 1000, MAX_WAIT_MOST_MS = 24 * 3600 * 1000 };
@@ -46,7 +46,7 @@ static enum status prepare(struct arena *arena, const struct invocation *invocat
         read_max_wait(invocation_option(invocation, "max-wait"), &options->max_wait_ms, err);
 
     if (status == STATUS_OK)
-        status = files_topology(arena, invocation, &topology, err);
+        status = access_topology(arena, invocation, NULL, &topology, err);
     options->topology = topology;
     if (status == STATUS_OK)
         status = read_scenario(arena, invocation_argument(invocation, 0), options, err);
@@ -54,6 +54,7 @@ static enum status prepare(struct arena *arena, const struct invocation *invocat
         status = files_seed(invocation, options->scenario, &options->seed, err);
     if (status != STATUS_OK)
         return status;
+    TRY(access_confirm(invocation, topology, &options->scenario, 1, err));
     return files_run_folder(arena, invocation_option(invocation, "output"), options->scenario->name,
                             &options->folder, err);
 }
@@ -77,7 +78,8 @@ static int run_gameday(const struct invocation *invocation)
 }
 
 static const struct command_option options[] = {
-    OPTION_TOPOLOGY,
+    ACCESS_OPTIONS,
+    ACTION_OPTIONS,
     OPTION_OUTPUT,
     OPTION_SEED,
     {.name = "max-wait",

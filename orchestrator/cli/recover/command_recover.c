@@ -150,7 +150,7 @@ static enum status recover_directory(struct arena *arena, const struct invocatio
     enum status status = record_load(arena, directory, &record, err);
 
     if (status == STATUS_OK)
-        status = files_topology_of(arena, invocation, record->topology->file, &topology, err);
+        status = files_topology_of(arena, invocation, record->topology, &topology, err);
     if (status == STATUS_OK)
         status = files_require_idle(arena, topology, record->start->run, err);
     if (status == STATUS_OK)

@@ -78,11 +78,18 @@ void html_checks(const struct text *text)
 
 /* --- lost commits ----------------------------------------------------------------------------- */
 
+static const char *timeline_word(const struct text *text)
+{
+    return text->result->run->topology.connection != NULL ? "Server" : "Timeline";
+}
+
 static void put_commits(const struct text *text, const struct lost_commit *commits, size_t count)
 {
-    buffer_puts(text->out, "<div class=\"scroll\"><table class=\"commits\">\n<thead><tr>"
-                           "<th>Acknowledged at<th>By<th>Timeline<th>Client<th>Sequence"
-                           "<th>WAL position<th>synchronous_commit</thead>\n");
+    page_printf(text->out,
+                "<div class=\"scroll\"><table class=\"commits\">\n<thead><tr>"
+                "<th>Acknowledged at<th>By<th>%s<th>Client<th>Sequence"
+                "<th>WAL position<th>synchronous_commit</thead>\n",
+                timeline_word(text));
     for (const struct lost_commit *commit = commits; commit < commits + count; commit++) {
         char lsn[PG_LSN_TEXT_SIZE];
 
@@ -103,9 +110,9 @@ static void put_spans(const struct text *text, const struct loss *loss)
         const struct commit_span *span = &loss->spans[i].commits;
 
         page_printf(text->out,
-                    "<p>Timeline %" PRId64 ": %" PRId64
+                    "<p>%s %" PRId64 ": %" PRId64
                     " acknowledged from %.3f s to %.3f s, and missing on the final primary.</p>\n",
-                    (int64_t) loss->spans[i].timeline, (int64_t) span->count,
+                    timeline_word(text), (int64_t) loss->spans[i].timeline, (int64_t) span->count,
                     html_seconds(text, span->first_ns), html_seconds(text, span->last_ns));
     }
 }

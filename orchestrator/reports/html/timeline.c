@@ -76,13 +76,15 @@ static void add_primaries(const struct text *text, json_t *list)
     for (size_t i = 0; i < terms->count && i < MOST_TERMS; i++) {
         const struct primary_term *term = &terms->items[i];
 
-        add_span(
-            text, list,
-            (struct span){
-                "primary",
-                arena_printf(text->arena, "series-%zu", html_node_color(text->result, term->node)),
-                arena_printf(text->arena, "%s, timeline %" PRIu32, term->node, term->timeline),
-                term->from_ns, term->to_ns});
+        add_span(text, list,
+                 (struct span){"primary",
+                               arena_printf(text->arena, "series-%zu",
+                                            html_node_color(text->result, term->node)),
+                               text->result->run->topology.connection != NULL
+                                   ? term->node
+                                   : arena_printf(text->arena, "%s, timeline %" PRIu32, term->node,
+                                                  term->timeline),
+                               term->from_ns, term->to_ns});
     }
 }
 

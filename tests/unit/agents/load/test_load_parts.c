@@ -18,6 +18,10 @@
 #include "lib/data/ledger.h"
 #include "tests/support/suite.h"
 
+#define IN_FORCE                                                                                   \
+    STATEMENT_IN_FORCE("pg_catalog.pg_current_wal_insert_lsn()",                                   \
+                       "pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn())")
+
 static struct arena *arena;
 
 static void setup(void)
@@ -190,7 +194,7 @@ START_TEST(insert_carries_its_digests)
         ck_assert_int_eq(digest, ledger_digest(4294967295, INT64_MAX, row, at, 100));
         at = skip(at + 100, "')");
     }
-    skip(at, STATEMENT_IN_FORCE);
+    skip(at, IN_FORCE);
 }
 END_TEST
 
@@ -208,7 +212,7 @@ START_TEST(payloads_differ)
     statement_insert(&second, (struct statement_style){0}, 1, 1, 1, 64);
     ck_assert_str_eq(first.text, second.text);
     statement_insert(&second, (struct statement_style){0}, 1, 1, 1, 0);
-    ck_assert_ptr_nonnull(strstr(second.text, ",'')" STATEMENT_IN_FORCE));
+    ck_assert_ptr_nonnull(strstr(second.text, ",'')" IN_FORCE));
 }
 END_TEST
 

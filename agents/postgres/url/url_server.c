@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: MIT */
+#include "agents/postgres/url/url_server.h"
+
+#include <stdlib.h>
+
+#include "faults/common/local_server.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/data/ledger_server.h"
+
+#define RUN_SCHEMAS                                                                                \
+    "(SELECT oid, quote_ident(nspname) AS name, split_part(comment, ' ', 3) AS run"                \
+    " FROM pg_namespace, obj_description(oid, 'pg_namespace') AS comment"                          \
+    " WHERE nspname LIKE 'ordeal\\_%' AND comment LIKE 'ordeal run %') AS schemas"
+
+/* Any role sees the PID, user and database of all sessions; a physical WAL sender has none. */
+static const char state_query[] =
+    "SELECT json_build_object('started', " LEDGER_SERVER_IDENTITY "::text,"
+    "'sync_set', current_setting('synchronous_standby_names'),"
+    "'reached', json_build_object('has_schema', to_regnamespace($1) IS NOT NULL, 'standbys',"
+    " (SELECT count(*) FROM pg_stat_replication JOIN pg_stat_activity USING (pid)"
+    " WHERE datid IS NULL)))";
+
+static const char access_query[] =
+    "WITH others AS (SELECT datid, usesysid FROM pg_stat_activity"
+    " WHERE datid IS NOT NULL AND usesysid IS NOT NULL AND pid <> pg_backend_pid())"
+    " SELECT json_build_object('free_connections', greatest(0, least("
+    " current_setting('max_connections')::int - (SELECT count(*) FROM others)"
+    " - (SELECT sum(setting::int) FROM pg_settings"
+    " WHERE name LIKE '%reserved\\_connections' AND vartype = 'integer'),"
+    " (SELECT rolconnlimit - (SELECT count(*) FROM others WHERE usesysid = oid) FROM pg_roles"
+    " WHERE rolname = session_user AND rolconnlimit >= 0),"
+    " (SELECT datconnlimit - (SELECT count(*) FROM others WHERE datid = oid) FROM pg_database"
+    " WHERE datname = current_database() AND datconnlimit >= 0))),"
+    "'reads_statistics', pg_has_role('pg_read_all_stats', 'USAGE'),"
+    "'schemas', (SELECT coalesce(json_agg(json_build_object('name', name, 'run', run)"
+    " ORDER BY run, name), '[]') FROM " RUN_SCHEMAS "))";
+
+/* Aurora refuses these functions, and an administrator may have revoked them. */
+static void add_timeline(PGconn *connection, int64_t deadline_ns, json_t *state)
+{
+    char digits[9];
+
+    if (pg_query_text(connection, "SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)",
+                      deadline_ns, digits, sizeof digits, NULL) == STATUS_OK)
+        json_object_set_new(state, "timeline", json_integer(strtoll(digits, NULL, 16)));
+}
+
+static enum status ask(const struct session *session, int64_t deadline_ns, json_t *state,
+                       struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_PG PGconn *connection = NULL;
+    const char *schema = pg_url_schema(arena, session->run);
+    json_t *answer = NULL;
+
+    TRY(pg_url_connect(session->url, "ordeal-control", deadline_ns, &connection, err));
+    TRY(local_server_json_query(connection, state_query, 1, &schema, deadline_ns, &answer, err));
+    json_object_update_new(state, answer);
+    add_timeline(connection, deadline_ns, state);
+    return STATUS_OK;
+}
+
+void url_server_describe(const struct session *session, int64_t deadline_ns, json_t *state)
+{
+    struct error why = {0};
+    bool answered = ask(session, deadline_ns, state, &why) == STATUS_OK;
+
+    json_object_update_new(
+        state,
+        json_pack("{s:b, s:b, s:o?, s:I, s:b, s:b, s:i, s:n, s:n, s:n, s:n, s:n}", "running",
+                  answered, "accepting", answered, "error",
+                  answered ? NULL : json_lossy_string(why.message), "at_ns",
+                  (json_int_t) clock_boot_ns(), "data_exists", true, "frozen", false, "orphans", 0,
+                  "pid", "start_ticks", "recovering", "restoring_ms", "room_bytes"));
+}
+
+enum status url_server_access(PGconn *connection, int64_t deadline_ns, json_t *facts,
+                              struct error *err)
+{
+    json_t *access = NULL;
+
+    TRY(local_server_json_query(connection, access_query, 0, NULL, deadline_ns, &access, err));
+    json_object_set_new(facts, "access", access);
+    return STATUS_OK;
+}
+
+enum status url_server_begin(PGconn *connection, int64_t deadline_ns, struct error *err)
+{
+    OWNED_BUFFER struct buffer sql = BUFFER(2 * PG_SESSION_TEXT_MAX);
+
+    buffer_puts(&sql, "BEGIN;");
+    pg_session_local(&sql, PG_SESSION_CONTROL, PQserverVersion(connection) / 10000);
+    buffer_puts(&sql, "SET LOCAL synchronous_commit = local");
+    return pg_query(connection, buffer_text(&sql), deadline_ns, NULL, err);
+}
+
+/* The run's own writers may still hold locks: behind a pooler, or waiting for a standby. */
+enum status url_server_drop(PGconn *connection, const char *run, int64_t deadline_ns,
+                            bool *ret_existed, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_PG_RESULT PGresult *schemas = NULL;
+
+    TRY(pg_query_params(
+        connection,
+        "SELECT name, (SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity"
+        " WHERE datname = current_database() AND usename = session_user AND pid IN"
+        " (SELECT pid FROM pg_locks JOIN pg_class ON pg_class.oid = relation"
+        " WHERE relnamespace = schemas.oid AND mode IN ('RowExclusiveLock', 'RowShareLock')))"
+        " FROM " RUN_SCHEMAS " WHERE run = $1",
+        1, &run, deadline_ns, &schemas, err));
+    *ret_existed = PQntuples(schemas) > 0;
+    for (int i = 0; i < PQntuples(schemas); i++)
+        TRY(pg_query(
+            connection,
+            arena_printf(arena, "DROP SCHEMA IF EXISTS %s CASCADE", PQgetvalue(schemas, i, 0)),
+            deadline_ns, NULL, err));
+    return STATUS_OK;
+}

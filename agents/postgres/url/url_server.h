@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: MIT */
+/* What an ordinary role can learn and do through a connection string (lib/pg/pg_url.h). */
+#ifndef ORDEAL_AGENTS_POSTGRES_URL_SERVER_H
+#define ORDEAL_AGENTS_POSTGRES_URL_SERVER_H
+
+#include "agents/core/session.h"
+
+/* Fills a blank reply of postgres.state. A server that does not answer is no error. */
+void url_server_describe(const struct session *session, int64_t deadline_ns, json_t *state);
+/* Adds `access` to the reply of postgres.preflight. */
+MUST_CHECK enum status url_server_access(PGconn *connection, int64_t deadline_ns, json_t *facts,
+                                         struct error *err);
+/* Begins a transaction with the settings of a control session, which a pooler does not keep. */
+MUST_CHECK enum status url_server_begin(PGconn *connection, int64_t deadline_ns, struct error *err);
+/* Drops all schemas of a run, in that transaction. */
+MUST_CHECK enum status url_server_drop(PGconn *connection, const char *run, int64_t deadline_ns,
+                                       bool *ret_existed, struct error *err);
+
+#endif

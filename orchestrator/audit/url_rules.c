@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: MIT */
+/* Rules about a server that is reached by a connection string alone. */
+#include <string.h>
+
+#include "lib/base/quote.h"
+#include "orchestrator/audit/audit.h"
+#include "orchestrator/base/run_lock.h"
+
+static void may_not_create(const struct audit *audit)
+{
+    const struct preflight_workload *role = audit->server->workload;
+    struct arena *arena = audit->facts->arena;
+
+    if (role != NULL && !role->may_create)
+        audit_found_with(audit, NULL,
+                         arena_printf(arena, "GRANT CREATE ON DATABASE %s TO %s;",
+                                      quote_identifier_if_needed(arena, role->database),
+                                      quote_identifier_if_needed(arena, role->user)),
+                         "role %s may not create a schema in database %s", role->user,
+                         role->database);
+}
+
+static void weak_settings(const struct audit *audit)
+{
+    const char *why = strcmp(audit->server->settings.fsync, "on") != 0
+                          ? "fsync is off"
+                          : facts_asynchronous(audit->facts);
+
+    if (why != NULL)
+        audit_found(audit, "%s: only the storage can keep a failover from losing commits", why);
+}
+
+static void other_schemas(const struct audit *audit)
+{
+    if (audit->server->access == NULL)
+        return;
+    EACH (schema, audit->server->access->schemas)
+        if (run_lock_state(schema->run) == RUN_LOCK_UNKNOWN)
+            audit_found(audit,
+                        "run %s, which this host has no record of, has a schema; once it has "
+                        "ended: DROP SCHEMA %s CASCADE;",
+                        schema->run, schema->name);
+}
+
+static void not_visible(const struct audit *audit)
+{
+    const struct ha_member *primary = ha_primary(&audit->facts->state);
+    const struct preflight_access *access = audit->server->access;
+
+    audit_found(audit, "not visible: %s%sthe standbys' data, the hosts and their logs",
+                primary != NULL && primary->timeline == 0
+                    ? "the timeline (WAL functions are refused), "
+                    : "",
+                access != NULL && !access->reads_statistics
+                    ? "other roles' sessions (no pg_read_all_stats), "
+                    : "");
+}
+
+#define URL_RULE .source = FACT_SERVER, .access = WITH_URL, .preflight = true
+
+const struct audit_rule url_rules[] = {
+    {.id = "create-privilege",
+     URL_RULE,
+     .severity = AUDIT_REFUSAL,
+     .why = "Each run writes to a schema of its own.",
+     .fix = "Grant it CREATE on the database.",
+     .check = may_not_create},
+    {.id = "other-schema",
+     URL_RULE,
+     .why = "Ordeal removes only the schemas of runs that it knows to be dead.",
+     .fix = "Drop it when that run is no longer in progress.",
+     .check = other_schemas},
+    {.id = "unreplicated",
+     URL_RULE,
+     .risk = RISK_DATA,
+     .why = "That is usual for a service that replicates its disks, and a risk elsewhere.",
+     .fix = "Measure it with the scenario failover, or replicate synchronously.",
+     .check = weak_settings},
+    {.id = "not-visible",
+     URL_RULE,
+     .severity = AUDIT_NOTE,
+     .why = "The checks that need this are not evaluated.",
+     .fix = "Install agents, if you have root on the database hosts.",
+     .check = not_visible},
+    {0},
+};

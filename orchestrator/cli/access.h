@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: MIT */
+/* For the commands that also work through a connection string, and those that run actions. */
+#ifndef ORDEAL_ORCHESTRATOR_CLI_ACCESS_H
+#define ORDEAL_ORCHESTRATOR_CLI_ACCESS_H
+
+#include "orchestrator/cli/files.h"
+
+/* clang-format off */
+#define OPTION_URL                                                                                 \
+    {.name = "url", .value = "URL",                                                                \
+     .help = "libpq connection string of a server without agents, instead of a topology"}
+#define CONNECTION_OPTIONS                                                                         \
+    {.name = "password-command", .value = "COMMAND",                                               \
+     .help = "with a URL: shell command that prints the password or token"},                       \
+    {.name = "max-connections", .value = "N",                                                      \
+     .help = "with a URL: most connections to use (default: half of the free ones)"},              \
+    {.name = "max-outage", .value = "DURATION",                                                    \
+     .help = "with a URL: fail on a longer write outage (default: only report it)"},               \
+    {.name = "durability", .value = "PROMISE",                                                     \
+     .help = "with a URL: quorum, no-loss (default), local or none"},                              \
+    {.name = "yes", .letter = 'y', .help = "with a URL: do not ask before writing"}
+#define OPTION_MEMBER                                                                              \
+    {.name = "member", .value = "HOST:PORT",                                                       \
+     .help = "with a URL: also probe this server directly; repeat it for each member"}
+#define ACTION_OPTIONS                                                                             \
+    {.name = "action", .value = "NAME=COMMAND",                                                    \
+     .help = "shell command for the steps `action: NAME`; may be repeated"},                       \
+    {.name = "undo", .value = "NAME=COMMAND",                                                      \
+     .help = "shell command that undoes that action, even if ordeal is killed"}
+#define ACCESS_OPTIONS OPTION_TOPOLOGY, OPTION_URL, CONNECTION_OPTIONS, OPTION_MEMBER
+/* clang-format on */
+
+/*
+ * The topology with these options applied. `name` is a connection string, a lab or a file; NULL:
+ * --url, -t or the running lab. The server of a connection string is contacted, and shown.
+ */
+MUST_CHECK enum status access_topology(struct arena *arena, const struct invocation *invocation,
+                                       const char *name, struct topology **ret_topology,
+                                       struct error *err);
+MUST_CHECK enum status access_actions(struct arena *arena, const struct invocation *invocation,
+                                      struct topology *topology, struct error *err);
+/* Where no node policy protects the server: shows the load of these scenarios, and asks. */
+MUST_CHECK enum status access_confirm(const struct invocation *invocation,
+                                      const struct topology *topology,
+                                      const struct scenario *const *scenarios, size_t count,
+                                      struct error *err);
+
+#endif

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: MIT */
+/* Where a run through a connection string differs: its limit on connections, and its schema. */
+#include <inttypes.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "orchestrator/base/run_lock.h"
+#include "orchestrator/engine/engine_state.h"
+
+enum { DROP_MS = 30000 };
+
+static void warn(struct engine *engine, json_t *text)
+{
+    journal_event(engine->journal, EVENT_warning, json_pack("{s:o}", "text", text));
+}
+
+/* The limit that the user was shown can only fall. */
+void url_preflight(struct engine *engine, const struct postgres_preflight_reply *server)
+{
+    struct topology_url *url = engine->topology->url;
+
+    if (server == NULL || server->access == NULL) {
+        if (engine->refusals == 0)
+            preflight_refuse(engine, "connections", NULL, NULL,
+                             "could not count the free connections");
+        return;
+    }
+    engine->url.access = server->access;
+    if (url->max_connections == 0)
+        url->connections = MIN(url->connections, server->access->free_connections / 2);
+    const struct scenario *fitted =
+        scenario_resolve(engine->arena, engine->options->scenario, engine->topology, NULL);
+    if (fitted->connections > url->connections)
+        preflight_refuse(engine, "connections", NULL, "Allow more with --max-connections.",
+                         "the run needs %" PRId64 " connections, but may use only %" PRId64
+                         " of the %" PRId64 " that are free",
+                         fitted->connections, url->connections, server->access->free_connections);
+    else if (fitted->reduced != NULL)
+        warn(engine, json_sprintf("to stay within %" PRId64
+                                  " connections (--max-connections), Ordeal lowered %s",
+                                  url->connections, fitted->reduced));
+}
+
+static enum status drop_schemas(struct engine *engine, const char *run, struct error *err)
+{
+    TRY(cluster_call(engine->cluster, TOPOLOGY_URL_NODE, "load.prepare",
+                     json_pack("{s:s, s:b, s:s, s:i}", "run", engine->run, "drop", true, "of", run,
+                               "timeout_ms", DROP_MS),
+                     DROP_MS + STATE_MS, NULL, err));
+    run_lock_remove(run);
+    return STATUS_OK;
+}
+
+void url_begin(struct engine *engine)
+{
+    struct error error = {0};
+    int lock = run_lock_take(engine->run);
+
+    engine->url.lock = (struct opt_int){lock, lock >= 0};
+    EACH (schema, engine->url.access->schemas) {
+        if (run_lock_state(schema->run) != RUN_LOCK_DEAD)
+            continue;
+        if (drop_schemas(engine, schema->run, &error) == STATUS_OK)
+            journal_note(engine->journal, "dropped schema %s, which run %s had left", schema->name,
+                         schema->run);
+        else
+            warn(engine, json_sprintf("run %s left a schema (%s): DROP SCHEMA %s CASCADE;",
+                                      schema->run, error.message, schema->name));
+    }
+}
+
+void url_count_standbys(struct engine *engine, const struct ha_member *primary)
+{
+    const struct ha_member *first = engine->at_start != NULL ? ha_primary(engine->at_start) : NULL;
+    const struct server_reached *before = first != NULL ? first->server.reached : NULL;
+    const struct server_reached *now = primary->server.reached;
+
+    if (before != NULL && now != NULL && now->standbys < before->standbys)
+        warn(engine,
+             json_sprintf("connected standbys: %" PRId64 " at the start, %" PRId64 " at the end",
+                          before->standbys, now->standbys));
+}
+
+static json_t *leftover_json(const char *schema)
+{
+    return json_pack("{s:s, s:s, s:s, s:o, s:n, s:n, s:b, s:o}", "class", "postgres", "change",
+                     "added", "key", schema, "what", json_sprintf("schema %s", schema), "before",
+                     "after", "ours", true, "remedy",
+                     json_sprintf("DROP SCHEMA %s CASCADE;", schema));
+}
+
+/* A server that could not even be read makes the run inconclusive, and that says more. */
+void url_end(struct engine *engine)
+{
+    const char *schema = pg_url_schema(engine->arena, engine->run);
+    json_t *leftovers = json_array();
+    struct error error = {0};
+
+    if (drop_schemas(engine, engine->run, &error) != STATUS_OK) {
+        journal_note(engine->journal, "%s", error.message);
+        warn(engine, json_sprintf("the next run from this host removes this run's schema; so does: "
+                                  "DROP SCHEMA %s CASCADE;",
+                                  schema));
+        if (engine->url.read || !engine_completed(engine))
+            json_array_append_new(leftovers, leftover_json(schema));
+    }
+    bool clean = json_array_size(leftovers) == 0;
+    engine->clean = engine->clean && clean;
+    journal_event(engine->journal, EVENT_residue,
+                  json_pack("{s:s, s:b, s:o}", "node", TOPOLOGY_URL_NODE, "clean", clean,
+                            "differences", leftovers));
+    if (engine->url.lock.known)
+        close((int) engine->url.lock.value);
+}
