@@ -67,7 +67,7 @@ static enum status read_order(const struct method_call *call, struct sampler_ord
     TRY(read_period("period_ms", request->period_ms, SAMPLER_PERIOD_MS, &order->period_ms, err));
     TRY(read_period("views_ms", request->views_ms, SAMPLER_VIEWS_MS, &order->views_ms, err));
     TRY(read_period("memory_ms", request->memory_ms, SAMPLER_MEMORY_MS, &order->memory_ms, err));
-    if (request->logins_ms.value == 0)
+    if (request->logins_ms.value == 0 || call->session->url != NULL)
         return STATUS_OK;
     if (!call->session->has_database || call->session->endpoint_count == 0)
         return error_set(err, STATUS_INVALID, "logins_ms: there is no server to log in to");
@@ -85,7 +85,7 @@ static enum status start(const struct method_call *call, json_t **ret_result, st
         return error_set(err, STATUS_CONFLICT, "the sampler on %s is shutting down",
                          call->session->node);
     if (!already) {
-        order.nvme = has_nvme = nvme_health_has_drive(call->session);
+        order.nvme = has_nvme = call->session->url == NULL && nvme_health_has_drive(call->session);
         TRY(sampler_start(call->agent, &order, on_end, &current, err));
         logins_ms = order.logins_ms;
     }

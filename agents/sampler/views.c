@@ -147,17 +147,41 @@ static enum status ask(struct views *views, struct error *err)
     return STATUS_OK;
 }
 
+/* No session setting and no prepared statement, since a pooler may share the session. */
+static enum status ask_url(struct views *views, struct error *err)
+{
+    if (views->connection == NULL)
+        TRY(pg_url_connect(views->session->url, "ordeal-sampler", deadline_in_ms(CONNECT_MS),
+                           &views->connection, err));
+    if (views->url_query.length == 0)
+        TRY(views_url_query(views->connection, INT64_MAX, &views->url_query, err));
+    int64_t begun_ns = clock_boot_ns();
+    stream_begin(&views->line, begun_ns);
+    /* an abandoned session would keep its slot; statement_timeout and keepalives end the wait */
+    enum status status = put_answer(views, "views", buffer_text(&views->url_query), INT64_MAX, err);
+    if (status == STATUS_DATABASE) /* the role may have lost a privilege */
+        buffer_reset(&views->url_query);
+    TRY(status);
+    line_pair(&views->line, "took_us", (clock_boot_ns() - begun_ns) / 1000);
+    stream_put(views->stream, begun_ns, true, &views->line);
+    views->down = false;
+    return STATUS_OK;
+}
+
 static void sample(void *argument)
 {
     struct views *views = argument;
     struct error error = {0};
+    bool by_url = views->session->url != NULL;
 
-    if (postgres_is_stopping(views->session)) { /* a smart shutdown waits for its last session */
+    /* a smart shutdown waits for its last session */
+    if (!by_url && postgres_is_stopping(views->session)) {
         disconnect(views);
         say_down(views, "stopping", "the server is shutting down");
         return;
     }
-    if (!deadline_passed(views->rest_until_ns) || ask(views, &error) == STATUS_OK)
+    if (!deadline_passed(views->rest_until_ns) ||
+        (by_url ? ask_url(views, &error) : ask(views, &error)) == STATUS_OK)
         return;
     disconnect(views);
     say_down(views, "down", error.message);
@@ -175,6 +199,7 @@ enum status views_start(struct views *views, struct error *err)
     views->line = (struct line){.data = calloc(1, VIEWS_LINE_SIZE), .size = VIEWS_LINE_SIZE};
     if (views->line.data == NULL)
         abort();
+    views->url_query = BUFFER(QUERY_MAX);
     views->ticker.stack_bytes = STACK_SIZE;
     views->ticker.tick = sample;
     views->ticker.end = end;

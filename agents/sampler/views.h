@@ -23,6 +23,7 @@ struct views {
     PGconn *connection; /* NULL: none */
     bool down;          /* said so */
     bool has_contexts;
+    struct buffer url_query; /* with a connection string: what the role may ask; or empty */
     int64_t fastest_ms, rest_until_ns; /* a slow server is sampled less often; 0: not known */
     struct line line;
     /* What the server spends on us, with sessions that have ended and the one that there is now. */
@@ -35,6 +36,12 @@ enum { VIEWS_LINE_SIZE = 128 * 1024 };
 void views_query(int version, struct buffer *query);
 /* The same for the memory contexts of the session that asks; NULL: that server has no such view. */
 const char *views_contexts_query(int version);
+/*
+ * Like views_query(), for an ordinary role and maybe a pooler: it tries each view once, and has
+ * null for those that the server refuses.
+ */
+MUST_CHECK enum status views_url_query(PGconn *connection, int64_t deadline_ns,
+                                       struct buffer *query, struct error *err);
 /* Starts its ticker, whose `stop` and `period_ms` are given; ends with ticker_join(). */
 MUST_CHECK enum status views_start(struct views *views, struct error *err);
 

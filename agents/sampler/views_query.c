@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agents/sampler/views.h"
+#include "lib/base/owned.h"
 
 /* A member of a sample: an expression, or a subselect of one value. */
 struct part {
@@ -114,6 +115,46 @@ void views_query(int version, struct buffer *query)
         separator = ", ";
     }
     buffer_puts(query, ")::text");
+}
+
+/* These need no privilege and no WAL function, which some services refuse. */
+static bool is_public(const struct part *part)
+{
+    static const char *const names[] = {"activity", "standbys", "databases", "slru", "horizon"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (strcmp(part->name, names[i]) == 0)
+            return true;
+    return false;
+}
+
+enum status views_url_query(PGconn *connection, int64_t deadline_ns, struct buffer *query,
+                            struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    pg_session_local(query, PG_SESSION_CONTROL, PQserverVersion(connection) / 10000);
+    buffer_puts(query, "SET LOCAL statement_timeout = 10000;");
+    const char *settings = arena_strdup(arena, buffer_text(query));
+    buffer_puts(
+        query,
+        "SELECT jsonb_build_object('server', jsonb_build_object('recovery', pg_is_in_recovery())");
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+        if (!is_public(&parts[i]))
+            continue;
+        enum status status =
+            pg_query(connection, arena_printf(arena, "%s%s", settings, parts[i].sql), deadline_ns,
+                     NULL, err);
+        if (status != STATUS_OK && PQtransactionStatus(connection) != PQTRANS_IDLE) {
+            buffer_reset(query);
+            return status;
+        }
+        buffer_printf(query, ", '%s', (%s)", parts[i].name,
+                      status == STATUS_OK ? parts[i].sql : "NULL");
+    }
+    buffer_puts(query, ")::text");
+    error_clear(err);
+    return STATUS_OK;
 }
 
 /* A statement of its own: within the other one it would mostly see what that one needs. */

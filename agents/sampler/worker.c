@@ -66,6 +66,8 @@ static const char *const stream_names[] = {
 
 static bool has_stream(const struct sampler_order *order, enum sampler_stream stream)
 {
+    if (order->session->url != NULL)
+        return stream == SAMPLER_POSTGRES;
     switch (stream) {
     case SAMPLER_POSTGRES:
     case SAMPLER_MEMORY:
@@ -185,11 +187,6 @@ static void open_database(struct worker *worker)
                                             .stack_bytes = MEMORY_STACK_SIZE,
                                             .tick = processes_search,
                                             .argument = &worker->processes};
-    worker->views =
-        (struct views){.session = order->session,
-                       .stream = &worker->streams[SAMPLER_POSTGRES],
-                       .backend = order->backend,
-                       .ticker = {.stop = order->control, .period_ms = order->views_ms}};
     roster_open(&worker->roster, worker->arena);
     memory_open(&worker->memory, worker->arena, &worker->streams[SAMPLER_MEMORY], &worker->roster,
                 order->backend, order->memory_ms);
@@ -365,6 +362,22 @@ static enum status work(struct worker *worker, struct error *err)
     return STATUS_OK;
 }
 
+/* With a connection string, this host is not the server's. */
+static enum status work_on_views(struct worker *worker, struct error *err)
+{
+    struct pollfd control = {.fd = worker->order->control, .events = POLLIN};
+    struct stream *stream = worker->views.stream;
+
+    TRY(open_streams(worker, err));
+    TRY(views_start(&worker->views, err));
+    while (poll(&control, 1, WRITE_MS) <= 0)
+        stream_write(stream);
+    ticker_join(&worker->views.ticker, deadline_in_ms(JOIN_MS));
+    stream->cpu_ns = clock_process_cpu_ns();
+    stream_end(stream, clock_boot_ns());
+    return STATUS_OK;
+}
+
 int sampler_worker_main(void *argument)
 {
     const struct sampler_order *order = argument;
@@ -377,7 +390,13 @@ int sampler_worker_main(void *argument)
     descriptors_close_all_but(&order->control, 1);
     worker->order = order;
     worker->arena = arena;
-    if (work(worker, &err) == STATUS_OK)
+    worker->views =
+        (struct views){.session = order->session,
+                       .stream = &worker->streams[SAMPLER_POSTGRES],
+                       .backend = order->backend,
+                       .ticker = {.stop = order->control, .period_ms = order->views_ms}};
+    if ((order->session->url != NULL ? work_on_views(worker, &err) : work(worker, &err)) ==
+        STATUS_OK)
         _exit(0); /* a thread that still waits for PostgreSQL uses this memory */
     log_line(LOG_WARNING, "sampler: %s", err.message);
     _exit(1);
