@@ -20,11 +20,13 @@
 #include "lib/base/owned.h"
 #include "lib/base/utf8.h"
 #include "lib/data/json.h"
+#include "lib/kernel/proc.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/own_process.h"
 #include "lib/os/process.h"
 #include "lib/os/title.h"
 #include "lib/pg/pg_processes.h"
+#include "lib/pg/pg_url.h"
 
 /* The board is at this descriptor in each of its processes: /proc/PID/fd/3. */
 #define BOARD_NAME "ordeal-board"
@@ -107,6 +109,23 @@ static enum status record(const struct fault_context *context, enum burden_scope
     return STATUS_OK;
 }
 
+/* The caller is a job, so its parent is the agent. */
+static enum status record_without_group(const char *uid, json_t **ret_burden, struct error *err)
+{
+    struct process_id agent = {0};
+
+    TRY(process_identify(getppid(), &agent, err));
+    *ret_burden = json_pack("{s:s, s:s+, s:{s:i, s:I}}", "scope", "node", "board", BOARD_NAME "-",
+                            uid, "landmark", "pid", (int) agent.pid, "start_ticks",
+                            (json_int_t) agent.start_ticks);
+    return STATUS_OK;
+}
+
+static bool has_group(const json_t *burden)
+{
+    return json_text(burden, "board", NULL) == NULL;
+}
+
 enum status burden_record(const struct fault_context *context, enum burden_scope scope,
                           json_t **ret_burden, struct error *err)
 {
@@ -116,6 +135,8 @@ enum status burden_record(const struct fault_context *context, enum burden_scope
     const char *group = NULL;
     struct process_id landmark = {0};
 
+    if (pg_url_inherited() != NULL)
+        return record_without_group(context->uid, ret_burden, err);
     if (scope == BURDEN_SERVER)
         TRY(needs_own_group(arena, context, controller, &group, err));
     TRY(find_landmark(arena, context, &landmark, err));
@@ -148,6 +169,7 @@ struct start {
     void *argument;
     int board, go, report; /* descriptors */
     pid_t parent;
+    struct process_id agent; /* with which it ends; pid 0: it has a group */
 };
 
 /* What it tells the job: where it failed, and errno 0 when it did not. */
@@ -196,6 +218,16 @@ static void keep_descriptors(struct start *start)
     syscall(SYS_close_range, REPORT_FD + 1U, UINT_MAX, 0U);
 }
 
+/* No service manager would start a guardian again that was killed together with its agent. */
+static int end_with_agent(void *argument)
+{
+    const struct start *start = argument;
+    enum status status = process_wait_gone(start->agent, INT64_MAX, NULL);
+
+    kill(getsid(0), SIGKILL);
+    return status != STATUS_OK;
+}
+
 /*
  * From birth until it is in its group it dies with the job; from then on whoever undoes finds it.
  * The guardian undoes only after the job's death, and the kernel signals the children of the dead
@@ -204,6 +236,7 @@ static void keep_descriptors(struct start *start)
 static _Noreturn void be_burden(struct start *start)
 {
     struct report ready = {0};
+    struct process child;
     char word = 0;
 
     prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -211,19 +244,22 @@ static _Noreturn void be_burden(struct start *start)
         _exit(1);
     own_signals_reset();
     setsid();
-    if (!own_oom_score_set(0)) /* an agent's lowered one would save the burden */
+    /* an installed agent's lowered score would save the burden */
+    if (start->agent.pid == 0 && !own_oom_score_set(0))
         fail(start, "could not drop the agent's protection from the OOM killer");
     join_groups(start, start->groups);
     join_groups(start, start->joined);
-    prctl(PR_SET_PDEATHSIG, 0);
     keep_descriptors(start);
+    prctl(PR_SET_PDEATHSIG, 0);
     struct burden_board *board =
         mmap(NULL, sizeof *board, PROT_READ | PROT_WRITE, MAP_SHARED, BOARD_FD, 0);
     if (board == MAP_FAILED)
         fail(start, "could not map the shared counters");
-    if (chdir("/") != 0)
+    if (start->agent.pid == 0 && chdir("/") != 0) /* a connection string may have relative paths */
         fail(start, "could not change the working directory");
     title_set("ordeal %s", start->title);
+    if (start->agent.pid != 0 && process_fork(end_with_agent, start, &child, NULL) != STATUS_OK)
+        fail(start, "could not watch the agent");
     if (write(REPORT_FD, &ready, sizeof ready) != (ssize_t) sizeof ready)
         _exit(1);
     close(REPORT_FD);
@@ -296,7 +332,8 @@ enum status burden_start(const json_t *burden, const char *title,
                          int64_t deadline_ns, struct error *err)
 {
     const char *group = NULL;
-    OWNED_FD int board = (int) syscall(SYS_memfd_create, BOARD_NAME, 1U /* MFD_CLOEXEC */);
+    OWNED_FD int board = (int) syscall(SYS_memfd_create, json_text(burden, "board", BOARD_NAME),
+                                       1U /* MFD_CLOEXEC */);
     struct start start = {.groups = json_object_get(burden, "groups"),
                           .joined = json_object_get(burden, "joined"),
                           .title = title,
@@ -304,7 +341,10 @@ enum status burden_start(const json_t *burden, const char *title,
                           .argument = argument,
                           .board = board};
 
-    TRY(read_group(burden, &group, err));
+    if (has_group(burden))
+        TRY(read_group(burden, &group, err));
+    else
+        start.agent = process_id_from_json(json_object_get(burden, "landmark"));
     if (board < 0 || ftruncate(board, (off_t) sizeof(struct burden_board)) != 0)
         return error_system(err, "could not allocate the shared counters of %s", title);
     TRY(create_groups(start.groups, err));
@@ -312,6 +352,34 @@ enum status burden_start(const json_t *burden, const char *title,
 }
 
 /* --- looking at it --------------------------------------------------------------------------- */
+
+/* A program that a burden has started has a file of its own there. */
+static int open_board(const json_t *burden, pid_t pid)
+{
+    char path[48], wanted[NAME_MAX], target[NAME_MAX] = "";
+
+    snprintf(path, sizeof path, "/proc/%d/fd/%d", (int) pid, BOARD_FD);
+    snprintf(wanted, sizeof wanted, "/memfd:%s", json_text(burden, "board", BOARD_NAME));
+    if (readlink(path, target, sizeof target - 1) < 0)
+        return -1;
+    target[strcspn(target, " ")] = '\0'; /* " (deleted)" */
+    return strcmp(target, wanted) == 0 ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+}
+
+/* Of a burden without a group: its first process, with which the others end. */
+static bool find_member(const json_t *burden, struct process_id *ret_id)
+{
+    OWNED_DIR DIR *proc = proc_open();
+
+    for (pid_t pid; (pid = proc_next(proc)) != 0;) {
+        OWNED_FD int fd = getsid(pid) == pid && process_identify(pid, ret_id, NULL) == STATUS_OK
+                              ? open_board(burden, pid)
+                              : -1;
+        if (fd >= 0)
+            return true;
+    }
+    return false;
+}
 
 enum status burden_members(struct arena *arena, const json_t *burden, pid_t **ret_pids,
                            size_t *ret_count, struct error *err)
@@ -348,28 +416,20 @@ const char *burden_group_in_server(const json_t *burden)
                : NULL;
 }
 
-/* A program that a burden has started has a file of its own there. */
-static int open_board(struct arena *arena, pid_t pid)
-{
-    static const char wanted[] = "/memfd:" BOARD_NAME;
-    const char *path = arena_printf(arena, "/proc/%d/fd/%d", (int) pid, BOARD_FD);
-    char target[sizeof wanted] = "";
-
-    if (readlink(path, target, sizeof target - 1) < 0 || strcmp(target, wanted) != 0)
-        return -1;
-    return open(path, O_RDONLY | O_CLOEXEC);
-}
-
 enum status burden_look(const json_t *burden, int64_t ret_numbers[BURDEN_NUMBERS],
                         struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    pid_t *pids = NULL;
+    struct process_id member = {0};
+    pid_t *pids = &member.pid;
     size_t count = 0;
 
-    TRY(burden_members(arena, burden, &pids, &count, err));
+    if (has_group(burden))
+        TRY(burden_members(arena, burden, &pids, &count, err));
+    else if (find_member(burden, &member))
+        count = 1;
     for (size_t i = 0; i < count; i++) {
-        OWNED_FD int fd = open_board(arena, pids[i]);
+        OWNED_FD int fd = open_board(burden, pids[i]);
         const struct burden_board *board =
             fd < 0 ? MAP_FAILED : mmap(NULL, sizeof *board, PROT_READ, MAP_SHARED, fd, 0);
         if (board == MAP_FAILED)
@@ -384,7 +444,7 @@ enum status burden_look(const json_t *burden, int64_t ret_numbers[BURDEN_NUMBERS
 
 /* --- the end --------------------------------------------------------------------------------- */
 
-enum status burden_end(const json_t *burden, int64_t deadline_ns, struct error *err)
+static enum status end_group(const json_t *burden, int64_t deadline_ns, struct error *err)
 {
     const json_t *groups = json_object_get(burden, "groups");
     const char *group = NULL, *controller;
@@ -400,6 +460,17 @@ enum status burden_end(const json_t *burden, int64_t deadline_ns, struct error *
             status = cgroup_remove_in(controller, json_string_value(path), deadline_ns, err);
     }
     return status;
+}
+
+enum status burden_end(const json_t *burden, int64_t deadline_ns, struct error *err)
+{
+    struct process_id member = {0};
+
+    if (has_group(burden))
+        return end_group(burden, deadline_ns, err);
+    if (!find_member(burden, &member) || process_signal(member, SIGKILL, NULL) == STATUS_NOT_FOUND)
+        return STATUS_OK;
+    return process_wait_gone(member, deadline_ns, err);
 }
 
 enum status burden_undo(const struct fault_context *context, const json_t *record,

@@ -15,6 +15,10 @@
  * It outlives the job that starts it, but not by accident: until it is in its group it dies with
  * that job, and from then on by undo. It keeps nothing of the agent: no descriptor, no lowered
  * score of the OOM killer, no locked memory.
+ *
+ * The agent of a connection string may not create cgroups. There the handle is the name of the
+ * board, which has the UID and which its process keeps open. That process also ends with the agent,
+ * and must start its children with process_fork().
  */
 #ifndef ORDEAL_FAULTS_BURDEN_H
 #define ORDEAL_FAULTS_BURDEN_H

@@ -9,6 +9,7 @@
 #include "lib/base/owned.h"
 #include "lib/os/process.h"
 #include "lib/os/title.h"
+#include "lib/pg/pg_url.h"
 
 enum { LOOK_MS = 10000 };
 
@@ -26,7 +27,9 @@ static int look(void *argument)
     title_set("ordeal storm, watching");
     while (recv(child->fd, &word, 1, 0) == 1) {
         struct memory_sight sight = {.begun_ns = clock_boot_ns()};
-        sight.in = server_memory_read(&child->server, deadline_in_ms(LOOK_MS), &sight.memory);
+        /* only a superuser may read the files of the server's kernel */
+        sight.in = pg_url_inherited() == NULL &&
+                   server_memory_read(&child->server, deadline_in_ms(LOOK_MS), &sight.memory);
         if (send(child->fd, &sight, sizeof sight, MSG_NOSIGNAL) < 0)
             break;
     }

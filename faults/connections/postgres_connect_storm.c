@@ -110,6 +110,22 @@ static enum status validate(const json_t *values, struct error *err)
     return STATUS_INVALID;
 }
 
+static enum status fit_url(json_t *values, int64_t connections, struct error *err)
+{
+    OWNED_JSON json_t *fitted = json_copy(values);
+
+    TRY(storm_refuse_url(strcmp(json_text(values, "query", ""), "SELECT 1") != 0, "query",
+                         "it could touch the application's tables", err));
+    TRY(storm_refuse_url(json_flag(values, "saturate", false) || kind_of(values) == STORM_HALF_DONE,
+                         "saturate or kind: half-done", "it aims at keeping other clients out",
+                         err));
+    json_object_set_new(fitted, "clients", json_integer((json_int_t) clients_of(values)));
+    TRY(storm_fit_url(fitted, "clients", NULL, 0, connections, err));
+    if (clients_of(fitted) < clients_of(values))
+        json_object_update(values, fitted);
+    return STATUS_OK;
+}
+
 static struct storm_plan plan_of(const json_t *values)
 {
     return (struct storm_plan){.kind = kind_of(values),
@@ -207,7 +223,8 @@ static json_t *numbers_json(const json_t *values, const int64_t *numbers)
                             json_boolean(numbers[STORM_SERVER_SHARED] != 0));
     }
     json_object_update_new(json, more);
-    json_object_update_new(json, logins_json(numbers));
+    if (pg_url_inherited() == NULL)
+        json_object_update_new(json, logins_json(numbers));
     return json;
 }
 
@@ -301,7 +318,8 @@ static void describe(const json_t *values, const int64_t *numbers, struct buffer
     describe_clients(values, numbers, text);
     describe_server(values, numbers, text);
     buffer_printf(text, ", %" PRId64 " failed", numbers[STORM_FAILED]);
-    describe_logins(numbers, text);
+    if (pg_url_inherited() == NULL)
+        describe_logins(numbers, text);
     if (is_own_limit(numbers))
         buffer_puts(text, "; limited by the load generator");
     else if (json_flag(values, "saturate", false) && !is_beyond(values, numbers))
@@ -391,6 +409,7 @@ const struct fault fault_postgres_connect_storm = {
     .example = {.target = "c1", .hold_ms = 3000},
     .tests = {.quick = "clients=4", .minimal = "clients=2"},
     .validate = validate,
+    .fit_url = fit_url,
     .supported = supported,
     .prepare = storm_prepare,
     .inject = inject,

@@ -126,6 +126,25 @@ static enum status validate(const json_t *values, struct error *err)
     return STATUS_INVALID;
 }
 
+/* The steps shrink with the total, so that there are no more of them. */
+static enum status fit_url(json_t *values, int64_t connections, struct error *err)
+{
+    struct ramp_plan ramp = ramp_of(values);
+    size_t steps = steps_of(&ramp);
+
+    TRY(storm_refuse_url(ramp.question != catalog_query && strcmp(ramp.question, "SELECT 1") != 0,
+                         "query", "it could touch the application's tables", err));
+    TRY(storm_refuse_url(
+        ramp.fill > 0 || ramp.available_bytes > 0 || json_object_get(values, "reach") != NULL,
+        "fill, available or reach", "it aims at using up the server's memory", err));
+    TRY(storm_fit_url(values, "connections", NULL, 0, connections, err));
+    size_t most = ramp_of(values).most;
+    if (most < ramp.most)
+        json_object_set_new(values, "step",
+                            json_integer((json_int_t) ((most + steps - 1) / steps)));
+    return STATUS_OK;
+}
+
 /* Memory is measured before, after each step and in each phase, and when some have left. */
 static int64_t settles_ms(const json_t *values)
 {
@@ -430,6 +449,7 @@ const struct fault fault_postgres_connections = {
               .single_server = "connections=4 step=2 hold=100ms",
               .minimal = "connections=1 hold=1ms"},
     .validate = validate,
+    .fit_url = fit_url,
     .supported = supported,
     .prepare = storm_prepare,
     .inject = inject,

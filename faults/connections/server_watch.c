@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/pg/pg_url.h"
 
 enum {
     HOST_MS = 2000,       /* for one host, when there are others, */
@@ -101,12 +102,30 @@ static PGconn *try_host(const struct server_watch *watch, const struct fault_pee
     return connection;
 }
 
+static PGconn *enter_url(const struct pg_url *url, int64_t deadline_ns, struct server_look *look)
+{
+    PGconn *connection = NULL;
+    struct error err = {0};
+    enum status status = pg_url_connect(url, "ordeal-watch", deadline_ns, &connection, &err);
+
+    if (status == STATUS_OK && pg_is_pooled(connection, deadline_ns))
+        status = error_set(&err, STATUS_UNREACHABLE, "%s leads to a pooler", url->text);
+    look->in = status == STATUS_OK;
+    if (look->in)
+        return connection;
+    note_refusal(&err, look);
+    PQfinish(connection);
+    return NULL;
+}
+
 PGconn *server_enter(struct server_watch *watch, int64_t deadline_ns, struct server_look *ret_look)
 {
     size_t count = watch->database->host_count;
     int64_t host_ms = watch->host_ms > 0 ? watch->host_ms : HOST_MS;
 
     *ret_look = (struct server_look){.sessions = -1, .begun = -1, .ended_us = -1, .pooled_us = -1};
+    if (pg_url_inherited() != NULL)
+        return enter_url(pg_url_inherited(), deadline_ns, ret_look);
     for (size_t i = 0; i < count && !deadline_passed(deadline_ns); i++) {
         size_t host = (watch->host + i) % count;
         int64_t until_ns = count > 1 ? deadline_in_ms(host_ms) : deadline_ns;

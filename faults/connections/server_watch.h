@@ -46,7 +46,7 @@ struct server_look {
 /*
  * Try the hosts until one lets us in that is no standby (or is one, when that is wanted), at most
  * until the deadline: a session which the caller ends, or NULL. Fills what a look tells of getting
- * in.
+ * in. With a connection string it is a session of that role on the primary, never a pooler's.
  */
 PGconn *server_enter(struct server_watch *watch, int64_t deadline_ns, struct server_look *ret_look);
 /* Get in, ask, leave. */

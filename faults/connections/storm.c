@@ -156,6 +156,8 @@ static void look(struct storm *storm, int64_t now_ns)
         storm->at_work += is_due || (!rests && !seat->stalled);
         if (rests || seat->stalled || now_ns - seat->begun_ns < patience_ns)
             continue;
+        if (seat->stage == PARTING && storm->plan->login.url != NULL)
+            continue;
         if (seat->stage == PARTING) {
             close(seat->parting);
             storm_be_done(storm, seat);
@@ -177,6 +179,7 @@ static void start_scheduled(struct storm *storm, int64_t now_ns)
         struct seat *seat = storm_pop(&storm->free);
         if (seat == NULL)
             break;
+        wire_client_refresh(storm->client);
         storm_begin(storm, seat, storm->start_ns);
         storm->start_ns += interval_ns > 0 ? interval_ns : 1;
     }
@@ -192,6 +195,7 @@ static void start_waiting(struct storm *storm, int64_t now_ns)
     for (int i = 0; i < STARTS_AT_ONCE && (seat = pop_due(storm, now_ns)) != NULL; i++)
         if (storm_wants(storm, seat)) {
             storm->served++;
+            wire_client_refresh(storm->client);
             storm_begin(storm, seat, seat->sequel == NEXT_HOST ? seat->since_ns : clock_boot_ns());
         } else
             seat->stage = FREE;

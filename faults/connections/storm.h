@@ -13,6 +13,9 @@
  *         storm_turn(storm, until_ns), look at storm_counts(storm)
  *
  * The process must ignore SIGPIPE. Nothing here blocks but storm_turn(), until its instant.
+ *
+ * With a connection string (login.url), `hosts` is NULL and `host_count` 1. A client that times out
+ * also waits for the server to close, and a turn may take longer: see wire_client_refresh().
  */
 #ifndef ORDEAL_FAULTS_STORM_H
 #define ORDEAL_FAULTS_STORM_H

@@ -152,6 +152,7 @@ static bool is_starved(int errnum)
 /* The next host; unless somebody has found the right one meanwhile. */
 static void look_elsewhere(const struct storm *storm, struct seat *seat)
 {
+    wire_client_suspect(storm->client);
     seat->tries = storm->host == seat->base ? seat->tries + 1 : 0;
 }
 
@@ -196,8 +197,13 @@ void storm_fail(struct storm *storm, struct seat *seat, const struct wire_failur
         storm->counts.starved++;
     else if (is_elsewhere(failure))
         look_elsewhere(storm, seat);
+    else if (strncmp(failure->sqlstate, "28", 2) == 0)
+        wire_client_suspect(storm->client);
     enum sequel sequel = in_session ? NEXT_TURN : NEXT_PAUSED;
-    if (failure->errnum != 0)
+    bool keeps_slot = storm->plan->login.url != NULL && failure->phase != WIRE_CONNECT;
+    if (keeps_slot && failure->phase < WIRE_START) /* too early for a Terminate message */
+        shutdown(wire_fd(seat->wire), SHUT_WR);
+    if (failure->errnum != 0 && !keeps_slot)
         drop(storm, seat, sequel);
     else
         storm_part(storm, seat, sequel);
@@ -377,7 +383,8 @@ void storm_begin(struct storm *storm, struct seat *seat, int64_t since_ns)
         seat->tries = 0;
     seat->base = storm->host;
     seat->host = (storm->host + seat->tries) % storm->plan->host_count;
-    seat->wire = open_wire(storm, &storm->plan->hosts[seat->host]);
+    seat->wire = storm->plan->login.url != NULL ? wire_open(storm->client, NULL, NULL)
+                                                : open_wire(storm, &storm->plan->hosts[seat->host]);
     storm->counts.started++;
     struct epoll_event event = {.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET,
                                 .data.ptr = seat};

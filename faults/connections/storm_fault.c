@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/connections/storm_fault.h"
 
+#include <sys/param.h>
+
 #include "faults/common/needs.h"
 #include "faults/connections/storm_sources.h"
 #include "lib/base/owned.h"
@@ -9,8 +11,50 @@
 enum status storm_can_hold(const struct storm_plan *plan, struct error *err)
 {
     TRY(storm_can_open(plan->clients, err));
-    for (size_t i = 0; i < plan->host_count; i++)
+    for (size_t i = 0; plan->hosts != NULL && i < plan->host_count; i++)
         TRY(storm_has_ports(&plan->hosts[i], plan->clients, err));
+    return STATUS_OK;
+}
+
+enum status storm_refuse_url(bool condition, const char *what, const char *why, struct error *err)
+{
+    if (!condition)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED, "%s is not supported with a connection string: %s", what,
+              why);
+    error_hint(err, "Change the parameter, or use a cluster with agents.");
+    return STATUS_UNSUPPORTED;
+}
+
+static int64_t sessions_of(const json_t *values, const char *name)
+{
+    return name != NULL ? json_number(values, name, 0) : 0;
+}
+
+enum status storm_fit_url(json_t *values, const char *first, const char *second, int64_t fixed,
+                          int64_t connections, struct error *err)
+{
+    enum { SPARE = 2 }; /* one observes; one finds the primary again, or undoes */
+    int64_t one = sessions_of(values, first), other = sessions_of(values, second);
+    int64_t room = connections - SPARE - fixed, least = (one > 0) + (other > 0);
+
+    TRY(storm_refuse_url(json_object_get(values, "port") != NULL ||
+                             strcmp(json_text(values, "tls", ""), "topology") != 0,
+                         "port or tls", "the string decides both", err));
+    if (room < least) {
+        error_set(err, STATUS_UNSUPPORTED,
+                  "the fault needs %lld connections, but may use only %lld",
+                  (long long) least + SPARE + fixed, (long long) connections);
+        error_hint(err, "Allow Ordeal more connections, or raise max_connections.");
+        return STATUS_UNSUPPORTED;
+    }
+    if (one + other <= room)
+        return STATUS_OK;
+    if (other > 0) {
+        other = MAX(1, other * room / (one + other));
+        json_object_set_new(values, second, json_integer(other));
+    }
+    json_object_set_new(values, first, json_integer(room - other));
     return STATUS_OK;
 }
 
@@ -63,6 +107,13 @@ enum status storm_fault_supported(const struct storm_fault *fault,
 
     TRY(needs_endpoint(context, err));
     TRY(plan_clients(arena, fault, context, values, &clients, err));
+    if (clients.plan.login.url != NULL && clients.target.pooled &&
+        clients.plan.kind == STORM_IN_TRANSACTION) {
+        error_set(err, STATUS_UNSUPPORTED,
+                  "open transactions would take the pooler's sessions from the application");
+        error_hint(err, "Connect directly to the server.");
+        return STATUS_UNSUPPORTED;
+    }
     return storm_can_hold(&clients.plan, err);
 }
 

@@ -29,6 +29,15 @@
  * and has the node as many ports for one of the servers? All clients may come to one.
  */
 MUST_CHECK enum status storm_can_hold(const struct storm_plan *plan, struct error *err);
+/* For fault.fit_url: STATUS_UNSUPPORTED if the condition holds. `what` names the parameter. */
+MUST_CHECK enum status storm_refuse_url(bool condition, const char *what, const char *why,
+                                        struct error *err);
+/*
+ * For fault.fit_url: lowers the parameters `first` and `second` (or NULL), which count sessions, in
+ * proportion, and neither to 0. `fixed` is the number of the fault's other clients.
+ */
+MUST_CHECK enum status storm_fit_url(json_t *values, const char *first, const char *second,
+                                     int64_t fixed, int64_t connections, struct error *err);
 /* fault.prepare: the record is {"burden", "params"}. */
 enum status storm_prepare(const struct fault_context *context, const json_t *values,
                           json_t **ret_record, struct error *err);

@@ -46,18 +46,24 @@ static bool endpoint_may_pool(const struct fault_database *database)
                                .pooled = true};
     int64_t deadline_ns = deadline_in_ms(POOLER_TEST_MS);
     OWNED_PG PGconn *connection = NULL;
-    char pid[16] = "";
 
     return pg_connect(&target, deadline_ns, &connection, NULL) != STATUS_OK ||
-           pg_query_text(connection, "SELECT pg_catalog.pg_backend_pid()", deadline_ns, pid,
-                         sizeof pid, NULL) != STATUS_OK ||
-           strtol(pid, NULL, 10) != PQbackendPID(connection);
+           pg_is_pooled(connection, deadline_ns);
+}
+
+static bool url_may_pool(const struct pg_url *url, int64_t deadline_ns)
+{
+    OWNED_PG PGconn *connection = NULL;
+
+    return pg_url_connect(url, "ordeal-watch", deadline_ns, &connection, NULL) != STATUS_OK ||
+           pg_is_pooled(connection, deadline_ns);
 }
 
 struct storm_target storm_target_read(struct arena *arena, const struct fault_context *context,
                                       const json_t *values)
 {
     const struct fault_database *database = context->database;
+    const struct pg_url *url = pg_url_inherited();
     bool has_address = database->endpoint_address != NULL;
     int port =
         (int) json_number(values, "port", has_address ? database->endpoint_port : database->port);
@@ -67,7 +73,9 @@ struct storm_target storm_target_read(struct arena *arena, const struct fault_co
         .database = database,
         .address = routed ? database->endpoint_address : NULL,
         .port = port,
-        .pooled = routed ? endpoint_may_pool(database) : port != database->port,
+        .pooled = url != NULL ? url_may_pool(url, context->deadline_ns)
+                  : routed    ? endpoint_may_pool(database)
+                              : port != database->port,
         .application = arena_printf(arena, "ordeal %s", context->uid),
         .encryption = encryption_of(json_text(values, "tls", ""), database->ssl_root != NULL)};
 }
@@ -167,9 +175,15 @@ enum status storm_aim(struct arena *arena, const struct storm_target *target,
                       struct storm_plan *plan, struct error *err)
 {
     const struct fault_database *database = target->database;
+    const struct pg_url *url = pg_url_inherited();
     struct wire_client *trial = NULL;
 
-    TRY(find_hosts(arena, target, plan, err));
+    if (url == NULL)
+        TRY(find_hosts(arena, target, plan, err));
+    else {
+        plan->host_count = 1;
+        plan->routed = true;
+    }
     /* a pooler tells its clients what its server was when it first met it */
     plan->asks_role = database->version < 14 || target->pooled;
     plan->local_settings = local_settings_of(arena, target);
@@ -178,11 +192,14 @@ enum status storm_aim(struct arena *arena, const struct storm_target *target,
                                       .application = target->application,
                                       .options = options_of(arena, target),
                                       .encryption = target->encryption,
-                                      .ssl_root = database->ssl_root};
+                                      .ssl_root = database->ssl_root,
+                                      .url = url,
+                                      .pooled = target->pooled};
     TRY(read_password(arena, database->workload.password_file, &plan->login.password, err));
     TRY(wire_client_new(&plan->login, &trial, err));
+    enum status status = url != NULL ? wire_client_try(trial, err) : STATUS_OK;
     wire_client_free(trial);
-    return STATUS_OK;
+    return status;
 }
 
 /* --- what it tells --------------------------------------------------------------------------- */
@@ -320,7 +337,7 @@ int storm_rage(const struct storm_plan *plan, const struct storm_target *target,
     atomic_store(&numbers[STORM_FULL_MS], -1);
     if (storm_new(plan, &storm, NULL) != STATUS_OK)
         return 1;
-    if (process_fork(storm_watch, &watching, &child, NULL) != STATUS_OK)
+    if (plan->login.url == NULL && process_fork(storm_watch, &watching, &child, NULL) != STATUS_OK)
         return 1;
     int64_t begun_ns = clock_boot_ns(), begun_us = own_cpu_us(), waited = waited_us(schedstat);
     for (;;) {

@@ -4,6 +4,7 @@
  * wants it queues.
  */
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "faults/postgres/stress.h"
@@ -101,12 +102,20 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
                    (size_t) json_number(values, "clients", 0)}},
         .look = arena_printf(
             arena,
-            "SELECT count(*), count(*) FILTER (WHERE application_name <> 'ordeal %s'),"
+            "SELECT count(*), CASE WHEN pg_has_role('pg_read_all_stats', 'USAGE')"
+            " THEN count(*) FILTER (WHERE application_name <> 'ordeal %s') END,"
             " coalesce(max(extract(epoch FROM clock_timestamp() - state_change) * 1000), 0)::bigint"
             " FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND wait_event = 'relation'",
             context->uid),
         .figure_count = FIGURES,
     };
+}
+
+static enum status fit_url(json_t *values, int64_t connections, struct error *err)
+{
+    TRY(storm_refuse_url(json_object_get(values, "table") != NULL, "table",
+                         "it could block the application", err));
+    return storm_fit_url(values, "clients", NULL, 1, connections, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
@@ -122,16 +131,18 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
     struct stress_figure queue = stress_figure(numbers, QUEUE);
     struct stress_figure others = stress_figure(numbers, OTHERS);
     int64_t longest_ms = stress_figure(numbers, LONGEST_MS).most;
+    char whose[64] = "";
 
     (void) values;
     json_object_update_new(
         json, json_pack("{s:I, s:f, s:I, s:I}", "waiting_most", (json_int_t) queue.most, "waiting",
                         stress_mean(numbers, QUEUE), "others_most", (json_int_t) others.most,
                         "longest_ms", (json_int_t) longest_ms));
+    if (!stress_drop_unknown(json, "others_most", numbers, OTHERS))
+        snprintf(whose, sizeof whose, ", %" PRId64 " of them from the application", others.most);
     observation_set(ret_observation, queue.sum > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
-                    "up to %" PRId64 " sessions waited for a table lock, %" PRId64
-                    " of them from the application, for up to %.1f s",
-                    queue.most, others.most, (double) longest_ms / 1000);
+                    "up to %" PRId64 " sessions waited for a table lock%s, for up to %.1f s",
+                    queue.most, whose, (double) longest_ms / 1000);
 }
 
 STRESS_FUNCTIONS(plan_of, tell)
@@ -156,6 +167,7 @@ const struct fault fault_postgres_locks = {
     .excludes = "postgres-locks",
     .validate = validate,
     .settles_ms = settles_ms,
+    .fit_url = fit_url,
     .metrics = &metrics,
     .example = {.target = "c1", .with = "clients=5 hold=500ms pause=100ms", .hold_ms = 3000},
     .tests = {.quick = "clients=2 hold=100ms pause=10ms",

@@ -70,6 +70,16 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
     };
 }
 
+static enum status fit_url(json_t *values, int64_t connections, struct error *err)
+{
+    const char *holder = json_text(values, "holder", "");
+
+    TRY(storm_refuse_url(strcmp(holder, "prepared") == 0, "holder: prepared",
+                         "the transaction could outlive the run", err));
+    return storm_fit_url(values, "clients", NULL, 1 + (strcmp(holder, "session") == 0), connections,
+                         err);
+}
+
 /* --- observe --------------------------------------------------------------------------------- */
 
 /* The horizon may be one's own: it stands still when it is as old as all that was done since. */
@@ -117,6 +127,7 @@ const struct fault fault_postgres_long_transaction = {
     .loses = "nothing; the application's tables also bloat, and do not shrink afterwards",
     .excludes = "postgres-long-transaction",
     .settle_ms = SETTLE_MS,
+    .fit_url = fit_url,
     .metrics = &metrics,
     .example = {.target = "c1", .hold_ms = 5000},
     .tests = {.quick = "clients=1", .minimal = "clients=1 holder=prepared"},

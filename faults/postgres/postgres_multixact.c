@@ -105,11 +105,11 @@ static const struct wait {
 
 /* The names of buffers and waits are those of all versions from 13 on. */
 static const char look[] =
-    "WITH slru AS (SELECT replace(lower(name), '_', '') AS name, blks_read AS reads, blks_hit AS "
+    " slru AS (SELECT replace(lower(name), '_', '') AS name, blks_read AS reads, blks_hit AS "
     "hits FROM pg_stat_slru),"
     " waits AS (SELECT wait_event_type AS type, wait_event AS event FROM pg_stat_activity),"
     " newest AS (SELECT mxid_age('1')::bigint & 4294967295 AS id),"
-    " sizes AS (SELECT count(*) AS members FROM newest, pg_control_checkpoint() AS control,"
+    " sizes AS (SELECT count(*) AS members FROM newest, control,"
     " generate_series(greatest(id - 16, control.oldest_multi_xid::text::bigint,"
     " (SELECT multixact + 1 FROM earlier)), id - 1) AS one,"
     " LATERAL pg_get_multixact_members(one::text::xid) GROUP BY one)"
@@ -122,13 +122,13 @@ static const char look[] =
     " (SELECT count(*) FROM waits WHERE type = 'Lock' AND event IN ('tuple', 'transactionid')),"
     " (SELECT count(*) FROM waits WHERE event = 'BufferContent'),"
     " (SELECT max(members) FROM sizes),"
-    " (SELECT (100 * avg(members))::bigint FROM sizes),"
-    " (SELECT max(pg_wal_lsn_diff(pg_current_wal_lsn(), replay_lsn))::bigint"
-    " FROM pg_stat_replication)";
+    " (SELECT (100 * avg(members))::bigint FROM sizes)";
 
 static const char *look_of(struct arena *arena)
 {
-    const char *sql = look;
+    const char *sql = arena_printf(arena, "WITH control AS (SELECT %s AS oldest_multi_xid),%s, %s",
+                                   stress_privileged("(pg_control_checkpoint()).oldest_multi_xid"),
+                                   look, stress_privileged(STRESS_REPLAY_LAG));
 
     for (size_t i = 0; i < sizeof waits / sizeof waits[0]; i++)
         sql = arena_printf(arena, "%s, (SELECT count(*) FROM waits WHERE event ILIKE '%s')", sql,
@@ -215,6 +215,18 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
     };
 }
 
+static enum status fit_url(json_t *values, int64_t connections, struct error *err)
+{
+    const char *oldest = json_text(values, "oldest", "");
+    int64_t fixed = (oldest[0] != '\0') + json_flag(values, "freeze", false);
+
+    TRY(storm_refuse_url(strcmp(oldest, "prepared") == 0, "oldest: prepared",
+                         "the transaction could outlive the run", err));
+    TRY(storm_refuse_url(json_number(values, "children", 1) > 10, "children above 10",
+                         "the free disk space is unknown", err));
+    return storm_fit_url(values, "clients", "updaters", fixed, connections, err);
+}
+
 /* --- observe --------------------------------------------------------------------------------- */
 
 static int64_t settles_ms(const json_t *values)
@@ -296,6 +308,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
     const char *reach = json_text(values, "reach", ""), *worst = worst_of(numbers);
 
     add_numbers(json, numbers);
+    stress_drop_unknown(json, "replay_lag_bytes", numbers, REPLAY_LAG);
     observation_set(ret_observation, effect_of(reach, numbers), json,
                     "%.0f multixacts/s of up to %" PRId64
                     " members; %.0f SLRU page reads/s, %.1f sessions waited for SLRU buffers%s%s "
@@ -363,6 +376,7 @@ const struct fault fault_postgres_multixact = {
     .loses = "nothing; it writes to its own schema, which is dropped afterwards",
     .excludes = "postgres-multixact",
     .settles_ms = settles_ms,
+    .fit_url = fit_url,
     .metrics = &metrics,
     .plots = plots,
     .example = {.target = "c1", .with = "clients=8 updaters=20 reach=multixacts", .hold_ms = 3000},

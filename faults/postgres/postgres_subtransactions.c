@@ -4,6 +4,7 @@
  * for each session (64), and readers who must ask the files for every row of theirs.
  */
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "faults/postgres/stress.h"
 #include "lib/base/owned.h"
@@ -46,12 +47,9 @@ static const struct param params[] = {
 enum figure { HITS, READS, WAITS, REPLAY_LAG, FIGURES };
 enum { STANDBY_LOOKUPS = FIGURES, STANDBY_US, ALL_FIGURES };
 
-static const char look[] =
-    "SELECT sum(blks_hit)::bigint, sum(blks_read)::bigint,"
-    " (SELECT count(*) FROM pg_stat_activity WHERE wait_event ILIKE 'subtrans%'),"
-    " (SELECT max(pg_wal_lsn_diff(pg_current_wal_lsn(), replay_lsn))::bigint"
-    " FROM pg_stat_replication)"
-    " FROM pg_stat_slru WHERE name ILIKE 'subtrans%'";
+static const char counters[] =
+    "sum(blks_hit)::bigint, sum(blks_read)::bigint,"
+    " (SELECT count(*) FROM pg_stat_activity WHERE wait_event ILIKE 'subtrans%')";
 /* A standby learns of few subtransactions by name: when there are more, its readers ask, too. */
 enum { STANDBY_READS = 100 };
 static const char standby_look[] =
@@ -99,11 +97,17 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         .work_count = 2,
         .works = {{writing(arena, values), (size_t) json_number(values, "clients", 1)},
                   {"SELECT sum(value) FROM written", (size_t) json_number(values, "readers", 1)}},
-        .look = look,
+        .look = arena_printf(arena, "SELECT %s, %s FROM pg_stat_slru WHERE name ILIKE 'subtrans%%'",
+                             counters, stress_privileged(STRESS_REPLAY_LAG)),
         .figure_count = FIGURES,
         .standby_look = standby_look,
         .standby_figure_count = ALL_FIGURES - FIGURES,
     };
+}
+
+static enum status fit_url(json_t *values, int64_t connections, struct error *err)
+{
+    return storm_fit_url(values, "clients", "readers", 0, connections, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
@@ -125,6 +129,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
 
     double standby = stress_rate(numbers, STANDBY_LOOKUPS);
     double standby_ms = stress_mean(numbers, STANDBY_US) / 1000 / STANDBY_READS;
+    char on_standby[96] = "";
 
     json_object_update_new(
         json, json_pack("{s:f, s:f, s:f, s:f, s:I, s:f, s:f}", "begun_per_second", begun,
@@ -132,12 +137,16 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                         stress_rate(numbers, READS), "waiting", stress_mean(numbers, WAITS),
                         "replay_lag_bytes", (json_int_t) stress_figure(numbers, REPLAY_LAG).most,
                         "standby_lookups_per_second", standby, "standby_read_ms", standby_ms));
+    stress_drop_unknown(json, "replay_lag_bytes", numbers, REPLAY_LAG);
+    stress_drop_unknown(json, "standby_read_ms", numbers, STANDBY_US);
+    if (!stress_drop_unknown(json, "standby_lookups_per_second", numbers, STANDBY_LOOKUPS))
+        snprintf(on_standby, sizeof on_standby,
+                 "; on a standby %.0f lookups/s and %.2f ms per read", standby, standby_ms);
     observation_set(
         ret_observation, asked > 2 * begun ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
         "%.0f subtransactions/s, %.0f pg_subtrans lookups/s, %.0f of them from disk; %.1f sessions "
-        "waited for them; on a standby %.0f lookups/s and %.2f ms per read",
-        begun, asked, stress_rate(numbers, READS), stress_mean(numbers, WAITS), standby,
-        standby_ms);
+        "waited for them%s",
+        begun, asked, stress_rate(numbers, READS), stress_mean(numbers, WAITS), on_standby);
 }
 
 STRESS_FUNCTIONS(plan_of, tell)
@@ -165,6 +174,7 @@ const struct fault fault_postgres_subtransactions = {
     .loses = "nothing; it writes to its own schema, which is dropped afterwards",
     .excludes = "postgres-subtransactions",
     .settle_ms = SETTLE_MS,
+    .fit_url = fit_url,
     .metrics = &metrics,
     .example = {.target = "c1", .with = "clients=4 readers=4 pause=200ms", .hold_ms = 3000},
     .tests = {.quick = "clients=2 readers=2 pause=50ms",

@@ -117,6 +117,13 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
     };
 }
 
+static enum status fit_url(json_t *values, int64_t connections, struct error *err)
+{
+    TRY(storm_refuse_url(json_number(values, "size", 0) > 256 << 20, "size above 256MiB",
+                         "the free disk space is unknown", err));
+    return storm_fit_url(values, "clients", NULL, 0, connections, err);
+}
+
 /* --- observe --------------------------------------------------------------------------------- */
 
 static int64_t settles_ms(const json_t *values)
@@ -183,6 +190,7 @@ const struct fault fault_postgres_update = {
     .loses = "nothing; it writes to its own schema, which is dropped afterwards",
     .excludes = "postgres-update",
     .settles_ms = settles_ms,
+    .fit_url = fit_url,
     .metrics = &metrics,
     .example = {.target = "c1", .with = "size=256MiB clients=4", .hold_ms = 8000},
     .tests = {.quick = "clients=1 size=128MiB",

@@ -4,6 +4,7 @@
  * What a VACUUM takes is measured: time, WAL, and the memory of its session.
  */
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "faults/postgres/stress.h"
@@ -84,6 +85,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
     const char **fill = arena_array(arena, 6, sizeof *fill);
     const struct shape shape = shape_of(values);
     int64_t rows = json_number(values, "rows", 1) * shape.sizes;
+    const char *lsn = stress_privileged("pg_current_wal_insert_lsn()");
     size_t count = 0;
 
     fill[count++] = "CREATE TABLE filled (id int, value int) WITH (autovacuum_enabled = off)";
@@ -105,26 +107,34 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
             {{.sql = arena_printf(
                   arena,
                   "BEGIN; UPDATE passes SET ended = statement_timestamp(), wal ="
-                  " pg_wal_lsn_diff(pg_current_wal_insert_lsn(), lsn) WHERE ended IS NULL;"
+                  " pg_wal_lsn_diff(%s, lsn) WHERE ended IS NULL;"
                   " COMMIT; BEGIN; UPDATE filled SET value = value + 1 WHERE id %% 1000 < %.0f;"
                   " COMMIT; SELECT pg_sleep(0.1); SET LOCAL synchronous_commit = off;"
                   " INSERT INTO passes (begun, lsn)"
-                  " VALUES (clock_timestamp(), pg_current_wal_insert_lsn())",
-                  shape.update * 10),
+                  " VALUES (clock_timestamp(), %s)",
+                  lsn, shape.update * 10, lsn),
               .clients = 1,
               .then = "VACUUM filled"}},
         .look = arena_printf(
             arena,
-            "SELECT 1024 * substring(pg_read_file('/proc/' || pid || '/status', 0, 8192, true)"
+            "SELECT 1024 * substring(%s::text"
             " FROM 'RssAnon:\\s+(\\d+)')::bigint, done, spent, wal FROM (SELECT count(*) AS done,"
             " (sum(extract(epoch FROM ended - begun)) * 1000000)::bigint AS spent,"
             " sum(wal)::bigint AS wal FROM passes WHERE ended IS NOT NULL) AS all_passes"
             " LEFT JOIN pg_stat_activity ON application_name = 'ordeal %s' AND query ~ '^VACUUM'"
             " AND state = 'active' LIMIT 1",
+            stress_privileged("pg_read_file('/proc/' || pid || '/status', 0, 8192, true)"),
             context->uid),
         .figure_count = FIGURES,
         .look_ms = LOOK_MS,
     };
+}
+
+static enum status fit_url(json_t *values, int64_t connections, struct error *err)
+{
+    TRY(storm_refuse_url(json_number(values, "rows", 1) * shape_of(values).sizes > 1000000,
+                         "a table of over a million rows", "the free disk space is unknown", err));
+    return storm_fit_url(values, NULL, NULL, 1, connections, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
@@ -137,6 +147,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
     double seconds = (double) stress_figure(numbers, SPENT_US).last / each / 1e6;
     double wal = (double) stress_figure(numbers, WAL).last / each;
     int64_t own = stress_figure(numbers, OWN).most;
+    char cost[96] = "";
     const struct shape shape = shape_of(values);
 
     json_object_update_new(json,
@@ -145,10 +156,12 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                                      "updated", shape.update, "indexes", shape.index ? 1 : 0,
                                      "vacuums", (json_int_t) done, "seconds_each", seconds,
                                      "wal_bytes_each", wal, "session_bytes", (json_int_t) own));
+    stress_drop_unknown(json, "session_bytes", numbers, OWN);
+    if (!stress_drop_unknown(json, "wal_bytes_each", numbers, WAL))
+        snprintf(cost, sizeof cost, " and %.2f MiB of WAL; the session used up to %.1f MiB",
+                 wal / 0x1p20, (double) own / 0x1p20);
     observation_set(ret_observation, done > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
-                    "%" PRId64
-                    " vacuums, each %.3f s and %.2f MiB of WAL; the session used up to %.1f MiB",
-                    done, seconds, wal / 0x1p20, (double) own / 0x1p20);
+                    "%" PRId64 " vacuums, each %.3f s%s", done, seconds, cost);
 }
 
 STRESS_FUNCTIONS(plan_of, tell)
@@ -177,6 +190,7 @@ const struct fault fault_postgres_vacuum = {
     .loses = "nothing; it writes to its own schema, which is dropped afterwards",
     .excludes = "postgres-vacuum",
     .settle_ms = SETTLE_MS,
+    .fit_url = fit_url,
     .metrics = &metrics,
     .example = {.target = "c1", .with = "rows=50000", .hold_ms = 6000},
     .tests = {.quick = "rows=1000"},

@@ -44,6 +44,11 @@ const char *stress_own(struct arena *arena, const struct fault_context *context,
                         quote_identifier(arena, context->database->workload.user));
 }
 
+const char *stress_privileged(const char *expression)
+{
+    return pg_url_inherited() == NULL ? expression : "NULL";
+}
+
 /* --- where it works -------------------------------------------------------------------------- */
 
 /* Sessions of a stress have settings of their own, so they go past an endpoint that is a pooler. */
@@ -118,6 +123,8 @@ static enum status identify_rows(PGconn *connection, int64_t deadline_ns, struct
 
 void stress_replicate(PGconn *connection)
 {
+    if (pg_url_inherited() != NULL) /* the message would reach the application's subscribers */
+        return;
     enum status ignored =
         stress_say(connection, "SET synchronous_commit = on", deadline_in_ms(STANDBYS_MS), NULL);
 
@@ -125,6 +132,18 @@ void stress_replicate(PGconn *connection)
         ignored = stress_say(connection, "SELECT pg_logical_emit_message(true, 'ordeal', '')",
                              deadline_in_ms(STANDBYS_MS), NULL);
     (void) ignored;
+}
+
+/* In one transaction: the leftovers of a run are found by the comment. */
+static const char *create_schema(struct arena *arena, const char *schema)
+{
+    const struct pg_url *url = pg_url_inherited();
+
+    if (url == NULL)
+        return arena_printf(arena, "CREATE SCHEMA %s", schema);
+    return arena_printf(
+        arena, "CREATE SCHEMA %s; COMMENT ON SCHEMA %s IS %s", schema, schema,
+        quote_literal(arena, arena_printf(arena, POSTGRES_SCHEMA_MARK "%s stress", url->run)));
 }
 
 /*
@@ -138,7 +157,7 @@ static enum status fill_schema(struct arena *arena, PGconn *connection, const ch
     const char *grantee = quote_identifier(arena, user);
     const char *const frame[] = {
         "SET synchronous_commit = local",
-        arena_printf(arena, "CREATE SCHEMA %s", schema),
+        create_schema(arena, schema),
         arena_printf(arena, "SET search_path = %s, pg_temp", schema),
         arena_printf(arena,
                      "ALTER DEFAULT PRIVILEGES IN SCHEMA %s GRANT"
@@ -170,8 +189,8 @@ static enum status make_schema(struct arena *arena, const struct fault_context *
     OWNED_PG PGconn *connection = server_enter(&watch, context->deadline_ns, &look);
 
     if (connection == NULL)
-        return error_set(err, STATUS_UNREACHABLE,
-                         "could not log in to a primary as the superuser%s%s",
+        return error_set(err, STATUS_UNREACHABLE, "could not log in to a primary as %s%s%s",
+                         pg_url_inherited() != NULL ? database->workload.user : "the superuser",
                          look.refusal[0] != '\0' ? ": " : "", look.refusal);
     /* by this name the undo finds it, too */
     TRY(stress_say(connection,
@@ -199,6 +218,12 @@ struct stress_figure stress_figure(const int64_t *numbers, size_t column)
 
     memcpy(&figure, &numbers[STRESS_FIGURES + STRESS_FIGURE_CELLS * column], sizeof figure);
     return figure;
+}
+
+bool stress_drop_unknown(json_t *json, const char *key, const int64_t *numbers, size_t column)
+{
+    return pg_url_inherited() != NULL && stress_figure(numbers, column).looks == 0 &&
+           json_object_del(json, key) == 0;
 }
 
 double stress_rate(const int64_t *numbers, size_t column)
@@ -280,9 +305,10 @@ static bool look_once(const struct job *job, PGconn *connection, bool first)
     _Atomic int64_t *cells = &job->numbers[STRESS_FIGURES];
     OWNED_PG_RESULT PGresult *result = NULL;
     struct error error = {0};
+    /* an abandoned session would keep its slot, beyond the connections that the fault may use */
+    int64_t deadline_ns = pg_url_inherited() != NULL ? INT64_MAX : deadline_in_ms(LOOK_MS);
 
-    if (!succeeded(job, pg_query(connection, sql, deadline_in_ms(LOOK_MS), &result, &error),
-                   &error) ||
+    if (!succeeded(job, pg_query(connection, sql, deadline_ns, &result, &error), &error) ||
         PQntuples(result) != 1)
         return false;
     int64_t elapsed_ms = atomic_load(&job->numbers[STRESS_ELAPSED_MS]);
@@ -415,7 +441,7 @@ static int work(void *argument, struct burden_board *board)
     struct job beside = job;
     beside.standby = true;
     if (process_fork(watch, &job, &child, NULL) != STATUS_OK ||
-        (job.stress->standby_look != NULL &&
+        (job.stress->standby_look != NULL && pg_url_inherited() == NULL &&
          process_fork(watch, &beside, &child, NULL) != STATUS_OK))
         return 1;
     while (atomic_load(&job.numbers[STRESS_FILLED]) != 1)

@@ -9,6 +9,8 @@
  *     inject   the superuser makes the schema in the workload's database and lets the workload's
  *              user in; a process on this node keeps the sessions, and a child of it looks
  *     undo     ends the process and its sessions, and drops the schema wherever a primary is
+ *
+ * With a connection string its role does all of that, and no standby is observed.
  */
 #ifndef ORDEAL_FAULTS_STRESS_H
 #define ORDEAL_FAULTS_STRESS_H
@@ -76,6 +78,16 @@ enum stress_number {
 const char *stress_schema(struct arena *arena, const struct fault_context *context);
 /* A statement for setup or fill: VACUUM takes a table from its owner only. */
 const char *stress_own(struct arena *arena, const struct fault_context *context, const char *table);
+
+/* An expression that an ordinary role or a managed service may refuse: "NULL" in its place there.
+ */
+const char *stress_privileged(const char *expression);
+/* Bytes, of the slowest standby. */
+#define STRESS_REPLAY_LAG                                                                          \
+    "(SELECT max(pg_wal_lsn_diff(pg_current_wal_lsn(), replay_lsn))::bigint FROM "                 \
+    "pg_stat_replication)"
+/* With a connection string, removes that member of an observation if its column was never known. */
+bool stress_drop_unknown(json_t *json, const char *key, const int64_t *numbers, size_t column);
 
 typedef struct stress stress_plan(struct arena *arena, const struct fault_context *context,
                                   const json_t *values);

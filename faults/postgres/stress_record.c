@@ -21,6 +21,8 @@ enum status stress_prepare(const struct fault_context *context, const json_t *va
     const struct fault_database *database = context->database;
 
     TRY(storm_prepare(context, values, ret_record, err));
+    if (pg_url_inherited() != NULL) /* the undo inherits it, too */
+        return STATUS_OK;
     json_t *hosts = json_array();
     for (size_t i = 0; i < database->host_count; i++)
         json_array_append_new(hosts, json_string(database->hosts[i].address));
@@ -77,8 +79,9 @@ static enum status drop_schema(struct arena *arena, PGconn *connection, const ch
                                const struct fault_context *context, struct error *err)
 {
     const char *const sql[] = {
-        "SET deadlock_timeout = '100ms'", /* after which an autovacuum in the way is ended */
-        "SET lock_timeout = '1s'",
+        /* an autovacuum in the way is ended after deadlock_timeout, which takes a superuser */
+        pg_url_inherited() != NULL ? "SET lock_timeout = '5s'"
+                                   : "SET deadlock_timeout = '100ms'; SET lock_timeout = '1s'",
         arena_printf(arena,
                      "DO $$ DECLARE one regclass; done int := 0; BEGIN FOR one IN SELECT oid FROM"
                      " pg_class WHERE relnamespace = '%s'::regnamespace AND relkind = 'r' LOOP"
@@ -143,13 +146,14 @@ static bool drop_everywhere(struct arena *arena, const struct fault_context *con
     const json_t *hosts = json_object_get(json_object_get(record, "database"), "hosts");
     struct fault_database database = database_of(record);
     const char *schema = stress_schema(arena, context);
-    bool dropped = false, failed = false;
+    bool dropped = false, failed = false, by_url = pg_url_inherited() != NULL;
 
-    for (size_t i = 0; i < json_array_size(hosts); i++) {
+    for (size_t i = 0; i < (by_url ? 1 : json_array_size(hosts)); i++) {
         struct fault_peer host = {.address = json_string_value(json_array_get(hosts, i))};
         struct server_watch watch = {.database = &database, .name = database.workload.database};
         struct server_look look;
-        int64_t until_ns = deadline_within_ms(context->deadline_ns, HOST_MS);
+        int64_t until_ns =
+            by_url ? context->deadline_ns : deadline_within_ms(context->deadline_ns, HOST_MS);
 
         database.hosts = &host;
         OWNED_PG PGconn *connection = server_enter(&watch, until_ns, &look);
