@@ -1,0 +1,85 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# tier: full
+# Storms and SQL stresses with an ordinary role: across a DNS failover, in a stall, with a killed
+# orchestrator and behind a pooler; then the profile `endpoint`. The WAL functions are refused.
+. tests/support/url.sh "$1"
+
+new_server 2
+admin 2 'REVOKE EXECUTE ON FUNCTION pg_current_wal_lsn, pg_current_wal_insert_lsn, pg_control_checkpoint FROM public'
+new_standby 3 2
+as_user point 2
+
+scenario() { # FAULT PARAMETERS DURATION
+    cat >one.yaml <<END
+schema: ordeal/scenario-1
+title: One fault
+baseline: { for: 1s }
+method: [{ fault: postgres.$1, target: { role: client }, with: { $2 }, for: $3 }]
+recovery: { settle: 1s }
+END
+}
+sessions() { # N CONDITION
+    admin "$1" "SELECT count(*) FROM pg_stat_activity WHERE usename = 'app' AND $2"
+}
+contends() { [ "$(sessions "$1" "query ~ '^INSERT INTO child'")" -gt 0 ]; } # N
+in_background() { # NAME
+    "${user[@]}" ordeal run one.yaml --url "$url" --yes -o "$1" >"$1.out" 2>&1 &
+    orchestrator=$!
+}
+
+scenario multixact 'reach: multixacts' 12s
+in_background moved
+until_ok 60 contends 2
+as_user sh -c 'stop 2 fast && pg_ctl -D data3 -s promote && point 3'
+until_ok 10 contends 3
+wait "$orchestrator" || fail "$(cat moved.out)"
+[ "$(schemas 3)" = 0 ] || fail "a schema stays on the new primary"
+
+# The undo needs neither the orchestrator nor a synchronous standby.
+in_background killed
+until_ok 60 contends 3
+admin 3 "ALTER SYSTEM SET synchronous_standby_names = 'absent'" 'SELECT FROM pg_reload_conf()'
+kill -9 "$orchestrator"
+wait "$orchestrator" 2>/dev/null || true
+all_gone() { ! pgrep -a ordeal && ! contends 3 && [ "$(schemas 3)" = 1 ]; }
+until_ok 30 all_gone
+admin 3 'ALTER SYSTEM RESET synchronous_standby_names' 'SELECT FROM pg_reload_conf()'
+
+cat >pgbouncer.ini <<END
+[databases]
+app = host=127.0.0.3 pool_size=1
+[pgbouncer]
+listen_addr = 127.0.0.1
+unix_socket_dir =
+pool_mode = transaction
+auth_file = users.txt
+END
+echo "\"app\" \"$password\"" >users.txt
+"${user[@]}" /usr/sbin/pgbouncer -q pgbouncer.ini &
+pgbouncer=$!
+pooler=postgres://app:$password@127.0.0.1:6432/app
+settings() { psql -XAt "$pooler" -c 'SELECT pg_backend_pid(), json_agg(setting) FROM pg_settings'; }
+until_ok 10 settings
+before=$(settings)
+url_run 2 pooled-stress one.yaml --url "$pooler"
+says 'belongs to a pooler'
+scenario connect-storm 'rate: 50/s' 2s
+url_run 0 pooled-storm one.yaml --url "$pooler"
+grep -q '"slru": {' "$run/samples/endpoint-postgres.ndjson" || fail "no samples through the pooler"
+[ "$(settings)" = "$before" ] || fail "a session of the pooler was changed"
+kill "$pgbouncer"
+
+: >log3
+while sleep 0.2; do sessions 3 true; done >counts &
+expect 0 as_user ordeal run endpoint --url "$url" --yes -o profile
+kill $!
+grep -rq 'blocks read per second' profile || fail "the check slru was not evaluated"
+most=$(sort -n counts | tail -n 1)
+[ "$most" -le 48 ] || fail "$most of 97 free connections were used"
+# Each run asks for the WAL position a few times; a sampler or a fault would do so every second.
+! grep ERROR log3 | grep -v pg_current_wal_lsn || fail "errors in the server's log"
+[ "$(grep -c ERROR log3)" -le 60 ] || fail "a refused function is called again and again"
+! grep -rl "$password" profile moved killed || fail "the password was stored"
+[ "$(schemas 3)" = 0 ] || fail "a schema stays"
+echo "table: the profile endpoint used at most $most of 97 free connections"
