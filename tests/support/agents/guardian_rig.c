@@ -158,7 +158,7 @@ const char *rig_ask(struct guardian_connection *connection, const char *request,
         guardian_ask(connection, request, body, deadline_in_ms(PATIENCE_MS), NULL, &err);
 
     ck_assert_msg(status == STATUS_OK || status == STATUS_FAILED || status == STATUS_CONFLICT ||
-                      status == STATUS_NOT_FOUND,
+                      status == STATUS_NOT_FOUND || status == STATUS_REFUSED,
                   "%s: %s", request, err.message);
     return status == STATUS_OK ? "" : err.message;
 }

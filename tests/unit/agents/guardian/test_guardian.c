@@ -1,13 +1,18 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* Records, leases and injectors of the guardian. */
+#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -289,10 +294,47 @@ START_TEST(an_injector_may_undo_its_own_fault)
 }
 END_TEST
 
+START_TEST(a_full_table_refuses_a_fault_and_forgets_none)
+{
+    OWNED_GUARDIAN struct guardian_connection connection = rig_dial();
+    char uid[16];
+
+    for (int i = 0; i < 64; i++) {
+        snprintf(uid, sizeof uid, "f-%d", i);
+        rig_inject(&connection, uid, LEASE_MS);
+    }
+    ck_assert_str_eq(rig_open(&connection, "f-64", LEASE_MS, 0),
+                     "guardian: 64 faults are already open");
+    for (int i = 0; i < 64; i++)
+        ASK(&connection, "", "undo f-%d", i);
+}
+END_TEST
+
+START_TEST(no_fault_begins_while_the_emergency_stop_cannot_be_watched)
+{
+    struct sock_filter no_inotify[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_inotify_init1, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EMFILE),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)};
+    const struct sock_fprog filter = {4, no_inotify};
+
+    rig_stop(SIGTERM);
+    ck_assert_int_eq(prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), 0);
+    ck_assert_int_eq(prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter), 0);
+    rig_start();
+    OWNED_GUARDIAN struct guardian_connection connection = rig_dial();
+    const char *refusal = rig_open(&connection, "f-1", LEASE_MS, 0);
+    ck_assert_msg(strstr(refusal, "emergency stop") != NULL, "%s", refusal);
+}
+END_TEST
+
 TEST_MAIN("guardian", 40, rig_setup, rig_teardown, a_record_is_on_disk_before_the_answer,
           an_undo_gets_the_record_and_is_answered, a_large_record_passes_whole,
           bad_requests_are_refused, what_excludes_each_other_is_open_one_at_a_time,
           garbage_does_no_harm, a_lapsed_lease_is_undone_within_a_second, a_renewed_lease_holds,
           no_renewal_reaches_past_the_hold, a_dead_injector_is_undone,
           an_injector_that_lost_its_connection_is_killed_first,
-          an_injector_that_outlasts_its_lease_is_killed_first, an_injector_may_undo_its_own_fault)
+          an_injector_that_outlasts_its_lease_is_killed_first, an_injector_may_undo_its_own_fault,
+          a_full_table_refuses_a_fault_and_forgets_none,
+          no_fault_begins_while_the_emergency_stop_cannot_be_watched)
