@@ -44,6 +44,7 @@ PACKAGES_BUILD := build-essential pkg-config libpq-dev libjansson-dev libyaml-de
 PACKAGES_TEST := chromium chromium-driver cmark-gfm curl debootstrap iptables keepalived lz4 prometheus python3 \
 	python3-jsonschema python3-junitparser python3-selenium python3-yaml openssh-server sudo systemd xz-utils
 PACKAGES_PATRONI := etcd-server haproxy python3-venv
+PACKAGES_MANAGERS := postgresql-15-repmgr postgresql-15-auto-failover pg-auto-failover-cli
 PACKAGES_VM := qemu-system-x86 dmsetup
 PACKAGES_NEWER := debootstrap patchelf
 PACKAGES_DEB := debhelper
@@ -320,6 +321,11 @@ soak: patroni
 patroni: deps
 	@PACKAGES="$(PACKAGES_PATRONI)" tests/install-packages
 	@tests/install-patroni $(PATRONI_FOLDER) '$(PATRONI)'
+
+# For the test of HA managers that Ordeal does not know.
+.PHONY: managers
+managers:
+	@PACKAGES="$(PACKAGES_MANAGERS)" tests/install-packages
 
 .PHONY: $(POSTGRES_VERSIONS:%=postgresql-%)
 $(POSTGRES_VERSIONS:%=postgresql-%): postgresql-%:

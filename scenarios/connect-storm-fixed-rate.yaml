@@ -2,7 +2,7 @@
 # connect-storm for a server of any size: it fits the default max_connections, and does not require
 # that the server falls behind. One client process can keep up this rate with TLS and SCRAM.
 schema: ordeal/scenario-1
-title: Open 200 connections per second; a superuser must still get in
+title: Open connections at a fixed rate; no failover may follow
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

@@ -2,7 +2,7 @@
 # multixact-contention for a server of any size: it fits the default max_connections, and does not
 # require that the SLRU caches overflow. The report says whether they did.
 schema: ordeal/scenario-1
-title: Lock the same rows from 60 sessions; no failover may follow
+title: Lock the same rows from many sessions; no failover may follow
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

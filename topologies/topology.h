@@ -12,7 +12,7 @@
 #include "lib/base/arena.h"
 #include "lib/base/error.h"
 #include "lib/data/yaml.h"
-#include "lib/pg/pg_url.h"
+#include "topologies/topology_local.h"
 
 enum topology_role {
     ROLE_DATABASE = 1,
@@ -64,29 +64,6 @@ struct topology_ssh {
     const char *key, *known_hosts, *config;
     const char *jump; /* as for ssh -J */
 };
-
-/* A command of the user's, which runs on the orchestrator's host. */
-struct topology_action {
-    const char *name;
-    const char *const *run, *const *undo; /* argv arrays; `undo` may be NULL */
-};
-
-/*
- * A database that is reached by a connection string alone. Such a topology has one node with the
- * roles database and client, whose agent is a child of the orchestrator.
- */
-struct topology_url {
-    struct pg_url url;
-    const char *const *password_command; /* or NULL */
-    struct {
-        size_t count;
-        struct pg_host *items;
-    } members;               /* probed directly */
-    int64_t max_connections; /* the user's limit; 0: half of the free ones */
-    int64_t connections;     /* what that comes to; 0 until the server was asked */
-};
-
-#define TOPOLOGY_URL_NODE "endpoint"
 
 enum { TOPOLOGY_BOOT_MS = 600000 }; /* the default of boot-time */
 
@@ -170,18 +147,6 @@ MUST_CHECK enum status topology_load(struct arena *arena, const char *path,
 struct topology *topology_read(struct arena *arena, const char *path, const struct yaml_node *root,
                                struct yaml_errors *errors);
 extern const struct yaml_field topology_file_fields[];
-/* Makes an empty topology one of this connection string. */
-MUST_CHECK enum status topology_set_url(struct arena *arena, struct topology *topology,
-                                        const char *text, struct error *err);
-MUST_CHECK enum status topology_add_member(struct arena *arena, struct topology_url *url,
-                                           const char *text, struct error *err);
-/* The members' names in ledgers and reports. */
-json_t *topology_member_labels(const struct topology_url *url);
-/* NULL if there is none. */
-struct topology_action *topology_action(const struct topology *topology, const char *name);
-/* Replaces one of the same name. */
-void topology_add_action(struct arena *arena, struct topology *topology,
-                         struct topology_action action);
 const struct topology_node *topology_node(const struct topology *topology, const char *name);
 /* First node with the role, or NULL. */
 const struct topology_node *topology_first(const struct topology *topology,

@@ -90,8 +90,7 @@ static bool read_hosts(struct arena *arena, PGconn *connection, struct pg_url *u
 static enum status invalid(const char *message, struct error *err)
 {
     bool harmless = strncmp(message, "definition of service", 21) == 0 ||
-                    strncmp(message, "service file", 12) == 0 ||
-                    strncmp(message, "invalid URI query parameter", 27) == 0;
+                    strncmp(message, "service file", 12) == 0;
     size_t length = strcspn(message, harmless ? "\n" : "\"\n");
 
     error_set(err, STATUS_INVALID, "invalid connection string: %.*s%s", (int) length, message,

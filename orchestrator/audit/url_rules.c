@@ -14,8 +14,8 @@ static void may_not_create(const struct audit *audit)
     if (role != NULL && !role->may_create)
         audit_found_with(audit, NULL,
                          arena_printf(arena, "GRANT CREATE ON DATABASE %s TO %s;",
-                                      quote_identifier_if_needed(arena, role->database),
-                                      quote_identifier_if_needed(arena, role->user)),
+                                      quote_identifier(arena, role->database),
+                                      quote_identifier(arena, role->user)),
                          "role %s may not create a schema in database %s", role->user,
                          role->database);
 }

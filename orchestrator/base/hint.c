@@ -30,3 +30,9 @@ void hint_add_topology(struct error *err, const char *file)
 
     error_hint(err, "%s", hint_with_topology(arena, arena_strdup(arena, err->hint), file));
 }
+
+const char *error_with_hint(struct arena *arena, const struct error *error)
+{
+    return error->hint[0] == '\0' ? arena_strdup(arena, error->message)
+                                  : arena_printf(arena, "%s (%s)", error->message, error->hint);
+}

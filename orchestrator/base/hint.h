@@ -12,5 +12,7 @@
 const char *hint_with_topology(struct arena *arena, const char *text, const char *file);
 /* The same for the hint of an error. */
 void hint_add_topology(struct error *err, const char *file);
+/* As one text, for where a hint has no line of its own. */
+const char *error_with_hint(struct arena *arena, const struct error *error);
 
 #endif

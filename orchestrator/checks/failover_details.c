@@ -65,7 +65,8 @@ void failover_set_figures(struct failover *f)
     if (failover_timed(f)) {
         figures->failover_ns = (struct opt_int){reported->time_ns, true};
         figures->failover_error_ns = failover_error_ns(reported);
-        failover_set_phases(f, figures);
+        if (!f->history->by_server)
+            failover_set_phases(f, figures);
     }
 }
 

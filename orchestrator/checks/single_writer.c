@@ -28,8 +28,6 @@
 #include "orchestrator/analysis/writers/second_writer.h"
 #include "orchestrator/checks/check.h"
 
-#define OUT_OF_REACH "a second writer out of its reach cannot be excluded"
-
 struct writer {
     uint16_t node;
     bool identified; /* false: some server behind the endpoint address */
@@ -427,7 +425,8 @@ static const char *writers_text(const struct single_writer *all)
 
     if (all->url != NULL)
         return all->url->members.count > 0 ? "one writer at a time among the members"
-                                           : "one writer at a time at the endpoint; " OUT_OF_REACH;
+                                           : "one writer at a time at the endpoint; "
+                                             "a second writer out of its reach cannot be excluded";
     for (size_t i = 0; i < all->count && i < SHOWN; i++)
         text = arena_printf(all->arena, "%s%s%s on timeline %u", text, i == 0 ? "" : ", ",
                             all->walk.nodes[all->writers[i].node], all->writers[i].timeline);
@@ -516,7 +515,7 @@ static enum status evaluate(struct analysis *analysis, struct values params,
     all->result = result;
     all->url = all->record->topology->connection;
     if (all->url != NULL && all->url->members.count == 0)
-        check_unjudged(result, "only the endpoint was probed (see --member): " OUT_OF_REACH);
+        check_unjudged(result, "the servers one by one: no --member was given");
     all->directs = direct_probes_new(all->record, arena);
     all->sessions = sessions_new(arena);
     set_zero(all, fault);

@@ -44,7 +44,7 @@ enum status files_any_topology(struct arena *arena, const char *path,
     return status;
 }
 
-static enum status refuse_url(struct error *err)
+enum status files_refuse_url(struct error *err)
 {
     error_set(err, STATUS_REFUSED, "this command needs agents on the database hosts");
     error_hint(err, "A connection string serves run, watch, gameday, compare-servers, plan and "
@@ -56,14 +56,12 @@ static enum status load_topology(struct arena *arena, const char *path,
                                  struct topology **ret_topology, struct error *err)
 {
     TRY(files_any_topology(arena, path, ret_topology, err));
-    return (*ret_topology)->url == NULL ? STATUS_OK : refuse_url(err);
+    return (*ret_topology)->url == NULL ? STATUS_OK : files_refuse_url(err);
 }
 
 enum status files_topology(struct arena *arena, const struct invocation *invocation,
                            struct topology **ret_topology, struct error *err)
 {
-    if (invocation_flag(invocation, "url"))
-        return refuse_url(err);
     return load_topology(arena, invocation_option(invocation, "topology"), ret_topology, err);
 }
 
@@ -96,7 +94,7 @@ enum status files_topology_of(struct arena *arena, const struct invocation *invo
     const char *path = invocation_option(invocation, "topology");
 
     if (recorded->connection != NULL)
-        return refuse_url(err);
+        return files_refuse_url(err);
     if (path == NULL && access(recorded->file, F_OK) == 0)
         path = recorded->file;
     return load_topology(arena, path, ret_topology, err);

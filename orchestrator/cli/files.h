@@ -56,6 +56,7 @@ void files_complain(const struct yaml_errors *errors);
 /* The file, or with NULL the lab that is up. The functions below refuse one without agents. */
 MUST_CHECK enum status files_any_topology(struct arena *arena, const char *path,
                                           struct topology **ret_topology, struct error *err);
+MUST_CHECK enum status files_refuse_url(struct error *err);
 /* The file of a lab that is up, or `name` itself. */
 MUST_CHECK enum status files_topology_path(struct arena *arena, const char *name,
                                            const char **ret_path, struct error *err);

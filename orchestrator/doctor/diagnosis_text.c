@@ -6,6 +6,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
 #include "lib/data/wrap.h"
+#include "orchestrator/checks/check.h"
 #include "orchestrator/doctor/doctor.h"
 
 enum { WIDTH = 100, LIST_BYTES = 65536, NAMES_SHOWN = 3 };
@@ -352,6 +353,28 @@ static void put_omissions(const struct page *page)
                          short_list_of(page, lines.items[i])));
 }
 
+/* Through a connection string, what works is the shorter list. */
+static void put_access(const struct page *page)
+{
+    const char *faults = "actions", *checks[2] = {NULL};
+
+    for (size_t i = 0; i < page->diagnosis->fault_count; i++)
+        if (diagnosis_support(page->diagnosis, 0, i)->state == SUPPORT_WORKS)
+            faults = arena_printf(page->arena, "%s, %s", faults, fault_list()[i]->name);
+    for (const struct check *const *check = check_list(); *check != NULL; check++) {
+        const char **list = &checks[(*check)->needs_agents];
+
+        *list = *list == NULL ? (*check)->name
+                              : arena_printf(page->arena, "%s, %s", *list, (*check)->name);
+    }
+    put(page, "Server ", 2,
+        arena_printf(page->arena, "%s: no agents, at most %s", page->topology->url->url.text,
+                     counted(page, (size_t) page->topology->url->connections, "connection")));
+    put(page, "Steps that work: ", 2, faults);
+    put(page, "Checks that work: ", 2, checks[false]);
+    put(page, "Checks that need agents: ", 2, checks[true]);
+}
+
 void diagnosis_text(const struct diagnosis *diagnosis, bool verbose, struct buffer *text)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -359,7 +382,7 @@ void diagnosis_text(const struct diagnosis *diagnosis, bool verbose, struct buff
     const struct diagnosis_counts counts = diagnosis_count(diagnosis);
 
     put_findings(&page);
-    put_cluster(&page);
+    (page.topology->url != NULL ? put_access : put_cluster)(&page);
     put_archive(&page);
     if (verbose) {
         put_unchecked(&page);

@@ -79,4 +79,19 @@ void member_errors_note(struct engine *engine, const struct ha_state *state, con
 /* After the logs were fetched. */
 void member_errors_journal(struct engine *engine);
 
+/* ---- control/url_run.c: a run through a connection string ---- */
+
+struct url_run {
+    const struct preflight_access *access;
+    struct opt_int lock; /* of run_lock_take() */
+    json_t *servers;     /* of load.ended */
+    bool read;           /* the workload's table */
+};
+
+/* Part of the preflight; `server` may be NULL. */
+void url_preflight(struct engine *engine, const struct postgres_preflight_reply *server);
+void url_begin(struct engine *engine); /* before the run's schema is created */
+void url_count_standbys(struct engine *engine, const struct ha_member *primary);
+void url_end(struct engine *engine); /* drops the schema, which is all that could be left */
+
 #endif

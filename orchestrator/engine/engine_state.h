@@ -19,8 +19,6 @@
 #include "orchestrator/scenario/survey.h"
 #include "topologies/ha/ha.h"
 
-struct record;
-
 enum { LOAD_SAMPLES = 16, STATE_MS = 3000, POWER_MS = 90000 };
 
 /* What a signal does depends on this. */
@@ -106,12 +104,7 @@ struct engine {
     size_t faults_before_survey;
     struct engine_archive archive;
     struct action *actions; /* that were started, newest first */
-    struct {
-        const struct preflight_access *access;
-        struct opt_int lock; /* of run_lock_take() */
-        json_t *servers;     /* of load.ended */
-        bool read;           /* the workload's table */
-    } url;
+    struct url_run url;
 };
 
 /* ---- engine.c ---- */
@@ -182,13 +175,6 @@ void samples_begin(struct engine *engine);
 void samples_connected(struct engine *engine, const struct topology_node *node);
 void samples_end(struct engine *engine);
 void samples_fetch(struct engine *engine); /* once they have ended */
-
-/* ---- control/url_run.c: a run through a connection string ---- */
-/* Part of the preflight; `server` may be NULL. */
-void url_preflight(struct engine *engine, const struct postgres_preflight_reply *server);
-void url_begin(struct engine *engine); /* before the run's schema is created */
-void url_count_standbys(struct engine *engine, const struct ha_member *primary);
-void url_end(struct engine *engine); /* drops the schema, which is all that could be left */
 
 /* ---- engine_residue.c ---- */
 MUST_CHECK enum status residue_before(struct engine *engine, struct error *err);

@@ -13,6 +13,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "orchestrator/base/hint.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/scenario/step_outlook.h"
 
@@ -305,7 +306,8 @@ static void take_answer(struct injection *injection)
     if (injection->run->state != STEP_RUNNING)
         return; /* wound up meanwhile */
     if (injection->state == INJECTION_SKIPPED)
-        step_skip(injection->run, injection->node->name, injection->error.message);
+        step_skip(injection->run, injection->node->name,
+                  error_with_hint(injection->run->engine->arena, &injection->error));
     if (injection->state == INJECTION_NOT_SENT)
         journal_failed(injection);
     if (injection->state != INJECTION_READY)

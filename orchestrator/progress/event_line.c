@@ -76,6 +76,8 @@ static enum event_level write_other(const struct event *event, struct buffer *li
         return LINE(EVENT_PROBLEM, "%s on %s: %s", name, event->node, error);
     if (strncmp(name, "ha.", 3) != 0 || event->text[0] == '\0')
         return EVENT_HIDDEN;
+    if (event->node[0] == '\0' && (event->kind == EVENT_ha_detect || event->kind == EVENT_ha_route))
+        return LINE(EVENT_MILESTONE, "%s", event->text);
     return LINE(EVENT_DETAIL, "%s %s: %s", name + 3, event->node, event->text);
 }
 

@@ -21,8 +21,9 @@ static const char *decision_text(struct arena *arena, const struct event_operato
 }
 
 /* NULL for an event that is only evidence. */
-static const char *text_of(struct arena *arena, const struct event *event)
+static const char *text_of(const struct result *result, const struct event *event)
 {
+    struct arena *arena = result->arena;
     const void *any = event;
 
     switch (event->kind) {
@@ -49,7 +50,8 @@ static const char *text_of(struct arena *arena, const struct event *event)
     case EVENT_operator_decision:
         return decision_text(arena, any);
     case EVENT_recovered:
-        return "all members have recovered";
+        return result->run->topology.connection != NULL ? "the endpoint accepts writes"
+                                                        : "all members have recovered";
     case EVENT_run_end:
         return run_outcome_words[((const struct event_run_end *) any)->outcome];
     default:
@@ -66,7 +68,7 @@ void result_list_events(struct result *result)
         most += event->kind != EVENT_clock;
     result->events.items = arena_array(result->arena, most, sizeof *result->events.items);
     RECORD_EVENTS (record, event) {
-        const char *text = text_of(result->arena, event);
+        const char *text = text_of(result, event);
         int64_t since_start_ns = event->t - record->start->head.t;
 
         if (since_start_ns > result->duration_ns)

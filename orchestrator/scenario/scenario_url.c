@@ -10,6 +10,7 @@
 #include <sys/param.h>
 
 #include "lib/data/json.h"
+#include "orchestrator/base/hint.h"
 #include "orchestrator/scenario/plan.h"
 
 enum {
@@ -86,7 +87,7 @@ static void fit_fault(struct arena *arena, struct scenario *scenario, struct ste
         step->lack =
             arena_printf(arena, "%s needs agents on the database hosts", step->fault->name);
     } else if (step->fault->fit_url(params, connections, &why) != STATUS_OK) {
-        step->lack = arena_strdup(arena, why.message);
+        step->lack = error_with_hint(arena, &why);
     } else {
         note_reduced(arena, scenario, step->name, step->params, params);
         step->params = params;

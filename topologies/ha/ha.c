@@ -22,8 +22,6 @@ enum { RESTORE_HANGS_MS = 3000 }; /* a segment, or that there is none, comes soo
 #include "topologies/ha/ha.def"
 #undef HA
 
-extern const struct ha_driver ha_endpoint; /* no topology can name it */
-
 static const struct ha_driver *const drivers[] = {
 #define HA(driver) &driver,
 #include "topologies/ha/ha.def"
@@ -43,8 +41,6 @@ const struct ha_driver *ha_of(const struct topology *topology, bool observe_only
     const struct ha_driver *driver =
         topology->ha.manager == NULL ? NULL : ha_find(topology->ha.manager);
 
-    if (topology->url != NULL)
-        return &ha_endpoint;
     return driver == NULL || (observe_only && driver->ordeal_may != 0) ? &ha_observe : driver;
 }
 

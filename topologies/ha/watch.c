@@ -29,6 +29,12 @@ struct watch {
     bool *in_place; /* a database node each, in order: primary, or a standby that streams */
 };
 
+/* Behind a connection string, only the clients' writes are watched. */
+static bool has_members(const struct ha *ha)
+{
+    return ha->topology->url == NULL;
+}
+
 static bool in_place(const struct ha_member *member)
 {
     return member->primary || member->streaming;
@@ -44,7 +50,7 @@ static void take_places(struct watch *watch, const struct ha_state *state)
 enum status watch_begin(struct ha *ha, struct watch **ret_watch, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    struct ha_state state;
+    struct ha_state state = {0};
 
     if (ha->topology->endpoint.managed) {
         error_set(err, STATUS_INVALID, "routing: manager is not supported with the HA manager '%s'",
@@ -52,7 +58,8 @@ enum status watch_begin(struct ha *ha, struct watch **ret_watch, struct error *e
         error_hint(err, "Use routing: hosts, or the HA manager manual.");
         return STATUS_INVALID;
     }
-    TRY(ha_ask(ha, arena, &state, err));
+    if (has_members(ha))
+        TRY(ha_ask(ha, arena, &state, err));
     if (ha_awaits_answer(&state))
         TRY(ha_await(ha, arena, &state, err));
     struct watch *watch = calloc(1, sizeof *watch);
@@ -86,7 +93,7 @@ static void note_writes(struct ha *ha, struct watch *watch, int64_t ack_ns, int6
         ha_report(ha, "ha.detect", node,
                   json_pack("{s:I, s:s}", "quiet_ms", (json_int_t) quiet_ms, "text",
                             "client writes are not being acknowledged"));
-    if (watch->promoted && ack_ns > watch->ack_ns) {
+    if (has_members(ha) ? watch->promoted && ack_ns > watch->ack_ns : watch->stopped && !stopped) {
         ha_report(ha, "ha.route", node,
                   json_pack("{s:s}", "text", "client writes are acknowledged again"));
         watch->promoted = false;
@@ -186,7 +193,7 @@ enum status watch_attend(struct ha *ha, struct watch *watch, struct error *err)
     int64_t detect_ms = ha->topology->ha.detect_ms > 0 ? ha->topology->ha.detect_ms : DETECT_MS;
     int64_t ack_ns = last_ack(ha);
     int64_t now_ns = clock_boot_ns(), quiet_ms = (now_ns - ack_ns) / NS_PER_MS;
-    bool stopped = ack_ns > 0 && quiet_ms >= detect_ms;
+    bool stopped = ack_ns > 0 && quiet_ms >= MAX(detect_ms, has_members(ha) ? 0 : ha->slow_poll_ms);
     bool uneasy = watch->promoted || watch_writes_stalled(ha);
     bool due = now_ns - watch->looked_ns >=
                MAX(uneasy ? LOOK_MS : CALM_LOOK_MS, ha->slow_poll_ms) * NS_PER_MS;
@@ -195,7 +202,7 @@ enum status watch_attend(struct ha *ha, struct watch *watch, struct error *err)
     enum status status = STATUS_OK;
 
     /* when writes are back, who took them is asked before that is told */
-    if (due || (watch->stopped && !stopped))
+    if (has_members(ha) && (due || (watch->stopped && !stopped)))
         status = look(ha, watch, arena, &state, err);
     if (status == STATUS_OK)
         note_writes(ha, watch, ack_ns, quiet_ms, stopped);
@@ -228,6 +235,8 @@ enum status watch_recover(struct ha *ha, struct watch *watch, int64_t deadline_n
 {
     uint64_t mark_lsn = 0;
 
+    if (!has_members(ha))
+        return STATUS_OK;
     for (;;) {
         OWNED_ARENA struct arena *arena = arena_new();
         struct ha_state state;

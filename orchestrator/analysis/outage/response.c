@@ -50,16 +50,20 @@ static const char *servers_text(const struct record *record, const struct incide
                                 struct arena *arena)
 {
     const char *text = NULL;
+    bool differ = false;
 
-    EACH (item, *incidents)
-        if (item->failover)
-            text = arena_printf(arena, "%s%s %s", text != NULL ? text : item->old_primary,
-                                history_servers_differ(record, item->gap.from, item->gap.to)
-                                    ? ", then"
-                                    : ", then (possibly just restarted)",
-                                item->primary);
-    return text != NULL ? arena_printf(arena, "the primary was %s", text)
-                        : "no other server accepted writes";
+    EACH (item, *incidents) {
+        if (!item->failover)
+            continue;
+        text = arena_printf(arena, "%s, then %s", text != NULL ? text : item->old_primary,
+                            item->primary);
+        differ = differ || history_servers_differ(record, item->gap.from, item->gap.to);
+    }
+    if (text == NULL)
+        return "no other server accepted writes";
+    return arena_printf(arena, "%s: %s",
+                        differ ? "failed over" : "restarted, or failed over at the same address",
+                        text);
 }
 
 const char *response_text(const struct record *record, const struct incidents *incidents,

@@ -76,6 +76,8 @@ static enum status read_options(struct certifying *self, struct error *err)
 {
     struct topology *topology = NULL;
 
+    if (invocation_flag(self->invocation, "url"))
+        return files_refuse_url(err);
     TRY(read_flags(self->invocation, &self->options, err));
     TRY(files_topology(self->arena, self->invocation, &topology, err));
     self->options.topology = topology;

@@ -54,9 +54,11 @@ static void put_commits(const struct text *text, const struct commit_figures *co
                                   : "not verified",
                 arena_printf(text->arena, "of %" PRId64 " acknowledged", commits->acked));
     if (commits->rpo.known && commits->lost > 0)
-        page_figure(
-            text->out, tone, "RPO", text_seconds(text, commits->rpo.ns),
-            arena_printf(text->arena, "at least %" PRId64 " bytes of WAL", commits->rpo.bytes));
+        page_figure(text->out, tone, "RPO", text_seconds(text, commits->rpo.ns),
+                    text->result->run->topology.connection != NULL
+                        ? "of acknowledged commits"
+                        : arena_printf(text->arena, "at least %" PRId64 " bytes of WAL",
+                                       commits->rpo.bytes));
 }
 
 static void put_recovery(const struct text *text)

@@ -103,9 +103,11 @@ static void put_details(const struct text *text)
     if (run->scenario.description != NULL)
         text_entry(text, "description", "%s", run->scenario.description);
     text_versions(text);
-    text_entry(text, "promise", "durability %s, failover within %g s",
-               promise_words[run->topology.promise.durability],
-               (double) run->topology.promise.failover_ms / 1000);
+    text_entry(text, "promise", "durability %s%s", promise_words[run->topology.promise.durability],
+               run->topology.promise.failover_ms == 0
+                   ? ""
+                   : arena_printf(text->arena, ", failover within %g s",
+                                  (double) run->topology.promise.failover_ms / 1000));
     if (text->result->verdict != RUN_REFUSED)
         put_outcome(text);
     buffer_puts(text->out, "</dl>\n");

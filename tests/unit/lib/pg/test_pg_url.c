@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: unit */
+#include <check.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/pg/pg_url.h"
+#include "tests/support/suite.h"
+
+static void setup(void)
+{
+    clearenv();
+    setenv("PGUSER", "me", 1);
+}
+
+static void expect_text(const char *given, const char *expected)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct pg_url url = {0};
+    struct error err = {0};
+
+    ck_assert_msg(pg_url_parse(arena, given, &url, &err) == STATUS_OK, "%s", err.message);
+    ck_assert_str_eq(url.text, expected);
+    ck_assert(pg_is_url(given));
+}
+
+START_TEST(hosts_and_defaults_are_those_of_libpq)
+{
+    expect_text("postgres://app:s%40cret@db/shop?sslmode=require", "app@db:5432/shop");
+    expect_text("postgresql://a:1,[::1],b:3/shop", "me@a:1,[::1]:5432,b:3/shop");
+    expect_text("host=a,b port=7 password='x y'", "me@a:7,b:7/me");
+    expect_text(" hostaddr = 127.0.0.1", "me@127.0.0.1:5432/me");
+    expect_text("postgres://user%40corp@%2Frun%2Fpg/shop", "user@corp@/run/pg:5432/shop");
+    setenv("PGHOST", "far", 1);
+    setenv("PGPORT", "6432", 1);
+    expect_text("postgres:///shop", "me@far:6432/shop");
+}
+END_TEST
+
+START_TEST(no_error_quotes_a_password)
+{
+    static const char *const wrong[] = {"postgres://app:hunter%zz@db/shop",
+                                        "postgres://app:a@hunter@db/shop",
+                                        "postgres://app:hunter/2@db/shop",
+                                        "postgres://app:1/hunter@db/shop",
+                                        "postgres://app:1/a?hunter=2@db/shop",
+                                        "postgres://app:hunter@[db/shop",
+                                        "jdbc:postgresql://db/shop?password=hunter",
+                                        "host=db password=a hunter",
+                                        "host=db password=hunter sslmode=always",
+                                        "host=a,b,c port=1,2 password=hunter",
+                                        "service=absent password=hunter",
+                                        ""};
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct pg_url url;
+
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+        struct error err = {0};
+
+        ck_assert_msg(pg_url_parse(arena, wrong[i], &url, &err) == STATUS_INVALID, "%s", wrong[i]);
+        ck_assert_msg(strstr(err.message, "hunter") == NULL, "%s", err.message);
+    }
+}
+END_TEST
+
+START_TEST(a_member_is_a_host_with_an_optional_port)
+{
+    static const char *const names[][2] = {
+        {"db", "db:7"},      {"db:8", "db:8"},   {"::1", "[::1]:7"},     {"[::1]:8", "[::1]:8"},
+        {"db:x", "invalid"}, {"a,b", "invalid"}, {"db:70000", "invalid"}};
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct pg_host host;
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        ck_assert_str_eq(pg_host_parse(arena, names[i][0], 7, &host) ? host.name : "invalid",
+                         names[i][1]);
+    ck_assert(!pg_is_url("site/topology.yaml"));
+}
+END_TEST
+
+TEST_MAIN("pg_url", 10, setup, NULL, hosts_and_defaults_are_those_of_libpq,
+          no_error_quotes_a_password, a_member_is_a_host_with_an_optional_port)

@@ -1,0 +1,76 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# tier: full
+# The ways in which libpq finds a server and logs in, tokens that expire, and a pooler.
+. tests/support/url.sh "$1"
+
+works() { # URL [NAME=VALUE...]
+    expect 0 as_user "${@:2}" ordeal watch "$1" --yes --for 1ms
+    says 'outage +none'
+}
+new_server 2
+as_user point 2
+
+works postgresql:// PGHOST=db.test PGUSER=app PGPASSWORD=$password
+works "host=$work/socket2 user=app"
+works "postgres://app:$password@127.0.0.9:1,nowhere.test,db.test/app?target_session_attrs=read-write"
+as_user sh -c "umask 077; printf '[staging]\nhost=db.test\nuser=app\n' >.pg_service.conf
+    echo 'db.test:5432:app:app:$password' >.pgpass"
+works service=staging
+rm .pgpass
+expect 4 as_user ordeal doctor --url postgres://app:wrong@db.test/app
+says 'password authentication failed'
+
+# The token is longer than any password, and the server accepts the old one for no time at all.
+cat >bin/rotate <<'END'
+#!/bin/sh -e
+head -c 1500 /dev/urandom | base64 -w 0 >token.new
+admin 2 "ALTER ROLE app PASSWORD '$(cat token.new)'"
+mv token.new token
+END
+chmod a+rx bin/rotate
+as_user rotate
+url_run 0 token-run failover --url service=staging --password-command 'cat token' --max-outage 5s \
+    --action 'failover=rotate; stop 2; start 2'
+! grep -rF "$(head -c 40 token)" "$run" out err || fail "the token is shown"
+expect 4 as_user ordeal doctor --url service=staging --password-command 'echo not logged in >&2; false'
+says 'the password command failed.*not logged in'
+admin 2 "ALTER ROLE app PASSWORD '$password'"
+
+# The pooler's sessions belong to the application, too.
+cat >pgbouncer.ini <<END
+[databases]
+app = host=127.0.0.2 pool_size=1
+[pgbouncer]
+listen_addr = 127.0.0.1
+unix_socket_dir =
+pool_mode = transaction
+auth_file = users.txt
+END
+echo "\"app\" \"$password\"" >users.txt
+as_user /usr/sbin/pgbouncer -q pgbouncer.ini &
+pooler=postgres://app:$password@127.0.0.1:6432/app
+settings() { psql -XAt "$pooler" -c "SELECT pg_backend_pid(), md5(json_agg(setting)::text) FROM pg_settings"; }
+until_ok 10 settings
+before=$(settings)
+works "$pooler"
+[ "$(settings)" = "$before" ] || fail "a session of the pooler was changed"
+
+for name in db.test app; do
+    expect 0 as_user openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$name" \
+        -keyout "$name.key" -out "$name.crt"
+done
+printf 'local all all trust\nhostssl all all all cert\n' >data2/pg_hba.conf
+printf '%s\n' 'ssl = on' "ssl_cert_file = '../db.test.crt'" "ssl_key_file = '../db.test.key'" \
+    "ssl_ca_file = '../app.crt'" >>data2/postgresql.conf
+as_user sh -c 'stop 2 fast; start 2'
+tls='user=app sslrootcert=db.test.crt sslcert=app.crt sslkey=app.key'
+works "host=db.test $tls sslmode=verify-full"
+works "host=127.0.0.2 $tls" PGSSLMODE=verify-ca
+as_user point 9
+works "host=db.test hostaddr=127.0.0.2 $tls sslmode=verify-full"
+expect 4 as_user ordeal doctor --url "host=127.0.0.2 $tls sslmode=verify-full"
+says 'does not match host name'
+expect 4 as_user ordeal doctor --url "host=127.0.0.2 $tls sslmode=disable"
+expect 0 as_user ordeal doctor --url "host=127.0.0.2 $tls"
+says '^Steps that work: .*postgres.connect'
