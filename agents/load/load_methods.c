@@ -127,7 +127,7 @@ enum { FEW_STATEMENTS = 100, MANY_STATEMENTS = 1000, LONG_MS = 500 };
 enum { ROUNDS = 3, ENOUGH_MS = 5000 }; /* after which no further round begins */
 
 struct speed {
-    int64_t login_ns, statement_ns;
+    int64_t login_ns, statement_ns, trip_ns;
 };
 
 static enum status time_query(PGconn *connection, const char *sql, int64_t deadline_ns,
@@ -162,6 +162,7 @@ static enum status measure_once(const struct pg_url *url, const struct pg_target
                     : pg_connect(target, deadline_ns, &connection, err));
     best->login_ns = MIN(best->login_ns, clock_boot_ns() - begun_ns);
     TRY(time_query(connection, "SELECT 1", deadline_ns, &trip_ns, err));
+    best->trip_ns = MIN(best->trip_ns, trip_ns);
     TRY(time_statements(connection, count, deadline_ns, &all_ns, err));
     if (all_ns - trip_ns < LONG_MS * NS_PER_MS) {
         count = MANY_STATEMENTS;
@@ -177,7 +178,7 @@ static enum status measure(const struct method_call *call, json_t **ret_result, 
     const struct load_measure_request *request = call->request;
     const struct fault_peer *peer = session_peer(call->session, request->host);
     int64_t enough_ns = deadline_in_ms(ENOUGH_MS);
-    struct speed best = {INT64_MAX, INT64_MAX};
+    struct speed best = {INT64_MAX, INT64_MAX, INT64_MAX};
 
     if (peer == NULL || !call->session->has_database)
         return error_set(err, STATUS_INVALID, "no database node \"%s\" in this topology",
@@ -187,6 +188,8 @@ static enum status measure(const struct method_call *call, json_t **ret_result, 
         TRY(measure_once(call->session->url, &target, call->deadline_ns, &best, err));
     *ret_result = json_pack("{s:I, s:I}", "login_ms", (json_int_t) (best.login_ns / NS_PER_MS),
                             "statement_us", (json_int_t) (best.statement_ns / 1000));
+    if (call->session->url != NULL)
+        json_object_set_new(*ret_result, "trip_ms", json_integer(best.trip_ns / NS_PER_MS));
     return STATUS_OK;
 }
 

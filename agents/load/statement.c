@@ -9,7 +9,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/ledger.h"
 #include "lib/data/random.h"
-#include "lib/pg/pg_session.h"
+#include "lib/pg/pg_url.h"
 
 enum { FIXED_SIZE = 2048, ROW_SIZE = 128 }; /* without payload: six numbers and punctuation */
 
@@ -28,14 +28,14 @@ void statement_init(struct statement *statement, struct arena *arena, unsigned r
     statement->length = 0;
     statement->text = arena_alloc(arena, statement->room);
     statement->schema = "ordeal";
-    statement->server = STATEMENT_SERVER(WAL_FILE) ";";
+    statement->server = STATEMENT_SERVER("pg_catalog.pg_is_in_recovery()", WAL_FILE) ";";
     statement->in_force = STATEMENT_IN_FORCE("pg_catalog.pg_current_wal_insert_lsn()", WAL_FILE);
 }
 
 void statement_use_url(struct statement *statement, const char *schema)
 {
     statement->schema = schema;
-    statement->server = STATEMENT_SERVER("NULL") ";";
+    statement->server = STATEMENT_SERVER(PG_URL_READ_ONLY, "NULL") ";";
     statement->in_force = STATEMENT_IN_FORCE("NULL", "NULL");
 }
 

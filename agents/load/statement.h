@@ -27,9 +27,9 @@ struct statement {
 };
 
 /* Which server this is and what it does: asked before a connection is used. */
-#define STATEMENT_SERVER(wal_file)                                                                 \
+#define STATEMENT_SERVER(read_only, wal_file)                                                      \
     "SELECT" LEDGER_SERVER_IDENTITY ","                                                            \
-    "pg_catalog.inet_server_addr(),pg_catalog.inet_server_port(),pg_catalog.pg_is_in_recovery(),"  \
+    "pg_catalog.inet_server_addr(),pg_catalog.inet_server_port()," read_only ","                   \
     "CASE WHEN NOT pg_catalog.pg_is_in_recovery()THEN"                                             \
     " " wal_file " END,"                                                                           \
     "pg_catalog.current_setting('synchronous_commit'),"                                            \

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agents/postgres/url/url_server.h"
 #include "faults/common/local_server.h"
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
@@ -29,7 +30,7 @@ enum status postgres_connect(const struct session *session, const char *address,
     OWNED_PG PGconn *connection = NULL;
 
     if (session->url != NULL)
-        return pg_url_connect(session->url, "ordeal-control", deadline_ns, ret_connection, err);
+        return url_server_connect(session, deadline_ns, ret_connection, err);
     if (database != NULL)
         target.database = database;
     target.application = "ordeal-control";

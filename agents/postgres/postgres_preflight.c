@@ -20,8 +20,6 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
-enum { LOGIN_MS = 20000 };
-
 #define OWN_SETTINGS "'client_min_messages', 'default_transaction_read_only', 'synchronous_commit'"
 
 static const char server_query[] =
@@ -80,7 +78,7 @@ static const char workload_database_query[] =
 static const char workload_query[] =
     "SELECT json_build_object('user', current_user, 'database', current_database(),"
     "'synchronous_commit', current_setting('synchronous_commit'),"
-    "'read_only', (SELECT reset_val FROM pg_settings WHERE name = 'default_transaction_read_only'),"
+    "'read_only', current_setting('default_transaction_read_only'),"
     "'statement_timeout', current_setting('statement_timeout'),"
     "'may_create', has_database_privilege(current_database(), 'CREATE'),"
     "'superuser', (SELECT rolsuper FROM pg_roles WHERE rolname = current_user))";
@@ -246,8 +244,7 @@ static enum status ask_through_url(const struct method_call *call, json_t **ret_
     OWNED_PG PGconn *connection = NULL;
     json_t *workload = NULL;
 
-    TRY(postgres_connect(call->session, NULL, NULL, postgres_deadline(call->deadline_ns, LOGIN_MS),
-                         &connection, err));
+    TRY(postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err));
     TRY(ask_settings(call, connection, ret_facts, err));
     TRY(url_server_access(connection, call->deadline_ns, *ret_facts, err));
     TRY(postgres_query_json(connection, workload_query, call->deadline_ns, &workload, err));

@@ -11,7 +11,7 @@
 
 #include "lib/os/program_output.h"
 
-static void detach(int socket)
+static void detach(int socket, const struct keeper *earlier)
 {
     sigset_t all;
 
@@ -20,8 +20,13 @@ static void detach(int socket)
     setsid();
     prctl(PR_SET_NAME, "ordeal-keeper"); /* so that `killall ordeal` spares it */
     program_output_keeper((struct program_keeper){0});
+    int held = earlier != NULL && earlier->pid != 0
+                   ? fcntl(earlier->socket, F_DUPFD, KEEPER_SOCKET + 1)
+                   : -1;
     dup2(socket, KEEPER_SOCKET);
-    closefrom(KEEPER_SOCKET + 1);
+    if (held >= 0)
+        dup2(held, KEEPER_SOCKET + 1);
+    closefrom(KEEPER_SOCKET + 1 + (held >= 0));
     for (int fd = 0; fd < KEEPER_SOCKET; fd++) {
         close(fd);
         if (open("/dev/null", O_RDWR) != fd)
@@ -29,8 +34,8 @@ static void detach(int socket)
     }
 }
 
-enum status keeper_start(void (*run)(void *argument), void *argument, struct keeper *ret_keeper,
-                         struct error *err)
+enum status keeper_start(void (*run)(void *argument), void *argument, const struct keeper *earlier,
+                         struct keeper *ret_keeper, struct error *err)
 {
     int ends[2];
 
@@ -38,7 +43,7 @@ enum status keeper_start(void (*run)(void *argument), void *argument, struct kee
         return error_system(err, "could not create a socket pair");
     pid_t pid = fork();
     if (pid == 0) {
-        detach(ends[1]);
+        detach(ends[1], earlier);
         run(argument);
         _exit(0);
     }

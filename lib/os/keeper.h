@@ -20,8 +20,10 @@ struct keeper {
     int socket;
 };
 
+/* If the parent dies, `earlier` (or NULL) is dismissed only when this one has exited. */
 MUST_CHECK enum status keeper_start(void (*run)(void *argument), void *argument,
-                                    struct keeper *ret_keeper, struct error *err);
+                                    const struct keeper *earlier, struct keeper *ret_keeper,
+                                    struct error *err);
 /* Blocks until the keeper's next keeper_tell(), and returns that outcome. */
 MUST_CHECK enum status keeper_hear(const struct keeper *keeper, struct error *err);
 /* Tells it to finish; it can still be heard. */

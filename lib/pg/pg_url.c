@@ -107,7 +107,7 @@ static bool is_uri(const char *text)
 
 bool pg_is_url(const char *text)
 {
-    return strstr(text, "://") != NULL || text[strspn(text, " _abcdefghijklmnopqrstuvwxyz")] == '=';
+    return strpbrk(text, ":=@") != NULL;
 }
 
 /* libpq applies its defaults only to a connection; an invalid option keeps that from starting. */
@@ -212,10 +212,11 @@ static enum status connect_writer(const struct pg_target *target, int64_t deadli
     TRY(pg_connect(target, deadline_ns, &connection, err));
     pg_session_unless_pooled(&sql, PG_SESSION_CONTROL, PQserverVersion(connection) / 10000,
                              PQbackendPID(connection));
-    buffer_puts(&sql, "SELECT pg_catalog.pg_is_in_recovery()");
+    buffer_puts(&sql, "SELECT " PG_URL_READ_ONLY);
     TRY(pg_query_text(connection, buffer_text(&sql), deadline_ns, standby, sizeof standby, err));
     if (standby[0] != 'f')
-        return error_set(err, STATUS_UNREACHABLE, "%s port %d leads to a standby", target->host,
+        return error_set(err, STATUS_UNREACHABLE,
+                         "%s port %d leads to a standby or a read-only server", target->host,
                          target->port);
     *ret_connection = connection;
     connection = NULL;

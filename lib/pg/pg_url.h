@@ -17,6 +17,9 @@
 #define PG_URL_PASSWORD_VARIABLE "ORDEAL_CHILD_PASSWORD_FILE"
 #define PG_URL_RUN_VARIABLE "ORDEAL_CHILD_RUN"
 
+/* As for libpq, that includes a former primary under default_transaction_read_only. */
+#define PG_URL_READ_ONLY "pg_catalog.current_setting('transaction_read_only')::pg_catalog.bool"
+
 struct pg_host {
     const char *host;    /* a name, an address or the directory of a socket */
     const char *address; /* libpq's hostaddr, or NULL */
@@ -34,7 +37,7 @@ struct pg_url {
     struct pg_host *items;
 };
 
-/* Is it meant as one, rather than as the name of a file or a lab? */
+/* Of what names no file: is it meant as one, even if it is malformed? */
 bool pg_is_url(const char *text);
 /* Opens no connection. An error never quotes the string. */
 MUST_CHECK enum status pg_url_parse(struct arena *arena, const char *text, struct pg_url *ret_url,
@@ -46,7 +49,7 @@ bool pg_host_parse(struct arena *arena, const char *text, int default_port,
 const struct pg_url *pg_url_inherited(void);
 struct pg_target pg_url_target(const struct pg_url *url, const struct pg_host *host);
 /*
- * Connects to the first host that is not in recovery. Unless that is a pooler, the session has the
+ * Connects to the first host that is not read-only. Unless that is a pooler, the session has the
  * settings of PG_SESSION_CONTROL.
  */
 MUST_CHECK enum status pg_url_connect(const struct pg_url *url, const char *application,

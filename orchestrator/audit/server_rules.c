@@ -341,7 +341,6 @@ const struct audit_rule server_rules[] = {
      .fix = "Reset the setting, or keep the HA manager from promoting this standby.",
      .check = apply_delay},
     {.id = "read-only",
-     .access = WITH_EITHER,
      .source = FACT_SERVER,
      .severity = AUDIT_REFUSAL,
      .preflight = true,

@@ -62,6 +62,19 @@ static void judge_missing_failover(struct failover *f, const struct injected *fa
                     unchanged_text(f, fault));
 }
 
+/* A failover by disk may keep address and timeline; one between members does not. */
+static void judge_restart(struct failover *f, const struct injected *fault)
+{
+    EACH (item, f->incidents)
+        if (item->failover && item->gap.end_ns > fault->f0_ns &&
+            history_servers_differ(f->record, item->gap.from, item->gap.to))
+            return;
+    if (f->record->topology->connection->members.count > 1)
+        reasons_add(&f->unproven, "the primary only restarted after step %s", fault->step);
+    else
+        check_warning(f->result, "step %s may only have restarted the server", fault->step);
+}
+
 static void judge_missing_failovers(struct failover *f)
 {
     for (size_t i = 0; i < f->faults->count; i++) {
@@ -73,6 +86,8 @@ static void judge_missing_failovers(struct failover *f)
                         fault->effect->text);
         else if (!incidents_followed(&f->incidents, fault))
             judge_missing_failover(f, fault);
+        else if (f->history->by_server)
+            judge_restart(f, fault);
     }
 }
 

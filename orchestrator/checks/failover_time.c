@@ -125,6 +125,8 @@ bool failover_is_outage(const struct failover *f, const struct incident *inciden
 {
     const struct gap *gap = &incident->gap;
 
+    if (f->history->by_server && incident->failover) /* `watch` probes rarely */
+        return true;
     if (!gap->open && failover_unexplained_ns(incident) <= 3 * f->outage->spacing_ns)
         return false;
     return failover_unexplained_ns(incident) >= f->floor_ns || gap->open || gap->to > gap->from ||

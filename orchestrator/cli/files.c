@@ -33,7 +33,8 @@ enum status files_any_topology(struct arena *arena, const char *path,
     enum status status = STATUS_OK;
 
     if (path != NULL && pg_is_url(path) && access(path, F_OK) != 0)
-        return error_set(err, STATUS_USAGE, "--topology takes a file, not a connection string");
+        return error_set(err, STATUS_USAGE,
+                         "--topology names no file; a connection string needs --url");
     if (path == NULL)
         status = lab_find_up(arena, &path, err);
     if (status == STATUS_OK)

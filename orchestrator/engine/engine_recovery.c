@@ -293,7 +293,6 @@ static int64_t undo_everything(struct engine *engine)
     int64_t began_ns = clock_boot_ns();
     bool booting = !all_connected(engine);
 
-    actions_undo(engine); /* first: the undo of a fault may need the server */
     injections_undo_all(engine);
     switchovers_end(engine);
     booting = booting || engine->recovery.booted || !all_connected(engine);
@@ -346,6 +345,7 @@ enum status recovery_run(struct engine *engine, struct error *err)
     struct error error = {0};
 
     engine_phase(engine, "recovery");
+    actions_undo(engine); /* first: the undo of a fault may need the server */
     int64_t began_ns = undo_everything(engine);
     if (engine_aborted(engine)) /* nothing more is measured, and they may slow the recovery */
         user_loads_end(engine);

@@ -52,8 +52,10 @@ static bool is_asked_for(const struct check *check, const struct analysis *analy
 
     if (topology->connection != NULL && check->needs_agents)
         return values_has(scenario->checks, check->name);
-    return (topology->connection != NULL && check->guards_data) ||
-           (values_count(scenario->checks) == 0 && !check->by_name) ||
+    if (topology->connection != NULL &&
+        (check->guards_data || (check->judges_expectations && topology->promise.failover_ms > 0)))
+        return true;
+    return (values_count(scenario->checks) == 0 && !check->by_name) ||
            values_has(scenario->checks, check->name) ||
            (check->judges_expectations && scenario_has_expectations(analysis->record)) ||
            (check->judges_faults && analysis->faults.count > 0) ||

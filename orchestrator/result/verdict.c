@@ -288,8 +288,14 @@ static enum run_verdict of_checks(struct result *result)
 {
     add_defects(result);
     check_conduct(result);
-    if (result->analysis->history.by_server && !result->figures.commits.verified)
+    if (result->analysis->history.by_server && !result->figures.commits.verified) {
+        const struct result_check *failed = first_with(result, VERDICT_FAIL);
+
+        if (failed != NULL)
+            reasons_add(&result->reasons, "the commits were not verified, and %s failed",
+                        failed->check->name);
         return RUN_INCONCLUSIVE;
+    }
     if (first_with(result, VERDICT_FAIL) != NULL)
         return RUN_FAIL;
     if (first_with(result, VERDICT_INCONCLUSIVE) != NULL)

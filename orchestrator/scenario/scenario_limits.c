@@ -33,13 +33,14 @@ struct limits limits_of(const struct topology *topology, const struct ha_setting
     int64_t promise_ms = topology != NULL && topology->promise.failover_ms > 0
                              ? topology->promise.failover_ms
                              : PROMISE_MS;
-    bool patient = topology != NULL && topology->url != NULL && topology->promise.failover_ms == 0;
+    int64_t recovery_ms = RECOVERY_MS;
 
+    if (topology != NULL && topology->url != NULL) /* an outage may begin at any time */
+        recovery_ms = topology->promise.failover_ms > 0 ? RECOVERY_MS + promise_ms : SERVICE_MS;
     return (struct limits){
         .promise_ms = promise_ms,
         .failover_ms = failover_ms(topology, settings, promise_ms) + MARGIN_MS,
-        .recovery_ms = (patient ? SERVICE_MS : RECOVERY_MS) +
-                       (settings != NULL ? settings->rejoin_ms : 0) +
+        .recovery_ms = recovery_ms + (settings != NULL ? settings->rejoin_ms : 0) +
                        (topology != NULL ? topology->ha.rebuild_ms : 0),
         .boot_ms = topology != NULL ? topology->boot_ms : TOPOLOGY_BOOT_MS,
         .cycle_ms = settings != NULL && settings->cycle_ms > 0 ? settings->cycle_ms : CYCLE_MS};

@@ -84,7 +84,10 @@ static int value_of(const char *const *words, const char *word)
 static struct run_expect read_expectations(struct scenario_reading *reading,
                                            const struct step_fields *fields)
 {
-    struct expect_words words = {fields->switchover != NULL ? "yes" : "any", "any"};
+    const char *action = fields->action != NULL ? fields->action : "";
+    bool moves = fields->switchover != NULL || strcmp(action, "failover") == 0 ||
+                 strcmp(action, "switchover") == 0;
+    struct expect_words words = {moves ? "yes" : "any", "any"};
 
     if (fields->expect != NULL)
         yaml_read(fields->expect, scenario_expect_fields, &words, reading->errors);

@@ -21,6 +21,29 @@ rm .pgpass
 expect 4 as_user ordeal doctor --url postgres://app:wrong@db.test/app
 says 'password authentication failed'
 
+# A server that is 150 ms away is not a slow one.
+python3 -c 'import asyncio
+async def copy(reader, writer):
+    while data := await reader.read(65536):
+        asyncio.get_running_loop().call_later(0.075, writer.write, data)
+    await asyncio.sleep(0.1)
+async def serve(reader, writer):
+    ends = [writer]
+    try:
+        far_reader, far_writer = await asyncio.open_connection("127.0.0.2", 5432)
+        ends.append(far_writer)
+        await next(asyncio.as_completed([copy(reader, far_writer), copy(far_reader, writer)]))
+    finally:
+        for end in ends:
+            end.close()
+async def main():
+    await (await asyncio.start_server(serve, "127.0.0.7", 5432)).serve_forever()
+asyncio.run(main())' 2>/dev/null &
+until_ok 10 pg_isready -qh 127.0.0.7
+url_run 0 distant failover --url "${url/db.test/127.0.0.7}" --action 'failover=stop 2; sleep 2; start 2'
+says 'outage +writes unavailable'
+holds "f['outage_ms'] > 2000 and not any('is slow' in warning for warning in r['weaknesses'])"
+
 # The token is longer than any password, and the server accepts the old one for no time at all.
 cat >bin/rotate <<'END'
 #!/bin/sh -e

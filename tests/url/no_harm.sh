@@ -17,6 +17,12 @@ expect 4 as_user ordeal watch "$url" </dev/null
 says 'Use --yes'
 expect 4 as_user ordeal certify --url "$url"
 says 'needs agents'
+for wrong in "Host=db.test;Password=$password" "app:$password@db.test/app"; do
+    expect 4 as_user ordeal watch "$wrong"
+    ! grep "$password" out err || fail "a malformed string is shown"
+done
+expect 4 as_user ordeal watch "$url" --password-command "echo $password; false"
+! grep "$password" out err || fail "the output of the password command is shown"
 url_run 4 kill primary-kill --url "$url"
 says 'process.kill needs agents'
 url_run 4 no-command failover --url "$url"
@@ -37,8 +43,10 @@ admin 2 'DROP PUBLICATION everything' 'GRANT CREATE ON DATABASE app TO app'
 [ "$(schemas 2)" = 0 ] || fail "a refused run has created a schema"
 
 # A killed orchestrator leaves nothing but its schema.
-"${user[@]}" ordeal run failover --url "$url" --yes -o killed \
-    --action 'failover=echo done it; sleep 600' --undo 'failover=touch undone' >killed.out 2>&1 &
+printf '%s\n' 'schema: ordeal/scenario-1' 'title: Two actions' 'baseline: { for: 1s }' 'checks: { durability: {} }' \
+    'method: [{ action: first }, { name: failover, action: failover }]' >two.yaml
+"${user[@]}" ordeal run two.yaml --url "$url" --yes -o killed --action first=true --undo 'first=mv second undone' \
+    --action 'failover=echo done it; sleep 600' --undo 'failover=sleep 0.5; touch second' >killed.out 2>&1 &
 orchestrator=$!
 until_ok 60 grep -qs 'done it' killed/actions/failover.log
 ! pgrep -af "$password" || fail "the password is in an argument list"
@@ -58,14 +66,18 @@ says 'dropped schema ordeal_run_'
 [ "$(schemas 2)" = 0 ] || fail "the schema of a dead run stays"
 in_full || exit 0
 
-url_run 2 nothing failover --url "$url" --max-outage 1s --action failover=true
+url_run 2 nothing two.yaml --url "$url" --max-outage 1s --action first=true --action failover=true
 says '^INCONCLUSIVE .*no other server accepted writes after action failover'
 url_run 2 failing failover --url "$url" --action 'failover=echo no permission >&2; exit 7'
 says '^INCONCLUSIVE +action failover failed: it exited with code 7'
+says 'no permission'
 grep -q 'no permission' "$run/actions/failover.log" || fail "the action's output is lost"
 url_run 5 no-undo failover --url "$url" --action 'failover=stop 2; start 2' --undo failover=false
 says '^NOT RECOVERED +the undo of action failover failed'
 says 'restarted, or failed over at the same address'
+sed 's/, { name.*}//' two.yaml >one.yaml
+url_run 1 unnamed one.yaml --url "$url" --max-outage 1s --action 'first=stop 2; sleep 3; start 2'
+says '^FAIL +failover-time'
 url_run 2 strict baseline --url "$url" --strict
 says '^INCONCLUSIVE .*not evaluated'
 

@@ -21,6 +21,37 @@ says 'server 1 \(127.0.0.2:5432, timeline 1\), then server 2 \(127.0.0.3:5432, t
 says 'one writer at a time among the members'
 says 'connected standbys: 1 at the start, 0 at the end'
 
+new_standby 2 3
+url_run 2 restart failover -t topology.yaml --action 'failover=stop 3; start 3'
+says '^INCONCLUSIVE .*the primary only restarted'
+
+# The first host stays up as a former primary that is read-only.
+cat >bin/fence <<'END'
+#!/bin/sh -e
+admin 3 'ALTER SYSTEM SET default_transaction_read_only = on'
+stop 3 fast
+pg_ctl -D data2 promote
+start 3
+END
+chmod a+rx bin/fence
+url_run 0 fenced failover --url "$both" --action failover=fence
+[ "$(schemas 2)" = 0 ] || fail "the schema is left on the primary"
+as_user stop 3
+
+# After the switchover, every other connection reaches a standby.
+cat >haproxy.cfg <<END
+listen alternating
+  bind 127.0.0.4:5432
+  server new 127.0.0.3:5432
+  server old 127.0.0.2:5432
+END
+as_user /usr/sbin/haproxy -qDf haproxy.cfg
+new_standby 3 2
+as_user point 2
+url_run 0 alternating failover --url "$url" \
+    --action 'failover=stop 2 fast; pg_ctl -D data3 promote; touch data2/standby.signal; start 2; point 4'
+as_user stop 2
+
 lose() { echo "failover=stop $2; sleep 1; stop $1; start $2; pg_ctl -D data$2 promote"; } # FROM TO
 new_standby 2 3
 url_run 1 lost failover --url "$both" --action "$(lose 3 2)"

@@ -65,8 +65,11 @@ static enum status renew_password(const char *const *command, struct error *err)
     const struct process_spec spec = {
         .argv = command, .directory = ".", .timeout_ms = PASSWORD_COMMAND_MS};
     OWNED_RESULT struct process_result result = {0};
+    enum status status = process_run(&spec, &result, err);
 
-    if (process_run(&spec, &result, err) != STATUS_OK)
+    if (status != STATUS_OK && result.output.length > 0) /* which the message may quote */
+        return error_set(err, status, "the password command failed after it had printed something");
+    if (status != STATUS_OK)
         return error_context(err, "the password command failed");
     if (strcspn(buffer_text(&result.output), "\r\n") == 0)
         return error_set(err, STATUS_INVALID, "the password command printed no password");
@@ -187,6 +190,6 @@ enum status child_agent_start(struct arena *arena, const struct topology_url *ur
     child->files =
         (struct tls_files){path_of(&launch, "pki/ca.crt"), path_of(&launch, "pki/orchestrator.crt"),
                            path_of(&launch, "pki/orchestrator.key")};
-    TRY(keeper_start(keep, &launch, &child->keeper, err));
+    TRY(keeper_start(keep, &launch, NULL, &child->keeper, err));
     return keeper_hear(&child->keeper, err);
 }

@@ -9,6 +9,8 @@
 #include "lib/data/json.h"
 #include "lib/data/ledger_server.h"
 
+enum { CONNECT_MS = 20000, LOGIN_MS = 10000, PAUSE_MS = 250 };
+
 #define RUN_SCHEMAS                                                                                \
     "(SELECT oid, quote_ident(nspname) AS name, split_part(comment, ' ', 3) AS run"                \
     " FROM pg_namespace, obj_description(oid, 'pg_namespace') AS comment"                          \
@@ -37,6 +39,20 @@ static const char access_query[] =
     "'schemas', (SELECT coalesce(json_agg(json_build_object('name', name, 'run', run)"
     " ORDER BY run, name), '[]') FROM " RUN_SCHEMAS "))";
 
+enum status url_server_connect(const struct session *session, int64_t deadline_ns,
+                               PGconn **ret_connection, struct error *err)
+{
+    /* the last attempt needs time to fail for its real reason */
+    int64_t last_ns = deadline_within_ms(deadline_ns - NS_PER_SECOND, CONNECT_MS);
+    enum status status;
+
+    do
+        status = pg_url_connect(session->url, "ordeal-control",
+                                deadline_within_ms(deadline_ns, LOGIN_MS), ret_connection, err);
+    while (status != STATUS_OK && session->database.version != 0 && wait_more(last_ns, PAUSE_MS));
+    return status;
+}
+
 /* Aurora refuses these functions, and an administrator may have revoked them. */
 static void add_timeline(PGconn *connection, int64_t deadline_ns, json_t *state)
 {
@@ -55,7 +71,7 @@ static enum status ask(const struct session *session, int64_t deadline_ns, json_
     const char *schema = pg_url_schema(arena, session->run);
     json_t *answer = NULL;
 
-    TRY(pg_url_connect(session->url, "ordeal-control", deadline_ns, &connection, err));
+    TRY(url_server_connect(session, deadline_ns, &connection, err));
     TRY(local_server_json_query(connection, state_query, 1, &schema, deadline_ns, &answer, err));
     json_object_update_new(state, answer);
     add_timeline(connection, deadline_ns, state);

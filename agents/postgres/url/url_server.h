@@ -5,6 +5,12 @@
 
 #include "agents/core/session.h"
 
+/*
+ * pg_url_connect(), for up to 20 s once the server has been seen: after a failover, caches of DNS
+ * answers lead to the former primary now and then.
+ */
+MUST_CHECK enum status url_server_connect(const struct session *session, int64_t deadline_ns,
+                                          PGconn **ret_connection, struct error *err);
 /* Fills a blank reply of postgres.state. A server that does not answer is no error. */
 void url_server_describe(const struct session *session, int64_t deadline_ns, json_t *state);
 /* Adds `access` to the reply of postgres.preflight. */

@@ -7,15 +7,18 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/redact.h"
 #include "lib/os/keeper.h"
 #include "lib/os/process.h"
 #include "orchestrator/engine/engine_state.h"
 
-enum { COMMAND_MINUTES = 15, TERMINATE_MS = 5000 };
+enum { COMMAND_MINUTES = 15, TERMINATE_MS = 5000, QUOTED_BYTES = 600 };
 
 struct action {
     struct action *next;
@@ -80,7 +83,7 @@ static int open_log(const struct action *action)
 
     mkdir(arena_printf(engine->arena, "%s/actions", engine->options->folder), 0755);
     return open(arena_printf(engine->arena, "%s/%s", engine->options->folder, action->log),
-                O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+                O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
 }
 
 static void keep(void *argument)
@@ -136,6 +139,26 @@ static void take_undone(struct action *action, const char *failure)
                                          failure == NULL ? "" : failure)));
 }
 
+/* In a container, the file may be gone before anybody can read it. */
+static void quote_output(const struct action *action)
+{
+    OWNED_FD int log = open_log(action);
+    OWNED_MEMORY char *text = NULL;
+    char tail[QUOTED_BYTES + 1] = "";
+    size_t size = 0;
+    off_t from = log < 0 ? 0 : MAX(lseek(log, 0, SEEK_END) - QUOTED_BYTES, 0);
+
+    if (log < 0 || pread(log, tail, QUOTED_BYTES, from) <= 0)
+        return;
+    const char *lines = from == 0 ? tail : strchrnul(tail, '\n');
+    FILE *output = open_memstream(&text, &size);
+    if (output == NULL)
+        return;
+    redact_write(lines, strlen(lines), NULL, output);
+    fclose(output);
+    progress_quote(action->run->engine->progress, text);
+}
+
 static void on_told(void *argument, short events)
 {
     struct action *action = argument;
@@ -147,6 +170,8 @@ static void on_told(void *argument, short events)
 
     (void) events;
     (action->state == ACTION_RUNNING ? take_done : take_undone)(action, failure);
+    if (failure != NULL)
+        quote_output(action);
 }
 
 static struct action *new_action(struct step_run *run, const char *to, const struct ha_state *state)
@@ -185,7 +210,8 @@ enum status action_start(struct step_run *run, const char *to, const struct ha_s
     if (run->step->expect.failover == FAILOVER_YES)
         load_expect_move(engine, &run->writer);
     run->effective_ns = clock_boot_ns();
-    TRY(keeper_start(keep, action, &action->keeper, err));
+    TRY(keeper_start(keep, action, action->next != NULL ? &action->next->keeper : NULL,
+                     &action->keeper, err));
     action->watch =
         loop_watch(cluster_loop(engine->cluster), action->keeper.socket, POLLIN, on_told, action);
     engine->actions = action;

@@ -9,10 +9,12 @@
 #include "orchestrator/scenario/load/load_fit.h"
 
 enum { MEASURE_MS = 30000 };
+enum { TRIPS_PER_LOGIN = 9 }; /* TCP, TLS, SCRAM and the first query */
 
 struct slowest {
     const char *node;
     int64_t login_ms, statement_us;
+    int64_t work_ms; /* of that login without the network: a distant server bears the same probes */
 };
 
 /* A standby whose logins alone are slow is far away, and the load does it no harm. */
@@ -26,6 +28,8 @@ static void take_speed(struct slowest *slowest, const char *node, bool primary,
         return;
     slowest->node = node;
     slowest->login_ms = login_ms;
+    slowest->work_ms =
+        load_fit_login_ms(login_ms - TRIPS_PER_LOGIN * speed->trip_ms.value, speed->statement_us);
 }
 
 /* An older agent cannot measure, and a client node may not reach the members directly. */
@@ -84,10 +88,12 @@ void load_fit_to_members(struct engine *engine, const char *primary)
     first->workload = json_own(engine->arena, json_deep_copy(engine->scenario->workload));
     first->probes = json_own(engine->arena, json_deep_copy(engine->scenario->probes));
     first->login_ms = slowest.login_ms;
-    first->slow = load_fit_probes(first->probes, first->login_ms);
+    first->slow = load_fit_timeout_ms(first->login_ms) > load_fit_timeout_ms(0);
     if (!first->slow)
         return;
     engine->ha.slow_poll_ms = load_fit_timeout_ms(first->login_ms);
+    if (!load_fit_probes(first->probes, slowest.work_ms))
+        return;
     load_fit_workload(first->workload, slowest.statement_us, engine->load_count);
     journal_reduced(engine, &slowest);
 }
