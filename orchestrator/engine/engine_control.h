@@ -11,10 +11,13 @@
 #include <stdint.h>
 
 #include "lib/base/error.h"
+#include "lib/schema/values.h"
 
 struct engine;
 struct exercise;
+struct ha_member;
 struct node_units;
+struct postgres_preflight_reply;
 struct query_watch;
 struct topology_node;
 

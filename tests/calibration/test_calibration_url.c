@@ -20,7 +20,7 @@ static void by_url(struct run_builder *run)
     json_object_set_new(topology_of(run), "connection",
                         json_pack("{s:s, s:[]}", "server", "app@db:5432/app", "members"));
     set_servers(run, "b:1");
-    run_drop(run, "timeline");
+    json_array_clear(json_object_get(run_find(run, "timeline"), "history"));
     run_event_in_time(run, RUN_END_MS, "member",
                       json_pack("{s:s, s:s, s:i, s:s}", "node", "n2", "role", "primary", "timeline",
                                 0, "started", "200"));

@@ -102,7 +102,8 @@ static enum status start_guardian(const struct launch *launch, struct process *r
     struct arena *arena = launch->arena;
     char program[PATH_MAX];
     const char *const argv[] = {program,
-                                "--node=" TOPOLOGY_URL_NODE,
+                                "--node",
+                                TOPOLOGY_URL_NODE,
                                 arena_printf(arena, "--listen=127.0.0.1:%d", launch->port),
                                 arena_printf(arena, "--ca=%s/pki/ca.crt", launch->directory),
                                 "--certificate",

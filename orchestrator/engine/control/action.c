@@ -114,8 +114,8 @@ static void take_done(struct action *action, const char *failure)
                             action->uid, "step", run->step->name, "fault",
                             json_sprintf("action %s", action->command->name), "node", action->node,
                             "clock", engine->loads[0].node->name, "f0_ns",
-                            (json_int_t) (run->effective_ns + action->offset_ns), "f1_ns",
-                            (json_int_t) (clock_boot_ns() + action->offset_ns), "holds",
+                            (json_int_t) run->effective_ns + action->offset_ns, "f1_ns",
+                            (json_int_t) clock_boot_ns() + action->offset_ns, "holds",
                             action->command->undo != NULL, "effect", "state",
                             failure == NULL ? "active" : "unknown", "text",
                             failure == NULL ? "the command succeeded" : failure));
@@ -154,7 +154,7 @@ static void quote_output(const struct action *action)
     FILE *output = open_memstream(&text, &size);
     if (output == NULL)
         return;
-    redact_write(lines, strlen(lines), NULL, output);
+    redact_write(lines, strlen(lines), (const char *const[]){NULL}, output);
     fclose(output);
     progress_quote(action->run->engine->progress, text);
 }

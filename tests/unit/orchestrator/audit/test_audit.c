@@ -14,6 +14,7 @@
 #include "tests/support/postgres/state_reply.h"
 #include "tests/support/suite.h"
 #include "topologies/ha/patroni/patroni_config.h"
+#include "topologies/topology_local.h"
 
 enum { PRIMARY, STANDBY, OTHER_STANDBY, CLIENT, NODES };
 
@@ -367,6 +368,35 @@ static void no_hints(bool bad)
     set(STANDBY, "wal_log_hints", bad ? "off" : "on");
 }
 
+static void use_url(bool used)
+{
+    static struct topology_url url;
+
+    topology.url = used ? &url : NULL;
+}
+
+static void no_create_privilege(bool bad)
+{
+    use_url(true);
+    if (bad)
+        answer(PRIMARY, FACT_SERVER, "{'workload': {'may_create': false}}");
+}
+
+static void other_schema(bool bad)
+{
+    use_url(true);
+    answer(PRIMARY, FACT_SERVER,
+           "{'access': {'free_connections': 90, 'reads_statistics': true, 'schemas': []}}");
+    if (bad)
+        answer(PRIMARY, FACT_SERVER, "{'access': {'schemas': [{'name': 'ordeal_x', 'run': 'x'}]}}");
+}
+
+static void unreplicated(bool bad)
+{
+    use_url(true);
+    set(PRIMARY, "fsync", bad ? "off" : "on");
+}
+
 static void with_archive(void)
 {
     topology.archive.tool = "wal-g";
@@ -550,6 +580,10 @@ static const struct example {
      UNIT("OOMPolicy=continue\\n"), UNIT("")},
     {"agent-at-boot", "reboot: it is not enabled", NULL, CLIENT, FACT_HOST,
      "{'boot': {'starts': false, 'reason': 'it is not enabled'}}", "{'boot': {'starts': true}}"},
+    {"create-privilege", "role app may not create a schema", .change = no_create_privilege},
+    {"other-schema", "DROP SCHEMA ordeal_x CASCADE;", .change = other_schema},
+    {"unreplicated", "fsync is off", .change = unreplicated},
+    {"not-visible", "the hosts and their logs", .change = use_url},
 };
 
 static const struct audit_finding *try_example(const struct example *example, bool bad)
@@ -631,9 +665,11 @@ START_TEST(without_facts_nothing_is_fine)
     use_driver("patroni");
     facts = facts_new(arena, &ha);
     for (const struct audit_rule *const *table = audit_tables(); *table != NULL; table++)
-        for (const struct audit_rule *rule = *table; rule->id != NULL; rule++)
+        for (const struct audit_rule *rule = *table; rule->id != NULL; rule++) {
+            use_url(rule->access == WITH_URL);
             if (rule->source != FACT_TOPOLOGY && (rule->applies == NULL || rule->applies(facts)))
                 ck_assert_msg(find(rule->id, false) != NULL, "%s counts as fine", rule->id);
+        }
 }
 END_TEST
 

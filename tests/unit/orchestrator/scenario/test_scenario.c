@@ -190,8 +190,8 @@ END_TEST
 
 static const char *const mistakes[][3] = {
     {"", "  - { fault: process.kil, target: n1 }\n", ":4:14: unknown fault process.kil, did you "},
-    {"", "  - { name: a }\n", "step a needs one of fault, power, pause and switchover"},
-    {"", "  - { pause: 1s, fault: process.kill, target: n1 }\n", "needs one of fault, power"},
+    {"", "  - { name: a }\n", "step a needs one of fault, action, power, pause and switchover"},
+    {"", "  - { pause: 1s, fault: process.kill, target: n1 }\n", "needs one of fault, action"},
     {"", "  - { fault: process.kill, with: { process: backend } }\n", "step step-1 has no target"},
     {"", "  - { fault: process.kill, target: n1 }\n", "missing parameter process"},
     {"", "  - { fault: process.kill, target: n9, with: { process: backend } }\n",
