@@ -472,6 +472,7 @@ bool client_read(struct client *client)
 static void have_read(struct client *client, bool lost)
 {
     if (!lost) {
+        client->worker->read_due = false; /* else slow reads would keep this client from writing */
         rest(client);
         return;
     }

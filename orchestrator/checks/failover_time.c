@@ -17,6 +17,7 @@
  * as memory pressure, counts from the former primary's last commit in the final history.
  */
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/units.h"
@@ -346,7 +347,9 @@ static void read_params(struct failover *f, struct values params)
 
     f->max_ns = (max.known ? max.value : f->record->topology->promise.failover_ms) * NS_PER_MS;
     f->continue_max_ns = values_int(params, "continue-max").value * NS_PER_MS;
-    f->blind_ns = values_int(params, "blind-after").value * NS_PER_MS;
+    /* With one client connected, a distant server's commits are a whole transaction apart. */
+    f->blind_ns =
+        MAX(values_int(params, "blind-after").value * NS_PER_MS, 2 * f->outage->latency_ns);
     f->brownout_max_ns = brownout_max.known ? brownout_max.value * NS_PER_MS : 0;
     f->connections_required = strcmp(values_text(params, "new-connections"), "required") == 0;
     f->floor_ns = f->blind_ns < f->continue_max_ns ? f->blind_ns : f->continue_max_ns;

@@ -42,6 +42,7 @@ asyncio.run(main())' 2>/dev/null &
 until_ok 10 pg_isready -qh 127.0.0.7
 url_run 0 distant failover --url "${url/db.test/127.0.0.7}" --action 'failover=stop 2; sleep 2; start 2'
 says 'outage +writes unavailable'
+holds "len(r['outages']) == 1"
 holds "f['outage_ms'] > 2000 and not any('is slow' in warning for warning in r['weaknesses'])"
 
 # The token is longer than any password, and the server accepts the old one for no time at all.

@@ -45,7 +45,7 @@ listen alternating
   server new 127.0.0.3:5432
   server old 127.0.0.2:5432
 END
-as_user /usr/sbin/haproxy -qDf haproxy.cfg
+as_user /usr/sbin/haproxy -q -D -f haproxy.cfg
 new_standby 3 2
 as_user point 2
 url_run 0 alternating failover --url "$url" \
