@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# tier: full
+# limit: 2400 s
+# Today's orchestrator with the agents of each release, which are built from the history.
+. tests/support/lab.sh "$1" "t-released-$$"
+
+lab_of() { # COMMIT OPTION...
+    git cat-file -e "$1" 2>/dev/null || skip "this clone does not have the commit $1"
+    chmod a+x "$work"
+    mkdir "$work/$1"
+    git archive "$1" | tar -xC "$work/$1"
+    expect 0 env -u CI -u MAKEFLAGS make -sC "$work/$1" -j"$(nproc)" OPTIMISE=-O0 HARDENING=-fPIE
+    ordeal=$work/$1/build/ordeal
+    lab_up "${@:2}"
+}
+current=$ordeal
+run() { "$current" run "$1" -t "$labs/$lab/topology.yaml" -o "$work/run-$1"; }
+says_to_upgrade() {
+    says 'the agent has version .*, and the orchestrator'
+    says 'ordeal deploy'
+    ! grep -q '"fault.inject"' "$work/run-$1/journal.ndjson" || fail "$1 injected a fault"
+}
+
+lab_of a5febb8
+expect 4 run primary-kill
+says_to_upgrade primary-kill
+expect 0 "$ordeal" lab down --name "$lab"
+
+lab_of 6f6187e4 -t "$work/6f6187e4/topologies/lab-archive.yaml"
+expect 4 run torn-write
+says_to_upgrade torn-write
+expect 0 run smoke
+sed 's/^/table: /' "$work/out"
