@@ -16,7 +16,7 @@ mount -t tmpfs tmpfs /dev/shm
 echo '127.0.0.1 localhost' >"$work/etc-hosts"
 chown nobody "$work/etc-hosts"
 mount --bind "$work/etc-hosts" /etc/hosts
-trap 'status=$?; last_words $status; kill -9 -1 2>/dev/null; wait 2>/dev/null; rm -rf "$work"; exit $status' EXIT
+trap 'status=$?; last_words $status; kill -9 -1 2>/dev/null || true; wait 2>/dev/null; rm -rf "$work"; exit $status' EXIT
 cd "$work" || exit
 password=correct-horse
 # shellcheck disable=SC2034 # for the tests

@@ -93,6 +93,25 @@ works "host=db.test $tls sslmode=verify-full"
 works "host=127.0.0.2 $tls" PGSSLMODE=verify-ca
 as_user point 9
 works "host=db.test hostaddr=127.0.0.2 $tls sslmode=verify-full"
+
+# Like the proxies of some services, this one needs the name in the TLS handshake (SNI).
+python3 -c 'import select, socket, socketserver
+class Route(socketserver.BaseRequestHandler):
+    def handle(self):
+        near, far = self.request, socket.create_connection(("127.0.0.2", 5432))
+        far.sendall(near.recv(8))
+        near.sendall(far.recv(1))
+        if b"db.test" not in near.recv(4096, socket.MSG_PEEK):
+            open("unnamed", "w").close()
+        while data := (ready := select.select([near, far], [], [])[0][0]).recv(65536):
+            (far if ready is near else near).sendall(data)
+socketserver.ThreadingTCPServer(("127.0.0.9", 5432), Route).serve_forever()' 2>/dev/null &
+until_ok 10 pg_isready -qh db.test
+works "host=db.test $tls sslmode=require"
+[ ! -e unnamed ] || fail "a connection had no server name"
+expect 0 as_user ordeal doctor --url "host=db.test $tls sslsni=0"
+[ -e unnamed ] || fail "sslsni=0 was ignored"
+
 expect 4 as_user ordeal doctor --url "host=127.0.0.2 $tls sslmode=verify-full"
 says 'does not match host name'
 expect 4 as_user ordeal doctor --url "host=127.0.0.2 $tls sslmode=disable"

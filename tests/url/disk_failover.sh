@@ -16,6 +16,7 @@ says 'server 1 \(127.0.0.2:5432\), then server 2 \(127.0.0.3:5432\)'
 says 'not evaluated +recovery, replication'
 says 'a second writer out of its reach cannot be excluded'
 says 'not visible: the timeline'
+! grep '^ordeal:' err || fail "a run that went well printed an error"
 nothing_lost "$run"
 holds "f['happened'] and f['outage_ms'] > 1000"
 [ "$(schemas 3)" = 0 ] || fail "the schema is left"

@@ -98,6 +98,8 @@ static void keep(void *argument)
         continue;
     if (action->command->undo != NULL)
         run_and_tell(action, true, log);
+    else
+        keeper_tell(STATUS_OK, &(struct error){0});
 }
 
 /* ---- in the orchestrator ---- */
