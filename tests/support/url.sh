@@ -62,3 +62,22 @@ new_standby() { # N PRIMARY
 }
 
 schemas() { admin "$1" "SELECT count(*) FROM pg_namespace WHERE nspname LIKE 'ordeal%'"; } # N
+
+new_pooler() { # N: PgBouncer with one server session; sets $pooler, its URL, and $pgbouncer, its PID
+    cat >pgbouncer.ini <<END
+[databases]
+app = host=127.0.0.$1 pool_size=1
+[pgbouncer]
+listen_addr = 127.0.0.1
+unix_socket_dir =
+pool_mode = transaction
+auth_file = users.txt
+END
+    echo "\"app\" \"$password\"" >users.txt
+    "${user[@]}" /usr/sbin/pgbouncer -q pgbouncer.ini &
+    # shellcheck disable=SC2034 # for the tests
+    pgbouncer=$!
+    pooler=postgres://app:$password@127.0.0.1:6432/app
+    until_ok 10 pooled_settings
+}
+pooled_settings() { psql -XAt "$pooler" -c 'SELECT pg_backend_pid(), json_agg(setting) FROM pg_settings'; }

@@ -62,23 +62,10 @@ says 'the password command failed.*not logged in'
 admin 2 "ALTER ROLE app PASSWORD '$password'"
 
 # The pooler's sessions belong to the application, too.
-cat >pgbouncer.ini <<END
-[databases]
-app = host=127.0.0.2 pool_size=1
-[pgbouncer]
-listen_addr = 127.0.0.1
-unix_socket_dir =
-pool_mode = transaction
-auth_file = users.txt
-END
-echo "\"app\" \"$password\"" >users.txt
-as_user /usr/sbin/pgbouncer -q pgbouncer.ini &
-pooler=postgres://app:$password@127.0.0.1:6432/app
-settings() { psql -XAt "$pooler" -c "SELECT pg_backend_pid(), md5(json_agg(setting)::text) FROM pg_settings"; }
-until_ok 10 settings
-before=$(settings)
+new_pooler 2
+before=$(pooled_settings)
 works "$pooler"
-[ "$(settings)" = "$before" ] || fail "a session of the pooler was changed"
+[ "$(pooled_settings)" = "$before" ] || fail "a session of the pooler was changed"
 
 for name in db.test app; do
     expect 0 as_user openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$name" \
@@ -106,7 +93,7 @@ class Route(socketserver.BaseRequestHandler):
         while data := (ready := select.select([near, far], [], [])[0][0]).recv(65536):
             (far if ready is near else near).sendall(data)
 socketserver.ThreadingTCPServer(("127.0.0.9", 5432), Route).serve_forever()' 2>/dev/null &
-until_ok 10 pg_isready -qh db.test
+until_ok 10 pg_isready -qd 'host=db.test sslmode=require'
 works "host=db.test $tls sslmode=require"
 [ ! -e unnamed ] || fail "a connection had no server name"
 expect 0 as_user ordeal doctor --url "host=db.test $tls sslsni=0"

@@ -46,28 +46,14 @@ all_gone() { ! pgrep -a ordeal && ! contends 3 && [ "$(schemas 3)" = 1 ]; }
 until_ok 30 all_gone
 admin 3 'ALTER SYSTEM RESET synchronous_standby_names' 'SELECT FROM pg_reload_conf()'
 
-cat >pgbouncer.ini <<END
-[databases]
-app = host=127.0.0.3 pool_size=1
-[pgbouncer]
-listen_addr = 127.0.0.1
-unix_socket_dir =
-pool_mode = transaction
-auth_file = users.txt
-END
-echo "\"app\" \"$password\"" >users.txt
-"${user[@]}" /usr/sbin/pgbouncer -q pgbouncer.ini &
-pgbouncer=$!
-pooler=postgres://app:$password@127.0.0.1:6432/app
-settings() { psql -XAt "$pooler" -c 'SELECT pg_backend_pid(), json_agg(setting) FROM pg_settings'; }
-until_ok 10 settings
-before=$(settings)
+new_pooler 3
+before=$(pooled_settings)
 url_run 2 pooled-stress one.yaml --url "$pooler"
 says 'belongs to a pooler'
 scenario connect-storm 'rate: 50/s' 2s
 url_run 0 pooled-storm one.yaml --url "$pooler"
 grep -q '"slru": {' "$run/samples/endpoint-postgres.ndjson" || fail "no samples through the pooler"
-[ "$(settings)" = "$before" ] || fail "a session of the pooler was changed"
+[ "$(pooled_settings)" = "$before" ] || fail "a session of the pooler was changed"
 kill "$pgbouncer"
 
 : >log3
