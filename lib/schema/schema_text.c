@@ -3,13 +3,15 @@
 
 #include <string.h>
 
-#include "lib/base/buffer.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
-enum { MOST_SELECTED_BYTES = 16 * 1024 * 1024 };
+enum { MOST_DIGITS = 18 }; /* that always fit into an int64_t */
 
-/* Functions that take `at` return the position after what they read, or NULL for a syntax error. */
+/*
+ * Functions that take `at` return the position after what they read, or NULL for a syntax error.
+ * The caller owns the JSON value that they set, also after an error.
+ */
 
 struct key {
     const char *text;
@@ -17,7 +19,7 @@ struct key {
 };
 
 static const char *select_value(const struct schema_field *field, const char *at,
-                                struct buffer *out);
+                                json_t **ret_value);
 
 /* --- scanning --------------------------------------------------------------------------------- */
 
@@ -80,93 +82,97 @@ static const char *skip_comma(const char *at, char closing)
 static const struct schema_field *field_of(const struct schema *schema, struct key key)
 {
     for (const struct schema_field *field = schema->fields; field->key != NULL; field++)
-        if (strncmp(field->key, key.text, key.length) == 0 && field->key[key.length] == '\0')
+        if (*field->key == *key.text && strncmp(field->key, key.text, key.length) == 0 &&
+            field->key[key.length] == '\0')
             return field;
     return NULL;
 }
 
-static void put_comma(struct buffer *out)
+/* Nearly all values are counters, for which jansson's parser is many times slower. */
+static const char *take_value(const char *at, json_t **ret_value)
 {
-    char last = out->data[out->length - 1];
+    const char *end = skip_value(at), *digit = at;
+    int64_t number = 0;
 
-    if (last != '{' && last != '[')
-        buffer_puts(out, ",");
+    if (end == NULL || end == at)
+        return NULL;
+    for (; digit < end && digit - at < MOST_DIGITS && *digit >= '0' && *digit <= '9'; digit++)
+        number = number * 10 + (*digit - '0');
+    if (digit == end && (end - at == 1 || *at > '0')) /* JSON has no leading zeros */
+        *ret_value = json_integer(number);
+    else
+        *ret_value = json_loadb(at, (size_t) (end - at),
+                                JSON_DECODE_ANY | JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, NULL);
+    return *ret_value == NULL ? NULL : end;
 }
 
-static const char *copy_value(const char *at, struct buffer *out)
+static const char *select_member(const struct schema_field *field, const char *at, json_t *object)
 {
-    const char *end = skip_value(at);
+    json_t *value = NULL;
 
-    if (end != NULL)
-        buffer_append(out, at, (size_t) (end - at));
-    return end;
-}
-
-static const char *select_member(const struct schema_field *field, const char *at,
-                                 struct buffer *out)
-{
     if (field == NULL)
         return skip_value(at);
-    put_comma(out);
-    buffer_puts(out, "\"");
-    buffer_puts(out, field->key);
-    buffer_puts(out, "\":");
-    return select_value(field, at, out);
+    size_t before = json_object_size(object);
+    at = select_value(field, at, &value);
+    json_object_set_new_nocheck(object, field->key, value);
+    return json_object_size(object) > before ? at : NULL; /* else the key occurs twice */
 }
 
 /* `name`: the value of the key "*", or NULL. A value of another type is left to schema_read(). */
 static const char *select_object(const struct schema *schema, const struct key *name,
-                                 const char *at, struct buffer *out)
+                                 const char *at, json_t **ret_object)
 {
     static const char positions[] = "0123456789-";
-    bool is_array = schema_find(schema, "0") != NULL;
+    bool is_array = field_of(schema, (struct key){"0", 1}) != NULL;
     char closing = is_array ? ']' : '}';
 
     if (*at != (is_array ? '[' : '{'))
-        return copy_value(at, out);
-    buffer_puts(out, "{");
-    if (name != NULL)
-        buffer_printf(out, "\"*\":\"%.*s\"", (int) name->length, name->text);
+        return take_value(at, ret_object);
+    *ret_object = json_object();
+    if (name != NULL &&
+        json_object_set_new(*ret_object, "*",
+                            json_loadb(name->text - 1, name->length + 2,
+                                       JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL)) != 0)
+        return NULL;
     at = skip_blanks(at + 1);
     for (size_t i = 0; at != NULL && *at != closing; i += positions[i + 1] != '\0') {
         struct key key = {&positions[i], 1};
 
         at = is_array ? at : read_key(at, &key);
         if (at != NULL)
-            at = skip_comma(select_member(field_of(schema, key), at, out), closing);
+            at = skip_comma(select_member(field_of(schema, key), at, *ret_object), closing);
     }
-    buffer_puts(out, "}");
     return at == NULL ? NULL : at + 1;
 }
 
-static const char *select_list(const struct schema *schema, const char *at, struct buffer *out)
+static const char *select_list(const struct schema *schema, const char *at, json_t **ret_list)
 {
     bool by_name = schema_find(schema, "*") != NULL;
     char closing = by_name ? '}' : ']';
 
     if (*at != (by_name ? '{' : '['))
-        return copy_value(at, out);
-    buffer_puts(out, "[");
+        return take_value(at, ret_list);
+    *ret_list = json_array();
     for (at = skip_blanks(at + 1); at != NULL && *at != closing;) {
         struct key name = {0};
+        json_t *item = NULL;
 
-        put_comma(out);
         at = by_name ? read_key(at, &name) : at;
         if (at != NULL)
-            at = skip_comma(select_object(schema, by_name ? &name : NULL, at, out), closing);
+            at = skip_comma(select_object(schema, by_name ? &name : NULL, at, &item), closing);
+        json_array_append_new(*ret_list, item);
     }
-    buffer_puts(out, "]");
     return at == NULL ? NULL : at + 1;
 }
 
 static const char *select_value(const struct schema_field *field, const char *at,
-                                struct buffer *out)
+                                json_t **ret_value)
 {
     if (field->type == SCHEMA_A)
-        return select_object(field->of(), NULL, at, out);
+        return select_object(field->of(), NULL, at, ret_value);
     if (field->type == SCHEMA_LIST)
-        return select_list(field->of(), at, out);
-    return copy_value(at, out);
+        return select_list(field->of(), at, ret_value);
+    return take_value(at, ret_value);
 }
 
 /* --- reading ---------------------------------------------------------------------------------- */
@@ -188,15 +194,11 @@ static void keep_first(void *argument, enum schema_problem problem, const char *
 const char *schema_read_text(const struct schema *schema, const char *text, struct arena *arena,
                              void *out)
 {
-    OWNED_BUFFER struct buffer selected = BUFFER(MOST_SELECTED_BYTES);
     OWNED_JSON json_t *json = NULL;
     struct first_problem first = {.arena = arena};
-    const char *end = select_object(schema, NULL, skip_blanks(text), &selected);
+    const char *end = select_object(schema, NULL, skip_blanks(text), &json);
 
-    if (selected.overflow)
-        return "the line is too long";
-    if (end == NULL || *skip_blanks(end) != '\0' ||
-        json_parse_text(buffer_text(&selected), selected.length, &json, NULL) != STATUS_OK)
+    if (end == NULL || *skip_blanks(end) != '\0')
         return "invalid JSON";
     schema_read(schema, json, out, &(struct schema_reader){arena, keep_first, &first});
     return first.text;
