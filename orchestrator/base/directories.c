@@ -48,28 +48,38 @@ const char *shipped_file(struct arena *arena, const char *kind, const char *name
     return NULL;
 }
 
-static const char *names_after(struct arena *arena, const char *start, const char *separator)
+static const char *const *names_after(struct arena *arena, const char *start)
 {
-    const char *names = "";
     glob_t found = {0};
+    size_t count =
+        glob(arena_printf(arena, "%s*.yaml", start), 0, NULL, &found) == 0 ? found.gl_pathc : 0;
+    const char **names = arena_array(arena, count + 1, sizeof *names);
 
-    if (glob(arena_printf(arena, "%s*.yaml", start), 0, NULL, &found) == 0)
-        for (size_t i = 0; i < found.gl_pathc; i++) {
-            const char *name = found.gl_pathv[i] + strnlen(found.gl_pathv[i], strlen(start));
-            names = arena_printf(arena, "%s%s%.*s", names, i > 0 ? separator : "",
-                                 (int) strcspn(name, "."), name);
-        }
+    for (size_t i = 0; i < count; i++) {
+        const char *name = found.gl_pathv[i] + strnlen(found.gl_pathv[i], strlen(start));
+        names[i] = arena_strndup(arena, name, strcspn(name, "."));
+    }
     globfree(&found);
     return names;
+}
+
+const char *const *shipped_list(struct arena *arena, const char *kind)
+{
+    for (const char *const *root = shipped_roots;; root++) {
+        const char *const *names =
+            names_after(arena, arena_printf(arena, "%s/%s%s", program_folder(), *root, kind));
+
+        if (names[0] != NULL || root[1] == NULL)
+            return names;
+    }
 }
 
 const char *shipped_names(struct arena *arena, const char *kind, const char *separator)
 {
     const char *names = "";
 
-    for (const char *const *root = shipped_roots; *root != NULL && names[0] == '\0'; root++)
-        names = names_after(arena, arena_printf(arena, "%s/%s%s", program_folder(), *root, kind),
-                            separator);
+    for (const char *const *name = shipped_list(arena, kind); *name != NULL; name++)
+        names = arena_printf(arena, "%s%s%s", names, names[0] != '\0' ? separator : "", *name);
     return names;
 }
 

@@ -17,7 +17,8 @@ const char *program_folder(void);
 
 /* The path of the shipped file KIND NAME ".yaml"; NULL if there is none. */
 const char *shipped_file(struct arena *arena, const char *kind, const char *name);
-/* The names of all shipped files of a kind, sorted and joined by `separator`. */
+/* The names of all shipped files of a kind, sorted and NULL-terminated; and joined. */
+const char *const *shipped_list(struct arena *arena, const char *kind);
 const char *shipped_names(struct arena *arena, const char *kind, const char *separator);
 /* Whether an argument is the path of a file rather than a name. A directory does not count. */
 bool is_readable_file(const char *path);

@@ -21,6 +21,7 @@ static int validate_one(struct arena *arena, const char *name, const struct topo
         file.root = root;
         input_check(&file);
     } else if (file.errors.count == 0) {
+        files_suggest_scenario(arena, name, &err);
         return command_fail(&err);
     }
     files_complain(&file.errors);

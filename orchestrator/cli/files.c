@@ -13,6 +13,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
+#include "orchestrator/base/directories.h"
 #include "orchestrator/deploy/certificates.h"
 #include "topologies/lab/lab.h"
 
@@ -101,6 +102,15 @@ enum status files_topology_of(struct arena *arena, const struct invocation *invo
     return load_topology(arena, path, ret_topology, err);
 }
 
+void files_suggest_scenario(struct arena *arena, const char *name, struct error *err)
+{
+    if (strchr(name, '/') != NULL || is_readable_file(scenario_find(arena, name)))
+        return;
+    const char *nearest = nearest_word(name, shipped_list(arena, SHIPPED_SCENARIOS));
+    error_hint(err, "%s`ordeal scenarios` lists the shipped scenarios and profiles.",
+               nearest != NULL ? arena_printf(arena, "Did you mean %s? ", nearest) : "");
+}
+
 enum status files_scenario(struct arena *arena, const char *name, const struct topology *topology,
                            struct scenario_file *ret_file, struct error *err)
 {
@@ -112,6 +122,8 @@ enum status files_scenario(struct arena *arena, const char *name, const struct t
         scenario_load(arena, scenario_find(arena, name), topology, ret_file, &errors, err);
 
     files_complain(&errors);
+    if (status != STATUS_OK)
+        files_suggest_scenario(arena, name, err);
     return status;
 }
 

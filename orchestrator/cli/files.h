@@ -70,6 +70,8 @@ MUST_CHECK enum status files_topology_named(struct arena *arena, const char *nam
 MUST_CHECK enum status files_topology_of(struct arena *arena, const struct invocation *invocation,
                                          const struct run_topology *recorded,
                                          struct topology **ret_topology, struct error *err);
+/* Adds the nearest shipped name to the error, unless `name` is a path or was found. */
+void files_suggest_scenario(struct arena *arena, const char *name, struct error *err);
 /* A path or the name of a shipped one. Errors of the file are printed here. */
 MUST_CHECK enum status files_scenario(struct arena *arena, const char *name,
                                       const struct topology *topology,

@@ -415,10 +415,16 @@ static bool clocks_known(void *argument)
     return true;
 }
 
+int64_t engine_expected_ms(const struct scenario *scenario)
+{
+    return scenario->baseline_ms + method_planned_ms(scenario) + recovery_load_ms(scenario) +
+           UNPLANNED_MS;
+}
+
 static void expect_duration(struct engine *engine)
 {
-    progress_expect(engine->progress, engine->scenario->baseline_ms + method_planned_ms(engine) +
-                                          recovery_load_ms(engine->scenario) + UNPLANNED_MS);
+    progress_expect(engine->progress,
+                    engine->options->delay_ms + engine_expected_ms(engine->scenario));
 }
 
 /* Before anything is changed. Every failure here is a refusal, not an abort. */

@@ -57,6 +57,8 @@ MUST_CHECK enum status engine_run(const struct engine_options *options,
  */
 MUST_CHECK enum status engine_resume(const struct engine_options *options,
                                      struct engine_result *ret_result, struct error *err);
+/* About how long a run takes if every step lasts as long as it may. */
+int64_t engine_expected_ms(const struct scenario *scenario);
 struct record;
 /* STATUS_REFUSED if the recorded run used a node that the topology lacks. */
 MUST_CHECK enum status engine_check_topology(const struct topology *topology,

@@ -254,10 +254,9 @@ static enum status attend_steps(struct engine *engine, struct error *err)
     return turn_until(engine, never, deadline_in_ms(engine->scenario->settle_ms), err);
 }
 
-int64_t method_planned_ms(const struct engine *engine)
+int64_t method_planned_ms(const struct scenario *scenario)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const struct scenario *scenario = engine->scenario;
     struct plan_span *spans;
     int64_t end_ms = 0;
 
@@ -266,7 +265,7 @@ int64_t method_planned_ms(const struct engine *engine)
     for (size_t i = 0; i < scenario->step_count; i++)
         if (spans[i].end_ms > end_ms && scenario->steps[i].until == NULL)
             end_ms = spans[i].end_ms;
-    return engine->options->delay_ms + end_ms + scenario->settle_ms;
+    return end_ms + scenario->settle_ms;
 }
 
 /* The preflight found the cluster healthy; what happened to it since was none of this run. */

@@ -156,7 +156,7 @@ MUST_CHECK enum status fit_topology(struct engine *engine, struct error *err);
 MUST_CHECK enum status fit_settings(struct engine *engine, struct error *err);
 
 /* ---- engine_method.c ---- */
-int64_t method_planned_ms(const struct engine *engine);
+int64_t method_planned_ms(const struct scenario *scenario);
 MUST_CHECK enum status method_run(struct engine *engine, struct error *err);
 void steps_advance(struct engine *engine); /* schedule what has become due */
 void steps_ha_event(struct engine *engine, enum event_kind event); /* starts those with `or-at` */

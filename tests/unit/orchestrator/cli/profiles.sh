@@ -46,6 +46,30 @@ expect 0 'smoke.yaml: valid' validate smoke
 expect 0 'nightly.yaml: valid' validate nightly
 expect 4 'a profile cannot contain another profile' validate nested
 expect 64 '--repeat: abc is not a number' run nightly -t topology.yaml --repeat abc
+expect 4 'Did you mean primary-kill?' validate primry-kill
+expect 4 'Did you mean smoke?' run smkoe -t topology.yaml
+expect 4 'Did you mean smoke?' scenarios smok
+expect 4 'scenarios` lists the shipped' plan qqqqqqqq -t topology.yaml
+
+listed() { # PATTERN [PROFILE]: a scenario's two lines, joined
+    grep -qE "$1" <<<"$("$ordeal" scenarios "${@:2}" | sed -z 's/\n    */ | /g')" || { echo "not listed: $1" && failed=1; }
+}
+listed '^smoke +[0-9]+ min +11 scenarios \| Smoke test$'
+listed '^primary-crash +[0-9]+ s +agents, power-driver \|' smoke
+listed '^archive-and-primary-kill +[0-9]+ s +agents, archive \|' smoke
+listed '^failover +[0-9]+ s +action failover \|'
+listed '^multixact-sessions +[0-9]+ s +- \|'
+listed '^dcs-member-loss .* agents, dcs \|'
+listed '^patroni-kill .* agents, patroni \|'
+listed '^consumer-standby-loss .* agents, logical-slots \|'
+printf '%s\n' 'schema: ordeal/scenario-1' 'title: Wait' 'baseline: { for: 2m }' 'method: [{ pause: 10m }]' \
+    'checks: { durability: {} }' >wait.yaml
+listed '^wait +12 min +- \| Wait$' wait
+[ "$("$ordeal" scenarios nightly | grep -cE '^(primary-kill|baseline|primary-crash) ')" = 2 ] ||
+    { echo "a profile's list is not its own" && failed=1; }
+for file in "$OLDPWD"/scenarios/*.yaml; do basename "$file" .yaml; done | sort >shipped
+"$ordeal" scenarios | grep -oE '^[a-z-]+' | sort | comm -13 - shipped | grep . && failed=1
+
 echo 'not: [a scenario' >baseline.yaml
 expect 4 'baseline.yaml:2:1' validate nightly
 exit $failed

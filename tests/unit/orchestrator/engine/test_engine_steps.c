@@ -674,7 +674,7 @@ static void tell_status(int64_t last_ack_ns, int errors)
 START_TEST(the_status_line_gets_the_state_of_writes_and_the_planned_time)
 {
     begin("  - { pause: 1100ms }\n  - { pause: 2s }\n");
-    ck_assert_int_eq(method_planned_ms(engine), 3100 + engine->scenario->settle_ms);
+    ck_assert_int_eq(method_planned_ms(engine->scenario), 3100 + engine->scenario->settle_ms);
     ck_assert_int_eq(load_writes(engine).state, WRITES_NO_WORKLOAD);
     engine->loads[0].running = true;
     tell_status(0, 0);
