@@ -38,33 +38,34 @@ static void put_indented(struct buffer *text, const char *words)
     wrap_text(text, terminal_plain(arena_strdup(arena, words)), INDENT, WIDTH);
 }
 
-static void put_amount(struct buffer *text, const struct lost_amount *amount)
+static const char *amount_text(struct arena *arena, const struct lost_amount *amount)
 {
-    if (amount->known)
-        buffer_printf(text, "  %9" PRId64 "  %6.1f  %6.1f", amount->transactions,
-                      (double) amount->bytes / 0x1p20, in_ms(amount->ns) / 1000);
-    else
-        buffer_printf(text, "  %9s  %6s  %6s", "-", "-", "-");
+    if (!amount->known || amount->transactions == 0)
+        return amount->known ? "none" : "-";
+    return arena_printf(arena, "%" PRId64 " (%.1f s, %.1f MiB)", amount->transactions,
+                        in_ms(amount->ns) / 1000, (double) amount->bytes / 0x1p20);
 }
 
-/* What the run's faults cost, and what the loss of the whole cluster at its end would have. */
 static void put_restores(const struct part *parts, size_t count, struct buffer *text)
 {
-    static const char titles[] = "    commits     MiB       s";
+    OWNED_ARENA struct arena *arena = arena_new();
+    size_t rows = 0;
 
-    for (size_t i = 0, rows = 0; i < count; i++) {
+    for (size_t i = 0; i < count; i++) {
         const struct restore_figures *restore = &parts[i].restore;
 
         if (!restore->took_ms.known)
             continue;
         if (rows++ == 0)
-            buffer_printf(text, "\n%70s%27s\n%-32s%11s%s%s\n", "RPO: lost by its faults",
-                          "RPO: not archived yet", "scenario", "restore s", titles, titles);
-        buffer_printf(text, "%-32s%11.1f", parts[i].name, (double) restore->took_ms.value / 1000);
-        put_amount(text, &restore->lost);
-        put_amount(text, &restore->unarchived);
-        buffer_puts(text, "\n");
+            buffer_printf(text, "\n%-32s %8s  %-25s %s\n", "restore from the archive", "took",
+                          "commits lost (RPO)", "commits not archived yet");
+        buffer_printf(text, "%-32s %6.1f s  %-25s %s\n", parts[i].name,
+                      (double) restore->took_ms.value / 1000, amount_text(arena, &restore->lost),
+                      amount_text(arena, &restore->unarchived));
     }
+    if (rows > 0)
+        buffer_puts(text, "The last column is what the loss of all nodes at the end of the run "
+                          "would have cost.\n");
 }
 
 void part_table(const struct part *parts, size_t count, struct buffer *text)

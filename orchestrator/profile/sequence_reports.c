@@ -4,10 +4,12 @@
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/data/json.h"
+#include "lib/data/wrap.h"
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/base/terminal.h"
 #include "orchestrator/profile/spread.h"
 #include "orchestrator/reports/baseline_report.h"
+#include "orchestrator/reports/text.h"
 
 const struct sequence_format *const *sequence_formats(void)
 {
@@ -51,11 +53,11 @@ static void render_text(const struct sequence *sequence, struct buffer *out)
     if (sequence->repeats)
         spread_text(sequence->arena, sequence->parts, sequence->count, out);
     buffer_puts(out, "\n");
-    if (sequence->reason != NULL)
-        buffer_printf(out, "%s\n", terminal_plain(arena_strdup(sequence->arena, sequence->reason)));
     if (sequence->recorded_verdict != NULL)
         buffer_printf(out, "the overall verdict is %s; it was %s when the runs were recorded\n",
                       exit_code_verdict(sequence->exit_code), sequence->recorded_verdict);
+    wrap_text(out, terminal_plain(arena_printf(sequence->arena, "%s  %s",
+                      verdict_word(sequence->arena, exit_code_verdict(sequence->exit_code)), sequence_reason(sequence))), 0, TEXT_WIDTH);
     buffer_printf(out, "full report: %s/%s\n", sequence->folder, report_html.file);
     baseline_text(sequence->baseline, out);
 }

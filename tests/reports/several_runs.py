@@ -13,6 +13,7 @@ def check_profile(top):
     record_runs(top, [("01-good", {}), ("02-slow", {}), ("03-optional", {"skipped": "no archive"}),
                       ("04-later", None)])
     assert report(top, 1).endswith(f"full report: {top}/report.html\n")
+    assert "\nFAIL  slow: " in report(top, 1)
     result = json.loads(report(top, 1, "--json"))
     assert [run["verdict"] for run in result["runs"]] == ["pass", "fail", "skipped"], result
     assert result["reason"].startswith("slow: "), result
@@ -28,7 +29,7 @@ def check_profile(top):
 
 def check_what_is_no_pass(top):
     record_runs(top, [("01-good", {})])
-    report(top, 0)
+    assert report(top, 0).splitlines()[-2] == "PASS  all runs passed"
     record_runs(top, [("01-good", {}), ("04-later", None)])
     assert "ended before all runs were done" in report(top, 2, "--json")
     record_runs(top, [("01-good", {}), ("02-slow", None)])

@@ -127,7 +127,7 @@ START_TEST(restores_have_a_table)
     OWNED_BUFFER struct buffer text = BUFFER(65536);
 
     part_table(&part, 1, &text);
-    expect(&text, " 2.5         70     0.5     1.2          -       -       -\n");
+    expect(&text, " 2.5 s  70 (1.2 s, 0.5 MiB)       -\n");
     expect_width(&text);
 }
 END_TEST
