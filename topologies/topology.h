@@ -70,7 +70,7 @@ enum { TOPOLOGY_BOOT_MS = 600000 }; /* the default of boot-time */
 
 struct topology {
     const char *file, *name;
-    /* Who made the cluster and takes it down: "lab", or "external". For people; decides nothing. */
+    /* Who made the cluster and takes it down: "lab", or "external". */
     const char *kind;
     int64_t boot_ms; /* boot-time: from power on until a node's agent answers, at most */
     struct {

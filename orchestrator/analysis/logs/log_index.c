@@ -11,6 +11,7 @@ enum {
     MESSAGE_SLOTS = 1 << 14,
     BURST_LINES = 3,       /* further ones count as repeated */
     BURST_PAUSE_MS = 5000, /* ends a burst */
+    DUMP_MS = 2000,        /* ends the report of an OOM kill whose last line is missing */
     SLACK_MS = 2 * 60000,  /* around the run, for a clock whose error is not known */
     ZONE_SAMPLES = 200,
     ENTRY_COST = 24, /* for its time and flags */
@@ -61,6 +62,16 @@ static bool is_severe(const char *text)
         if (strstr(text, words[i]) != NULL)
             return true;
     return false;
+}
+
+/* The stack, registers and process list between an OOM kill's first line and its victim. */
+static void mark_oom_dump(struct opt_int *since_ms, const char *text, struct log_entry *entry)
+{
+    if (entry->line.severe || !entry->time.found || entry->time.ms - since_ms->value > DUMP_MS)
+        since_ms->known = false;
+    entry->line.repeated = entry->line.repeated || since_ms->known;
+    if (strstr(text, " invoked oom-killer: ") != NULL)
+        *since_ms = (struct opt_int){entry->time.ms, true};
 }
 
 static size_t cost_of(const char *text, size_t length)
@@ -137,6 +148,7 @@ struct log_index log_index_of(struct arena *arena, FILE *file, int64_t start_ms,
 {
     struct message *messages = arena_array(arena, MESSAGE_SLOTS, sizeof *messages);
     struct log_index index = {0};
+    struct opt_int dump_since_ms = {0};
     OWNED_MEMORY char *line = NULL;
     size_t size = 0;
     ssize_t length;
@@ -147,6 +159,7 @@ struct log_index log_index_of(struct arena *arena, FILE *file, int64_t start_ms,
         struct log_entry entry =
             entry_of(line, (size_t) length - (line[length - 1] == '\n'), offset);
         count_message(messages, line, &entry);
+        mark_oom_dump(&dump_since_ms, line, &entry);
         ROOM_APPEND(index.entries, arena, entry);
     }
     set_times(&index, start_ms, duration_ms);

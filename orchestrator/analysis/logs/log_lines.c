@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -83,6 +84,13 @@ static const char *text_of(struct arena *arena, int fd, const struct log_entry *
 
 /* --- one file --------------------------------------------------------------------------------- */
 
+/* The nodes of a lab share the host's kernel. */
+static bool is_shared(const struct analysis *analysis, const char *name)
+{
+    return strcmp(analysis->record->topology->kind, "lab") == 0 &&
+           fnmatch("*-kernel.log", name, 0) == 0;
+}
+
 /* NODE-SOURCE.log; both may contain hyphens. */
 static struct log_file file_named(const struct analysis *analysis, const char *name)
 {
@@ -128,6 +136,8 @@ static bool read_file(struct reader *reader, const char *name, size_t bytes, str
     *log = file_named(reader->analysis, name);
     struct log_index index =
         log_index_of(scratch, file, start_ms_on(record, log->node), reader->duration_ms);
+    if (is_shared(reader->analysis, name))
+        log->node = NULL;
     reader->bytes_left -= choose(record, &index, bytes);
     log->total = index.total;
     log->items = arena_array(arena, index.entries.count, sizeof *log->items);
@@ -169,6 +179,19 @@ static size_t list_files(struct arena *arena, int folder, struct candidate *file
     return count;
 }
 
+/* Keeps the last copy of the shared log, which is the longest. Returns the new count. */
+static size_t drop_copies(const struct analysis *analysis, struct candidate *files, size_t count)
+{
+    size_t last = count, kept = 0;
+
+    for (size_t i = 0; i < count; i++)
+        last = is_shared(analysis, files[i].name) ? i : last;
+    for (size_t i = 0; i < count; i++)
+        if (i == last || !is_shared(analysis, files[i].name))
+            files[kept++] = files[i];
+    return kept;
+}
+
 static int by_path(const void *left, const void *right)
 {
     return strcmp(((const struct log_file *) left)->path, ((const struct log_file *) right)->path);
@@ -187,6 +210,7 @@ struct logs logs_read(const struct analysis *analysis, int64_t duration_ns)
 
     logs.items = arena_array(arena, count + 1, sizeof *logs.items);
     series_sort_items(files, count, sizeof files[0]);
+    count = drop_copies(analysis, files, count);
     for (size_t i = 0; i < count; i++) {
         bool read = read_file(&reader, files[i].name, reader.bytes_left / (count - i),
                               &logs.items[logs.count]);

@@ -18,12 +18,12 @@ struct log_line {
     struct opt_int since_start_ms; /* a line without a timestamp has that of its neighbor */
     const char *text;              /* without its timestamp; valid UTF-8 */
     bool severe;                   /* an error, or worse */
-    bool repeated;                 /* it continues a burst of lines that differ only in numbers */
+    bool repeated; /* in a burst of lines that differ only in numbers, or in a dump */
 };
 
 struct log_file {
     const char *path;          /* within the run directory */
-    const char *node, *source; /* node: NULL if its name begins with none; "postgresql" ... */
+    const char *node, *source; /* node: NULL if it is not of one node; "postgresql" ... */
     size_t total;              /* of its lines, without empty ones and the agent's heading */
     size_t count;
     struct log_line *items; /* those that were kept, in order */

@@ -212,7 +212,7 @@ static const char frame[] =
     "<aside class=\"screen-only\" aria-label=\"Events and logs\"><div class=\"log\">\n"
     "<div class=\"toolbar\"><select id=\"log-source\" aria-label=\"Source\"></select>"
     "<input type=\"search\" id=\"log-search\" placeholder=\"Search\" aria-label=\"Search\">"
-    "<label><input type=\"checkbox\" id=\"log-repeats\"> repeats</label></div>\n"
+    "<label><input type=\"checkbox\" id=\"log-repeats\"> all lines</label></div>\n"
     "<div id=\"log-lines\" tabindex=\"0\"></div>\n";
 
 void html_timeline(const struct text *text)

@@ -9,6 +9,7 @@
 #include "lib/base/owned.h"
 #include "orchestrator/analysis/logs/log_lines.h"
 #include "tests/support/runs/run_builder.h"
+#include "tests/support/runs/run_endpoint.h"
 #include "tests/support/suite.h"
 
 static struct arena *arena;
@@ -20,6 +21,7 @@ static void setup(void)
     run = run_standard(&(struct run_plan){0});
     json_object_set_new(run_find(run, "run.start"), "wall",
                         json_string("2026-12-26T23:59:58.000Z"));
+    json_object_set_new(run_topology(run), "kind", json_string("external"));
     ck_assert_int_eq(mkdir(arena_printf(arena, "%s/logs", run->folder), 0755), 0);
 }
 
@@ -104,6 +106,35 @@ START_TEST(a_wall_clock_that_is_ahead_is_corrected)
 }
 END_TEST
 
+START_TEST(the_kernel_of_a_lab_is_shown_once)
+{
+    write_log("n1-kernel.log", "2026-12-26T23:59:59Z a\n");
+    write_log("n2-kernel.log", "2026-12-26T23:59:59Z a\n2026-12-26T23:59:59Z b\n");
+    write_log("n3-kernel.log", "2026-12-26T23:59:59Z a\n");
+    ck_assert_uint_eq(read_logs().count, 3);
+    json_object_set_new(run_topology(run), "kind", json_string("lab"));
+    ck_assert_str_eq(listing(), "-/kernel 1000 a\n-/kernel 1000 b\n");
+}
+END_TEST
+
+START_TEST(an_oom_kill_shows_its_cause_and_its_victim)
+{
+    write_log("n1-kernel.log", "2026-12-26T23:59:59Z postgres invoked oom-killer: order=0\n"
+                               "2026-12-26T23:59:59Z Call Trace:\n"
+                               "2026-12-26T23:59:59Z  out_of_memory+0xed/0x2e0\n"
+                               "2026-12-26T23:59:59Z Out of memory: Killed process 7 (postgres)\n"
+                               "2026-12-26T23:59:59Z XFS (loop0): Mounting\n"
+                               "2026-12-27T00:00:00Z patroni invoked oom-killer: order=0\n"
+                               "2026-12-27T00:00:00Z Mem-Info:\n"
+                               "2026-12-27T00:00:05Z eth0: link is down\n");
+    const struct log_file *log = read_logs().items;
+
+    ck_assert_uint_eq(log->count, 8);
+    for (size_t i = 0; i < log->count; i++)
+        ck_assert_int_eq(log->items[i].repeated, i == 1 || i == 2 || i == 6);
+}
+END_TEST
+
 START_TEST(links_and_pipes_are_not_read)
 {
     ck_assert_int_eq(symlink("../journal.ndjson", path_of("n1-kernel.log")), 0);
@@ -160,6 +191,7 @@ START_TEST(statements_that_differ_in_literals_are_repeats)
 END_TEST
 
 TEST_MAIN("log lines", 60, setup, teardown, every_format_and_zone_gives_the_time_of_the_run,
-          a_wall_clock_that_is_ahead_is_corrected, links_and_pipes_are_not_read,
+          a_wall_clock_that_is_ahead_is_corrected, the_kernel_of_a_lab_is_shown_once,
+          an_oom_kill_shows_its_cause_and_its_victim, links_and_pipes_are_not_read,
           a_long_log_keeps_what_is_severe_rare_or_near_a_fault,
           statements_that_differ_in_literals_are_repeats)
