@@ -2,9 +2,9 @@
 #ifndef ORDEAL_LIB_VERSION_H
 #define ORDEAL_LIB_VERSION_H
 
-#define ORDEAL_VERSION "0.1"
+#define ORDEAL_VERSION "1.0.0"
 
-/* The release and the commit, as in "0.1+6f6187e4". Programs, runs and certificates state this. */
+/* The release and the commit, as in "1.0.0+1a2b3c4d". Programs, runs and certificates state it. */
 extern const char ordeal_version[];
 
 #endif

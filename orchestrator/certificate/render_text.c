@@ -44,6 +44,7 @@ static void put_summary(const struct certificate *certificate, bool scenarios, s
                  arena_printf(arena, "%s, profile %s; tested %.10s, expires %.10s",
                               certificate->cluster.name, certificate->profile.name,
                               certificate->started, certificate->expires));
+    put_indented(out, LABEL, "version", arena_printf(arena, "Ordeal %s", certificate->ordeal));
     if (scenarios) {
         buffer_printf(out, "\n%-32s %-13s %14s  %s\n", "scenario", "verdict", "RTO", "RPO");
         EACH (scenario, certificate->scenarios) {

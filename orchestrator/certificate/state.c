@@ -31,12 +31,11 @@ static enum status begin_anew(struct error *err)
 
 /* ---- the file ---- */
 
-/* The version has no commit, so that a later build of the same release can resume. */
 static json_t *state_json(const struct state *state, struct values cluster, struct values at_start,
                           json_t *warnings)
 {
     return json_pack("{s:s, s:s, s:I, s:s, s:s, s:o, s:o, s:o, s:O, s:O}", "schema", schema,
-                     "ordeal", ORDEAL_VERSION, "started_s", (json_int_t) state->started, "topology",
+                     "ordeal", ordeal_version, "started_s", (json_int_t) state->started, "topology",
                      state->topology_sha256, "profile", state->profile_sha256, "cluster",
                      values_json(cluster), "at_start", values_json(at_start), "warnings", warnings,
                      "runs", state->runs, "unfinished", state->unfinished);
@@ -75,8 +74,6 @@ static enum status load(struct state *state, struct error *err)
 
     TRY(json_read_file(state_path(state, CERTIFICATE_STATE), &json, err));
     TRY(saved_state_load(state->arena, json, &state->saved, err));
-    if (strcmp(saved->ordeal, ORDEAL_VERSION) != 0)
-        return error_set(err, STATUS_REFUSED, "it was started by Ordeal %s", saved->ordeal);
     if (strcmp(saved->topology, state->topology_sha256) != 0)
         return error_set(err, STATUS_REFUSED, "the topology file has changed");
     if (strcmp(saved->profile, state->profile_sha256) != 0)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/version.h"
 #include "orchestrator/base/exit_code.h"
 
 static const char *const letters[SERVERS] = {"A", "B"};
@@ -268,8 +269,8 @@ void comparison_text(const struct comparison *comparison, struct buffer *text)
                       comparison->scenarios[server],
                       has_settings(comparison, server) ? " and " : "",
                       has_settings(comparison, server) ? comparison->settings : "");
-    buffer_printf(text, "%zu of %zu rounds count, seed %" PRId64 "\n", comparison->counted,
-                  comparison->wished, comparison->seed);
+    buffer_printf(text, "%zu of %zu rounds count, seed %" PRId64 ", Ordeal %s\n",
+                  comparison->counted, comparison->wished, comparison->seed, ordeal_version);
     put_missing(comparison, text);
     if (comparison->line_count == 0) {
         buffer_puts(text, "nothing was compared: the rounds that count have no measures\n");
@@ -364,9 +365,9 @@ json_t *comparison_json(const struct comparison *comparison)
         json_array_append_new(rounds, round_json(&comparison->rounds[i]));
     for (size_t i = 0; i < comparison->line_count; i++)
         json_array_append_new(lines, line_json(&comparison->lines[i]));
-    return json_pack("{s:s, s:s, s:o, s:o, s:I, s:I, s:o, s:o, s:i}", "schema",
-                     "ordeal/comparison-1", "folder", comparison->folder, "A",
-                     server_json(comparison, SERVER_A), "B", server_json(comparison, SERVER_B),
+    return json_pack("{s:s, s:s, s:s, s:o, s:o, s:I, s:I, s:o, s:o, s:i}", "schema",
+                     "ordeal/comparison-1", "ordeal", ordeal_version, "folder", comparison->folder,
+                     "A", server_json(comparison, SERVER_A), "B", server_json(comparison, SERVER_B),
                      "seed", (json_int_t) comparison->seed, "counted",
                      (json_int_t) comparison->counted, "rounds", rounds, "measures", lines,
                      "exit_code", comparison_exit_code(comparison));

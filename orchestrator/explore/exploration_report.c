@@ -2,6 +2,7 @@
 /* What an exploration has found and covered, as text and as JSON. */
 #include <inttypes.h>
 
+#include "lib/base/version.h"
 #include "lib/data/json.h"
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/base/hint.h"
@@ -82,6 +83,7 @@ void exploration_text(const struct exploration *self, struct buffer *out)
         "%zu %s, with seed %" PRIu64 ": %zu passed, %zu inconclusive, %d failed", self->schedules,
         self->options->beyond_quorum ? "also beyond the quorum" : "within the promise",
         self->options->run.seed, self->passed, self->inconclusive, self->found.check != NULL);
+    text_entry(&text, "version", "Ordeal %s", ordeal_version);
     if (self->found.check != NULL)
         put_finding(self, &text);
     if (self->unrestored)
@@ -131,13 +133,13 @@ json_t *exploration_json(const struct exploration *self)
     int exit_code = exploration_exit_code(self);
 
     return json_pack(
-        "{s:s, s:s, s:i, s:o, s:I, s:b, s:I, s:I, s:I, s:o, s:o, s:b, s:I, s:I, s:o, s:o}",
-        "schema", "ordeal/exploration-1", "verdict", exit_code_verdict(exit_code), "exit_code",
-        exit_code, "reason", json_lossy_string(reason_of(self)), "seed",
-        (json_int_t) self->options->run.seed, "beyond_quorum", self->options->beyond_quorum,
-        "schedules", (json_int_t) self->schedules, "passed", (json_int_t) self->passed,
-        "inconclusive", (json_int_t) self->inconclusive, "found",
-        finding_json(self, &self->found, EXPLORATION_FOUND), "minimal",
+        "{s:s, s:s, s:s, s:i, s:o, s:I, s:b, s:I, s:I, s:I, s:o, s:o, s:b, s:I, s:I, s:o, s:o}",
+        "schema", "ordeal/exploration-1", "ordeal", ordeal_version, "verdict",
+        exit_code_verdict(exit_code), "exit_code", exit_code, "reason",
+        json_lossy_string(reason_of(self)), "seed", (json_int_t) self->options->run.seed,
+        "beyond_quorum", self->options->beyond_quorum, "schedules", (json_int_t) self->schedules,
+        "passed", (json_int_t) self->passed, "inconclusive", (json_int_t) self->inconclusive,
+        "found", finding_json(self, &self->found, EXPLORATION_FOUND), "minimal",
         finding_json(self, &self->minimal, EXPLORATION_MINIMAL), "shrunk", self->shrunk, "repeated",
         (json_int_t) self->repeated, "reproduced", (json_int_t) self->reproduced, "pairs",
         coverage_json(&self->coverage), "not_used", left_out_json(self->catalog));

@@ -89,6 +89,7 @@ static void take_context(struct arena *arena, struct part *part, const struct re
 
     part->title = arena_strdup(arena, result->run->scenario.title);
     part->started = arena_strdup(arena, result->run->wall);
+    part->ordeal = arena_strdup(arena, result->run->ordeal);
     part->cluster = cluster_text(arena, result);
     part->window_min_ms = window == NULL ? 0 : window->min_ms;
     part->window_max_ms = window == NULL ? 0 : window->max_ms;

@@ -57,7 +57,7 @@ struct part {
     bool predicted, inside;               /* it had a predicted window; writes returned within it */
     const char *reason;                   /* the main one for its verdict */
     int64_t window_min_ms, window_max_ms; /* if `predicted` */
-    const char *title, *started, *cluster; /* NULL unless it was evaluated */
+    const char *title, *started, *cluster, *ordeal; /* NULL unless it was evaluated */
     struct {
         size_t count;
         struct part_check *items;

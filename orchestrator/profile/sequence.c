@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/profile/sequence.h"
 
+#include "lib/base/version.h"
 #include "orchestrator/base/exit_code.h"
 
 static struct sequence with_parts(struct sequence sequence)
@@ -135,6 +136,14 @@ const char *sequence_reason(const struct sequence *sequence)
                                   skipped, sequence->count);
     return skipped == sequence->wanted ? "every scenario was skipped"
                                        : "ended before all runs were done";
+}
+
+const char *sequence_version(const struct sequence *sequence)
+{
+    for (size_t i = 0; i < sequence->count; i++)
+        if (sequence->parts[i].ordeal != NULL)
+            return sequence->parts[i].ordeal;
+    return ordeal_version;
 }
 
 /* runs.json follows the runs, so that `ordeal report` knows what a killed sequence had planned. */

@@ -68,6 +68,8 @@ MUST_CHECK enum status sequence_load(struct arena *arena, const char *folder, bo
 int sequence_worst(const struct sequence *sequence);
 /* The main reason for the exit code of the whole. */
 const char *sequence_reason(const struct sequence *sequence);
+/* Of the Ordeal that recorded the runs; this one's if none was evaluated. */
+const char *sequence_version(const struct sequence *sequence);
 /* The exit code for an error, unless a run had found something worse. */
 int sequence_exit_code_with(int exit_code, const struct error *err);
 

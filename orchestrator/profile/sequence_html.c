@@ -217,9 +217,10 @@ static void render(const struct sequence *sequence, struct buffer *out)
         distributions_html(sequence, out);
     if (totals.first != NULL)
         put_details(sequence, out);
-    buffer_puts(
-        out,
-        "<footer>Recorded by Ordeal. The links to runs work beside their directories.</footer>\n");
+    page_printf(out,
+                "<footer>Recorded by Ordeal %s. The links to runs work beside their "
+                "directories.</footer>\n",
+                sequence_version(sequence));
     page_end(out, &page);
 }
 

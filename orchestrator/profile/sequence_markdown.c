@@ -32,7 +32,6 @@ static void put_spread(const struct sequence *sequence, struct buffer *out)
     char *rest = NULL;
 
     spread_text(sequence->arena, sequence->parts, sequence->count, &lines);
-    buffer_puts(out, "\n");
     for (char *line = strtok_r(lines.data, "\n", &rest); line != NULL;
          line = strtok_r(NULL, "\n", &rest))
         markdown_item(out, "repeats", line);
@@ -50,6 +49,9 @@ static void render(const struct sequence *sequence, struct buffer *out)
     for (size_t i = sequence->count; i < sequence->wanted; i++)
         markdown_row(
             out, CELLS(path_base(sequence->parts[i].folder), "not run", "-", "-", "-", "-", ""));
+    buffer_puts(out, "\n");
+    markdown_item(out, "version",
+                  arena_printf(sequence->arena, "Ordeal %s", sequence_version(sequence)));
     if (sequence->repeats)
         put_spread(sequence, out);
     baseline_markdown(sequence->baseline, out);

@@ -52,12 +52,15 @@ static void render_text(const struct sequence *sequence, struct buffer *out)
     part_table(sequence->parts, sequence->count, out);
     if (sequence->repeats)
         spread_text(sequence->arena, sequence->parts, sequence->count, out);
-    buffer_puts(out, "\n");
+    buffer_printf(out, "\nversion: Ordeal %s\n",
+                  terminal_plain(arena_strdup(sequence->arena, sequence_version(sequence))));
     if (sequence->recorded_verdict != NULL)
         buffer_printf(out, "the overall verdict is %s; it was %s when the runs were recorded\n",
                       exit_code_verdict(sequence->exit_code), sequence->recorded_verdict);
-    wrap_text(out, terminal_plain(arena_printf(sequence->arena, "%s  %s",
-                      verdict_word(sequence->arena, exit_code_verdict(sequence->exit_code)), sequence_reason(sequence))), 0, TEXT_WIDTH);
+    buffer_printf(out, "%s  ",
+                  verdict_word(sequence->arena, exit_code_verdict(sequence->exit_code)));
+    wrap_text(out, terminal_plain(arena_strdup(sequence->arena, sequence_reason(sequence))), 2,
+              TEXT_WIDTH);
     buffer_printf(out, "full report: %s/%s\n", sequence->folder, report_html.file);
     baseline_text(sequence->baseline, out);
 }
@@ -69,10 +72,10 @@ const struct sequence_format sequence_text = {&report_summary, false, render_tex
 static void render_json(const struct sequence *sequence, struct buffer *out)
 {
     OWNED_JSON json_t *all = json_pack(
-        "{s:s*, s:o, s:o, s:i, s:o, s:s*}", "profile", sequence->repeats ? NULL : sequence->name,
-        "folder", json_lossy_string(sequence->folder), "runs",
-        part_json(sequence->parts, sequence->count), "exit_code", sequence->exit_code, "reason",
-        json_lossy_string(sequence_reason(sequence)), "recorded_verdict",
+        "{s:s, s:s*, s:o, s:o, s:i, s:o, s:s*}", "ordeal", sequence_version(sequence), "profile",
+        sequence->repeats ? NULL : sequence->name, "folder", json_lossy_string(sequence->folder),
+        "runs", part_json(sequence->parts, sequence->count), "exit_code", sequence->exit_code,
+        "reason", json_lossy_string(sequence_reason(sequence)), "recorded_verdict",
         sequence->recorded_verdict);
 
     if (sequence->repeats)

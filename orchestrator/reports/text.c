@@ -148,6 +148,7 @@ void text_identity(const struct text *text)
         text_entry(text, "server", "%s", run->topology.connection->server);
     text_entry(text, "run", "%s, seed %" PRId64 ", exit code %d", run->run, run->seed,
                text->result->exit_code);
+    text_entry(text, "version", "Ordeal %s", run->ordeal);
     if (text->result->recorded_verdict != NULL)
         text_entry(text, "recorded", "the verdict was %s when the run was recorded",
                    text->result->recorded_verdict);

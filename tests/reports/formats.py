@@ -51,6 +51,17 @@ def check_profiles(before, now):
     assert files == {path: path.stat().st_mtime_ns for path in before.rglob("*")}, "the baseline was written"
 
 
+def check_version(top):
+    """Every report names the version that recorded its runs."""
+    run = unpack("pass", top / "01-kill")
+    journal = run / "journal.ndjson"
+    journal.write_text(re.sub(r'"ordeal":"[^"]*"', '"ordeal":"0.9.1+abcd1234"', journal.read_text(), count=1))
+    record_runs(top, [(run.name, {})])
+    for directory in run, top:
+        for name in ["text", "json", "junit", "markdown", "html"] + ["full"] * (directory == run):
+            assert "0.9.1+abcd1234" in report(directory, 0, "--format", name), (directory, name)
+
+
 def rendered(markdown):
     page = subprocess.run(["cmark-gfm", "--unsafe", "-e", "table", "-e", "autolink", "-e", "strikethrough"],
                           input=markdown, capture_output=True, text=True, check=True).stdout
@@ -83,3 +94,4 @@ with tempfile.TemporaryDirectory() as folder:
     check_runs(*(unpack(name, work / name) for name in ("pass", "fail", "aborted")))
     check_profiles(work / "before", work / "now")
     check_markup(unpack("fail", work / "markup/01-markup"))
+    check_version(work / "version")

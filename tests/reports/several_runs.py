@@ -56,7 +56,7 @@ def check_repeats_without_a_record(top):
     page = (top / "report.html").read_text()
     assert f"max {result['failover']['max_ms'] / 1000:.3f} s" in page and "in 2 of 3 runs" in page
     (top / "03").rename(top / "old")
-    assert "not known whether more were planned" in report(top, 0)
+    assert "not known whether more were planned" in " ".join(report(top, 0).split())
 
 
 def check_recorded_verdict(top):
