@@ -4,14 +4,11 @@
 # limit: 2400 s
 # Today's orchestrator with the agents of each release, which are built from the history.
 . tests/support/lab.sh "$1" "t-released-$$"
+. tests/support/releases.sh
 
 lab_of() { # COMMIT OPTION...
-    git cat-file -e "$1" 2>/dev/null || skip "this clone does not have the commit $1"
-    chmod a+x "$work"
-    mkdir "$work/$1"
-    git archive "$1" | tar -xC "$work/$1"
-    expect 0 env -u CI -u MAKEFLAGS make -sC "$work/$1" -j"$(nproc)" OPTIMISE=-O0 HARDENING=-fPIE
-    ordeal=$work/$1/build/ordeal
+    build_release "$1"
+    ordeal=$released
     lab_up "${@:2}"
 }
 current=$ordeal
