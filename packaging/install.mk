@@ -1,18 +1,19 @@
 # SPDX-License-Identifier: MIT
-# Installation and Debian packages. The Makefile includes this file and has the lists of packages.
+# Installation, tarball and Debian packages. The Makefile includes this file and has the lists of packages.
 
 PREFIX ?= /usr/local
 DEPS := yes
 # What runs the programs of a cross build, which print their own manual pages.
 EMULATOR :=
 
-.PHONY: install uninstall libraries deb lintian
+.PHONY: install uninstall libraries dist deb lintian
 
 # $(call pass,NAME...) in front of a command puts these variables into its environment.
 pass = $(foreach name,$(1),$(name)='$(subst ','\'',$($(name)))')
 
-FILES = $(call pass,BUILD PROGRAMS PREFIX DESTDIR EMULATOR PACKAGES_RUN PACKAGES_PATRONI PACKAGES_NEWER \
-	PATRONI PATRONI_FOLDER STORE STORE_FOLDER POSTGRES_FOLDER) packaging/files
+FOR_FILES = $(call pass,BUILD PROGRAMS PREFIX DESTDIR EMULATOR PACKAGES_RUN PACKAGES_PATRONI PACKAGES_NEWER \
+	PATRONI PATRONI_FOLDER STORE STORE_FOLDER POSTGRES_FOLDER)
+FILES = $(FOR_FILES) packaging/files
 
 # The names of the packages are those of one release, and only root can install them.
 CAN_INSTALL_PACKAGES = $(shell [ "$$(id -u)" = 0 ] && grep -sx VERSION_CODENAME=$(DEBIAN_RELEASE) /etc/os-release)
@@ -30,6 +31,11 @@ install:
 
 uninstall:
 	@$(FILES) uninstall
+
+dist:
+	@PACKAGES="$(PACKAGES_BUILD) $(PACKAGES_AGENT)" tests/install-packages
+	@$(MAKE) $(JOBS) --no-print-directory all
+	@$(FOR_FILES) $(call pass,DEBIAN_RELEASE DYGRAPHS OLDEST_GLIBC) packaging/build-dist
 
 deb:
 	@PACKAGES="$(PACKAGES_BUILD) $(PACKAGES_DEB)" tests/install-packages
