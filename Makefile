@@ -2,15 +2,18 @@
 #
 # make                build/ordeal, build/ordeald, build/ordeal-guardian and the helpers build/ordeal-*
 # make install        install missing packages, build, and install into PREFIX; make uninstall removes it
+# make dist           build the tarball in build/, which runs from any directory
 # make deb            build the Debian packages ordeal and ordeal-agent in build/; make lintian checks them
 # make demo           install missing packages, build, run four scenarios on a lab, write the HTML report
 # make unit           build, and run the tests that need no root; installs nothing
 # make check          install missing packages, build, run the fast tests, lint the changed files
 # make check-full     run every test with all of its cases, lint all files
+# make release-check  run every suite, in parts that can be resumed; see tests/release/README.md
 # make check-versions test failover, restore and MultiXacts on PostgreSQL 13 to 18, smoke on 13 and 18
 # make defects        show published defects of PostgreSQL and Patroni on labs; accepts CASES=
 # make coverage       run the fast tests, and print the share of executed lines by directory
 # make lint           lint all files (tests/lint/run --changed lints only the changed files)
+# make actionlint     lint the GitHub workflow; requires micromamba
 # make bench          run the benchmarks
 # make mutate         run the mutation tests: every mutant of the checks must fail a test
 # make fuzz           run each fuzz target for FUZZ_SECONDS=180, with sanitizers; accepts T=
@@ -74,8 +77,13 @@ PATRONI_FOLDER := /var/cache/ordeal/patroni
 
 # No newer than in Ubuntu 22.04 and RHEL 9: the compiler, the C library with the kernel's headers, and
 # OpenSSL from conda-forge; the other libraries from Debian 11.
-OLDEST_TOOLS := gcc_impl_linux-64=11 sysroot_linux-64=2.34 openssl=3.0.0
+OLDEST_GLIBC := 2.34
+OLDEST_TOOLS := gcc_impl_linux-64=11 sysroot_linux-64=$(OLDEST_GLIBC) openssl=3.0.0
 OLDEST_RELEASE := bullseye
+
+# The linter of .github/workflows, from conda-forge.
+ACTIONLINT := actionlint
+ACTIONLINT_FOLDER := /var/cache/ordeal/actionlint
 
 # Programs are built on all CPUs.
 JOBS := -j$(shell nproc)
@@ -307,6 +315,15 @@ check-versions: deps
 lint:
 	@PACKAGES="$(PACKAGES_LINT) $(PACKAGES_BUILD)" tests/install-packages
 	@tests/lint/run
+
+.PHONY: actionlint release-check
+actionlint:
+	@PACKAGES="$(PACKAGES_LINT)" tests/install-packages
+	@tests/portability/install-tools $(ACTIONLINT_FOLDER) $(ACTIONLINT)
+	$(ACTIONLINT_FOLDER)/bin/actionlint .github/workflows/*.yml
+
+release-check:
+	@tests/release/run tests/release/parts
 
 bench: deps
 	@$(MAKE) $(JOBS) --no-print-directory all test-programs bench-programs

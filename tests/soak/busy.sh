@@ -51,6 +51,7 @@ checks: { failover-time: { max: 5s } }
 END
 lab_up "${@:3}"
 run_busy "${2-smoke}" "$runs"
+count_healthy "$work/runs.out" busy
 run_busy "$work/outage.yaml" "$work/outage"
 [ "$code" -eq 1 ] || fail "exit $code after an outage of 10 s with a limit of 5 s"
 reason_is "$work/outage" 'failover-time: .*unavailable'

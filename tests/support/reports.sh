@@ -45,6 +45,16 @@ sys.exit(not cases or bad != (sys.argv[2] != "0"))' "$1/junit.xml" "$2" && retur
     fail "$1/junit.xml does not agree with exit code $2"
 }
 
+# For make release-check: adds the verdict of each run in the output of `ordeal run` to the file
+# $HEALTHY_RUNS. These are runs that should pass.
+count_healthy() { # FILE [busy]
+    [ -z "${HEALTHY_RUNS-}" ] || awk -v host="${2-quiet}" '
+        NR == 1 && /^(PASS|FAIL|INCONCLUSIVE|ABORTED|REFUSED|NOT RECOVERED)  / { print tolower($1), host }
+        table && /^$/ { exit }
+        table && /^[^ ]/ && $2 != "skipped" { print $2, host }
+        /^scenario +verdict / { table = 1 }' "$1" >>"$HEALTHY_RUNS"
+}
+
 # Prints the complaints of a run about events that do not match their declaration; fails without any.
 malformed_events() { # FILE...: they need not exist
     { cat "$@" 2>/dev/null || true; } | grep -a 'internal error: journal event'

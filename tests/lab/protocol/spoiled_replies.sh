@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# limit: 7200 s
+# limit: 3600 s
 # No run passes if one reply of an agent lacks a required member, or has it with another type.
-# EXTENT=full: every member in both ways, instead of one member of each method.
+# This spoils one member of each method; test_protocol spoils every member in both ways.
 . tests/support/lab.sh "$1" "t-spoil-$$"
 spoiling=$1/tests/support/tools/spoiling_ordeal
 
@@ -37,11 +37,7 @@ sed -n 's/^required //p' "$work/err" | sort -u >"$work/members"
 for method in fault.inject load.ended postgres.{state,tokens,checksums,amcheck} archive.{scan,restore}; do
     grep -q "^$method " "$work/members" || fail "the run did not ask for $method"
 done
-if in_full; then
-    sed 's/.*/remove &\nretype &/' "$work/members"
-else
-    awk '!seen[$1]++ { print (count++ % 2 ? "retype" : "remove"), $0 }' "$work/members"
-fi >"$work/orders"
+awk '!seen[$1]++ { print (count++ % 2 ? "retype" : "remove"), $0 }' "$work/members" >"$work/orders"
 
 spoiled=0
 while read -ru 3 how method path; do
