@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Reads the samples of an indexed file. */
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -39,12 +38,12 @@ static const char *parse(const struct record_stream *stream, const struct sample
                          struct arena *arena, const void **ret_sample)
 {
     const struct schema *schema = schema_of(stream);
-    OWNED_MEMORY char *text = calloc(1, (size_t) line->length + 1);
+    OWNED_ARENA struct arena *scratch = arena_new();
+    char *text = arena_alloc(scratch, (size_t) line->length + 1);
 
     if (schema == NULL)
         return "unknown kind of sample";
-    if (text == NULL ||
-        pread(stream->fd, text, line->length, line->offset) != (ssize_t) line->length)
+    if (pread(stream->fd, text, line->length, line->offset) != (ssize_t) line->length)
         return "could not read the line";
     void *sample = arena_alloc(arena, schema->size);
     const char *problem = schema_read_text(schema, text, arena, sample);
