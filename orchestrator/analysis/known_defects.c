@@ -47,6 +47,16 @@ const char *known_defect_text(struct arena *arena, const struct known_defect *de
                         number_of(arena, version), defect->text);
 }
 
+bool known_defect_is_enabled(const struct known_defect *defect, struct values settings)
+{
+    const char *value = values_text(settings, defect->setting);
+
+    if (value == NULL)
+        value = values_is_true(settings, defect->setting) ? "on" : "";
+    return strcmp(value, defect->value) == 0;
+}
+
+/* A run records the settings of the HA manager, but not those of PostgreSQL. */
 static const char *match(const struct record *record, const struct known_defect *defect,
                          const char *message)
 {
@@ -54,6 +64,10 @@ static const char *match(const struct record *record, const struct known_defect 
     const char *manager_version =
         settings != NULL ? values_text(settings->values, "version") : NULL;
 
+    if (settings != NULL && defect->setting != NULL &&
+        values_has(settings->values, defect->setting) &&
+        !known_defect_is_enabled(defect, settings->values))
+        return NULL;
     RECORD_EACH (record, member, member) {
         const char *version = known_defect_version(defect, member->version,
                                                    record->topology->ha.manager, manager_version);

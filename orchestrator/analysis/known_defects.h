@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Published defects, for `ordeal doctor` and for naming a failure. They never change a verdict. */
+/* Known defects, for `ordeal doctor` and for naming a failure. They never change a verdict. */
 #ifndef ORDEAL_ORCHESTRATOR_ANALYSIS_KNOWN_DEFECTS_H
 #define ORDEAL_ORCHESTRATOR_ANALYSIS_KNOWN_DEFECTS_H
 
@@ -20,9 +20,11 @@ extern const struct known_defect known_defects[];
 /* Whichever of the two versions is affected, or NULL. They may be NULL. */
 const char *known_defect_version(const struct known_defect *defect, const char *postgresql,
                                  const char *manager, const char *manager_version);
+/* Whether these settings have the value that the defect needs. It must name a setting. */
+bool known_defect_is_enabled(const struct known_defect *defect, struct values settings);
 const char *known_defect_text(struct arena *arena, const struct known_defect *defect,
                               const char *version);
-/* The defect that fits a check's failure by version and symptom, as a clause; or NULL. */
+/* The defect that fits a check's failure by version, setting and symptom, or NULL. */
 const char *known_defect_of(const struct record *record, const char *check, const char *message);
 
 #endif

@@ -9,12 +9,9 @@ static bool is_exposed(const struct audit *audit, const struct known_defect *def
 
     if (defect->setting == NULL)
         return true;
-    if (values_has(settings, defect->setting) && values_text(settings, defect->setting) == NULL)
-        return values_is_true(settings, defect->setting) && strcmp(defect->value, "on") == 0;
     if (!values_has(settings, defect->setting))
         settings = values_in(audit->server->source, "settings");
-    const char *value = values_text(settings, defect->setting);
-    return value != NULL && strcmp(value, defect->value) == 0;
+    return known_defect_is_enabled(defect, settings);
 }
 
 static void known_defect(const struct audit *audit)
@@ -35,7 +32,7 @@ const struct audit_rule version_rules[] = {
     {.id = "known-defect",
      .source = FACT_SERVER,
      .risk = RISK_OUTAGE,
-     .why = "The defect is published, and shows only in a failure or an upgrade.",
+     .why = "The defect shows only in a failure or an upgrade.",
      .fix = "docs/defects.md has the fixed versions and the workarounds.",
      .check = known_defect},
     {.id = NULL},

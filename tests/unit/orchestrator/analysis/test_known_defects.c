@@ -6,6 +6,8 @@
 #include "lib/base/owned.h"
 #include "orchestrator/analysis/known_defects.h"
 #include "orchestrator/checks/check.h"
+#include "tests/support/runs/run_endpoint.h"
+#include "tests/support/runs/run_parts.h"
 #include "tests/support/suite.h"
 
 START_TEST(versions_compare_by_number)
@@ -22,6 +24,37 @@ START_TEST(versions_compare_by_number)
     ck_assert_ptr_nonnull(known_defect_version(&manager, NULL, "patroni", "4.0.9"));
     ck_assert_ptr_null(known_defect_version(&manager, NULL, "patroni", "4.0.10"));
     ck_assert_ptr_null(known_defect_version(&manager, NULL, "observe", "4.0.9"));
+}
+END_TEST
+
+static bool names_the_restart(bool strict)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct run_builder *run = run_standard(&(struct run_plan){0});
+    struct record *record = NULL;
+
+    json_object_set_new(json_object_get(run_topology(run), "ha"), "manager",
+                        json_string("patroni"));
+    run_event_in_time(run, 100, "ha.settings",
+                      json_pack("{s:s, s:{s:s, s:b}, s:i, s:i, s:i}", "manager", "patroni",
+                                "values", "version", "4.1.5", "synchronous_mode_strict", strict,
+                                "failover_ms", 30000, "rejoin_ms", 0, "watchdog_ms", 0));
+    run_event_in_time(run, 100, "member", json_pack("{s:s, s:s}", "node", "n1", "role", "primary"));
+    run_write(run);
+    ck_assert_int_eq(record_load(arena, run->folder, &record, NULL), STATUS_OK);
+    const char *text =
+        known_defect_of(record, "durability", "lost 17 while synchronous_standby_names was empty");
+    bool named = text != NULL && strstr(text, "restart-drops-synchronous-standbys") != NULL;
+    record_close(record);
+    run_free(run);
+    return named;
+}
+
+/* Without strict mode, Patroni is meant to empty that setting. */
+START_TEST(a_failure_is_named_only_under_the_setting_of_the_defect)
+{
+    ck_assert(names_the_restart(true));
+    ck_assert(!names_the_restart(false));
 }
 END_TEST
 
@@ -42,4 +75,5 @@ START_TEST(each_defect_has_a_section_and_a_case)
 END_TEST
 
 TEST_MAIN("known defects", 10, NULL, NULL, versions_compare_by_number,
+          a_failure_is_named_only_under_the_setting_of_the_defect,
           each_defect_has_a_section_and_a_case)
