@@ -10,7 +10,7 @@
 # make check-full     run every test with all of its cases, lint all files
 # make release-check  run every suite, in parts that can be resumed; see tests/release/README.md
 # make check-versions test failover, restore and MultiXacts on PostgreSQL 13 to 18, smoke on 13 and 18
-# make defects        show published defects of PostgreSQL and Patroni on labs; accepts CASES=
+# make defects        show known defects of PostgreSQL and Patroni on labs; accepts CASES=
 # make coverage       run the fast tests, and print the share of executed lines by directory
 # make lint           lint all files (tests/lint/run --changed lints only the changed files)
 # make actionlint     lint the GitHub workflow; requires micromamba

@@ -104,7 +104,7 @@ enum status files_topology_of(struct arena *arena, const struct invocation *invo
 
 void files_suggest_scenario(struct arena *arena, const char *name, struct error *err)
 {
-    if (strchr(name, '/') != NULL || is_readable_file(scenario_find(arena, name)))
+    if (strpbrk(name, "./") != NULL || is_readable_file(scenario_find(arena, name)))
         return;
     const char *nearest = nearest_word(name, shipped_list(arena, SHIPPED_SCENARIOS));
     error_hint(err, "%s`ordeal scenarios` lists the shipped scenarios and profiles.",

@@ -9,7 +9,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 git init -q "$work/tree"
 cd "$work/tree"
-export RESULTS=$work/results PART_LIMIT_S=2
+export RESULTS=$work/results
 
 fail() {
     cat "$work/out"
@@ -29,36 +29,50 @@ printf 'scenario  verdict \na  pass\nb  inconclusive\n    the reason\nc  skipped
 echo 'PASS  all 7 checks passed' >"$work/single"
 cat >"$work/parts" <<END
 #!/bin/sh
-echo 'good . $source/tests/support/reports.sh; count_healthy $work/profile busy; count_healthy $work/single'
+echo 'good . $source/tests/support/reports.sh; for _ in \$(seq 99); do count_healthy $work/single busy; done'
+echo 'profile . $source/tests/support/reports.sh; count_healthy $work/profile'
+echo 'bad test -e $work/fixed || exit 77'
+echo 'slow test -z "\$PART_LIMIT_S" || sh -c "$work/slow; :"'
 echo 'lab/some echo 3 passed, 0 failed, 2 skipped'
-echo 'bad test -e $work/fixed'
-echo 'slow test -e $work/fixed || sleep 60'
 echo 'optional echo 0 passed, 0 failed, 1 skipped; false'
 END
-chmod +x "$work/parts"
+printf '#!/bin/bash\ntrap "sleep 1; touch %s/cleaned" EXIT\nsleep 60\n' "$work" >"$work/slow"
+chmod +x "$work/parts" "$work/slow"
 commit first
 first=$(git rev-parse --short=8 HEAD)
 
 runs 2 '' SHARD=3/2
-runs 2 '' ONLY=nothing
-runs 1 'lab/some slow' SHARD=2/2
-says "^\| lab/some \| $first \| pass \| 2 \|"
+runs 2 '' ONLY=good SHARD=2/2
+runs 1 slow ONLY=slow PART_LIMIT_S=3
+[ -e "$work/cleaned" ] || fail "it did not wait for the part to clean up"
 says '^\| slow .* timeout '
+runs 0 'profile slow optional' SHARD=2/2
+says "^\| optional \| $first \| skipped \| 1 \|"
+says '^\| slow .* pass on try 2 '
 says '^\| good \| - \| not-run '
-runs 1 'good bad slow optional'
+runs 1 'good bad lab/some optional'
 says '^\| bad .* fail '
-says '^2 passed, 2 failed, 1 skipped$'
-says 'healthy clusters: 3, of which 2 on a busy host; 2 passed, 1 were inconclusive'
+says '^\| lab/some .* pass \| 2 \|'
+says '^4 passed, 1 failed, 1 skipped$'
+says 'healthy clusters: 101, of which 99 on a busy host; 0 failed, 1 were inconclusive'
 
 touch "$work/fixed" uncommitted
 runs 2 ''
 git add uncommitted
 commit second
-runs 0 'bad slow optional' SINCE="$first"
+runs 0 'bad optional' SINCE="$first"
 says "^\| good \| $first \| pass "
 runs 0 good SINCE="$first" ONLY=^good
-runs 0 'lab/some optional'
+runs 0 'profile slow lab/some optional'
 ! grep -q "$first" "$RESULTS/table.md" || fail "the table has results of an earlier commit"
+
+# Another try does not erase a run that failed.
+sed -i 's/^a  pass/a  fail/' "$work/profile"
+runs 0 profile ONLY=profile
+sed -i 's/^a  fail/a  pass/; /^b /d' "$work/profile"
+runs 0 profile ONLY=profile
+runs 1 optional
+says '; 1 failed, 2 were inconclusive'
 
 cd "$source"
 tests/release/parts | sed -n 's/.* T=//p' >"$work/patterns"
