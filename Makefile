@@ -100,7 +100,7 @@ CC ?= gcc
 PKG_CONFIG ?= pkg-config
 OPTIMISE := $(if $(COVERAGE),-O0 --coverage,$(if $(SAN),-O1,-O2))
 # the sanitizers' own checks for NULL make these see paths that are not there
-NOISE := -Wno-format-truncation -Wno-format-overflow -Wno-maybe-uninitialized
+NOISE := -Wno-format-truncation -Wno-format-overflow -Wno-maybe-uninitialized -Wno-nonnull
 WARNINGS := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wold-style-definition \
 	-Wpointer-arith -Wcast-qual -Wwrite-strings -Wformat=2 -Wundef -Wvla -Wimplicit-fallthrough \
 	-Wdouble-promotion $(if $(SAN),$(NOISE),-Wnull-dereference)

@@ -78,17 +78,19 @@ START_TEST(shared_memory_counts_once)
     size_t size = (size_t) 8 * MIB;
     char *shared = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     ck_assert_ptr_ne(shared, MAP_FAILED);
-    pid_t children[2] = {child_with(0, shared, size), child_with(0, shared, size)};
+    pid_t children[3] = {child_with(0, shared, size), child_with(0, shared, size),
+                         child_with(0, shared, 0)};
     struct pg_memory first = memory_of(children[0]), second = memory_of(children[1]);
+    struct pg_memory without = memory_of(children[2]);
 
+    ck_assert_int_lt(pg_memory_held_kib(&first) - pg_memory_held_kib(&without), 1024);
     ck_assert_int_ge(first.shared_kib, 4 * 1024 - KIB_ERROR);
     ck_assert_int_le(first.shared_kib, 4 * 1024 + KIB_ERROR);
     pg_memory_add(&first, &second);
     ck_assert_int_ge(first.shared_kib, 8 * 1024 - KIB_ERROR);
     ck_assert_int_le(first.shared_kib, 8 * 1024 + KIB_ERROR);
-    ck_assert_int_lt(pg_memory_held_kib(&first), 8 * 1024);
-    end_child(children[0]);
-    end_child(children[1]);
+    for (size_t i = 0; i < 3; i++)
+        end_child(children[i]);
     munmap(shared, size);
 }
 END_TEST

@@ -17,7 +17,7 @@
 enum { ALGORITHMS_MAX = 256 };
 
 static OSSL_LIB_CTX *library;
-static OSSL_PROVIDER *whole;
+static OSSL_PROVIDER *whole, *restricted;
 
 static const OSSL_ALGORITHM *query(void *context, int operation, int *no_cache)
 {
@@ -57,7 +57,8 @@ static void remove_25519(void)
     library = OSSL_LIB_CTX_new();
     whole = OSSL_PROVIDER_load(library, "default");
     ck_assert_int_eq(OSSL_PROVIDER_add_builtin(NULL, "restricted", start_provider), 1);
-    ck_assert_ptr_nonnull(OSSL_PROVIDER_load(NULL, "restricted"));
+    restricted = OSSL_PROVIDER_load(NULL, "restricted");
+    ck_assert_ptr_nonnull(restricted);
     ck_assert_ptr_null(EVP_KEYMGMT_fetch(NULL, "ED25519", NULL));
 }
 
@@ -86,6 +87,7 @@ START_TEST(agents_are_reached_without_25519)
     test_pki_new();
     expect_handshake();
     test_pki_remove();
+    OSSL_PROVIDER_unload(restricted);
 }
 END_TEST
 
@@ -97,6 +99,7 @@ START_TEST(the_wire_client_starts_without_25519)
     remove_25519();
     ck_assert_msg(wire_tls_new(NULL, &tls, &err) == STATUS_OK, "%s", err.message);
     wire_tls_free(tls);
+    OSSL_PROVIDER_unload(restricted);
 }
 END_TEST
 

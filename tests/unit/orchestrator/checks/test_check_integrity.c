@@ -128,6 +128,7 @@ START_TEST(what_amcheck_cannot_examine_is_not_evaluated)
     ck_assert_str_eq(json_string_value(json_array_get(judged.result.unjudged, 0)),
                      "amcheck on n2: tables");
     judged_free(&judged);
+    run_free(run);
 }
 END_TEST
 

@@ -8,6 +8,18 @@
 #include "tests/support/runs/run_result.h"
 #include "tests/support/suite.h"
 
+static void release(void *run)
+{
+    run_free(run);
+}
+
+/* The arena takes the run. */
+static const struct result *evaluated(struct arena *arena, struct run_builder *run)
+{
+    arena_adopt(arena, run, release);
+    return run_result(arena, run);
+}
+
 /* The former primary n1 keeps a transaction of the old timeline. */
 static struct run_builder *diverged(const char *missing)
 {
@@ -27,7 +39,7 @@ static struct run_builder *diverged(const char *missing)
 START_TEST(a_member_that_cannot_rejoin_leads)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const struct result *result = run_result(arena, diverged("n1"));
+    const struct result *result = evaluated(arena, diverged("n1"));
 
     expect_words(result->reason, "recovery: not recovered in time: n1");
     expect_words(result->reason, "logs/x.log: FATAL: refused. To repair n1, rebuild it");
@@ -41,8 +53,8 @@ START_TEST(damage_elsewhere_is_not_its_consequence)
     struct run_builder *lost = diverged("n1");
 
     run_absent(lost, "n2", 1, 100);
-    expect_words(run_result(arena, lost)->reason, "durability: ");
-    expect_words(run_result(arena, diverged("n3"))->reason, "durability: n1 has 1 transaction");
+    expect_words(evaluated(arena, lost)->reason, "durability: ");
+    expect_words(evaluated(arena, diverged("n3"))->reason, "durability: n1 has 1 transaction");
 }
 END_TEST
 
@@ -52,7 +64,7 @@ START_TEST(two_writers_lead_the_commits_that_they_lose)
     struct run_builder *run = run_standard(&(struct run_plan){.old_writer_until = 7000});
 
     run_absent(run, "n2", 1, 100);
-    expect_words(run_result(arena, run)->reason, "single-writer: two writers");
+    expect_words(evaluated(arena, run)->reason, "single-writer: two writers");
 }
 END_TEST
 
@@ -65,7 +77,7 @@ static const char *response_to(struct arena *arena, const char *started)
         run_event_in_time(run, 1000 + 9000 * i, "member",
                           json_pack("{s:s, s:s, s:s*}", "node", "n1", "role", "primary", "started",
                                     i == 0 ? "1" : started));
-    return run_report(run_result(arena, run), &report_summary);
+    return run_report(evaluated(arena, run), &report_summary);
 }
 
 START_TEST(a_restart_in_place_is_named)
