@@ -2,7 +2,7 @@
 #
 # make                build/ordeal, build/ordeald, build/ordeal-guardian and the helpers build/ordeal-*
 # make install        install missing packages, build, and install into PREFIX; make uninstall removes it
-# make dist           build the tarball in build/, which runs from any directory
+# make dist           build the tarball in build/dist/, which runs from any directory
 # make deb            build the Debian packages ordeal and ordeal-agent in build/; make lintian checks them
 # make demo           install missing packages, build, run four scenarios on a lab, write the HTML report
 # make unit           build, and run the tests that need no root; installs nothing

@@ -36,5 +36,5 @@ jobs:
           name: ordeal
           if-no-files-found: error
           path: |
-            build/*.tar.gz*
+            build/dist
             build/*.deb
