@@ -2,6 +2,7 @@
 /* tier: unit */
 #include <inttypes.h>
 #include <signal.h>
+#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -80,17 +81,18 @@ END_TEST
 /* Some are gone between the opening of their file and its reading. */
 START_TEST(a_process_that_ends_during_the_look_is_not_found)
 {
+    char name[] = "true", *argv[] = {name, NULL};
+
     signal(SIGCHLD, SIG_IGN); /* no zombies */
     for (int i = 0; i < 500; i++) {
         OWNED_ARENA struct arena *arena = arena_new();
         const char *path = NULL;
         struct error err = {0};
         enum status status = STATUS_OK;
-        pid_t child = fork();
+        pid_t child;
 
-        if (child == 0)
-            raise(SIGKILL); /* an exit would write the counts of `make coverage` */
-        ck_assert_int_gt(child, 0);
+        /* Not a fork: with sanitizers, each would take longer to end than the one before. */
+        ck_assert_int_eq(posix_spawnp(&child, name, NULL, NULL, argv, NULL), 0);
         while (status == STATUS_OK)
             status = cgroup_of(arena, child, &path, &err);
         ck_assert_msg(status == STATUS_NOT_FOUND, "%s", err.message);
