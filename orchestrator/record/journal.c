@@ -31,7 +31,8 @@ struct waiting {
 
 struct journal {
     int events, schedule;
-    struct loop *loop; /* of journal_sync() */
+    struct buffer event_lines, schedule_lines; /* not written yet */
+    struct loop *loop;                         /* of journal_sync() */
     loop_handle watching;
     struct process syncing;          /* a child that does the fsync; pid 0: none */
     struct waiting *synced, *behind; /* those whom it answers; those whose events came later */
@@ -78,6 +79,7 @@ static enum status open_as(const char *folder, int flags,
     if (journal == NULL)
         abort(); /* lib/base/arena.h says why */
     journal->events = journal->schedule = journal->reserve = -1;
+    journal->event_lines = journal->schedule_lines = BUFFER(LINE_MAX_BYTES);
     journal->watch = watch;
     journal->argument = argument;
     enum status status = open_file(folder, "journal.ndjson", flags, &journal->events, err);
@@ -167,17 +169,21 @@ void journal_close(struct journal *journal)
     if (journal->reserve >= 0)
         close(journal->reserve);
     journal_leave_loop(journal);
+    buffer_done(&journal->event_lines);
+    buffer_done(&journal->schedule_lines);
     free(journal);
 }
 
 /* Whole or not at all: half a line in the middle would make the journal unreadable. */
-static bool append(int fd, const struct buffer *line)
+static bool append(int fd, struct buffer *lines)
 {
     off_t before = lseek(fd, 0, SEEK_END);
-    ssize_t written = write(fd, buffer_text(line), line->length);
+    ssize_t written = write(fd, buffer_text(lines), lines->length);
 
-    if (written == (ssize_t) line->length)
+    if (written == (ssize_t) lines->length) {
+        buffer_reset(lines);
         return true;
+    }
     int errnum = written < 0 ? errno : ENOSPC;
     if (written > 0 && ftruncate(fd, before) != 0)
         errnum = errno;
@@ -185,10 +191,13 @@ static bool append(int fd, const struct buffer *line)
     return false;
 }
 
-/* The first failure ends the run; the reserve holds what is still to be said about its end. */
-static void write_line(struct journal *journal, int fd, const char *what, const struct buffer *line)
+/*
+ * The first failure ends the run; the reserve holds what is still to be said about its end. Lines
+ * that do not fit are written with the next one: `ordeal recover` refuses a journal with a gap.
+ */
+static void write_lines(struct journal *journal, int fd, const char *what, struct buffer *lines)
 {
-    if (append(fd, line))
+    if (append(fd, lines))
         return;
     if (journal->failure.code == STATUS_OK) {
         error_system(&journal->failure, "could not write %s", what);
@@ -198,8 +207,8 @@ static void write_line(struct journal *journal, int fd, const char *what, const 
         return;
     close(journal->reserve);
     journal->reserve = -1;
-    if (!append(fd, line))
-        error_detail(&journal->failure, "the reserved space was not enough: lines are missing");
+    if (!append(fd, lines))
+        error_detail(&journal->failure, "the reserved space was not enough: lines may be missing");
 }
 
 static void report_mismatch(void *name, enum schema_problem problem, const char *key,
@@ -227,7 +236,6 @@ void journal_event(struct journal *journal, enum event_kind kind, json_t *member
         return;
     }
     journal->ended = journal->ended || kind == EVENT_run_end;
-    OWNED_BUFFER struct buffer line = BUFFER(LINE_MAX_BYTES);
     OWNED_JSON json_t *object =
         json_pack("{s:I, s:I, s:s}", "seq", (json_int_t) ++journal->sequence, "t",
                   (json_int_t) clock_boot_ns(), "event", event_types[kind].name);
@@ -241,8 +249,8 @@ void journal_event(struct journal *journal, enum event_kind kind, json_t *member
     OWNED_MEMORY char *text = json_dumps(object, JSON_COMPACT | JSON_REAL_PRECISION(12));
     if (text == NULL)
         abort(); /* no memory, or an event that is no JSON: a bug */
-    buffer_printf(&line, "%s\n", text);
-    write_line(journal, journal->events, "journal.ndjson", &line);
+    buffer_printf(&journal->event_lines, "%s\n", text);
+    write_lines(journal, journal->events, "journal.ndjson", &journal->event_lines);
     if (journal->watch != NULL)
         journal->watch(journal->argument, object);
 }
@@ -261,13 +269,12 @@ void journal_note(struct journal *journal, const char *format, ...)
 void journal_schedule(struct journal *journal, int64_t offset_ms, const char *step,
                       const char *action, const char *fault, const char *node, const json_t *params)
 {
-    OWNED_BUFFER struct buffer line = BUFFER(LINE_MAX_BYTES);
     OWNED_MEMORY char *text =
         json_dumps(params, JSON_COMPACT | JSON_SORT_KEYS | JSON_REAL_PRECISION(12));
 
-    buffer_printf(&line, "%" PRId64 " %s %s %s %s %s\n", offset_ms, step, action, fault, node,
-                  text != NULL ? text : "{}");
-    write_line(journal, journal->schedule, "schedule.txt", &line);
+    buffer_printf(&journal->schedule_lines, "%" PRId64 " %s %s %s %s %s\n", offset_ms, step, action,
+                  fault, node, text != NULL ? text : "{}");
+    write_lines(journal, journal->schedule, "schedule.txt", &journal->schedule_lines);
 }
 
 /* ---- the first event, amended ---- */

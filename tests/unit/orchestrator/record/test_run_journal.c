@@ -114,20 +114,24 @@ START_TEST(what_is_not_written_is_not_durable)
     ck_assert(limited == 0 && lifted == 0);
     ck_assert_int_eq(journal_failure(journal, &err), STATUS_SYSTEM);
     ck_assert_ptr_nonnull(strstr(err.message, "journal.ndjson"));
-    ck_assert_ptr_nonnull(strstr(err.detail, "lines are missing"));
+    ck_assert_ptr_nonnull(strstr(err.detail, "lines may be missing"));
     journal_sync(journal, loop, on_synced, &told);
     turn_until_told(1);
     ck_assert_int_eq(said, STATUS_SYSTEM);
-    /* and no half line is left in the middle */
+    /* and neither half a line nor a gap is left in the middle */
     struct stat info;
     ck_assert_int_eq(stat(path_of("journal.ndjson"), &info), 0);
     ck_assert_int_le(info.st_size, 300);
+    journal_note(journal, "there is room again");
     OWNED_FILE FILE *file = fopen(path_of("journal.ndjson"), "re");
     char line[512];
+    int count = 0;
     while (fgets(line, sizeof line, file) != NULL) {
         OWNED_JSON json_t *event = NULL;
         ck_assert_int_eq(json_parse_text(line, strlen(line), &event, &err), STATUS_OK);
+        ck_assert_int_eq(json_integer_value(json_object_get(event, "seq")), ++count);
     }
+    ck_assert_int_eq(count, 11);
 }
 END_TEST
 
