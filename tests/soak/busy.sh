@@ -9,7 +9,7 @@
 # usage: [SEED=N] [RUNS=DIRECTORY TO KEEP] tests/soak/busy.sh BUILD [PROFILE [OPTION OF lab up]...]
 . tests/support/lab.sh "$1" "busy-$$"
 RANDOM=${SEED-1}
-runs=${RUNS-$work/runs}
+runs=${RUNS-$(mktemp -d -p "${RESULTS-$work}" busy-XXXX)/runs}
 
 stall_workers() {
     # shellcheck disable=SC2016
@@ -52,6 +52,7 @@ END
 lab_up "${@:3}"
 run_busy "${2-smoke}" "$runs"
 count_healthy "$work/runs.out" busy
+sed -n "/^$/q; s/^/table: /p" "$work/runs.out"
 run_busy "$work/outage.yaml" "$work/outage"
 [ "$code" -eq 1 ] || fail "exit $code after an outage of 10 s with a limit of 5 s"
 reason_is "$work/outage" 'failover-time: .*unavailable'
