@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: MIT
 # tier: full
 # A certification resumes after SIGINT and SIGKILL, and only on the same cluster with the same runs.
+# A later release may resume it.
 # What the cluster cannot do, or its policy forbids, leaves the certificate incomplete.
 . tests/support/lab.sh "$1" "t-certify-resume-$$"
 . tests/support/certificate.sh
@@ -49,6 +50,8 @@ says 'The parts are swap, oom'
 interrupt INT 01-storm 3
 interrupt KILL 02-isolate 137
 kept=$(sha256sum <"$certificate/runs/01-storm/journal.ndjson")
+sed -i 's/^  "ordeal": "[^"]*"/  "ordeal": "0.1.0"/' "$certificate/state.json"
+grep -qF '"0.1.0"' "$certificate/state.json" || fail "the state does not name an earlier release"
 certify 2 "${tiny[@]}"
 says 'cleaning up after the interrupted run'
 [ "$kept" = "$(sha256sum <"$certificate/runs/01-storm/journal.ndjson")" ] || fail "a finished run was repeated"
