@@ -3,8 +3,9 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <glob.h>
+#include <fnmatch.h>
 #include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -50,16 +51,21 @@ const char *shipped_file(struct arena *arena, const char *kind, const char *name
 
 static const char *const *names_after(struct arena *arena, const char *start)
 {
-    glob_t found = {0};
-    size_t count =
-        glob(arena_printf(arena, "%s*.yaml", start), 0, NULL, &found) == 0 ? found.gl_pathc : 0;
-    const char **names = arena_array(arena, count + 1, sizeof *names);
+    const char *prefix = strrchr(start, '/') + 1;
+    const char *pattern = arena_printf(arena, "%s*.yaml", prefix);
+    struct dirent **entries = NULL;
+    int count =
+        scandir(arena_strndup(arena, start, (size_t) (prefix - start)), &entries, NULL, alphasort);
+    const char **names = arena_array(arena, count > 0 ? (size_t) count + 1 : 1, sizeof *names);
 
-    for (size_t i = 0; i < count; i++) {
-        const char *name = found.gl_pathv[i] + strnlen(found.gl_pathv[i], strlen(start));
-        names[i] = arena_strndup(arena, name, strcspn(name, "."));
+    for (int i = 0, found = 0; i < count; i++) {
+        if (fnmatch(pattern, entries[i]->d_name, FNM_PERIOD) == 0) {
+            const char *name = entries[i]->d_name + strlen(prefix);
+            names[found++] = arena_strndup(arena, name, strcspn(name, "."));
+        }
+        free(entries[i]);
     }
-    globfree(&found);
+    free(entries);
     return names;
 }
 

@@ -69,6 +69,8 @@ listed '^wait +12 min +- \| Wait$' wait
     { echo "a profile's list is not its own" && failed=1; }
 for file in "$OLDPWD"/scenarios/*.yaml; do basename "$file" .yaml; done | sort >shipped
 "$ordeal" scenarios | grep -oE '^[a-z-]+' | sort | comm -13 - shipped | grep . && failed=1
+mkdir 'tools [new]' && cp -r "$ordeal" "$OLDPWD/scenarios" 'tools [new]'
+ordeal='tools [new]/ordeal' listed '^smoke +[0-9]+ min'
 
 echo 'not: [a scenario' >baseline.yaml
 expect 4 'baseline.yaml:2:1' validate nightly
