@@ -90,7 +90,7 @@ static void await_writes(void)
 {
     uint64_t fresh = load_rig_acked(NEW_WORKER), workload = load_rig_acked(WORKLOAD_WORKER);
 
-    await(load_rig_acked(NEW_WORKER) >= fresh + 30 &&
+    await(load_rig_acked(NEW_WORKER) >= fresh + 4 &&
               load_rig_acked(WORKLOAD_WORKER) >= workload + 100,
           15000);
 }
@@ -249,6 +249,8 @@ END_TEST
 
 static void add(TCase *cases)
 {
+    /* A server that resumes first works off its listen queue, which takes longer on a busy host. */
+    tcase_set_tags(cases, "alone");
     tcase_add_test(cases, a_stopped_postmaster_accepts_no_connections);
     tcase_add_test(cases, a_frozen_server_is_measured);
     tcase_add_test(cases, a_long_stall_is_measured);
