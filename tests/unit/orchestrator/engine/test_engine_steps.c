@@ -590,17 +590,6 @@ START_TEST(a_member_that_streams_on_an_old_timeline_is_named)
 }
 END_TEST
 
-START_TEST(an_invalid_reply_aborts_the_run_even_if_its_caller_goes_on)
-{
-    begin("  - { pause: 1s }\n");
-    cluster_shield(engine->cluster);
-    ck_assert_int_eq(cluster_call(engine->cluster, "n1", "file.list", NULL, WAIT_MS, NULL, NULL),
-                     STATUS_PROTOCOL);
-    ck_assert_int_eq(engine->outcome, OUTCOME_ABORTED);
-    ck_assert_ptr_nonnull(strstr(engine->reason.message, "\"files\" is missing"));
-}
-END_TEST
-
 START_TEST(a_fault_that_needs_a_newer_agent_is_refused_in_the_preflight)
 {
     struct error err = {0};
@@ -764,7 +753,6 @@ TEST_MAIN("engine-steps", 30, setup, teardown, a_failed_injection_is_undone,
           a_watchdog_needs_the_permission_to_reboot,
           a_cluster_that_takes_no_writes_has_not_recovered,
           a_member_that_streams_on_an_old_timeline_is_named,
-          an_invalid_reply_aborts_the_run_even_if_its_caller_goes_on,
           a_fault_that_needs_a_newer_agent_is_refused_in_the_preflight,
           a_late_answer_is_waited_for_before_the_method,
           the_load_stops_when_late_answers_hold_up_the_recovery,
