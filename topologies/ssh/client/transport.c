@@ -15,7 +15,7 @@
 
 enum { SILENCE_MS = SSH_KEEPALIVE_SECONDS * SSH_KEEPALIVE_COUNT * 1000 };
 
-/* libssh2 skips the names that it does not know. Its defaults include SHA-1, CBC and RC4. */
+/* The defaults of libssh2 include SHA-1, CBC and RC4. */
 #define CIPHERS "aes128-ctr,aes256-ctr,aes256-gcm@openssh.com,aes128-gcm@openssh.com"
 #define MACS "hmac-sha2-256,hmac-sha2-512,hmac-sha2-256-etm@openssh.com"
 static const struct {
@@ -138,13 +138,31 @@ bool transport_connect(struct transport *transport, const char *host, const char
     return transport->fd >= 0;
 }
 
+/* Omits the names that libssh2 does not know: 1.10 would do so with an overlapping memcpy(). */
+static int prefer(LIBSSH2_SESSION *session, int method, const char *names)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char **supported = NULL, *kept = "", *name;
+    char *rest = arena_strdup(arena, names);
+    int count = libssh2_session_supported_algs(session, method, &supported);
+
+    if (count < 0)
+        return count;
+    while ((name = strsep(&rest, ",")) != NULL)
+        for (int i = 0; i < count; i++)
+            if (strcmp(name, supported[i]) == 0)
+                kept = arena_printf(arena, "%s%s%s", kept, kept[0] != '\0' ? "," : "", name);
+    libssh2_free(session, supported);
+    return libssh2_session_method_pref(session, method, kept);
+}
+
 int transport_handshake(struct transport *transport, const char *host_key_algorithms)
 {
     LIBSSH2_SESSION *session = transport->session;
-    int result = libssh2_session_method_pref(session, LIBSSH2_METHOD_HOSTKEY, host_key_algorithms);
+    int result = prefer(session, LIBSSH2_METHOD_HOSTKEY, host_key_algorithms);
 
     for (size_t i = 0; i < sizeof preferences / sizeof preferences[0] && result == 0; i++)
-        result = libssh2_session_method_pref(session, preferences[i].method, preferences[i].names);
+        result = prefer(session, preferences[i].method, preferences[i].names);
     libssh2_session_set_timeout(session, SSH_CONNECT_SECONDS * 1000L);
     if (result == 0)
         result = libssh2_session_handshake(session, transport->fd);
