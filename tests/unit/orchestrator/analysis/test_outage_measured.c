@@ -19,7 +19,7 @@
 #include "tests/support/runs/run_parts.h"
 
 enum { WORKLOAD_WORKER, WARM_WORKER, DIRECT_WORKER, NEW_WORKER };
-enum { TICK_MS = 50, TICKS_MAX = 1000, AGREE_MS = 200, CLOSED_PORT = 5999 };
+enum { TICK_MS = 50, TICKS_MAX = 1000, AGREE_MS = 150, CLOSED_PORT = 5999 };
 
 /* --- the independent client ------------------------------------------------------------------- */
 
@@ -132,8 +132,12 @@ static void write_run(struct arena *arena, const char *folder)
                        arena_printf(arena, "%s\n%s\n", start, load));
 }
 
-/* Stops the load; returns the headline outage in ms. */
-static double evaluate(int max_ms, enum verdict verdict, const char *part)
+struct measured {
+    double outage_ms, resolution_ms;
+};
+
+/* Stops the load; returns the headline outage. */
+static struct measured evaluate(int max_ms, enum verdict verdict, const char *part)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *params = json_pack("{s:i}", "max", max_ms);
@@ -154,10 +158,11 @@ static double evaluate(int max_ms, enum verdict verdict, const char *part)
     fflush(stdout);
     ck_assert_msg(result.verdict == verdict && strstr(result.text, part) != NULL, "%s",
                   result.text);
-    double outage_ms = json_number_value(result.value);
+    struct measured measured = {json_number_value(result.value),
+                                json_number_value(result.resolution)};
     check_result_done(&result);
     record_close(record);
-    return outage_ms;
+    return measured;
 }
 
 static void expect_agreement(int max_ms, enum verdict verdict, const char *part)
@@ -165,7 +170,8 @@ static void expect_agreement(int max_ms, enum verdict verdict, const char *part)
     await_writes();
     double independent_ms = stop_client();
     printf("independent client: %.0f ms\n", independent_ms);
-    ck_assert_double_eq_tol(evaluate(max_ms, verdict, part), independent_ms, AGREE_MS);
+    struct measured measured = evaluate(max_ms, verdict, part);
+    ck_assert_double_eq_tol(measured.outage_ms, independent_ms, measured.resolution_ms + AGREE_MS);
 }
 
 /* --- tests ------------------------------------------------------------------------------------ */
@@ -196,14 +202,15 @@ START_TEST(a_stopped_postmaster_accepts_no_connections)
 }
 END_TEST
 
+/* No independent client: after the thaw it would wait behind its own 120 dead connections. */
 START_TEST(a_frozen_server_is_measured)
 {
     start_load();
-    start_client();
     endpoint_rig_freeze(true);
     sleep(6);
     endpoint_rig_freeze(false);
-    expect_agreement(30000, VERDICT_PASS, "write outage");
+    await_writes();
+    ck_assert_double_eq_tol(evaluate(30000, VERDICT_PASS, "write outage").outage_ms, 6000, 200);
 }
 END_TEST
 
@@ -215,7 +222,7 @@ START_TEST(a_long_stall_is_measured)
     sleep(14);
     endpoint_rig_sync_set("");
     await_writes();
-    ck_assert_double_eq_tol(evaluate(30000, VERDICT_PASS, "write outage"), 14000, 500);
+    ck_assert_double_eq_tol(evaluate(30000, VERDICT_PASS, "write outage").outage_ms, 14000, 500);
 }
 END_TEST
 
@@ -249,8 +256,6 @@ END_TEST
 
 static void add(TCase *cases)
 {
-    /* A server that resumes first works off its listen queue, which takes longer on a busy host. */
-    tcase_set_tags(cases, "alone");
     tcase_add_test(cases, a_stopped_postmaster_accepts_no_connections);
     tcase_add_test(cases, a_frozen_server_is_measured);
     tcase_add_test(cases, a_long_stall_is_measured);
