@@ -74,6 +74,8 @@ struct fault {
     bool holds; /* true: lasts until undo, `for:` is compulsory; false: an instant */
     /* inject() ends with the node, which boots again by itself: observe() is asked after that. */
     bool reboots;
+    /* The server works on until it needs what the fault has taken; a failover counts from then. */
+    bool latent;
     bool reversible;      /* false: undo cannot bring back what was lost */
     const char *restores; /* what restores service when it is irreversible: "restart, rejoin" */
     const char *loses;    /* what can be lost, for `ordeal plan` */

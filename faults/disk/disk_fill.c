@@ -456,6 +456,7 @@ const struct fault fault_disk_fill = {
     .summary = "fill a volume completely or up to a margin",
     .executor = EXECUTE_NODE,
     .holds = true,
+    .latent = true,
     .reversible = true,
     .loses = "nothing directly; PostgreSQL stops when it cannot write WAL, and service returns by "
              "crash recovery or failover",

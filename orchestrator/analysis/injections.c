@@ -30,7 +30,7 @@ static void place_effect(const struct event_fault_injected *event, struct inject
     const struct fault *kind = fault_find(event->fault);
     bool seen = event->f1_ns.known;
 
-    fault->builds_up = kind != NULL && fault_builds_up(kind);
+    fault->builds_up = kind != NULL && (fault_builds_up(kind) || kind->latent);
     fault->powers_off = kind != NULL && kind->executor == EXECUTE_POWER;
     if (event->onset_ns.known && (!seen || event->onset_ns.value <= event->f1_ns.value))
         fault->onset_ns += MAX(event->onset_ns.value - event->f0_ns, 0);
