@@ -26,6 +26,7 @@ database:
     max_slot_wal_keep_size: 128MB
     min_wal_size: 32MB
     max_wal_size: 96MB
+    wal_recycle: off
     # Nothing is archived, but an archiver process runs for scenarios to kill.
     archive_mode: on
     archive_command: /bin/true
