@@ -19,7 +19,7 @@
 #include "tests/support/runs/run_parts.h"
 
 enum { WORKLOAD_WORKER, WARM_WORKER, DIRECT_WORKER, NEW_WORKER };
-enum { TICK_MS = 50, TICKS_MAX = 1000, AGREE_MS = 150, CLOSED_PORT = 5999 };
+enum { TICK_MS = 50, TICKS_MAX = 1000, AGREE_MS = 200, CLOSED_PORT = 5999 };
 
 /* --- the independent client ------------------------------------------------------------------- */
 
@@ -165,13 +165,15 @@ static struct measured evaluate(int max_ms, enum verdict verdict, const char *pa
     return measured;
 }
 
-static void expect_agreement(int max_ms, enum verdict verdict, const char *part)
+/* The result has the difference from the independent client in place of the outage. */
+static struct measured compare(int max_ms, enum verdict verdict, const char *part)
 {
     await_writes();
     double independent_ms = stop_client();
     printf("independent client: %.0f ms\n", independent_ms);
     struct measured measured = evaluate(max_ms, verdict, part);
-    ck_assert_double_eq_tol(measured.outage_ms, independent_ms, measured.resolution_ms + AGREE_MS);
+    measured.outage_ms -= independent_ms;
+    return measured;
 }
 
 /* --- tests ------------------------------------------------------------------------------------ */
@@ -197,8 +199,9 @@ START_TEST(a_stopped_postmaster_accepts_no_connections)
     kill(pid, SIGSTOP);
     sleep(8);
     kill(pid, SIGCONT);
-    expect_agreement(5000, VERDICT_FAIL,
-                     "new connections through the endpoint 127.0.0.1:5000 were unavailable");
+    struct measured error = compare(
+        5000, VERDICT_FAIL, "new connections through the endpoint 127.0.0.1:5000 were unavailable");
+    ck_assert_double_eq_tol(error.outage_ms, 0, AGREE_MS);
 }
 END_TEST
 
@@ -210,7 +213,8 @@ START_TEST(a_frozen_server_is_measured)
     sleep(6);
     endpoint_rig_freeze(false);
     await_writes();
-    ck_assert_double_eq_tol(evaluate(30000, VERDICT_PASS, "write outage").outage_ms, 6000, 200);
+    ck_assert_double_eq_tol(evaluate(30000, VERDICT_PASS, "write outage").outage_ms, 6000,
+                            AGREE_MS);
 }
 END_TEST
 
@@ -240,8 +244,10 @@ START_TEST(a_proxy_without_a_server_is_named)
     route_and_disconnect(CLOSED_PORT);
     sleep(4);
     endpoint_rig_route(THROWAWAY_PORT);
-    expect_agreement(2000, VERDICT_FAIL,
-                     "through the endpoint 127.0.0.1:5000 failed while n1 accepted direct writes");
+    struct measured error =
+        compare(2000, VERDICT_FAIL,
+                "through the endpoint 127.0.0.1:5000 failed while n1 accepted direct writes");
+    ck_assert_double_eq_tol(error.outage_ms, 0, error.resolution_ms);
 }
 END_TEST
 
