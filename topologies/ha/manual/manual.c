@@ -129,6 +129,12 @@ void runbook_remember(struct runbook *runbook, const struct ha_state *state,
     runbook_care(runbook, primary->node)->patient.deposed = false;
 }
 
+/* SQLSTATE class 58: an I/O error or a missing file. A lack of connection slots is class 53. */
+static bool is_system_error(const char *sqlstate)
+{
+    return sqlstate != NULL && strncmp(sqlstate, "58", 2) == 0;
+}
+
 static void note_primary(struct runbook *runbook, const struct ha_state *state)
 {
     const struct ha_member *primary = ha_member_of(state, runbook->memory.primary);
@@ -141,6 +147,10 @@ static void note_primary(struct runbook *runbook, const struct ha_state *state)
         runbook->starting_ns = 0;
     else if (runbook->starting_ns == 0)
         runbook->starting_ns = runbook->looked_ns;
+    if (!starting || !is_system_error(primary->server.refusal))
+        runbook->io_error_ns = 0;
+    else if (runbook->io_error_ns == 0)
+        runbook->io_error_ns = runbook->looked_ns;
 }
 
 enum status runbook_look(struct runbook *runbook, struct arena *arena, struct ha_state *ret_state,
@@ -295,7 +305,9 @@ static int64_t quiet_ms(const struct runbook *runbook, bool *ret_writes_known)
     *ret_writes_known = ack_ns > 0;
     if (ack_ns > 0 && runbook->opened_ns > sign_ns)
         sign_ns = runbook->opened_ns;
-    return (clock_boot_ns() - sign_ns) / NS_PER_MS;
+    /* without its data volume, a server goes on committing from shared buffers */
+    int64_t failing_ns = runbook->io_error_ns > 0 ? runbook->looked_ns - runbook->io_error_ns : 0;
+    return MAX(clock_boot_ns() - sign_ns, failing_ns) / NS_PER_MS;
 }
 
 static int64_t detect_ms(const struct runbook *runbook)
@@ -342,7 +354,9 @@ static void tell_detect(struct runbook *runbook, const struct ha_state *state, i
         return;
     runbook->alarmed = true;
     runbook_tell(runbook, "ha.detect", primary->node->name, json_pack("{s:I}", "quiet_ms", quiet),
-                 "no write acknowledged for %lld ms; primary: %s", (long long) quiet,
+                 "%s for %lld ms; primary: %s",
+                 runbook->io_error_ns > 0 ? "logins have failed" : "no write acknowledged",
+                 (long long) quiet,
                  primary->problem != NULL ? primary->problem : "accepts connections");
 }
 

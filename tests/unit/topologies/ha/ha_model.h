@@ -33,7 +33,7 @@ struct model_node {
     uint32_t timeline;
     uint64_t lsn;
     const char *source, *incarnation, *sync_set, *level;
-    const char *refusal; /* SQLSTATE with which the server turns everybody away, or NULL */
+    const char *refusal; /* SQLSTATE of every login, or NULL; sessions go on while `accepting` */
     const char *slots[4];
     const char *slot;  /* primary_slot_name; NULL: always its name */
     const char *delay; /* recovery_min_apply_delay: once disconnected, it stays so */
@@ -150,12 +150,12 @@ static inline json_t *model_state(const struct model_node *node)
                     (!source->standby || node->cascades); /* a silent cut leaves it "streaming" */
     json_t *state = json_pack(
         "{s:b, s:i, s:b, s:b, s:b, s:b, s:s, s:I, s:o, s:s, s:s, s:o, s:o, s:[{s:i, s:s}]}",
-        "running", node->running, "orphans", node->orphans, "accepting", node->accepting, "frozen",
-        node->frozen, "data_exists", !node->erased, "in_recovery", node->standby, "incarnation",
-        node->incarnation, "timeline", (json_int_t) node->timeline, "lsn", model_lsn(node->lsn),
-        "sync_set", node->sync_set, "synchronous_commit", node->level, "standbys",
-        model_standbys(node), "slots", model_slots(node), "history", "timeline", 1, "lsn",
-        "0/5000000");
+        "running", node->running, "orphans", node->orphans, "accepting",
+        node->accepting && node->refusal == NULL, "frozen", node->frozen, "data_exists",
+        !node->erased, "in_recovery", node->standby, "incarnation", node->incarnation, "timeline",
+        (json_int_t) node->timeline, "lsn", model_lsn(node->lsn), "sync_set", node->sync_set,
+        "synchronous_commit", node->level, "standbys", model_standbys(node), "slots",
+        model_slots(node), "history", "timeline", 1, "lsn", "0/5000000");
 
     json_object_set_new(state, "settings",
                         json_pack("{s:s*, s:s*}", "primary_slot_name",

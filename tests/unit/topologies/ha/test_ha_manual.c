@@ -234,6 +234,31 @@ START_TEST(a_restart_that_does_not_end_is_a_failover)
 }
 END_TEST
 
+/* The data volume is gone, and the WAL is on another one. */
+START_TEST(io_errors_at_login_are_a_failover_although_sessions_commit)
+{
+    model[0].refusal = "58030";
+    attend_for(3500);
+    assert_order("n1 postgres.fence", "n2 postgres.promote");
+    ck_assert_ptr_nonnull(strstr(told("ha.detect")->text, "logins have failed for"));
+    attend_for(10000);
+    ck_assert_uint_eq(times_told("ha.detect"), 1);
+    ck_assert_str_eq(fake_route, "n2");
+}
+END_TEST
+
+START_TEST(a_connection_storm_or_a_short_io_error_is_no_failover)
+{
+    model[0].refusal = "53300";
+    attend_for(10000);
+    model[0].refusal = "58030";
+    attend_for(600);
+    model[0].refusal = "53300";
+    attend_for(10000);
+    ck_assert_uint_eq(scene_event_count, 0);
+}
+END_TEST
+
 START_TEST(a_crashed_node_is_switched_off_through_the_power_agent)
 {
     model[0].silent = true;
@@ -757,6 +782,8 @@ TEST_MAIN("ha manual", 30, setup, end_scene, it_begins_with_votes_and_an_open_en
           a_receiver_that_cannot_be_stopped_still_votes_when_fenced, a_frozen_primary_is_fenced,
           a_partitioned_primary_is_asked_for_a_commit_and_fenced, a_crash_restart_is_waited_for,
           a_restart_that_does_not_end_is_a_failover,
+          io_errors_at_login_are_a_failover_although_sessions_commit,
+          a_connection_storm_or_a_short_io_error_is_no_failover,
           a_crashed_node_is_switched_off_through_the_power_agent,
           without_a_power_driver_a_crashed_node_is_unfenced_and_refused,
           control_without_a_management_network_does_not_fence,
