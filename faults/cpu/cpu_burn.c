@@ -159,6 +159,7 @@ const struct fault fault_cpu_burn = {
     .summary = "run processes that only consume CPU time, outside or inside PostgreSQL's cgroup",
     .executor = EXECUTE_NODE,
     .holds = true,
+    .latent = true,
     .reversible = true,
     .loses = "nothing directly; an HA manager may mistake a slow node for a failed one and promote "
              "another",

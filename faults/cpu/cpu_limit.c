@@ -184,6 +184,7 @@ const struct fault fault_cpu_limit = {
     .summary = "lower the CPU quota of PostgreSQL's cgroup",
     .executor = EXECUTE_NODE,
     .holds = true,
+    .latent = true,
     .reversible = true,
     .loses = "nothing directly; an HA manager may mistake a slow node for a failed one and promote "
              "another",

@@ -196,6 +196,7 @@ const struct fault fault_disk_delay = {
     .summary = "add latency to a volume's reads, writes or flushes, like a drive that turns slow",
     .executor = EXECUTE_NODE,
     .holds = true,
+    .latent = true,
     .reversible = true,
     .loses = "nothing directly; an HA manager may mistake a slow node for a failed one and promote "
              "another",

@@ -124,6 +124,7 @@ const struct fault fault_disk_freeze = {
     .summary = "freeze a volume: writes block in the kernel, reads still succeed",
     .executor = EXECUTE_NODE,
     .holds = true,
+    .latent = true,
     .reversible = true,
     .loses = "nothing directly; blocked writes resume after the fault, including those of a former "
              "primary",

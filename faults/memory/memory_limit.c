@@ -390,6 +390,7 @@ const struct fault fault_memory_limit = {
     .summary = "lower the memory limits of PostgreSQL's cgroup",
     .executor = EXECUTE_NODE,
     .holds = true,
+    .latent = true,
     .reversible = true,
     .loses = "nothing directly; if PostgreSQL needs more than the limit, the OOM killer kills one "
              "of its processes and all sessions end",
