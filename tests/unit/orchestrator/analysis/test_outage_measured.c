@@ -248,6 +248,8 @@ START_TEST(a_proxy_without_a_server_is_named)
         compare(2000, VERDICT_FAIL,
                 "through the endpoint 127.0.0.1:5000 failed while n1 accepted direct writes");
     ck_assert_double_eq_tol(error.outage_ms, 0, error.resolution_ms);
+    /* the interval of new connections, and the time that a login is given */
+    ck_assert_double_le(error.resolution_ms, 500 + 1000 + AGREE_MS);
 }
 END_TEST
 
