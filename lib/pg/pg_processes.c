@@ -138,13 +138,15 @@ struct search {
     struct pg_processes found;
 };
 
+/* 0: the file names none; -1: an I/O error. */
 static pid_t postmaster_of_file(const char *data_directory)
 {
     char path[PATH_MAX], line[32] = "";
 
     if (snprintf(path, sizeof path, "%s/postmaster.pid", data_directory) >= (int) sizeof path)
         return 0;
-    file_read_text(path, line, sizeof line);
+    if (file_read_text(path, line, sizeof line) < 0 && errno == EIO)
+        return -1;
     long pid = strtol(line, NULL, 10);
     return pid > 1 && pid <= INT_MAX ? (pid_t) pid : 0;
 }
@@ -266,6 +268,7 @@ enum status pg_processes_list(struct arena *arena, const char *data_directory,
     if (search.unreadable && sure)
         search.data_directory = resolved;
     search.postmaster = postmaster_of_file(data_directory);
+    search.unreadable |= search.postmaster < 0; /* after a shutdown, ext4 still answers stat() */
     OWNED_DIR DIR *proc = proc_open();
     if (proc == NULL)
         return error_system(err, "could not open /proc");

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/loop.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -148,19 +149,24 @@ START_TEST(who_holds_it_is_named)
 END_TEST
 
 /* It cannot serve any more, and holds the volume: undo ends it. It starts again from its log. */
-START_TEST(a_server_on_it_is_ended)
+static void end_a_server(const char *params, const struct disk_volume *volume)
 {
     struct throwaway server = {0};
     OWNED_ARENA struct arena *arena = arena_new();
     struct pg_processes left = {0};
 
-    throwaway_start_in(&server, xfs.path);
+    throwaway_start_in(&server, volume->path);
     context.data_directory = server.data;
-    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, params);
     PGconn *session = throwaway_connect(&server);
     PQclear(PQexec(session, "CREATE TABLE kept AS SELECT 1"));
-    sync_all(&xfs); /* a throw-away server does not do it by itself */
+    sync_all(volume); /* a throw-away server does not do it by itself */
+    pid_t postmaster = pg_postmaster(server.data);
+    ck_assert_int_eq(kill(postmaster, SIGSTOP), 0); /* or it might notice, and exit */
     drive_inject(fault, &context, record);
+    ck_assert_int_eq(pg_processes_list(arena, server.data, &left, NULL), STATUS_OK);
+    ck_assert_int_eq(left.items[0].class, PG_POSTMASTER);
+    ck_assert_int_eq(left.items[0].id.pid, postmaster);
     drive_undo(fault, &context, record);
     ck_assert_int_eq(pg_processes_list(arena, server.data, &left, NULL), STATUS_OK);
     ck_assert_uint_eq(left.count, 0);
@@ -172,6 +178,12 @@ START_TEST(a_server_on_it_is_ended)
     PQclear(kept);
     PQfinish(session);
     throwaway_stop(&server);
+}
+
+START_TEST(a_server_on_it_is_found_and_ended)
+{
+    end_a_server("{}", &xfs);
+    end_a_server("{'volume': 'wal'}", &ext4);
 }
 END_TEST
 
@@ -227,7 +239,7 @@ int main(void)
                                   an_undo_that_died_half_way_is_finished,
                                   who_holds_it_is_named,
                                   a_volume_that_the_manager_holds_is_refused,
-                                  a_server_on_it_is_ended,
+                                  a_server_on_it_is_found_and_ended,
                                   only_what_can_be_mounted_again};
 
     if (why == NULL) {
