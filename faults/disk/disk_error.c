@@ -202,6 +202,7 @@ const struct fault fault_disk_error = {
     .summary = "make a volume's writes or reads fail with I/O errors, like a failing drive",
     .executor = EXECUTE_NODE,
     .holds = true,
+    .latent = true,
     .reversible = false,
     .restores = "remount with log replay, then restart and rejoin through the HA manager",
     .loses = "unsynced writes to the volume, and all sessions of a server that uses it",

@@ -434,8 +434,8 @@ START_TEST(preparation_is_no_failover_time)
     expect(prepared("memory.oom", 4990), 2000, VERDICT_PASS, "failover 1.813 s \u00b1 0.01");
     expect(prepared("memory.oom", 0), 2000, VERDICT_INCONCLUSIVE, "failover 3.803 s \u00b1 2.00");
     expect(prepared("memory.pressure", 0), 2000, VERDICT_PASS, "failover 1.80");
-    static const char *const latent[] = {"disk.fill",    "disk.freeze", "disk.delay",
-                                         "memory.limit", "cpu.limit",   "cpu.burn"};
+    static const char *const latent[] = {"disk.fill",    "disk.error", "disk.freeze", "disk.delay",
+                                         "memory.limit", "cpu.limit",  "cpu.burn"};
     for (size_t i = 0; i < sizeof latent / sizeof *latent; i++)
         expect(prepared(latent[i], 3010), 2000, VERDICT_PASS, "failover 1.80");
 }
