@@ -13,7 +13,8 @@ diagnose() { # CODE [TOPOLOGY [OPTION...]]
 shows() {
     python3 -c 'import json, sys
 d = json.load(open(sys.argv[1]))
-ids = {f["id"] for f in d["findings"]} - {"no-allow-list"} # the policy of a lab has no list
+# The policy of a lab has no list, and known defects depend on the installed versions.
+ids = {f["id"] for f in d["findings"]} - {"no-allow-list", "known-defect"}
 def found(id): return [f["node"] or "" for f in d["findings"] if f["id"] == id]
 def unchecked(id): return [f["node"] or "" for f in d["not_checked"] if f["id"] == id]
 def what(id): return " ".join(f["what"] for f in d["findings"] if f["id"] == id)
