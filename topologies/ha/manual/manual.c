@@ -368,7 +368,10 @@ static enum status attend_trouble(struct runbook *runbook, int64_t quiet, bool w
 
     if (runbook->alarmed && clock_boot_ns() - runbook->looked_ns < TROUBLE_LOOK_MS * NS_PER_MS)
         return STATUS_OK;
+    bool logins_failed = runbook->io_error_ns > 0;
     TRY(runbook_look(runbook, arena, &state, err));
+    if (logins_failed && runbook_sees_writes(runbook, 0))
+        return STATUS_OK;
     if (!writes_known && ha_member_of(&state, runbook->memory.primary)->primary &&
         runbook->stage == STAGE_CALM)
         return STATUS_OK;

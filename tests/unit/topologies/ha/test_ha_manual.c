@@ -251,11 +251,16 @@ START_TEST(a_connection_storm_or_a_short_io_error_is_no_failover)
 {
     model[0].refusal = "53300";
     attend_for(10000);
-    model[0].refusal = "58030";
-    attend_for(600);
-    model[0].refusal = "53300";
-    attend_for(10000);
     ck_assert_uint_eq(scene_event_count, 0);
+    for (int ms = 50; ms <= 2000; ms += 50) {
+        model[0].refusal = "58030";
+        attend_for(ms);
+        model[0].refusal = NULL;
+        attend_for(3000);
+    }
+    ck_assert_int_lt(called("postgres.fence"), 0);
+    for (size_t i = 0; i < scene_event_count; i++)
+        ck_assert_ptr_null(strstr(scene_events[i].text, "no write acknowledged"));
 }
 END_TEST
 
