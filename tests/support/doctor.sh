@@ -25,6 +25,10 @@ if not eval("(" + sys.argv[2] + ")"):
     sys.exit(json.dumps(d["findings"] + d["not_checked"], indent=1))' "$work/doctor.json" "$1" || fail "not true: $1"
 }
 
+fits() { # LINES, besides the known defects of the installed versions
+    [ "$(sed '/\[known-defect\]/,/^$/d' "$work/out" | wc -l)" -le "$1" ] || fail "more than a screen: $(cat "$work/out")"
+}
+
 edited() { # SCRIPT of sed; prints the name of the lab's topology after it
     sed "$1" "$topology" >"$work/edited.yaml"
     echo "$work/edited.yaml"

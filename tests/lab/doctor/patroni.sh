@@ -18,7 +18,7 @@ as_it_is() {
     shows 'not unchecked("rewind-login")'
     shows 'fault("n1", "patroni.config") == fault("e1", "process.kill") == "works: "'
     expect 0 "$ordeal" doctor -t "$topology"
-    [ "$(wc -l <"$work/out")" -le 20 ] || fail "more than a screen: $(cat "$work/out")"
+    fits 20
 }
 
 timeouts() {

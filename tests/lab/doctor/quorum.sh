@@ -14,7 +14,7 @@ healthy() {
     shows '"NVMe" in fault("n1", "disk.remove") and "no archive" in fault("n1", "archive.backup")'
     shows '"not a database node" in fault("c1", "cpu.limit") and fault("c1", "postgres.wal") == "works: "'
     expect 0 "$ordeal" doctor -t "$topology"
-    [ "$(wc -l <"$work/out")" -le 15 ] || fail "more than a screen: $(cat "$work/out")"
+    fits 15
     [ -z "$(on n1 find $agent -path '*/runs/*')" ] || fail "a spool was left behind"
 }
 
