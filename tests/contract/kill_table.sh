@@ -15,4 +15,10 @@ pattern=${2-}
 
 lab_up -t tests/kill/lab.yaml
 write_everywhere n1 n2 n3 n4
-"$1/tests/kill/kill_table" "$(realpath "$1/variants/kill")" "$lab" ${pattern:+"$pattern"}
+"$1/tests/kill/kill_table" "$(realpath "$1/variants/kill")" "$lab" ${pattern:+"$pattern"} && exit
+# Cells fail in a row when a server has ended; its log says why.
+for node in n1 n2 n3 n4; do
+    echo "$node:"
+    on "$node" sh -c 'cd /var/lib/postgresql && df -h . && ls */main/pg_replslot && tail -n 10 */log/postgresql.log' || true
+done
+exit 1
