@@ -139,4 +139,12 @@ static inline void end_scene(void)
     buffer_done(&fake_calls);
 }
 
+static inline void assert_order(const char *first, const char *second)
+{
+    ck_assert_msg(called(first) >= 0, "not called: %s\n%s", first, buffer_text(&fake_calls));
+    ck_assert_msg(called(second) >= 0, "not called: %s\n%s", second, buffer_text(&fake_calls));
+    ck_assert_msg(called(first) < called(second), "%s is not before %s:\n%s", first, second,
+                  buffer_text(&fake_calls));
+}
+
 #endif
