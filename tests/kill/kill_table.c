@@ -38,6 +38,8 @@ enum {
     WRONG_MAX = 6,
     AGAIN_TIMES = 3,
     LOOK_MS = 5000,
+    POLL_MS = 100,
+    RECONNECT_MS = 70000, /* a WAL sender keeps the slot of a lost standby for wal_sender_timeout */
     ROBBED_TIMES = 10
 };
 
@@ -412,8 +414,14 @@ static const char rest[] =
     " OR application_name ~ '^ordeal '"
     ") AS left_behind";
 
-static enum status look_for_rest(const struct topology *topology, const struct topology_node *node,
-                                 const char *lab, struct error *err)
+/* Such a slot would retain the WAL of the stress workloads until the primary's volume is full. */
+static const char lagging_slots[] =
+    "SELECT string_agg('the lagging slot ' || slot_name, ', ') FROM pg_replication_slots"
+    " WHERE NOT active OR restart_lsn < pg_current_wal_flush_lsn()";
+
+/* `sql` names what the server should not have. */
+static enum status look_for(const char *sql, const struct topology *topology,
+                            const struct topology_node *node, const char *lab, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_PG PGconn *connection = NULL;
@@ -428,7 +436,7 @@ static enum status look_for_rest(const struct topology *topology, const struct t
     enum status status = pg_connect(&target, deadline_in_ms(LOOK_MS), &connection, err);
 
     if (status == STATUS_OK)
-        status = pg_query_text(connection, rest, deadline_in_ms(LOOK_MS), names, sizeof names, err);
+        status = pg_query_text(connection, sql, deadline_in_ms(LOOK_MS), names, sizeof names, err);
     if (status == STATUS_OK && names[0] != '\0')
         return error_set(err, STATUS_FAILED, "%s still has %s", node->name, names);
     return status;
@@ -444,7 +452,7 @@ static enum status run_client_and_power(const struct topology *topology, const c
 
     for (size_t i = 0; status == STATUS_OK && i < topology->node_count; i++)
         if ((topology->nodes[i].roles & ROLE_DATABASE) != 0)
-            status = look_for_rest(topology, &topology->nodes[i], lab, err);
+            status = look_for(rest, topology, &topology->nodes[i], lab, err);
     return status;
 }
 
@@ -460,6 +468,17 @@ static enum status start_servers(struct rig *rigs, size_t count, struct error *e
     return status;
 }
 
+static enum status await_standbys(const struct rig *primary, struct error *err)
+{
+    int64_t deadline_ns = deadline_in_ms(RECONNECT_MS);
+    enum status status;
+
+    do
+        status = look_for(lagging_slots, primary->topology, primary->node, primary->lab, err);
+    while (status != STATUS_OK && wait_more(deadline_ns, POLL_MS));
+    return status;
+}
+
 static enum status run_workers(const struct topology *topology, const char *folder, const char *lab,
                                struct error *err)
 {
@@ -472,6 +491,8 @@ static enum status run_workers(const struct topology *topology, const char *fold
     enum status status = run_rigs(rigs, count, err);
     if (status == STATUS_OK)
         status = start_servers(rigs, count, err);
+    if (status == STATUS_OK)
+        status = await_standbys(&rigs[0], err);
     if (status == STATUS_OK)
         status = run_client_and_power(topology, folder, lab, err);
     for (size_t i = 0; i < count; i++)
