@@ -98,13 +98,13 @@ all_have() { # PRIMARY COUNT: so many standbys have all of its WAL, replayed and
 
 # until SECONDS COMMAND...: wait until it succeeds
 until_ok() {
-    local end=$((SECONDS + $1))
+    local limit=$1 end=$((SECONDS + $1))
     shift
     until "$@" >"$work/until" 2>&1; do
         [ "$SECONDS" -lt "$end" ] || {
             cat "$work/until"
             rm "$work/until"
-            fail "still not after $SECONDS s: $*"
+            fail "still not after $limit s: $*"
         }
         sleep 0.05
     done

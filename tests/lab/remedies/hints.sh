@@ -69,9 +69,10 @@ follow 0
 [ ! -e "$labs/$lab" ] || fail "the lab is still there"
 
 # --- deploy during a fault ---
-freeze() {
-    site inject process.freeze --target pg-02 --with process=walreceiver --for 60s >"$work/inject" 2>&1 &
-    until_ok 30 grep -q ': active' "$work/inject"
+freeze() { # not through `site`: $! would be a subshell, and the command would survive its end
+    "$cluster" "$root" runner "$ordeal" inject process.freeze -t site/topology.yaml --target pg-02 \
+        --with process=walreceiver --for 60s >"$work/inject" 2>&1 &
+    until_ok 30 eval 'cat "$work/inject"; grep -q ": active" "$work/inject"'
 }
 is_thawed() { ! staging on pg-02 sh -c 'cat /proc/[0-9]*/stat' 2>/dev/null | grep -F '(postgres) T'; }
 signal_agent() { # SIGNAL: to its processes on pg-02
