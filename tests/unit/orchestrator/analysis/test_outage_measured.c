@@ -31,12 +31,12 @@ static struct {
 static pid_t client_pid;
 
 /*
- * Waits a second for its connection, as the probe does. A server that resumes works off its listen
- * queue in order, so a more patient client is served earlier.
+ * Waits 10 s for a login through a proxy, as the probe does. A server that resumes works off its
+ * listen queue in order, so a less patient client would wait behind its own dead connections.
  */
 static void write_once(void)
 {
-    alarm(1);
+    alarm(10);
     PGconn *connection = PQconnectdb("host=127.0.0.1 port=5000 dbname=postgres user=postgres");
 
     alarm(5);
@@ -196,6 +196,7 @@ START_TEST(a_stopped_postmaster_accepts_no_connections)
 
     start_load();
     start_client();
+    await_writes(); /* the outage counts from the probe's last write, so stop just after one */
     kill(pid, SIGSTOP);
     sleep(8);
     kill(pid, SIGCONT);
@@ -205,7 +206,6 @@ START_TEST(a_stopped_postmaster_accepts_no_connections)
 }
 END_TEST
 
-/* No independent client: after the thaw it would wait behind its own 120 dead connections. */
 START_TEST(a_frozen_server_is_measured)
 {
     start_load();
