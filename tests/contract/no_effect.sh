@@ -29,8 +29,7 @@ while read -ru 3 fault target _ _ needs command; do
     reason=$(unmet_need "$needs") && echo "not run: $fault: $reason" && continue
     # shellcheck disable=SC2086
     expect 2 "$ordeal" $command -t "$topology"
-    # One of the processes to kill may be a session that ends by itself, such as the fault's own.
-    says "$target: $fault: (absent|partial, 1 of [0-9]+ processes exited)"
+    says "$target: $fault: absent"
     echo "$fault: absent"
 done 3<"$work/examples"
 cat >"$work/scenario.yaml" <<END
