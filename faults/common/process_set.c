@@ -18,6 +18,11 @@ bool process_word_is_many(const char *word)
     return strcmp(word, "backend") == 0 || strcmp(word, "walsender") == 0;
 }
 
+bool process_word_is_tree(const char *word)
+{
+    return strcmp(word, PROCESS_CHILDREN) == 0 || strcmp(word, PROCESS_EVERYTHING) == 0;
+}
+
 bool process_word_has_postmaster(const char *word)
 {
     return strcmp(word, "postmaster") == 0 || strcmp(word, PROCESS_EVERYTHING) == 0;

@@ -26,6 +26,8 @@ struct process_choice {
 
 /* Backends and walsenders: a server has many of them. */
 bool process_word_is_many(const char *word);
+/* All children of the postmaster, with or without it. */
+bool process_word_is_tree(const char *word);
 /* The postmaster itself or everything: what takes the listening socket away from clients. */
 bool process_word_has_postmaster(const char *word);
 /*

@@ -13,11 +13,6 @@
 
 enum { SETTLE_MS = 2 };
 
-static bool is_tree(const char *process)
-{
-    return strcmp(process, PROCESS_CHILDREN) == 0 || strcmp(process, PROCESS_EVERYTHING) == 0;
-}
-
 enum status freeze_read(struct arena *arena, const json_t *record, struct freeze *freeze,
                         struct error *err)
 {
@@ -31,7 +26,7 @@ enum status freeze_read(struct arena *arena, const json_t *record, struct freeze
         .has_postmaster = json_is_object(postmaster),
         .postmaster = process_id_from_json(postmaster),
     };
-    freeze->tree = is_tree(freeze->process);
+    freeze->tree = process_word_is_tree(freeze->process);
     if (freeze->data_directory == NULL && !process_word_is_daemon(freeze->process))
         return error_set(err, STATUS_INVALID, "record: no data_directory");
     if ((freeze->group == NULL) != (freeze->home == NULL))

@@ -287,13 +287,21 @@ static bool daemon_restarted(struct arena *arena, const char *name, const struct
            now.items[now.count - 1].start_ticks > set->items[set->count - 1].id.start_ticks;
 }
 
+/* These come and go on a healthy server, so their exit does not show that it was hit. */
+static bool exits_by_itself(enum pg_class class)
+{
+    return class == PG_BACKEND || class == PG_WALSENDER || class == PG_AUTOVACUUM ||
+           class == PG_OTHER;
+}
+
 static enum status observe(const struct fault_context *context, const json_t *record,
                            struct observation *ret_observation, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct pg_processes set = {0};
     const char *daemon = json_text(record, "daemon", NULL);
-    bool restarted = false;
+    bool tree = process_word_is_tree(json_text(record, "process", ""));
+    bool restarted = false, hit = false;
     size_t gone = 0;
 
     (void) context;
@@ -302,11 +310,15 @@ static enum status observe(const struct fault_context *context, const json_t *re
         restarted = daemon_restarted(arena, daemon, &set);
     else
         TRY(look_for_restart(arena, record, &set, &restarted, err));
-    for (size_t i = 0; i < set.count; i++)
-        gone += !process_alive(set.items[i].id);
-    enum effect effect = gone == 0           ? EFFECT_ABSENT
-                         : gone == set.count ? EFFECT_ACTIVE
-                                             : EFFECT_PARTIAL;
+    for (size_t i = 0; i < set.count; i++) {
+        if (process_alive(set.items[i].id))
+            continue;
+        gone++;
+        hit = hit || !tree || !exits_by_itself(set.items[i].class);
+    }
+    enum effect effect = gone > 0 && gone == set.count ? EFFECT_ACTIVE
+                         : hit                         ? EFFECT_PARTIAL
+                                                       : EFFECT_ABSENT;
     json_t *numbers = json_pack("{s:I, s:I, s:b}", "signalled", (json_int_t) set.count, "gone",
                                 (json_int_t) gone, "restarted", restarted);
     if (daemon != NULL)

@@ -281,6 +281,29 @@ START_TEST(all_children_but_not_the_postmaster)
 }
 END_TEST
 
+static const struct {
+    const char *params;
+    enum effect effect;
+} after_logout[] = {
+    {"{'process': 'everything'}", EFFECT_ABSENT},
+    {"{'process': 'children'}", EFFECT_ABSENT},
+    {"{'process': 'backend', 'count': 2}", EFFECT_PARTIAL},
+};
+
+START_TEST(a_client_that_logs_out_is_no_effect_on_the_server)
+{
+    PGconn *leaving = throwaway_connect(&server), *staying = throwaway_connect(&server);
+    struct process_id backend;
+
+    ck_assert_int_eq(process_identify(PQbackendPID(leaving), &backend, NULL), STATUS_OK);
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, after_logout[_i].params);
+    PQfinish(leaving);
+    ck_assert_int_eq(process_wait_gone(backend, context.deadline_ns, NULL), STATUS_OK);
+    drive_expect(fault, &context, record, after_logout[_i].effect);
+    PQfinish(staying);
+}
+END_TEST
+
 START_TEST(none_of_that_kind_is_an_error)
 {
     OWNED_JSON json_t *params = drive_params(fault, "{'process': 'walreceiver'}");
@@ -340,6 +363,8 @@ static Suite *suite(const char *skip_reason)
     tcase_add_test(real, everything_at_once);
     tcase_add_test(real, children_born_meanwhile_die_too);
     tcase_add_test(real, all_children_but_not_the_postmaster);
+    tcase_add_loop_test(real, a_client_that_logs_out_is_no_effect_on_the_server, 0,
+                        (int) (sizeof after_logout / sizeof after_logout[0]));
     tcase_add_test(real, none_of_that_kind_is_an_error);
     tcase_add_test(real, a_reused_pid_is_not_hit);
     tcase_add_test(real, ordeal_itself_is_refused);
