@@ -53,3 +53,31 @@ set_unit() { # SETTING...; none removes the drop-in
     [ $# -eq 0 ] || printf '%s\n' '[Service]' "$@" | machine install -D -m 644 /dev/stdin "$directory/test.conf"
     machine systemctl daemon-reload
 }
+
+derive() { sed "$3" "$root/runner/slow/$1.yaml" >"$root/runner/slow/$2.yaml"; } # SCENARIO NAME SED_SCRIPT
+has_started() { grep -q "$1" "$work/background"; }
+
+# The command runs beside the caller until `finish`.
+begin() {
+    site "$@" >"$work/background" 2>&1 &
+    background=$!
+}
+
+finish() { # EXIT_CODE
+    local code=0
+    wait "$background" || code=$?
+    [ "$code" -eq "$1" ] || { cat "$work/background"; fail "exit $code, not $1"; }
+}
+
+test_machine() { # CASE...
+    local case
+    machine_up
+    machine_deploy
+    for case in "$@"; do
+        echo "table: $case begins after $SECONDS s"
+        "$case"
+    done
+    staging healthy
+    expect 0 site undeploy --yes
+    until_ok 60 machine_is_as_before
+}
