@@ -41,7 +41,7 @@ void engine_routine_note(struct engine *engine, const char *format, ...)
     va_start(args, format);
     utf8_format(text, sizeof text, format, args);
     va_end(args);
-    progress_next_is_routine(engine->progress);
+    progress_next_is(engine->progress, EVENT_DETAIL);
     journal_note(engine->journal, "%s", text);
 }
 

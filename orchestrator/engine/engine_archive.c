@@ -98,8 +98,9 @@ void archive_announce(struct engine *engine, const char *what, const char *node,
 {
     char duration[32];
 
-    engine_routine_note(engine, "%s %s, within %s", what, node,
-                        units_duration_text(within_ms, duration, sizeof duration));
+    progress_next_is(engine->progress, EVENT_MILESTONE);
+    journal_note(engine->journal, "%s %s, within %s", what, node,
+                 units_duration_text(within_ms, duration, sizeof duration));
 }
 
 enum status archive_ask(struct engine *engine, struct arena *arena, const char *node, json_t *argv,

@@ -8,7 +8,7 @@
 enum event_level {
     EVENT_HIDDEN,    /* only in the journal */
     EVENT_DETAIL,    /* shown with --verbose */
-    EVENT_MILESTONE, /* a phase or a fault: also shown where there is no status line */
+    EVENT_MILESTONE, /* a phase, fault or long wait: also shown where there is no status line */
     EVENT_PROBLEM    /* a warning, refusal, interrupt or error: always shown */
 };
 

@@ -8,7 +8,6 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "orchestrator/base/terminal.h"
-#include "orchestrator/progress/event_line.h"
 
 enum {
     NAME_SIZE = 160,
@@ -21,8 +20,9 @@ struct progress {
     FILE *stream;
     struct progress_options options;
     enum event_level least; /* of the events that get a line */
+    enum event_level most;  /* of the next event */
     bool live, color, drawn;
-    bool heading_due, routine;
+    bool heading_due;
     char run[NAME_SIZE], phase[NAME_SIZE];
     const char *activity;
     json_t *steps; /* the running steps as keys, oldest first */
@@ -41,6 +41,7 @@ struct progress *progress_new(FILE *stream, const struct progress_options *optio
     *progress = (struct progress){.stream = stream,
                                   .options = *options,
                                   .least = live ? EVENT_PROBLEM : EVENT_MILESTONE,
+                                  .most = EVENT_PROBLEM,
                                   .live = live,
                                   .color = terminal_has_color(fileno(stream)),
                                   .heading_due = options->count > 0,
@@ -207,9 +208,9 @@ static enum event_level least_level(const struct progress *progress)
     return progress->options.interactive && eventful ? EVENT_DETAIL : progress->least;
 }
 
-void progress_next_is_routine(struct progress *progress)
+void progress_next_is(struct progress *progress, enum event_level level)
 {
-    progress->routine = true;
+    progress->most = level;
 }
 
 static void ignore_problem(void *argument, enum schema_problem problem, const char *key,
@@ -245,9 +246,9 @@ void progress_event(void *argument, const json_t *json)
     struct opt_int t = values_int(event->source, "t");
     enum event_level level = event_line(event, &line);
 
-    if (progress->routine && level > EVENT_DETAIL)
-        level = EVENT_DETAIL;
-    progress->routine = false;
+    if (level > progress->most)
+        level = progress->most;
+    progress->most = EVENT_PROBLEM;
     progress->now_ns = t.known ? t.value : progress->now_ns;
     if (!progress->started)
         progress->started_ns = progress->now_ns;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * What the user sees while a run is in progress. A terminal gets one status line that is redrawn in
- * place; a pipe gets a line for each phase and each fault. Problems always get lines of their own,
- * and `verbose` adds the rest of the event log. Times are on the clock of the journal.
+ * place; a pipe gets a line for each phase, each fault and each wait for the archive. Problems
+ * always get lines of their own, and `verbose` adds the rest of the event log. Times are on the
+ * clock of the journal.
  */
 #ifndef ORDEAL_ORCHESTRATOR_PROGRESS_PROGRESS_H
 #define ORDEAL_ORCHESTRATOR_PROGRESS_PROGRESS_H
@@ -11,6 +12,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
+#include "orchestrator/progress/event_line.h"
 #include "orchestrator/progress/status_line.h"
 
 enum { PROGRESS_TICK_MS = 250 };
@@ -36,7 +38,7 @@ void progress_say(struct progress *progress, const char *text);
 /* Whole lines as they are, so that they can be copied. */
 void progress_quote(struct progress *progress, const char *lines);
 /* A note counts as a problem, unless this is called just before it is written. */
-void progress_next_is_routine(struct progress *progress);
+void progress_next_is(struct progress *progress, enum event_level level);
 
 /* How long the whole run should take. */
 void progress_expect(struct progress *progress, int64_t expected_ms);

@@ -28,3 +28,4 @@ touch wal-g.yaml
 limit_is 3 'taking a base backup of db1, within 610m' archive.yaml 'restore: {}'
 sed -i 's/tool: wal-g/&, backup-within: 5m/' archive.yaml
 limit_is 3 'taking a base backup of db1, within 5m' archive.yaml 'restore: {}'
+grep -q 'taking a base backup of db1, within 5m' out || { cat out; echo 'the output does not announce the wait'; exit 1; }

@@ -109,7 +109,7 @@ static void send_event(const char *text)
 
     ck_assert_msg(event != NULL, "%s", text);
     if (strstr(text, "connected to") != NULL)
-        progress_next_is_routine(progress); /* as the engine does */
+        progress_next_is(progress, EVENT_DETAIL); /* as the engine does */
     progress_event(progress, event);
     receive();
 }
