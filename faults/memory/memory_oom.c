@@ -394,8 +394,8 @@ static enum status inject(const struct fault_context *context, const json_t *rec
 
 static const char *reaction_text(const json_t *record, const struct reaction *reaction)
 {
-    return reaction->postmaster_gone                ? "the postmaster has exited"
-           : json_flag(record, "unit_stops", false) ? "systemd is stopping PostgreSQL's unit"
+    return json_flag(record, "unit_stops", false) ? "systemd is stopping PostgreSQL's unit"
+           : reaction->postmaster_gone            ? "the postmaster has exited"
            : reaction->recovering ? "PostgreSQL ended all sessions and is recovering"
                                   : "PostgreSQL is still running";
 }
