@@ -69,14 +69,17 @@ finish() { # EXIT_CODE
     [ "$code" -eq "$1" ] || { cat "$work/background"; fail "exit $code, not $1"; }
 }
 
+# The machine takes minutes to build, so the other cases still run after one has failed.
 test_machine() { # CASE...
-    local case
+    local case failed=()
     machine_up
     machine_deploy
     for case in "$@"; do
         echo "table: $case begins after $SECONDS s"
-        "$case"
+        "$case" &
+        wait $! || failed+=("$case")
     done
+    [ ${#failed[@]} -eq 0 ] || fail "${failed[*]}"
     staging healthy
     expect 0 site undeploy --yes
     until_ok 60 machine_is_as_before
