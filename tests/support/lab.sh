@@ -17,8 +17,8 @@ trap 'exit 1' INT TERM
 last_words() { # STATUS; for traps, whose output would go there, too
     exec >&"$stdout" 2>&1
     [ "$1" -eq 0 ] || cat "$work/until" 2>/dev/null || true
-    [[ $1 == @(0|77) || -z ${RESULTS-} ]] || find "$work" -name journal.ndjson -printf '%P\n' |
-        sed 's|journal.ndjson$|.|' | tar -C "$work" -czf "$RESULTS/$lab.tar.gz" -T - || true
+    [[ $1 == @(0|77) || -z ${RESULTS-} ]] || find "$work" ${more_runs:+"$more_runs"} -name journal.ndjson -printf '%h\n' |
+        tar -czf "$RESULTS/$lab.tar.gz" -T - 2>/dev/null || true
     malformed_events "$work"/*err "$work"/*.out || return 0
     echo "FAIL: a run wrote a malformed event"
     status=1 # the trap exits with it

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: MIT
 # shellcheck shell=bash
 # For tests on the cluster of external/staging.sh, sourced:  . tests/support/staging.sh "$1"
-. tests/support/lab.sh "$1" unused
+. tests/support/lab.sh "$1" "t-staging-$$"
 root=$(mktemp -d -p /var/tmp)
+# shellcheck disable=SC2034
+more_runs=$root/runner # for last_words
 ordeal=$(realpath "$ordeal")
 cluster=$PWD/tests/support/external/staging.sh
 hosts=(pg-01 pg-02 pg-03 app-01)
