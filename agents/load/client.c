@@ -301,13 +301,27 @@ static void found_no_host(struct client *client, int64_t looked_ns)
     record_outcome(client, true);
 }
 
+/*
+ * A node's kept probe reconnects more often than it writes to a slow server. Each failure is
+ * recorded, or a node that is down would seem unprobed between two starts.
+ */
+static bool records_failure(struct client *client)
+{
+    if (have_start(client))
+        return true;
+    if (client->group->role != LEDGER_DIRECT || client->group->one_shot)
+        return false;
+    client->scheduled_ns = client->attempt_ns;
+    return true;
+}
+
 /* A probe on new connections keeps its start, since it connects only to write for it. */
 void client_kept_waiting(struct client *client)
 {
     if (client->group->one_shot)
         return;
     drop_late(client);
-    if (have_start(client))
+    if (records_failure(client))
         found_no_host(client, client->attempt_ns);
 }
 
@@ -316,7 +330,7 @@ void client_refused(struct client *client, const char *sqlstate)
     client->state = CLIENT_WAITING;
     snprintf(client->reply.sqlstate, sizeof(client->reply.sqlstate), "%s", sqlstate);
     drop_late(client);
-    if (!client->worker->stopping && have_start(client))
+    if (!client->worker->stopping && records_failure(client))
         found_no_host(client, client->attempt_ns);
     back_off(client);
 }

@@ -97,7 +97,7 @@ void direct_probes_add(struct direct_probes *probes, const struct walk *walk)
         probe->begun_ns = at->sent_ns;
     if (at->kind != LEDGER_OUTCOME)
         return;
-    if (at->phase == LEDGER_CONNECTING) /* when it began to connect is not recorded */
+    if (at->phase == LEDGER_CONNECTING) /* it saw the node only when it failed */
         add_attempt(probes, walk, at->done_ns);
     else
         add_transaction(probes, walk, probe);
@@ -136,6 +136,7 @@ static size_t count_spacings(const struct direct_probes *probes, int64_t limit_n
 /* By bisection over the values, which needs no memory. */
 int64_t direct_probes_spacing(const struct direct_probes *probes)
 {
+    const struct event_load_start *start = RECORD_LAST(probes->record, load_start);
     size_t rank = (count_spacings(probes, INT64_MAX) + 1) / 2;
     int64_t low_ns = 0, high_ns = 1 << 24;
 
@@ -148,7 +149,8 @@ int64_t direct_probes_spacing(const struct direct_probes *probes)
         else
             high_ns = middle_ns;
     }
-    return low_ns;
+    return low_ns == 0 || start == NULL ? low_ns
+                                        : MAX(low_ns, start->probes.direct_interval_ms * NS_PER_MS);
 }
 
 /* --- gaps ------------------------------------------------------------------------------------- */

@@ -174,7 +174,7 @@ START_TEST(the_oldest_attempt_is_given_up_when_no_client_is_free)
 }
 END_TEST
 
-/* Otherwise a node that is off would go unprobed for as long as a slow server's login may take. */
+/* Otherwise a node that is off would go unprobed for a slow server's login time or interval. */
 START_TEST(a_slow_server_gets_no_more_time_to_accept_a_connection)
 {
     const char *const drop[] = {"nft",
@@ -188,7 +188,7 @@ START_TEST(a_slow_server_gets_no_more_time_to_accept_a_connection)
     ck_assert_int_eq(
         process_run(&(struct process_spec){.argv = drop, .timeout_ms = 10000}, &dropped, NULL),
         STATUS_OK);
-    endpoint_rig_plan(NULL, 0, NULL, "{}");
+    endpoint_rig_plan(NULL, 0, NULL, _i == 0 ? "{}" : "{\"direct_interval_ms\": 60000}");
     load_rig_plan.login_timeout_ms = 30000;
     load_rig_start_workers();
     await(load_rig_acked(WARM_WORKER) >= 70, 20000);
@@ -208,7 +208,7 @@ static void add(TCase *cases)
 {
     tcase_add_loop_test(cases, a_silent_primary_does_not_hide_its_successor, 0, 2);
     tcase_add_loop_test(cases, a_stall_does_not_use_up_max_connections, 0, 4);
-    tcase_add_test(cases, a_slow_server_gets_no_more_time_to_accept_a_connection);
+    tcase_add_loop_test(cases, a_slow_server_gets_no_more_time_to_accept_a_connection, 0, 2);
     tcase_add_test(cases, the_oldest_attempt_is_given_up_when_no_client_is_free);
     tcase_add_test(cases, probes_write_where_they_may_not_count_their_backlog);
 }

@@ -218,6 +218,19 @@ START_TEST(resolution_is_two_probe_intervals)
 }
 END_TEST
 
+START_TEST(refused_connections_do_not_improve_the_resolution)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){0});
+
+    json_object_set_new(json_object_get(run_find(run, "load.start"), "probes"),
+                        "direct_interval_ms", json_integer(1000));
+    struct judged judged = run_judge(run, "single-writer", NULL);
+    ck_assert_double_eq_tol(json_number_value(judged.result.resolution), 2000.0, 1.0);
+    judged_free(&judged);
+    run_free(run);
+}
+END_TEST
+
 START_TEST(a_short_silence_widens_the_resolution)
 {
     struct run_builder *run =
@@ -393,7 +406,8 @@ TEST_MAIN("check single-writer", 60, NULL, NULL, one_after_the_other, adjacent, 
           no_direct_probe_of_a_node, blind_worker, blind_before_the_fault, dead_worker,
           waiting_for_the_last_commits_is_no_stall, probes_that_end_before_the_workload,
           missing_ledger, a_node_is_not_probed_for_a_while, a_probe_that_hangs_is_no_pause,
-          baseline, resolution_is_two_probe_intervals, a_short_silence_widens_the_resolution,
+          baseline, resolution_is_two_probe_intervals,
+          refused_connections_do_not_improve_the_resolution, a_short_silence_widens_the_resolution,
           one_row_is_an_overlap, nobody_wrote, a_node_is_not_probed_any_more,
           a_failed_connection_is_one_look, silence_at_the_limit,
           an_asynchronous_old_primary_is_a_second_writer,
