@@ -25,7 +25,8 @@ runs() { # CODE PARTS-THAT-RUN [VARIABLE=VALUE]...
 }
 says() { grep -qE "$1" "$work/out" || fail "not said: $1"; }
 
-printf 'scenario  verdict \na  pass\nb  inconclusive\n    the reason\nc  skipped\n\nPASS  all\n' >"$work/profile"
+printf 'scenario  verdict \na  pass\nb  inconclusive\n    the reason\nc  skipped\n%s\n\nPASS  all\n' \
+    'write outage of 2 runs: min 1 ms' >"$work/profile"
 echo 'PASS  all 7 checks passed' >"$work/single"
 cat >"$work/parts" <<END
 #!/bin/sh
