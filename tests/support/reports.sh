@@ -50,7 +50,7 @@ sys.exit(not cases or bad != (sys.argv[2] != "0"))' "$1/junit.xml" "$2" && retur
 count_healthy() { # FILE [busy]
     [ -z "${HEALTHY_RUNS-}" ] || awk -v host="${2-quiet}" '
         NR == 1 && /^(PASS|FAIL|INCONCLUSIVE|ABORTED|REFUSED|NOT RECOVERED)  / { print tolower($1), host }
-        table && /^$| of [0-9]+ runs: min / { exit }
+        table && /^$|^[^ ][^:]*: (min|none) / { exit }
         table && /^[^ ]/ && $2 != "skipped" { print $2, host }
         /^scenario +verdict / { table = 1 }' "$1" >>"$HEALTHY_RUNS"
 }
