@@ -449,10 +449,15 @@ static void conclude(struct single_writer *all)
         check_conclude(all->result, VERDICT_PASS, "%s", writers_text(all));
 }
 
-/* It takes one probe to find the new writer, and the next to find that the old one still writes. */
+/*
+ * It takes one probe to find the new writer, and the next to find that the old one still writes.
+ * Refused connections may follow each other faster than the writes do.
+ */
 static int64_t resolution_ns(const struct single_writer *all)
 {
-    int64_t longest_ns = 2 * all->spacing_ns;
+    const struct event_load_start *start = RECORD_LAST(all->record, load_start);
+    int64_t interval_ns = start == NULL ? 0 : start->probes.direct_interval_ms * NS_PER_MS;
+    int64_t longest_ns = 2 * MAX(all->spacing_ns, interval_ns);
 
     if (all->longest_pause_ns > longest_ns)
         longest_ns = all->longest_pause_ns;

@@ -136,7 +136,6 @@ static size_t count_spacings(const struct direct_probes *probes, int64_t limit_n
 /* By bisection over the values, which needs no memory. */
 int64_t direct_probes_spacing(const struct direct_probes *probes)
 {
-    const struct event_load_start *start = RECORD_LAST(probes->record, load_start);
     size_t rank = (count_spacings(probes, INT64_MAX) + 1) / 2;
     int64_t low_ns = 0, high_ns = 1 << 24;
 
@@ -149,8 +148,7 @@ int64_t direct_probes_spacing(const struct direct_probes *probes)
         else
             high_ns = middle_ns;
     }
-    return low_ns == 0 || start == NULL ? low_ns
-                                        : MAX(low_ns, start->probes.direct_interval_ms * NS_PER_MS);
+    return low_ns;
 }
 
 /* --- gaps ------------------------------------------------------------------------------------- */

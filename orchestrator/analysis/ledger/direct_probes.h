@@ -16,10 +16,7 @@ struct direct_probes *direct_probes_new(const struct record *record, struct aren
 void direct_probes_add(struct direct_probes *probes, const struct walk *walk);
 /* Once, after the last record and before the questions. */
 void direct_probes_sort(struct direct_probes *probes);
-/*
- * Median time between the begins of attempts on one node, and at least the interval of the writes:
- * refused connections follow each other faster. 0 without attempts.
- */
+/* Median time between the begins of attempts on one node; 0 without attempts. */
 int64_t direct_probes_spacing(const struct direct_probes *probes);
 
 struct probe_gaps {
