@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "faults/memory/oom_scores.h"
@@ -65,12 +66,17 @@ static int64_t resident_bytes(int64_t page)
     return file != NULL && fscanf(file, "%*d %" SCNd64, &pages) == 1 ? pages * page : 0;
 }
 
-/* As the kernel ranks (oom_badness() of mm/oom_kill.c): pages, their tables, and the score. */
-static bool stay_behind(int64_t total, int64_t size)
+/*
+ * As the kernel ranks (oom_badness() of mm/oom_kill.c): pages, their tables, and for each point of
+ * the score a thousandth of the total, rounded down to pages. In a small group the hog then needs a
+ * negative score, which takes CAP_SYS_RESOURCE.
+ */
+static bool stay_behind(int64_t total_pages, int64_t pages)
 {
-    int64_t score = (total - size - size / TABLE_SHARE) * OOM_SCORE_CHOSEN / total - BEHIND;
+    int64_t point = MAX(total_pages / OOM_SCORE_CHOSEN, 1);
+    int64_t score = OOM_SCORE_CHOSEN - BEHIND - (pages + pages / TABLE_SHARE) / point;
 
-    return own_oom_score_set(score > 0 ? (int) score : 0);
+    return own_oom_score_set((int) score) || (score < 0 && own_oom_score_set(0));
 }
 
 int oom_hog_run(void *argument, struct burden_board *board)
@@ -89,7 +95,7 @@ int oom_hog_run(void *argument, struct burden_board *board)
     madvise(memory, (size_t) total + COMMIT_BYTES,
             MADV_NOHUGEPAGE); /* page by page; a kernel without has none */
     for (int64_t held = 0; held + page <= total && read_count(count) == before; held += page) {
-        if ((held % step == 0 && !stay_behind(total, own + held)) ||
+        if ((held % step == 0 && !stay_behind(total / page, (own + held) / page)) ||
             (held % COMMIT_BYTES == 0 &&
              mprotect(memory + held, COMMIT_BYTES, PROT_READ | PROT_WRITE) != 0))
             give_up(board);

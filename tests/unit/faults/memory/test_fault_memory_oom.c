@@ -18,6 +18,7 @@
 #include "lib/data/json.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/cgroup_values.h"
+#include "lib/os/own_process.h"
 #include "lib/os/process.h"
 #include "lib/pg/pg_processes.h"
 #include "tests/support/faults/fault_drive.h"
@@ -147,10 +148,11 @@ START_TEST(a_full_page_cache_does_not_hold_the_kill_up)
 }
 END_TEST
 
+/* The kernel rounds the limit down to 1000 pages when it weighs a score, so the sizes span that. */
 START_TEST(a_named_process_dies_and_the_server_runs_on)
 {
     struct process agent = {.pidfd = -1};
-    size_t size = MIB;
+    size_t size = (size_t) _i * MIB / 2 + 1;
     struct error err = {0};
 
     OWNED_JSON json_t *unnamed = json_pack("{s:s}", "process", "named");
@@ -225,7 +227,10 @@ int main(void)
                             sizeof children / sizeof children[0]);
         tcase_add_test(real, the_postmaster_dies_and_none_of_its_children_for_it);
         tcase_add_test(real, a_full_page_cache_does_not_hold_the_kill_up);
-        tcase_add_test(real, a_named_process_dies_and_the_server_runs_on);
+        /* Only with CAP_SYS_RESOURCE does the helper stay behind a process below 1 MiB. */
+        bool may_lower = own_oom_score_set(-1) && own_oom_score_set(0);
+        tcase_add_loop_test(real, a_named_process_dies_and_the_server_runs_on, may_lower ? 0 : 2,
+                            8);
         tcase_add_test(real, who_was_killed_instead_is_named);
         tcase_add_test(real, a_node_without_the_victim_cannot_do_it);
         tcase_add_test(real, an_injection_that_was_cut_short_is_undone);
