@@ -207,7 +207,8 @@ START_TEST(swap_of_a_slow_disk)
     ck_assert_ptr_nonnull(strstr(limited_reads(arena), "77"));
     OWNED_JSON json_t *looser =
         drive_prepare(fault, &context, "{'memory': 20971520, 'swap-reads': 100}");
-    ck_assert_str_eq(strchr(reads_set(looser), ' '), " 77"); /* "major:minor rate" */
+    ck_assert_str_eq(strchr(reads_set(looser), ' '),
+                     cgroup_version() == CGROUP_V1 ? " 77" : " riops=77");
     drive_undo(fault, &context, record);
     ck_assert_str_eq(limited_reads(arena), before);
     drive_expect(fault, &context, record, EFFECT_ABSENT);
