@@ -332,7 +332,7 @@ bench: deps
 vm: deps
 	@PACKAGES="$(PACKAGES_VM)" tests/install-packages
 	@$(MAKE) $(JOBS) --no-print-directory all test-programs
-	@tests/vm/run $(BUILD)
+	@tests/vm/run $(BUILD) $(CASES)
 
 soak: patroni
 	@$(MAKE) $(JOBS) --no-print-directory all test-programs

@@ -389,11 +389,16 @@ static struct rig rig_of(const struct topology *topology, const struct topology_
 static enum status run_rigs(struct rig *rigs, size_t count, struct error *err)
 {
     struct process workers[WORKERS_MAX], again = {.pidfd = -1};
+    /* On one processor, workers only make each other late. */
+    bool in_turn = sysconf(_SC_NPROCESSORS_ONLN) == 1;
     enum status status = STATUS_OK;
 
-    for (size_t i = 0; status == STATUS_OK && i < count; i++)
+    for (size_t i = 0; status == STATUS_OK && i < count; i++) {
         status = process_fork(work, &rigs[i], &workers[i], err);
-    for (size_t i = 0; status == STATUS_OK && i < count; i++)
+        if (status == STATUS_OK && in_turn)
+            waitpid(workers[i].pid, NULL, 0);
+    }
+    for (size_t i = 0; status == STATUS_OK && !in_turn && i < count; i++)
         waitpid(workers[i].pid, NULL, 0);
     for (size_t i = 0; status == STATUS_OK && i < count; i++) {
         status = process_fork(work_again, &rigs[i], &again, err);
