@@ -17,7 +17,7 @@
 # make bench          run the benchmarks
 # make mutate         run the mutation tests: every mutant of the checks must fail a test
 # make fuzz           run each fuzz target for FUZZ_SECONDS=180, with sanitizers; accepts T=
-# make vm             test in a virtual machine with cgroup v2, device-mapper and NVMe
+# make vm             test in a virtual machine with cgroup v2, device-mapper and NVMe; accepts CASES=
 # make soak N=20      test healthy clusters N times, and run every calibration on a live cluster
 # make arm64          cross-compile into build-arm64/
 # make oldest         build into build-oldest/ with the oldest supported compiler and libraries
