@@ -261,9 +261,11 @@ static enum status undo(const struct fault_context *context, const json_t *recor
                         struct error *err)
 {
     enum status limits = group_settings_restore(json_object_get(record, "limits"), err);
+    const json_t *postmaster = json_array_get(json_object_get(record, "processes"), 0);
 
     TRY(burden_undo(context, record, err));
-    TRY(oom_scores_restore(json_object_get(record, "scores"), err));
+    TRY(oom_scores_restore(json_object_get(record, "scores"), process_id_from_json(postmaster),
+                           err));
     return limits;
 }
 

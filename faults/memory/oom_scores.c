@@ -15,6 +15,7 @@
 #include "lib/os/cgroup.h"
 
 enum { NEVER = -1000, PASSES = 10 }; /* OOM_SCORE_ADJ_MIN of linux/oom.h */
+enum { FORK_MS = 250 };
 
 /* The identity is checked after the file is open, so that it is that very process's. */
 static enum status open_score(struct process_id id, int flags, int *ret_fd, struct error *err)
@@ -173,15 +174,26 @@ void oom_scores_spare_children(const json_t *scores)
     change_members(scores, OOM_SCORE_CHOSEN, (int) json_number(chosen, "prior", 0));
 }
 
-/* A child that was born meanwhile has its parent's score. Nobody of another boot lives. */
-static enum status release(const json_t *scores, struct error *err)
+/* A fork() that is under way has copied the score, but its child is not in the group yet. */
+static void await_fork(struct process_id parent, int64_t deadline_ns)
 {
+    char state;
+
+    do
+        state = process_state(parent);
+    while ((state == 'R' || state == 'D') && wait_more(deadline_ns, 1));
+}
+
+/* A child that was born meanwhile has its parent's score. Nobody of another boot lives. */
+static enum status release(const json_t *scores, struct process_id postmaster, struct error *err)
+{
+    int64_t deadline_ns = deadline_in_ms(FORK_MS);
     bool same_boot = false;
     enum status status = clock_is_this_boot(json_text(scores, "boot_id", ""), &same_boot, err);
 
-    if (same_boot)
-        oom_scores_spare_children(scores);
     for (int passes = 0; same_boot && passes <= PASSES; passes++) {
+        await_fork(postmaster, deadline_ns);
+        oom_scores_spare_children(scores);
         if (change_members(scores, NEVER, 0) == 0)
             break;
     }
@@ -198,10 +210,11 @@ enum status oom_scores_apply(const json_t *scores, struct error *err)
     return status;
 }
 
-enum status oom_scores_restore(const json_t *scores, struct error *err)
+enum status oom_scores_restore(const json_t *scores, struct process_id postmaster,
+                               struct error *err)
 {
     enum status status = write_listed(scores, "prior", err);
-    enum status released = release(scores, status == STATUS_OK ? err : NULL);
+    enum status released = release(scores, postmaster, status == STATUS_OK ? err : NULL);
 
     KILL_POINT("inside-undo");
     return status == STATUS_OK ? released : status;

@@ -30,7 +30,8 @@ MUST_CHECK enum status oom_scores_apply(const json_t *scores, struct error *err)
  * then the kernel prefers their parent, which is larger.
  */
 void oom_scores_spare_children(const json_t *scores);
-/* Of those who live; idempotent. */
-MUST_CHECK enum status oom_scores_restore(const json_t *scores, struct error *err);
+/* Of those who live, and of the children that the postmaster forks meanwhile; idempotent. */
+MUST_CHECK enum status oom_scores_restore(const json_t *scores, struct process_id postmaster,
+                                          struct error *err);
 
 #endif

@@ -81,7 +81,8 @@ static void expect_as_before(void)
         snprintf(path, sizeof path, "/proc/%d/oom_score_adj", (int) all.items[i].id.pid);
         OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
         if (fd >= 0 && read(fd, text, sizeof text - 1) > 0)
-            ck_assert_str_eq(text, "0\n");
+            ck_assert_msg(strcmp(text, "0\n") == 0, "process %d of class %d has the score %s",
+                          (int) all.items[i].id.pid, (int) all.items[i].class, text);
     }
 }
 
