@@ -389,12 +389,15 @@ static struct rig rig_of(const struct topology *topology, const struct topology_
 static enum status run_rigs(struct rig *rigs, size_t count, struct error *err)
 {
     struct process workers[WORKERS_MAX], again = {.pidfd = -1};
-    /* On one processor, workers only make each other late. */
+    /*
+     * On one processor, workers only make each other late. The first would be the primary's, whose
+     * standbys all log in again after a power cut, so the last one begins.
+     */
     bool in_turn = sysconf(_SC_NPROCESSORS_ONLN) == 1;
     enum status status = STATUS_OK;
 
     for (size_t i = 0; status == STATUS_OK && i < count; i++) {
-        status = process_fork(work, &rigs[i], &workers[i], err);
+        status = process_fork(work, &rigs[in_turn ? count - 1 - i : i], &workers[i], err);
         if (status == STATUS_OK && in_turn)
             waitpid(workers[i].pid, NULL, 0);
     }
