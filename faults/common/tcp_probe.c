@@ -154,7 +154,6 @@ static enum status await(struct tcp_probe *probes, struct pollfd *fds, size_t co
 
 enum status tcp_probe_all(struct tcp_probe *probes, size_t count, int timeout_ms, struct error *err)
 {
-    int64_t deadline_ns = deadline_in_ms(timeout_ms);
     OWNED_ARENA struct arena *arena = arena_new();
     struct pollfd *fds = arena_array(arena, count, sizeof *fds);
     enum status status = STATUS_OK;
@@ -164,7 +163,7 @@ enum status tcp_probe_all(struct tcp_probe *probes, size_t count, int timeout_ms
     for (size_t i = 0; i < count && status == STATUS_OK; i++)
         status = begin(&probes[i], &fds[i].fd, err);
     if (status == STATUS_OK)
-        status = await(probes, fds, count, deadline_ns, err);
+        status = await(probes, fds, count, deadline_in_ms(timeout_ms), err);
     for (size_t i = 0; i < count; i++)
         if (fds[i].fd >= 0)
             close(fds[i].fd);
@@ -181,8 +180,9 @@ enum status tcp_probe(const char *address, int port, int timeout_ms, enum tcp_ou
     return STATUS_OK;
 }
 
-static bool wait_for(int fd, short events, int64_t deadline_ns)
+static bool wait_for(int fd, short events, int timeout_ms)
 {
+    int64_t deadline_ns = deadline_in_ms(timeout_ms);
     struct pollfd poller = {.fd = fd, .events = events};
     int ready;
 
@@ -193,26 +193,25 @@ static bool wait_for(int fd, short events, int64_t deadline_ns)
 }
 
 /* SSLRequest of the frontend/backend protocol: length 8, code 1234.5679. */
-static bool ask_for_tls(int fd, int64_t deadline_ns)
+static bool ask_for_tls(int fd, int timeout_ms)
 {
     static const unsigned char request[8] = {0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f};
     char answer;
 
     return send(fd, request, sizeof request, MSG_NOSIGNAL) == (ssize_t) sizeof request &&
-           wait_for(fd, POLLIN, deadline_ns) && recv(fd, &answer, 1, 0) == 1;
+           wait_for(fd, POLLIN, timeout_ms) && recv(fd, &answer, 1, 0) == 1;
 }
 
 enum status tcp_probe_postgres(const char *address, int port, int timeout_ms,
                                enum tcp_outcome *ret_outcome, bool *ret_answered, struct error *err)
 {
     struct tcp_probe probe = {.address = address, .port = port};
-    int64_t deadline_ns = deadline_in_ms(timeout_ms);
     OWNED_FD int fd = -1;
 
     TRY(begin(&probe, &fd, err));
-    if (fd >= 0 && wait_for(fd, POLLOUT, deadline_ns))
+    if (fd >= 0 && wait_for(fd, POLLOUT, timeout_ms))
         TRY(finish(&probe, fd, err));
     *ret_outcome = probe.outcome;
-    *ret_answered = probe.outcome == TCP_CONNECTED && ask_for_tls(fd, deadline_ns);
+    *ret_answered = probe.outcome == TCP_CONNECTED && ask_for_tls(fd, timeout_ms);
     return STATUS_OK;
 }

@@ -5,7 +5,8 @@
  *
  * Four answers are told apart, since they mean different things: the peer's program accepted, its
  * kernel answered with a reset (alive, nobody listens), something between said that it cannot be
- * reached, or nobody said anything.
+ * reached, or nobody said anything. A timeout begins when the request is sent, so that a stall of
+ * the caller is not taken for silence.
  */
 #ifndef ORDEAL_FAULTS_TCP_PROBE_H
 #define ORDEAL_FAULTS_TCP_PROBE_H
@@ -29,7 +30,7 @@ struct tcp_probe {
     enum tcp_outcome outcome; /* filled */
 };
 
-/* All at the same time; none takes longer than timeout_ms. */
+/* All at the same time. */
 MUST_CHECK enum status tcp_probe_all(struct tcp_probe *probes, size_t count, int timeout_ms,
                                      struct error *err);
 MUST_CHECK enum status tcp_probe(const char *address, int port, int timeout_ms,
