@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "faults/database.h"
 #include "faults/disk/mapper.h"
 #include "faults/fault.h"
 #include "lib/base/clock.h"
@@ -25,6 +26,7 @@ enum { TIMES = 20, TIMES_MAX = 1000, HOLD_MS = 20000, CALL_MS = 60000, UID_SIZE 
 
 #define RUN "bench-faults"
 #define VICTIM "n3"
+#define PGBENCH "/usr/lib/postgresql/15/bin/pgbench"
 
 /* Needs that the lab of the benchmark cannot meet. */
 static const struct {
@@ -51,17 +53,22 @@ static int uids;
 
 /* --- the load -------------------------------------------------------------------------------- */
 
-static enum status pgbench(const char *ordeal, const char *lab, const char *const *rest,
-                           struct process *ret_load, struct error *err)
+/* node.torn-write tears only the table of a run's workload: pgbench's history becomes that. */
+static const char history_sql[] =
+    "CREATE SCHEMA ordeal; COMMENT ON SCHEMA ordeal IS '" POSTGRES_SCHEMA_MARK RUN "';"
+    "CREATE TABLE ordeal.journal (LIKE pgbench_history); DROP TABLE pgbench_history;"
+    "CREATE VIEW pgbench_history AS TABLE ordeal.journal";
+
+static enum status on_primary(const char *ordeal, const char *lab, const char *const *command,
+                              struct process *ret_load, struct error *err)
 {
-    static const char *const head[] = {"/usr/lib/postgresql/15/bin/pgbench", "-U", "ordeal_admin"};
     const char *argv[24] = {ordeal, "lab", "exec", "--name", lab, "n1", "--"};
     size_t count = 7;
 
-    for (size_t i = 0; i < sizeof head / sizeof head[0]; i++)
-        argv[count++] = head[i];
-    while (*rest != NULL)
-        argv[count++] = *rest++;
+    while (*command != NULL)
+        argv[count++] = *command++;
+    argv[count++] = "--username=ordeal_admin";
+    argv[count] = "ordeal";
     if (ret_load != NULL)
         return process_start(&(struct process_spec){.argv = argv}, ret_load, err);
     return process_run(&(struct process_spec){.argv = argv, .timeout_ms = CALL_MS}, NULL, err);
@@ -302,8 +309,9 @@ static int exit_code(enum status status, const struct error *err)
 
 int main(int argc, char **argv)
 {
-    static const char *const fill[] = {"-i", "-q", "-s", "5", "postgres", NULL};
-    static const char *const write[] = {"-n", "-c", "2", "-T", "3600", "postgres", NULL};
+    static const char *const fill[] = {PGBENCH, "-i", "-q", "-s", "5", NULL};
+    static const char *const history[] = {"psql", "-Xqc", history_sql, NULL};
+    static const char *const write[] = {PGBENCH, "-n", "-c", "2", "-T", "3600", NULL};
     OWNED_ARENA struct arena *arena = arena_new();
     struct process load = {.pidfd = -1};
     struct error err = {0};
@@ -316,9 +324,11 @@ int main(int argc, char **argv)
         return 64;
     }
     OWNED_MEMORY char *ordeal = realpath(argv[1], NULL); /* children begin in another folder */
-    enum status status = pgbench(ordeal, argv[2], fill, NULL, &err);
+    enum status status = on_primary(ordeal, argv[2], fill, NULL, &err);
     if (status == STATUS_OK)
-        status = pgbench(ordeal, argv[2], write, &load, &err);
+        status = on_primary(ordeal, argv[2], history, NULL, &err);
+    if (status == STATUS_OK)
+        status = on_primary(ordeal, argv[2], write, &load, &err);
     if (status == STATUS_OK)
         status = join(arena, argv[2], &err);
     if (status == STATUS_OK)
