@@ -38,7 +38,7 @@ MUST_CHECK enum status tcp_probe(const char *address, int port, int timeout_ms,
 /*
  * Does a PostgreSQL answer there? Connects and asks whether TLS is on offer, which a postmaster
  * answers with one byte before any authentication. *ret_answered is false when the connection or
- * the byte does not come in time.
+ * the byte does not come within timeout_ms, which applies to each.
  */
 MUST_CHECK enum status tcp_probe_postgres(const char *address, int port, int timeout_ms,
                                           enum tcp_outcome *ret_outcome, bool *ret_answered,
