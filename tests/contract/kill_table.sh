@@ -15,6 +15,10 @@ pattern=${2-}
 
 lab_up -t tests/kill/lab.yaml
 write_everywhere n1 n2 n3 n4
+# After each start, a standby streams the current WAL segment again from its beginning. Encrypting a
+# filled one takes an emulated processor several seconds, which would count against the next cells.
+sql n1 'SELECT pg_switch_wal()' >/dev/null
+until_ok 60 all_have n1 3
 "$1/tests/kill/kill_table" "$(realpath "$1/variants/kill")" "$lab" ${pattern:+"$pattern"} && exit
 # Cells fail in a row when a server has ended; its log says why.
 for node in n1 n2 n3 n4; do
