@@ -64,6 +64,7 @@ done
 echo "  pg_hba: $rules" >>host2/patroni.yml
 start_patroni 1
 within_a_minute api 1 primary
+within_a_minute api 1 config # of an adopted server, Patroni stores it one cycle after the leader key
 start_patroni 2
 within_a_minute streams
 configuration >before
