@@ -228,10 +228,22 @@ static enum status add_cell(struct cell cell, const char *pattern, struct error 
     return status;
 }
 
+static enum status add_cells_needing(bool changed_pages, const char *pattern, struct error *err)
+{
+    for (size_t m = 0; m < MOMENTS; m++)
+        for (int victim = 0; victim < VICTIM_COUNT; victim++)
+            for (const struct fault *const *fault = fault_list(); *fault != NULL; fault++) {
+                struct cell cell = {
+                    .fault = *fault, .moment = &moments[m], .victim = (enum victim) victim};
+                if (((cell.fault->needs & NEEDS_CHANGED_PAGES) != 0) == changed_pages)
+                    TRY(add_cell(cell, pattern, err));
+            }
+    return STATUS_OK;
+}
+
 static enum status add_cells(const char *pattern, struct error *err)
 {
     const struct fault *const *faults = fault_list();
-    enum status status = STATUS_OK;
 
     board = mmap(NULL, sizeof *board, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (board == MAP_FAILED) {
@@ -241,16 +253,12 @@ static enum status add_cells(const char *pattern, struct error *err)
     for (size_t f = 0; faults[f] != NULL; f++)
         if (unmet_need(faults[f]) != NULL && has_wanted_cell(faults[f], pattern))
             printf("not run: %s: %s\n", faults[f]->name, unmet_need(faults[f]));
-    for (size_t m = 0; m < MOMENTS; m++)
-        for (int victim = 0; victim < VICTIM_COUNT; victim++)
-            for (size_t f = 0; status == STATUS_OK && faults[f] != NULL; f++)
-                status = add_cell((struct cell){.fault = faults[f],
-                                                .moment = &moments[m],
-                                                .victim = (enum victim) victim},
-                                  pattern, err);
-    if (status == STATUS_OK && board->count == 0)
+    /* A standby has modified pages only until another fault makes it perform a restartpoint. */
+    TRY(add_cells_needing(true, pattern, err));
+    TRY(add_cells_needing(false, pattern, err));
+    if (board->count == 0)
         return error_set(err, STATUS_USAGE, "no cell matches the pattern");
-    return status;
+    return STATUS_OK;
 }
 
 static void free_cells(void)
