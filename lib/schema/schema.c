@@ -7,21 +7,9 @@
 #include "lib/data/json.h"
 #include "lib/data/wrap.h"
 #include "lib/pg/pg.h"
+#include "lib/schema/schema_internal.h"
 
 enum { WIDTH = 100, KEY_WIDTH = 28 };
-
-/* Where a value stands; it becomes text only for a problem. */
-struct place {
-    const struct place *parent;
-    const char *key; /* NULL: an item of an array */
-    size_t index;
-};
-
-/* The layout of every LIST. */
-struct any_list {
-    size_t count;
-    const void *items;
-};
 
 static bool read_object(const struct schema *schema, const json_t *json, void *out,
                         const struct place *place, const struct schema_reader *reader);
@@ -206,16 +194,13 @@ static bool read_list(const struct schema *schema, const json_t *json, void *out
     return readable;
 }
 
-static bool read_nested(const struct schema_field *field, const json_t *json, void *out,
-                        const struct place *place, const struct schema_reader *reader)
+void *schema_nested(const struct schema_field *field, void *member, struct arena *arena)
 {
-    if (may_be_absent(field)) {
-        void *object = arena_alloc(reader->arena, field->of()->size);
-
-        memcpy(out, &object, sizeof object);
-        out = object;
-    }
-    return read_object(field->of(), json, out, place, reader);
+    if (!may_be_absent(field))
+        return member;
+    void *object = arena_alloc(arena, field->of()->size);
+    memcpy(member, &object, sizeof object);
+    return object;
 }
 
 /* `json` has the field's type. */
@@ -251,7 +236,8 @@ static bool read_value(const struct schema_field *field, const json_t *json, voi
         *(struct values *) out = (struct values){json};
         return true;
     case SCHEMA_A:
-        return read_nested(field, json, out, place, reader);
+        return read_object(field->of(), json, schema_nested(field, out, reader->arena), place,
+                           reader);
     case SCHEMA_LIST:
         return read_list(field->of(), json, out, place, reader);
     }
@@ -288,10 +274,9 @@ static bool is_excused(const struct schema_field *field, const json_t *object, c
     return false;
 }
 
-static bool read_field(const struct schema_field *field, const json_t *object, void *out,
-                       const struct place *place, const struct schema_reader *reader)
+bool schema_read_field(const struct schema_field *field, const json_t *object, const json_t *value,
+                       void *out, const struct place *place, const struct schema_reader *reader)
 {
-    const json_t *value = json_object_get(object, field->key);
     bool absent = value == NULL || json_is_null(value);
 
     if (!absent && has_type(value, field->type))
@@ -310,8 +295,9 @@ static bool read_object(const struct schema *schema, const json_t *json, void *o
     bool readable = true;
 
     for (const struct schema_field *field = schema->fields; field->key != NULL; field++)
-        readable &= read_field(field, json, (char *) out + field->offset,
-                               &(struct place){place, field->key, 0}, reader);
+        readable &= schema_read_field(field, json, json_object_get(json, field->key),
+                                      (char *) out + field->offset,
+                                      &(struct place){place, field->key, 0}, reader);
     for (const char *key = NULL; (key = values_next_key(members, key)) != NULL;)
         if (schema_find(schema, key) == NULL)
             reader->problem(reader->argument, SCHEMA_UNKNOWN_KEY,

@@ -1,25 +1,33 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/schema/schema_text.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/schema/schema_internal.h"
 
 enum { MOST_DIGITS = 18 }; /* that always fit into an int64_t */
+enum { MOST_FIELDS = 64 };
 
-/*
- * Functions that take `at` return the position after what they read, or NULL for a syntax error.
- * The caller owns the JSON value that they set, also after an error.
- */
+/* Functions that take `at` return the position after what they read, or NULL for a syntax error. */
 
 struct key {
     const char *text;
     size_t length;
 };
 
-static const char *select_value(const struct schema_field *field, const char *at,
-                                json_t **ret_value);
+/* The member of a struct that a value is read into. */
+struct target {
+    const struct schema_field *field;
+    void *out;
+    struct place place;
+    const struct schema_reader *reader;
+};
+
+static const char *select_value(const struct target *target, const struct key *name,
+                                const char *at);
 
 /* --- scanning --------------------------------------------------------------------------------- */
 
@@ -30,9 +38,20 @@ static const char *skip_blanks(const char *at)
     return at;
 }
 
+/* A table is faster than strcspn() for the few bytes of a key or number. */
+static const char *next_punctuation(const char *at)
+{
+    static const bool stops[256] = {['\0'] = true, ['"'] = true, ['\\'] = true, [','] = true,
+                                    ['{'] = true,  ['}'] = true, ['['] = true,  [']'] = true};
+
+    while (!stops[(unsigned char) *at])
+        at++;
+    return at;
+}
+
 static const char *skip_string(const char *at)
 {
-    for (at++; *at != '"'; at++) {
+    while (*(at = next_punctuation(at + 1)) != '"') {
         at += *at == '\\';
         if (*at == '\0')
             return NULL;
@@ -43,7 +62,7 @@ static const char *skip_string(const char *at)
 /* Stops at the comma or bracket that follows the value. */
 static const char *skip_value(const char *at)
 {
-    for (size_t depth = 0; at != NULL && *at != '\0';) {
+    for (size_t depth = 0; at != NULL && *(at = next_punctuation(at)) != '\0';) {
         bool closes = *at == '}' || *at == ']';
 
         if (depth == 0 && (closes || *at == ','))
@@ -88,10 +107,16 @@ static const struct schema_field *field_of(const struct schema *schema, struct k
     return NULL;
 }
 
-/* Nearly all values are counters, for which jansson's parser is many times slower. */
-static const char *take_value(const char *at, json_t **ret_value)
+static void store(const struct target *target, const json_t *value)
 {
-    const char *end = skip_value(at), *digit = at;
+    schema_read_field(target->field, NULL, value, target->out, &target->place, target->reader);
+}
+
+/* Nearly all values are counters, for which jansson's parser is many times slower. */
+static const char *take_value(const struct target *target, const char *at, const char *end)
+{
+    OWNED_JSON json_t *value = NULL;
+    const char *digit = at;
     int64_t number = 0;
 
     if (end == NULL || end == at)
@@ -99,80 +124,118 @@ static const char *take_value(const char *at, json_t **ret_value)
     for (; digit < end && digit - at < MOST_DIGITS && *digit >= '0' && *digit <= '9'; digit++)
         number = number * 10 + (*digit - '0');
     if (digit == end && (end - at == 1 || *at > '0')) /* JSON has no leading zeros */
-        *ret_value = json_integer(number);
+        value = json_integer(number);
     else
-        *ret_value = json_loadb(at, (size_t) (end - at),
-                                JSON_DECODE_ANY | JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, NULL);
-    return *ret_value == NULL ? NULL : end;
+        value = json_loadb(at, (size_t) (end - at),
+                           JSON_DECODE_ANY | JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, NULL);
+    if (value == NULL)
+        return NULL;
+    store(target, value);
+    return end;
 }
 
-static const char *select_member(const struct schema_field *field, const char *at, json_t *object)
+struct object {
+    const struct schema *schema;
+    char *out;
+    const struct place *place;
+    const struct schema_reader *reader;
+    bool *seen; /* for each field */
+};
+
+static struct target member_of(const struct object *object, const struct schema_field *field)
 {
-    json_t *value = NULL;
+    return (struct target){
+        field, object->out + field->offset, {object->place, field->key, 0}, object->reader};
+}
+
+static const char *select_member(const struct object *object, struct key key, const char *at)
+{
+    const struct schema_field *field = field_of(object->schema, key);
 
     if (field == NULL)
         return skip_value(at);
-    size_t before = json_object_size(object);
-    at = select_value(field, at, &value);
-    json_object_set_new_nocheck(object, field->key, value);
-    return json_object_size(object) > before ? at : NULL; /* else the key occurs twice */
+    if (object->seen[field - object->schema->fields])
+        return NULL;
+    object->seen[field - object->schema->fields] = true;
+    struct target member = member_of(object, field);
+    return select_value(&member, NULL, at);
 }
 
-/* `name`: the value of the key "*", or NULL. A value of another type is left to schema_read(). */
-static const char *select_object(const struct schema *schema, const struct key *name,
-                                 const char *at, json_t **ret_object)
+/* `name`: the value of the key "*", or NULL. */
+static const char *select_object(struct object object, const struct key *name, const char *at)
 {
     static const char positions[] = "0123456789-";
-    bool is_array = field_of(schema, (struct key){"0", 1}) != NULL;
+    bool is_array = *at == '[', seen[MOST_FIELDS] = {false};
     char closing = is_array ? ']' : '}';
+    size_t fields = 0;
 
-    if (*at != (is_array ? '[' : '{'))
-        return take_value(at, ret_object);
-    *ret_object = json_object();
-    if (name != NULL &&
-        json_object_set_new(*ret_object, "*",
-                            json_loadb(name->text - 1, name->length + 2,
-                                       JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL)) != 0)
-        return NULL;
+    while (object.schema->fields[fields].key != NULL)
+        if (++fields > MOST_FIELDS)
+            abort();
+    object.seen = seen;
     at = skip_blanks(at + 1);
     for (size_t i = 0; at != NULL && *at != closing; i += positions[i + 1] != '\0') {
         struct key key = {&positions[i], 1};
 
         at = is_array ? at : read_key(at, &key);
         if (at != NULL)
-            at = skip_comma(select_member(field_of(schema, key), at, *ret_object), closing);
+            at = skip_comma(select_member(&object, key, at), closing);
+    }
+    for (size_t i = 0; i < fields; i++) {
+        struct target member = member_of(&object, &object.schema->fields[i]);
+
+        if (seen[i])
+            continue;
+        if (name == NULL || *member.field->key != '*')
+            store(&member, NULL);
+        else if (take_value(&member, name->text - 1, name->text + name->length + 1) == NULL)
+            return NULL;
     }
     return at == NULL ? NULL : at + 1;
 }
 
-static const char *select_list(const struct schema *schema, const char *at, json_t **ret_list)
+static const char *select_list(const struct target *list, const char *at)
 {
-    bool by_name = schema_find(schema, "*") != NULL;
-    char closing = by_name ? '}' : ']';
+    const struct schema_field field = {.type = SCHEMA_A, .of = list->field->of};
+    size_t count = 0, room = 0, size = field.of()->size;
+    bool by_name = *at == '{';
+    char closing = by_name ? '}' : ']', *items = NULL;
 
-    if (*at != (by_name ? '{' : '['))
-        return take_value(at, ret_list);
-    *ret_list = json_array();
-    for (at = skip_blanks(at + 1); at != NULL && *at != closing;) {
+    for (at = skip_blanks(at + 1); at != NULL && *at != closing; count++) {
+        if (count == room) {
+            room = 2 * room + 1;
+            items = arena_grow(list->reader->arena, items, count, room, size);
+        }
+        struct target item = {
+            &field, items + count * size, {&list->place, NULL, count}, list->reader};
         struct key name = {0};
-        json_t *item = NULL;
 
         at = by_name ? read_key(at, &name) : at;
         if (at != NULL)
-            at = skip_comma(select_object(schema, by_name ? &name : NULL, at, &item), closing);
-        json_array_append_new(*ret_list, item);
+            at = skip_comma(select_value(&item, by_name ? &name : NULL, at), closing);
     }
+    const struct any_list read = {count, items};
+    memcpy(list->out, &read, sizeof read);
     return at == NULL ? NULL : at + 1;
 }
 
-static const char *select_value(const struct schema_field *field, const char *at,
-                                json_t **ret_value)
+static bool has_key(const struct schema *schema, char key)
 {
-    if (field->type == SCHEMA_A)
-        return select_object(field->of(), NULL, at, ret_value);
-    if (field->type == SCHEMA_LIST)
-        return select_list(field->of(), at, ret_value);
-    return take_value(at, ret_value);
+    return field_of(schema, (struct key){&key, 1}) != NULL;
+}
+
+/* A value of another type than its field's is left to schema_read_field(). */
+static const char *select_value(const struct target *target, const struct key *name, const char *at)
+{
+    const struct schema_field *field = target->field;
+
+    if (field->type == SCHEMA_LIST && *at == (has_key(field->of(), '*') ? '{' : '['))
+        return select_list(target, at);
+    if (field->type != SCHEMA_A || *at != (has_key(field->of(), '0') ? '[' : '{'))
+        return take_value(target, at, skip_value(at));
+    void *out = schema_nested(field, target->out, target->reader->arena);
+    return select_object((struct object){field->of(), out, &target->place, target->reader, NULL},
+                         name, at);
 }
 
 /* --- reading ---------------------------------------------------------------------------------- */
@@ -194,12 +257,14 @@ static void keep_first(void *argument, enum schema_problem problem, const char *
 const char *schema_read_text(const struct schema *schema, const char *text, struct arena *arena,
                              void *out)
 {
-    OWNED_JSON json_t *json = NULL;
     struct first_problem first = {.arena = arena};
-    const char *end = select_object(schema, NULL, skip_blanks(text), &json);
+    const struct schema_reader reader = {arena, keep_first, &first};
+    const struct object object = {.schema = schema, .out = out, .reader = &reader};
+    const char *at = skip_blanks(text), *end = *at == '{' ? select_object(object, NULL, at) : NULL;
 
-    if (end == NULL || *skip_blanks(end) != '\0')
+    if (end == NULL || *skip_blanks(end) != '\0') {
+        memset(out, 0, schema->size);
         return "invalid JSON";
-    schema_read(schema, json, out, &(struct schema_reader){arena, keep_first, &first});
+    }
     return first.text;
 }

@@ -12,7 +12,10 @@
 
 #include "lib/schema/schema.h"
 
-/* Fills the zeroed `out`. Returns the first problem, or NULL. The schema must not have VALUES. */
+/*
+ * Fills the zeroed `out`. Returns the first problem, or NULL. The schema must not have VALUES,
+ * ON_SUCCESS or an object of more than 64 fields.
+ */
 const char *schema_read_text(const struct schema *schema, const char *text, struct arena *arena,
                              void *out);
 

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/schema/schema_text.h"
 #include "orchestrator/analysis/samples/node_series.h"
 #include "orchestrator/analysis/samples/samples.h"
 #include "orchestrator/analysis/samples/sync_set.h"
@@ -281,6 +282,28 @@ START_TEST(a_damaged_line_is_named)
 }
 END_TEST
 
+START_TEST(a_damaged_item_of_a_list_is_named)
+{
+    static const char *const rows[][2] = {
+        {"{\"a\":[1,2],\"b\":[3]}", "\"volumes[1].1\" is missing"},
+        {"{\"a\":[1,2],\"b\":null}", "\"volumes[1]\" is not an object"},
+        {"{\"a\":[1,\"2\"]}", "\"volumes[0].1\" is not an integer"},
+        {"{\"\\x\":[1,2]}", "invalid JSON"},
+        {"{\"a\":[1,2] \"b\":[3,4]}", "invalid JSON"},
+        {"5", "\"volumes\" is not an array"},
+        {"{\"a,}\\\"]\":[1,2]}", NULL},
+        {"{}", NULL}};
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        const char *text = arena_printf(arena, "{\"volumes\":%s}", rows[i][0]);
+        struct volumes_sample sample = {0};
+
+        ck_assert_pstr_eq(schema_read_text(volumes_sample_schema(), text, arena, &sample),
+                          rows[i][1]);
+    }
+}
+END_TEST
+
 START_TEST(samples_without_a_head_are_no_evidence)
 {
     put_samples(0, 1000);
@@ -419,7 +442,8 @@ END_TEST
 TEST_MAIN("samples of a run", 20, setup, teardown, no_gap, a_marked_gap, an_unmarked_gap, a_restart,
           what_sampling_cost, ranges, more_samples_than_are_kept,
           other_members_are_skipped_and_absent_ones_are_unknown, a_damaged_line_is_named,
-          samples_without_a_head_are_no_evidence, an_empty_file_is_no_evidence,
-          no_file_is_no_evidence, an_empty_setting_does_not_last_beyond_a_damaged_line,
+          a_damaged_item_of_a_list_is_named, samples_without_a_head_are_no_evidence,
+          an_empty_file_is_no_evidence, no_file_is_no_evidence,
+          an_empty_setting_does_not_last_beyond_a_damaged_line,
           only_a_named_check_reads_every_sample, charts_of_the_kernel, charts_of_the_views,
           charts_of_the_drives)
