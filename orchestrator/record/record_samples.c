@@ -4,12 +4,10 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -21,7 +19,7 @@
 enum {
     GAP_PERIODS = 3, /* the sampler's own limit for the distance between two samples */
     LONGEST_PERIOD_MS = 86400000,
-    READ_BYTES = 128 * 1024
+    READ_BYTES = 32 * 1024
 };
 
 #define LINE_START "{\"t\":"
@@ -156,17 +154,15 @@ static const char *take_line(struct indexer *indexer, const char *text, size_t l
 static const char *index_file(const struct record *record, struct record_stream *stream,
                               const char *path)
 {
-    OWNED_ARENA struct arena *scratch = arena_new();
-    OWNED_FILE FILE *file = fopen(path, "re");
+    FILE *file = stream->file = fopen(path, "re");
     OWNED_MEMORY char *text = NULL;
     struct indexer indexer = {.record = record, .stream = stream};
     size_t size = 0;
     ssize_t length;
 
-    stream->fd = file == NULL ? -1 : fcntl(fileno(file), F_DUPFD_CLOEXEC, 0);
-    if (stream->fd < 0)
+    if (file == NULL)
         return arena_printf(stream->arena, "could not open %s: %s", stream->path, strerror(errno));
-    setvbuf(file, arena_alloc(scratch, READ_BYTES), _IOFBF, READ_BYTES);
+    setvbuf(file, arena_alloc(stream->arena, READ_BYTES), _IOFBF, READ_BYTES);
     while ((length = getline(&text, &size, file)) > 0 && text[length - 1] == '\n') {
         indexer.line.length = (uint32_t) length;
         indexer.line.number++;
@@ -185,8 +181,9 @@ static void close_stream(void *argument)
 {
     struct record_stream *stream = argument;
 
-    if (stream->fd >= 0)
-        close(stream->fd);
+    if (stream->file != NULL)
+        fclose(stream->file);
+    free(stream->text);
     buffer_done(&stream->index);
     arena_free(stream->scratch);
 }

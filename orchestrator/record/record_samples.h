@@ -11,6 +11,8 @@
 #ifndef ORDEAL_ORCHESTRATOR_RECORD_SAMPLES_H
 #define ORDEAL_ORCHESTRATOR_RECORD_SAMPLES_H
 
+#include <stdio.h>
+
 #include "lib/base/buffer.h"
 #include "orchestrator/record/record.h"
 
@@ -43,7 +45,9 @@ struct record_stream {
     /* for cursors */
     struct sample_line *lines; /* the content of `index` */
     struct buffer index;
-    int fd;
+    FILE *file;
+    char *text; /* the line that was read last; this and the next are for getline() */
+    size_t text_size;
     struct arena *arena, *scratch;
     size_t kept;
 };

@@ -2,9 +2,7 @@
 /* Reads the samples of an indexed file. */
 #include <inttypes.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "lib/base/owned.h"
 #include "lib/schema/schema_text.h"
 #include "orchestrator/record/record_samples.h"
 
@@ -33,20 +31,26 @@ static const char *login_problem(const struct login_sample *login)
     return (login->in == NULL) == (login->out == NULL) ? "expected either \"in\" or \"out\"" : NULL;
 }
 
+/* A seek costs a system call even within the buffer. */
+static bool read_line(struct record_stream *stream, const struct sample_line *line)
+{
+    if (ftello(stream->file) != line->offset && fseeko(stream->file, line->offset, SEEK_SET) != 0)
+        return false;
+    return getline(&stream->text, &stream->text_size, stream->file) == (ssize_t) line->length;
+}
+
 /* Returns the problem of the line, or NULL. */
-static const char *parse(const struct record_stream *stream, const struct sample_line *line,
+static const char *parse(struct record_stream *stream, const struct sample_line *line,
                          struct arena *arena, const void **ret_sample)
 {
     const struct schema *schema = schema_of(stream);
-    OWNED_ARENA struct arena *scratch = arena_new();
-    char *text = arena_alloc(scratch, (size_t) line->length + 1);
 
     if (schema == NULL)
         return "unknown kind of sample";
-    if (pread(stream->fd, text, line->length, line->offset) != (ssize_t) line->length)
+    if (!read_line(stream, line))
         return "could not read the line";
     void *sample = arena_alloc(arena, schema->size);
-    const char *problem = schema_read_text(schema, text, arena, sample);
+    const char *problem = schema_read_text(schema, stream->text, arena, sample);
     *ret_sample = sample;
     return problem == NULL && schema == login_sample_schema() ? login_problem(sample) : problem;
 }
