@@ -15,74 +15,44 @@ void series_add(struct series *series, int64_t value)
 
 /* --- sorting ---------------------------------------------------------------------------------- */
 
-struct sorter {
-    const char *items; /* the values are indexes of these; NULL: they are the keys themselves */
-    size_t size;
-    int64_t *scratch; /* for half of the values */
-};
-
-static int64_t key_of(const struct sorter *sorter, int64_t value)
+static int64_t key_of(const void *items, size_t index, size_t size)
 {
-    if (sorter->items == NULL)
-        return value;
-    return *(const int64_t *) (sorter->items + (size_t) value * sorter->size);
+    return *(const int64_t *) ((const char *) items + index * size);
 }
 
 /* Merges [0, middle) and [middle, count). Only the part in which they overlap is touched. */
-static void merge(const struct sorter *sorter, int64_t *values, size_t middle, size_t count)
+static void merge(char *items, size_t middle, size_t count, size_t size, char *scratch)
 {
-    int64_t least = key_of(sorter, values[middle]), most = key_of(sorter, values[middle - 1]);
+    int64_t most = key_of(items, middle - 1, size);
     size_t left = middle, right = 0;
 
-    if (most <= least)
-        return;
-    for (; middle + right < count && key_of(sorter, values[middle + right]) < most; right++)
-        sorter->scratch[right] = values[middle + right];
+    while (middle + right < count && key_of(items, middle + right, size) < most)
+        right++;
+    if (right > 0)
+        memcpy(scratch, items + middle * size, right * size);
     while (right > 0) {
-        int64_t *to = &values[left + right - 1];
-        if (left > 0 &&
-            key_of(sorter, values[left - 1]) > key_of(sorter, sorter->scratch[right - 1]))
-            *to = values[--left];
+        char *to = items + (left + right - 1) * size;
+        if (left > 0 && key_of(items, left - 1, size) > key_of(scratch, right - 1, size))
+            memcpy(to, items + --left * size, size);
         else
-            *to = sorter->scratch[--right];
+            memcpy(to, scratch + --right * size, size);
     }
 }
 
-static void sort(const void *items, size_t size, int64_t *values, size_t count)
+void series_sort_items(void *items, size_t count, size_t size)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    struct sorter sorter = {items, size, arena_array(arena, count / 2 + 1, sizeof *values)};
+    char *scratch = arena_array(arena, count / 2 + 1, size);
 
     for (size_t width = 1; width < count; width *= 2)
         for (size_t at = 0; at + width < count; at += 2 * width)
-            merge(&sorter, values + at, width, count - at < 2 * width ? count - at : 2 * width);
+            merge((char *) items + at * size, width,
+                  count - at < 2 * width ? count - at : 2 * width, size, scratch);
 }
 
 void series_sort(struct series *series)
 {
-    sort(NULL, 0, series->values, series->count);
-}
-
-/* Sorts their indexes, and then moves each item once, so that the array is never copied. */
-void series_sort_items(void *items, size_t count, size_t size)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    int64_t *order = arena_array(arena, count, sizeof *order);
-    char *bytes = items, *held = arena_alloc(arena, size);
-
-    for (size_t i = 0; i < count; i++)
-        order[i] = (int64_t) i;
-    sort(items, size, order, count);
-    for (size_t first = 0; first < count; first++) {
-        if ((size_t) order[first] == first)
-            continue;
-        memcpy(held, bytes + first * size, size);
-        for (size_t to = first, from = count; from != first; to = from) {
-            from = (size_t) order[to];
-            order[to] = (int64_t) to;
-            memcpy(bytes + to * size, from == first ? held : bytes + from * size, size);
-        }
-    }
+    series_sort_items(series->values, series->count, sizeof *series->values);
 }
 
 /* --- quantiles -------------------------------------------------------------------------------- */
@@ -141,11 +111,10 @@ int64_t series_median_spacing(const void *items, size_t count, size_t size)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct series spacings = {.arena = arena};
-    const struct sorter keys = {items, size, NULL};
 
-    for (int64_t i = 1; i < (int64_t) count; i++)
-        if (key_of(&keys, i) > key_of(&keys, i - 1))
-            series_add(&spacings, key_of(&keys, i) - key_of(&keys, i - 1));
+    for (size_t i = 1; i < count; i++)
+        if (key_of(items, i, size) > key_of(items, i - 1, size))
+            series_add(&spacings, key_of(items, i, size) - key_of(items, i - 1, size));
     return series_select_quantile(&spacings, 50);
 }
 

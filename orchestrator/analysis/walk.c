@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-enum { FIRST_TABLE = 256, FIRST_CLIENTS = 64 };
+enum { FIRST_TABLE = 256, FIRST_CLIENTS = 64, READ_AHEAD = 32 };
 
 void walk_begin(struct walk *walk, const struct record *record, struct arena *arena)
 {
@@ -165,6 +165,8 @@ static void read_record(struct walk *walk)
     const struct record_ledger *file = &walk->record->ledgers[walk->file];
     const struct ledger_record *stored = &file->ledger.records[walk->next++];
 
+    if (walk->next + READ_AHEAD < walk->block_end) /* the hardware stops at the end of a page */
+        __builtin_prefetch(stored + READ_AHEAD);
     walk->at = stored;
     if (file->shift_ns == 0)
         return;
