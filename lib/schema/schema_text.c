@@ -38,7 +38,7 @@ static const char *skip_blanks(const char *at)
     return at;
 }
 
-/* A table is faster than strcspn() for the few bytes of a key or number. */
+/* Also stops at the end of the text. */
 static const char *next_punctuation(const char *at)
 {
     static const bool stops[256] = {['\0'] = true, ['"'] = true, ['\\'] = true, [','] = true,

@@ -165,7 +165,7 @@ static void read_record(struct walk *walk)
     const struct record_ledger *file = &walk->record->ledgers[walk->file];
     const struct ledger_record *stored = &file->ledger.records[walk->next++];
 
-    if (walk->next + READ_AHEAD < walk->block_end) /* the hardware stops at the end of a page */
+    if (walk->next + READ_AHEAD < walk->block_end) /* hardware prefetch stays within a page */
         __builtin_prefetch(stored + READ_AHEAD);
     walk->at = stored;
     if (file->shift_ns == 0)
