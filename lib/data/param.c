@@ -119,23 +119,21 @@ bool param_same_word(const char *choice, const char *text)
 }
 
 /* The choice as the table spells it; other text as it is, for check_value() to refuse. */
-static const char *spelling(struct arena *arena, const char *choices, const char *text)
+static json_t *spelling(const char *choices, const char *text)
 {
-    char *rest = arena_strdup(arena, choices);
+    OWNED_MEMORY char *copy = strdup(choices);
+    char *rest = copy;
 
     for (const char *choice; (choice = strsep(&rest, "|")) != NULL;)
         if (param_same_word(choice, text))
-            return choice;
-    return text;
+            return json_string(choice);
+    return json_string(text);
 }
 
 static enum status parse_text(const struct param *param, const char *text, json_t **ret_value,
                               struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-
-    *ret_value =
-        json_string(param->type == PARAM_CHOICE ? spelling(arena, param->choices, text) : text);
+    *ret_value = param->type == PARAM_CHOICE ? spelling(param->choices, text) : json_string(text);
     return *ret_value != NULL ? STATUS_OK : error_set(err, STATUS_INVALID, "not valid UTF-8");
 }
 

@@ -111,11 +111,11 @@ static bool exclude(const struct scenario *scenario, const struct plan_span *spa
 {
     const struct step *left = &scenario->steps[a], *right = &scenario->steps[b];
 
-    return left->kind == STEP_FAULT && right->kind == STEP_FAULT && left->fault->excludes != NULL &&
+    return spans[a].start_ms < spans[b].end_ms && spans[b].start_ms < spans[a].end_ms &&
+           left->hold_ms > 0 && right->hold_ms > 0 && left->kind == STEP_FAULT &&
+           right->kind == STEP_FAULT && left->fault->excludes != NULL &&
            right->fault->excludes != NULL &&
-           strcmp(left->fault->excludes, right->fault->excludes) == 0 && left->hold_ms > 0 &&
-           right->hold_ms > 0 && spans[a].start_ms < spans[b].end_ms &&
-           spans[b].start_ms < spans[a].end_ms;
+           strcmp(left->fault->excludes, right->fault->excludes) == 0;
 }
 
 /* The same words name the same nodes; anything else is known only when the step starts. */
