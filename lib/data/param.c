@@ -121,9 +121,10 @@ bool param_same_word(const char *choice, const char *text)
 /* The choice as the table spells it; other text as it is, for check_value() to refuse. */
 static json_t *spelling(const char *choices, const char *text)
 {
-    OWNED_MEMORY char *copy = strdup(choices);
-    char *rest = copy;
+    OWNED_BUFFER struct buffer copy = BUFFER(strlen(choices));
 
+    buffer_puts(&copy, choices);
+    char *rest = copy.data;
     for (const char *choice; (choice = strsep(&rest, "|")) != NULL;)
         if (param_same_word(choice, text))
             return json_string(choice);
