@@ -10,7 +10,6 @@ ha: { manager: manual, fence: control, management-network: yes, detect: 1s,
 archive: { tool: auto, storage: s3 }
 
 database:
-  version: 15
   port: 5432
   settings:
     wal_sender_timeout: 5s

@@ -9,7 +9,6 @@ ha: { manager: manual, fence: control, management-network: yes, detect: 1s, prom
 archive: { tool: auto }
 
 database:
-  version: 15
   port: 5432
   settings:
     wal_sender_timeout: 5s

@@ -17,7 +17,6 @@ ha:
     synchronous_mode_strict: true
 
 database:
-  version: 15
   port: 5432
   # Same as in lab-quorum.yaml, which explains them.
   settings:

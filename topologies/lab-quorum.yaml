@@ -8,7 +8,6 @@ promise: { durability: quorum, failover: 30s }
 ha: { manager: manual, fence: control, management-network: yes, detect: 1s, promote: safe }
 
 database:
-  version: 15
   port: 5432
   # Added to postgresql.conf on every node, after the settings of `ordeal lab up` (checksums, TLS,
   # SCRAM, slots, wal_log_hints, synchronous_standby_names = 'ANY 1 (the other nodes)',

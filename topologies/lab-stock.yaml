@@ -8,7 +8,7 @@ promise: { durability: quorum, failover: 60s }
 ha: { manager: manual, fence: control, management-network: yes, detect: 1s, promote: safe }
 archive: { tool: auto }
 
-database: { version: 15, port: 5432, stock: yes }
+database: { port: 5432, stock: yes }
 
 # The data volumes have room for the default max_wal_size of 1 GB.
 nodes:

@@ -5,21 +5,34 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { OLDEST = 13, NEWEST = 18 };
+/* Of Debian's packages, the PostgreSQL project's RPMs, and "make postgresql-N". */
+static const char *const prefixes[] = {"/usr/lib/postgresql/", "/usr/pgsql-",
+                                       LAB_CACHE "/postgresql/"};
 
-/* "make postgresql-N" installs into the second. */
-static const char *const parents[] = {"/usr/lib/postgresql", LAB_CACHE "/postgresql"};
+static const char *server_directory(struct arena *arena, const char *prefix, int version)
+{
+    const char *bin = arena_printf(arena, "%s%d/bin", prefix, version);
+
+    /* Debian's client package has the same directory, without a server. */
+    return access(arena_printf(arena, "%s/postgres", bin), X_OK) == 0 ? bin : NULL;
+}
 
 const char *lab_postgres_find(struct arena *arena, int version)
 {
-    for (size_t i = 0; i < sizeof parents / sizeof parents[0]; i++) {
-        const char *bin = arena_printf(arena, "%s/%d/bin", parents[i], version);
+    const char *bin = NULL;
 
-        /* Debian's client package has the same directory, without a server. */
-        if (access(arena_printf(arena, "%s/postgres", bin), X_OK) == 0)
-            return bin;
-    }
-    return NULL;
+    for (size_t i = 0; bin == NULL && i < sizeof prefixes / sizeof prefixes[0]; i++)
+        bin = server_directory(arena, prefixes[i], version);
+    return bin;
+}
+
+int lab_postgres_default(struct arena *arena)
+{
+    for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++)
+        for (int version = LAB_POSTGRES_MAX; version >= LAB_POSTGRES_MIN; version--)
+            if (server_directory(arena, prefixes[i], version) != NULL)
+                return version;
+    return 0;
 }
 
 /* How many numbers a version such as 17.9 has; 0 for any other text. */
@@ -47,10 +60,10 @@ enum status lab_postgres_choose(struct arena *arena, struct lab_spec *spec, cons
     long major = strtol(version, NULL, 10);
     int parts = count_parts(version);
 
-    if (parts < 1 || parts > 2 || major < OLDEST || major > NEWEST)
+    if (parts < 1 || parts > 2 || major < LAB_POSTGRES_MIN || major > LAB_POSTGRES_MAX)
         return error_set(err, STATUS_INVALID,
-                         "--postgres takes a version from %d to %d, such as 17 or 17.9, not \"%s\"",
-                         OLDEST, NEWEST, version);
+                         "--postgres takes version %d or later, such as 17 or 17.9, not \"%s\"",
+                         LAB_POSTGRES_MIN, version);
     if (parts == 2)
         spec->bin = minor_bin(arena, version);
     else if (spec->version != major)

@@ -5,8 +5,12 @@
 
 #include "topologies/lab/lab.h"
 
-/* The directory with the server of that version: Debian's, else that of make; NULL if neither. */
+enum { LAB_POSTGRES_MIN = 13, LAB_POSTGRES_MAX = 99 };
+
+/* The directory with the server of that version: a package's, else that of make; or NULL. */
 const char *lab_postgres_find(struct arena *arena, int version);
+/* The newest major version among the host's packages, else among those of make; 0 without any. */
+int lab_postgres_default(struct arena *arena);
 /* --postgres: replaces the lab file's version, and its `bin` if that may be of another version. */
 MUST_CHECK enum status lab_postgres_choose(struct arena *arena, struct lab_spec *spec,
                                            const char *version, struct error *err);

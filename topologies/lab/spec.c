@@ -69,8 +69,8 @@ static const struct yaml_field pooler_fields[] = {
 };
 
 static const struct yaml_field database_fields[] = {
-    FIELD(struct database_section, "version", YAML_INTEGER, version, .required = true,
-          .minimum = 13, .maximum = 18),
+    FIELD(struct database_section, "version", YAML_INTEGER, version, .minimum = LAB_POSTGRES_MIN,
+          .maximum = LAB_POSTGRES_MAX),
     FIELD(struct database_section, "port", YAML_INTEGER, port, .minimum = 1024, .maximum = 65535),
     FIELD(struct database_section, "bin", YAML_PATH, bin),
     FIELD(struct database_section, "member-space", YAML_PERCENT, member_space, .minimum = 0,
@@ -175,10 +175,13 @@ static void read_pooler(struct arena *arena, const struct yaml_node *section, st
 static void read_database(struct arena *arena, const struct yaml_node *section,
                           struct lab_spec *spec, struct yaml_errors *errors)
 {
-    struct database_section database = {.version = 15, .port = 5432};
+    struct database_section database = {.port = 5432};
 
-    yaml_read(section, database_fields, &database, errors);
-    spec->version = database.version;
+    if (section != NULL)
+        yaml_read(section, database_fields, &database, errors);
+    if (database.bin != NULL && database.version == 0)
+        yaml_complain(errors, section, "bin needs version, the major version of its programs");
+    spec->version = database.version != 0 ? database.version : lab_postgres_default(arena);
     spec->port = database.port;
     spec->bin = database.bin;
     spec->stock = database.stock;
@@ -381,8 +384,7 @@ const struct yaml_field lab_file_fields[] = {
     FIELD(struct sections, "storage", YAML_CHOICE, storage, .choices = "auto|memory|disk"),
     FIELD(struct sections, "promise", YAML_NODE, promise, .fields = promise_fields),
     FIELD(struct sections, "ha", YAML_NODE, ha, .fields = lab_ha_fields),
-    FIELD(struct sections, "database", YAML_NODE, database, .fields = database_fields,
-          .required = true),
+    FIELD(struct sections, "database", YAML_NODE, database, .fields = database_fields),
     FIELD(struct sections, "read-endpoint", YAML_NODE, read_endpoint,
           .fields = read_endpoint_fields),
     FIELD(struct sections, "archive", YAML_NODE, archive, .fields = archive_fields),
@@ -421,8 +423,7 @@ static void read_root(struct arena *arena, const struct yaml_node *root, const c
     spec->storage = sections.storage;
     if (sections.promise != NULL)
         yaml_read(sections.promise, promise_fields, spec, errors);
-    if (sections.database != NULL)
-        read_database(arena, sections.database, spec, errors);
+    read_database(arena, sections.database, spec, errors);
     if (sections.archive != NULL)
         read_archive(sections.archive, spec, errors);
     if (sections.nodes != NULL)

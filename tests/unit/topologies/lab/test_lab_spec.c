@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -109,25 +110,40 @@ END_TEST
 
 START_TEST(a_chosen_version_drops_the_programs_of_another)
 {
-    static const char *const wrong[] = {"12",    "19", "17.2.1",    "17.",
-                                        "17.09", "",   "seventeen", "17 "};
+    static const char *const wrong[] = {"12",    "100", "17.2.1",    "17.",
+                                        "17.09", "",    "seventeen", "17 "};
     struct lab_spec *spec = NULL;
     struct error err = {0};
 
     ck_assert_int_eq(load("{version: 17, bin: /opt/17/bin}", GOOD_NODES, &spec), STATUS_OK);
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         ck_assert_int_eq(lab_postgres_choose(arena, spec, wrong[i], &err), STATUS_INVALID);
-        ck_assert_ptr_nonnull(strstr(err.message, "a version from 13 to 18"));
+        ck_assert_ptr_nonnull(strstr(err.message, "version 13 or later"));
     }
     ck_assert_int_eq(lab_postgres_choose(arena, spec, "17", NULL), STATUS_OK);
     ck_assert_str_eq(lab_bin(arena, spec), "/opt/17/bin");
     ck_assert_int_eq(lab_postgres_choose(arena, spec, "17.9", NULL), STATUS_OK);
     ck_assert_str_eq(lab_bin(arena, spec), LAB_CACHE "/postgresql/17.9/bin");
     ck_assert_int_eq(lab_postgres_choose_upgrade(arena, spec, "18.1", NULL), STATUS_INVALID);
-    ck_assert_int_eq(lab_postgres_choose(arena, spec, "15", NULL), STATUS_OK);
-    ck_assert_str_eq(lab_bin(arena, spec), "/usr/lib/postgresql/15/bin");
-    ck_assert_str_eq(lab_data(arena, spec), "/var/lib/postgresql/15/main");
-    ck_assert_int_eq(lab_postgres_choose_upgrade(arena, spec, "15.18", NULL), STATUS_OK);
+    ck_assert_int_eq(lab_postgres_choose(arena, spec, "42", NULL), STATUS_OK);
+    ck_assert_str_eq(lab_bin(arena, spec), "/usr/lib/postgresql/42/bin");
+    ck_assert_str_eq(lab_data(arena, spec), "/var/lib/postgresql/42/main");
+    ck_assert_int_eq(lab_postgres_choose_upgrade(arena, spec, "42.1", NULL), STATUS_OK);
+}
+END_TEST
+
+START_TEST(the_version_is_the_hosts_unless_stated)
+{
+    struct lab_spec *spec = NULL;
+    glob_t servers = {0};
+
+    ck_assert_int_eq(glob("/usr/lib/postgresql/[1-9][0-9]/bin/postgres", 0, NULL, &servers), 0);
+    ck_assert_int_eq(load("{port: 5432}", GOOD_NODES, &spec), STATUS_OK);
+    ck_assert_str_eq(arena_printf(arena, "%s/postgres", lab_bin(arena, spec)),
+                     servers.gl_pathv[servers.gl_pathc - 1]);
+    globfree(&servers);
+    ck_assert_int_eq(load("{version: 13}", GOOD_NODES, &spec), STATUS_OK);
+    ck_assert_int_eq(spec->version, 13);
 }
 END_TEST
 
@@ -190,6 +206,7 @@ static const struct {
     const char *database, *nodes, *text;
 } wrong[] = {
     {"{version: 12}", GOOD_NODES, "version"},
+    {"{bin: /opt/bin}", GOOD_NODES, "bin needs version"},
     {"{version: 15, prot: 1}", GOOD_NODES, "port"},
     {"{version: 15, bin: bin}", GOOD_NODES, "absolute path"},
     {"{version: 15, settings: {\"a;b\": 1}}", GOOD_NODES, "is not a setting"},
@@ -320,6 +337,7 @@ int main(void)
     tcase_add_test(cases, the_shipped_lab_for_profile_node_is_whole);
     tcase_add_test(cases, the_shipped_lab_for_postgresql_17_is_whole);
     tcase_add_test(cases, a_chosen_version_drops_the_programs_of_another);
+    tcase_add_test(cases, the_version_is_the_hosts_unless_stated);
     tcase_add_test(cases, volumes_lie_in_memory_where_all_of_them_fit);
     tcase_add_test(cases, the_shipped_lab_with_a_pooler_is_whole);
     tcase_add_test(cases, a_pooler_comes_only_when_asked_for);
