@@ -13,6 +13,7 @@
 # make defects        show known defects of PostgreSQL and Patroni on labs; accepts CASES=
 # make coverage       run the fast tests, and print the share of executed lines by directory
 # make lint           lint all files (tests/lint/run --changed lints only the changed files)
+# make lint-advance   lint what CI would, and record HEAD as the commit that CI compares with
 # make actionlint     lint the GitHub workflow; requires micromamba
 # make bench          run the benchmarks
 # make mutate         run the mutation tests: every mutant of the checks must fail a test
@@ -30,17 +31,19 @@
 # T=PATTERN               with check, check-full, unit or coverage: only the matching tests, fast or not
 # VERSIONS="13 18"        with check-versions: only these versions; CASES=failover: only this case
 # SAN=address,undefined   build with these sanitizers, in a separate build directory
-# PREFIX=/usr/local       with install and uninstall, as is DESTDIR; DEPS=no installs no packages
+# PREFIX=/usr/local       with install and uninstall, as is DESTDIR
+# DEPS=no                 install no packages, as on a host without apt
 # V=1                     print the full build commands; make -s prints nothing
 
-# Everything that comes from outside, in one place: packages of Debian 12 (bookworm), by name.
-DEBIAN_RELEASE := bookworm
+# Everything that comes from outside, in one place: packages of Debian 12 and later, by name.
+# No name has a version, so each host gets those of its own release.
+DEBIAN_RELEASE := $(shell sed -n 's/^VERSION_CODENAME=//p' /etc/os-release 2>/dev/null)
 PACKAGES_LIBRARIES := libpq5 libjansson4 libyaml-0-2 libcurl4 liblz4-1 libzstd1 libbrotli1 zlib1g libssh2-1 \
 	libnetfilter-queue1 libmnl0
 PACKAGES_AGENT := iproute2 nftables
 PACKAGES_AGENT_OPTIONAL := ca-certificates e2fsprogs xfsprogs
 PACKAGES_ORCHESTRATOR := openssh-client
-PACKAGES_LAB := postgresql-15 xfsprogs kmod openssl procps pgbouncer pgbackrest
+PACKAGES_LAB := postgresql xfsprogs kmod openssl procps pgbouncer pgbackrest
 PACKAGES_RUN := $(sort $(PACKAGES_LIBRARIES) $(PACKAGES_AGENT) $(PACKAGES_AGENT_OPTIONAL) $(PACKAGES_ORCHESTRATOR) \
 	$(PACKAGES_LAB) util-linux)
 PACKAGES_BUILD := build-essential pkg-config libpq-dev libjansson-dev libyaml-dev libssl-dev \
@@ -49,15 +52,16 @@ PACKAGES_BUILD := build-essential pkg-config libpq-dev libjansson-dev libyaml-de
 PACKAGES_TEST := chromium chromium-driver cmark-gfm curl debootstrap iptables keepalived lz4 prometheus python3 \
 	python3-jsonschema python3-junitparser python3-selenium python3-yaml openssh-server sudo systemd xz-utils
 PACKAGES_PATRONI := etcd-server haproxy python3-venv
-PACKAGES_MANAGERS := postgresql-15-repmgr postgresql-15-auto-failover pg-auto-failover-cli
+PACKAGES_MANAGERS = $(addprefix postgresql-$(shell . tests/support/postgres.sh && echo $$pg_version)-,repmgr auto-failover) \
+	pg-auto-failover-cli
 PACKAGES_VM := qemu-system-x86 dmsetup
 PACKAGES_NEWER := debootstrap patchelf
 PACKAGES_DEB := debhelper
 PACKAGES_LINTIAN := lintian
 PACKAGES_ARM64 := gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user
-PACKAGES_LINT := git clang-format clang-tidy cppcheck universal-ctags python3-clang shellcheck pyflakes3
-FUZZ_CLANG := clang-14
-PACKAGES_FUZZ := $(FUZZ_CLANG) libclang-rt-14-dev llvm-14 python3 brotli lz4 xz-utils zstd
+PACKAGES_LINT := git python3-venv clang-tidy cppcheck universal-ctags python3-clang shellcheck pyflakes3
+FUZZ_CLANG := clang
+PACKAGES_FUZZ := $(FUZZ_CLANG) libclang-rt-dev llvm python3 brotli lz4 xz-utils zstd
 
 # Other versions of PostgreSQL, from conda-forge or Debian 13, in a directory that outlives the tree.
 POSTGRES_VERSIONS := 13 14 15 16 17 18
@@ -80,6 +84,12 @@ PATRONI_FOLDER := /var/cache/ordeal/patroni
 OLDEST_GLIBC := 2.34
 OLDEST_TOOLS := gcc_impl_linux-64=11 sysroot_linux-64=$(OLDEST_GLIBC) openssl=3.0.0
 OLDEST_RELEASE := bullseye
+# A tarball that is built on this release runs with OLDEST_GLIBC.
+PORTABLE_RELEASE := bookworm
+
+# Each major version of clang-format lays code out differently, so all hosts take this one from PyPI.
+CLANG_FORMAT := clang-format==14.0.6
+CLANG_FORMAT_FOLDER := /var/cache/ordeal/clang-format
 
 # The linter of .github/workflows, from conda-forge.
 ACTIONLINT := actionlint
@@ -238,7 +248,9 @@ $(BUILD)/tests/%: $(BUILD)/tests/%.o $(TEST_HELPERS) $(ARCHIVE)
 $(BUILD)/tests/unit/topologies/archive/test_s3_sign: $(BUILD)/topologies/archive/s3/s3_sign.o
 $(BUILD)/tests/unit/topologies/archive/test_s3_xml: $(BUILD)/topologies/archive/s3/s3_xml.o
 
-$(BUILD)/tests/kill/kill_table: $(call objects,tests/kill) $(ARCHIVE)
+$(BUILD)/tests/unit/orchestrator/scenario/test_scenario_input: private override LDFLAGS += -Wl,--wrap=strcmp,--wrap=calloc
+
+$(BUILD)/tests/kill/kill_table: $(call objects,tests/kill) $(BUILD)/tests/support/postgres/postgres_version.o $(ARCHIVE)
 	$(LINK) $^ $(MODULE_LIBS) -o $@
 
 # Tools that test scripts call; no suite of Check is linked.
@@ -278,6 +290,8 @@ demo: deps
 	@$(MAKE) $(JOBS) --silent --no-print-directory all
 	@tests/demo $(BUILD)
 
+INSTALL_FORMATTER := tests/install-venv $(CLANG_FORMAT_FOLDER) '$(CLANG_FORMAT)'
+
 # Builds and runs the tests that SELECTION and T choose.
 define run_tests
 @since=$$(date +%s); \
@@ -296,8 +310,11 @@ unit:
 check: private SELECTION := $(if $(T),TIER= LINT=,TIER=fast LINT=$(if $(COVERAGE),,changed))
 check-full: private SELECTION := TIER= EXTENT=full LINT=$(if $(T),,all)
 check-full: private ALSO := $(if $(T),,bench-programs)
-check check-full: patroni
-	@PACKAGES="$(PACKAGES_TEST) $(if $(T),,$(PACKAGES_LINT))" tests/install-packages
+check check-full:
+	@PACKAGES="$(PACKAGES_RUN) $(PACKAGES_BUILD) $(PACKAGES_PATRONI) $(PACKAGES_TEST) $(if $(T),,$(PACKAGES_LINT))" \
+		tests/install-packages
+	@tests/install-venv $(PATRONI_FOLDER) '$(PATRONI)'
+	@$(if $(T),,$(INSTALL_FORMATTER))
 	$(run_tests)
 
 # The table is printed even if a test fails.
@@ -312,9 +329,16 @@ check-versions: deps
 	@PACKAGES_NEWER="$(PACKAGES_NEWER)" tests/versions/run $(BUILD) $(POSTGRES_FOLDER) \
 		$(or $(subst $(comma), ,$(VERSIONS)),$(POSTGRES_VERSIONS))
 
-lint:
+.PHONY: lint-tools lint-advance
+lint-tools:
 	@PACKAGES="$(PACKAGES_LINT) $(PACKAGES_BUILD)" tests/install-packages
+	@$(INSTALL_FORMATTER)
+
+lint: lint-tools
 	@tests/lint/run
+
+lint-advance: lint-tools
+	@tests/lint/advance
 
 .PHONY: actionlint release-check
 actionlint:
@@ -340,11 +364,11 @@ soak: patroni
 
 patroni: deps
 	@PACKAGES="$(PACKAGES_PATRONI)" tests/install-packages
-	@tests/install-patroni $(PATRONI_FOLDER) '$(PATRONI)'
+	@tests/install-venv $(PATRONI_FOLDER) '$(PATRONI)'
 
 patroni-%: deps
 	@PACKAGES="$(PACKAGES_PATRONI)" tests/install-packages
-	@tests/install-patroni $(PATRONI_FOLDER)-$* '$(PATRONI_PACKAGE)==$*'
+	@tests/install-venv $(PATRONI_FOLDER)-$* '$(PATRONI_PACKAGE)==$*'
 
 .PHONY: defects
 defects: patroni
@@ -354,13 +378,11 @@ defects: patroni
 
 # For the test of HA managers that Ordeal does not know.
 .PHONY: managers
-managers:
+managers: deps
 	@PACKAGES="$(PACKAGES_MANAGERS)" tests/install-packages
 
-postgresql-%:
+postgresql-%: deps
 	@PACKAGES_NEWER="$(PACKAGES_NEWER)" topologies/lab/install-postgres $(POSTGRES_FOLDER) $*
-
-postgresql-15: deps
 
 s3:
 	@[ -x $(STORE_FOLDER)/versitygw ] || GOBIN=$(STORE_FOLDER) go install $(STORE)

@@ -2,7 +2,6 @@
 # Installation, tarball and Debian packages. The Makefile includes this file and has the lists of packages.
 
 PREFIX ?= /usr/local
-DEPS := yes
 # What runs the programs of a cross build, which print their own manual pages.
 EMULATOR :=
 
@@ -15,15 +14,15 @@ FOR_FILES = $(call pass,BUILD PROGRAMS PREFIX DESTDIR EMULATOR PACKAGES_RUN PACK
 	PATRONI PATRONI_FOLDER STORE STORE_FOLDER POSTGRES_FOLDER)
 FILES = $(FOR_FILES) packaging/files
 
-# The names of the packages are those of one release, and only root can install them.
-CAN_INSTALL_PACKAGES = $(shell [ "$$(id -u)" = 0 ] && grep -sx VERSION_CODENAME=$(DEBIAN_RELEASE) /etc/os-release)
+# The names of the packages are those of Debian, and only root can install them.
+CAN_INSTALL_PACKAGES = $(shell [ "$$(id -u)" = 0 ] && grep -sx ID=debian /etc/os-release)
 
 libraries:
 	@$(call pass,CC PKG_CONFIG PACKAGES_BUILD DYGRAPHS) packaging/check-libraries $(MODULES) $(HELPER_MODULES)
 
 install:
 	@$(FILES) check
-	@$(if $(DESTDIR)$(filter no,$(DEPS)),,$(if $(CAN_INSTALL_PACKAGES), \
+	@$(if $(DESTDIR),,$(if $(CAN_INSTALL_PACKAGES), \
 		PACKAGES="$(PACKAGES_RUN) $(PACKAGES_BUILD)" tests/install-packages))
 	@$(MAKE) --no-print-directory libraries
 	@$(MAKE) $(JOBS) --no-print-directory all
@@ -35,7 +34,7 @@ uninstall:
 dist:
 	@PACKAGES="$(PACKAGES_BUILD) $(PACKAGES_AGENT)" tests/install-packages
 	@$(MAKE) $(JOBS) --no-print-directory all
-	@$(FOR_FILES) $(call pass,DEBIAN_RELEASE DYGRAPHS OLDEST_GLIBC) packaging/build-dist
+	@$(FOR_FILES) $(call pass,DEBIAN_RELEASE DYGRAPHS OLDEST_GLIBC PORTABLE_RELEASE) packaging/build-dist
 
 deb:
 	@PACKAGES="$(PACKAGES_BUILD) $(PACKAGES_DEB)" tests/install-packages

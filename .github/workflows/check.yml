@@ -18,7 +18,7 @@ jobs:
     steps:
       - run: apt-get update -q && apt-get install -q -y --no-install-recommends ca-certificates git make
       - uses: actions/checkout@v4
-        with: { fetch-depth: 0 } # lint compares with the last release
+        with: { fetch-depth: 0 } # lint compares with tests/lint/clean-commit
       - run: git config --system --add safe.directory "$PWD"
       - run: .ci/run
 

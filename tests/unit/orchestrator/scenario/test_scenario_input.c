@@ -332,10 +332,36 @@ static const char *repeated(const struct excess *excess)
     return arena_printf(arena, "%s%s", buffer_text(&text), excess->tail);
 }
 
-/* Check runs each test in a process of its own. A sanitizer needs terabytes of addresses. */
-static void cap_resources(void)
+/* The work of a load. The Makefile routes the product's calls of strcmp() and calloc() here. */
+static size_t comparisons, zeroed_bytes;
+
+int __real_strcmp(const char *a, const char *b);
+int __wrap_strcmp(const char *a, const char *b);
+void *__real_calloc(size_t count, size_t size);
+void *__wrap_calloc(size_t count, size_t size);
+
+int __wrap_strcmp(const char *a, const char *b)
 {
-    ck_assert_int_eq(setrlimit(RLIMIT_CPU, &(struct rlimit){3, 3}), 0);
+    comparisons++;
+    return __real_strcmp(a, b);
+}
+
+void *__wrap_calloc(size_t count, size_t size)
+{
+    zeroed_bytes += count * size;
+    return __real_calloc(count, size);
+}
+
+static void expect_bounded_work(void)
+{
+    ck_assert_uint_gt(zeroed_bytes, 0);
+    ck_assert_uint_lt(comparisons, 10000000);
+    ck_assert_uint_lt(zeroed_bytes, 128 << 20);
+}
+
+/* Check runs each test in a process of its own. A sanitizer needs terabytes of addresses. */
+static void cap_memory(void)
+{
 #ifndef __SANITIZE_ADDRESS__
     ck_assert_int_eq(setrlimit(RLIMIT_DATA, &(struct rlimit){64 << 20, 64 << 20}), 0);
 #endif
@@ -347,8 +373,9 @@ START_TEST(beyond_a_limit)
     const char *path = put("p.yaml", repeated(&excesses[_i]));
 
     put("wide.yaml", repeated(&wide));
-    cap_resources();
+    cap_memory();
     refuse_file(path, excesses[_i].words);
+    expect_bounded_work();
 }
 END_TEST
 
@@ -361,10 +388,11 @@ START_TEST(at_the_limits)
     static const struct excess parts = {PROFILE "scenarios:\n", "- s\n", 100, "", NULL};
 
     put("s.yaml", repeated(&steps));
-    cap_resources();
+    cap_memory();
     const struct profile *profile = accept_file(put("p.yaml", repeated(&parts))).profile;
     ck_assert_uint_eq(profile->count, 100);
     ck_assert_str_eq(profile->scenarios[99]->steps[199].name, "s200");
+    expect_bounded_work();
 }
 END_TEST
 
