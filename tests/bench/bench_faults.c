@@ -20,13 +20,14 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/process.h"
+#include "tests/support/postgres/postgres_version.h"
 #include "topologies/cluster/cluster.h"
 
 enum { TIMES = 20, TIMES_MAX = 1000, HOLD_MS = 20000, CALL_MS = 60000, UID_SIZE = 32 };
 
 #define RUN "bench-faults"
 #define VICTIM "n3"
-#define PGBENCH "/usr/lib/postgresql/15/bin/pgbench"
+#define PGBENCH test_postgres_program("pgbench")
 
 /* Needs that the lab of the benchmark cannot meet. */
 static const struct {
@@ -309,9 +310,9 @@ static int exit_code(enum status status, const struct error *err)
 
 int main(int argc, char **argv)
 {
-    static const char *const fill[] = {PGBENCH, "-i", "-q", "-s", "5", NULL};
+    const char *const fill[] = {PGBENCH, "-i", "-q", "-s", "5", NULL};
     static const char *const history[] = {"psql", "-Xqc", history_sql, NULL};
-    static const char *const write[] = {PGBENCH, "-n", "-c", "2", "-T", "3600", NULL};
+    const char *const write[] = {PGBENCH, "-n", "-c", "2", "-T", "3600", NULL};
     OWNED_ARENA struct arena *arena = arena_new();
     struct process load = {.pidfd = -1};
     struct error err = {0};

@@ -16,6 +16,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/os/process.h"
+#include "tests/support/postgres/postgres_version.h"
 
 enum { WARM_MS = 10000, WINDOWS = 3, WINDOW_MS = 10000, LOAD_SCALE = 20, GOAL_PERCENT = 10 };
 
@@ -47,7 +48,7 @@ static enum status run(const char *const *argv, struct error *err)
 /* --- the load -------------------------------------------------------------------------------- */
 
 #define ON_N1 ordeal, "lab", "exec", "--name", lab, "n1", "--"
-#define PGBENCH "/usr/lib/postgresql/15/bin/pgbench", "-U", "ordeal_admin"
+#define PGBENCH test_postgres_program("pgbench"), "-U", "ordeal_admin"
 
 static enum status fill(struct error *err)
 {

@@ -22,6 +22,7 @@
 #include "lib/pg/pg.h"
 #include "lib/pg/pg_processes.h"
 #include "tests/support/agents/agent_fixture.h"
+#include "tests/support/postgres/postgres_version.h"
 #include "tests/support/postgres/throwaway_postgres.h"
 
 enum { LEASE_MS = 60000, SETTLE_MS = 3000, WAIT_MS = 10000, CONNECTIONS_MAX = 2000, FEW = 200 };
@@ -47,7 +48,7 @@ static void start_server(void)
     execute(admin, setting);
     execute(admin, "CREATE ROLE ordeal_admin SUPERUSER LOGIN");
     PQfinish(admin);
-    const char *argv[] = {"/usr/lib/postgresql/15/bin/pg_ctl",
+    const char *argv[] = {test_postgres_program("pg_ctl"),
                           "stop",
                           "--mode=fast",
                           "--silent",

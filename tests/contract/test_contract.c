@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
+/* takes: 120 s */
 /*
  * The contract of faults/fault.h, held against every fault that is registered, on real processes
  * and a real network in namespaces of the test's own.
@@ -33,6 +34,7 @@
 #include "tests/support/faults/fault_drive.h"
 #include "tests/support/faults/net_lab.h"
 #include "tests/support/faults/net_traffic.h"
+#include "tests/support/postgres/postgres_version.h"
 #include "tests/support/postgres/throwaway_postgres.h"
 
 enum { AGENT_PORT = 7432, CACHE_MIB = 40, LIMIT_BYTES = 256 * 1024 * 1024 };
@@ -50,13 +52,11 @@ static const struct {
 static const struct fault_peer peers[] = {{.name = "n1", .address = "10.9.0.1"},
                                           {.name = "n2", .address = "10.9.0.2"},
                                           {.name = "p1", .address = "10.9.0.254"}};
-static const struct fault_database database = {
-    .version = 15,
-    .port = THROWAWAY_PORT,
-    .host_count = 1,
-    .hosts = peers,
-    .superuser = {.user = "postgres", .database = "postgres"},
-    .workload = {.user = "postgres", .database = "postgres"}};
+static struct fault_database database = {.port = THROWAWAY_PORT,
+                                         .host_count = 1,
+                                         .hosts = peers,
+                                         .superuser = {.user = "postgres", .database = "postgres"},
+                                         .workload = {.user = "postgres", .database = "postgres"}};
 /* A repository with one segment, and a base backup that reads for ever. */
 #define FILES "/tmp/repository"
 static struct fault_archive archive = {
@@ -93,6 +93,7 @@ static void setup(void)
     net_listen(&n2, AGENT_PORT);
     agent = net_listen(NULL, AGENT_PORT);
     power = (struct fake_power){.node = &n2, .name = "n2", .port = AGENT_PORT};
+    database.version = test_postgres_version();
     context = (struct fault_context){.node = "n1",
                                      .uid = "test-contract-1",
                                      .deadline_ns = deadline_in_ms(30000),
@@ -349,7 +350,7 @@ END_TEST
 
 /* --- the life of a fault --------------------------------------------------------------------- */
 
-START_TEST(prepare_changes_nothing)
+START_TEST(prepare_and_an_undo_without_inject_change_nothing)
 {
     const struct fault *fault = fault_list()[_i];
 
@@ -361,16 +362,6 @@ START_TEST(prepare_changes_nothing)
     PQfinish(throwaway_connect(&server));
     ck_assert_int_eq(net_call(&n2, "10.9.0.1", AGENT_PORT), TCP_CONNECTED);
     ck_assert_int_eq(net_call(NULL, "10.9.0.2", AGENT_PORT), TCP_CONNECTED);
-}
-END_TEST
-
-START_TEST(undo_without_inject_is_fine_and_harmless)
-{
-    const struct fault *fault = fault_list()[_i];
-
-    if (lacks_something(fault))
-        return;
-    OWNED_JSON json_t *record = prepared(fault);
 
     drive_undo(fault, &context, record);
     drive_undo(fault, &context, record);
@@ -440,7 +431,7 @@ START_TEST(a_witness_agrees)
 {
     const struct fault *fault = fault_list()[_i];
 
-    if (fault->witness == NULL || lacks_something(fault))
+    if (lacks_something(fault))
         return;
     OWNED_JSON json_t *record = prepared(fault);
     struct fault_context other = context;
@@ -457,12 +448,13 @@ END_TEST
 
 static void add_life(TCase *cases, int fault)
 {
-    const TTest *const tests[] = {prepare_changes_nothing, undo_without_inject_is_fine_and_harmless,
-                                  it_bites_and_is_undone, undo_needs_only_the_record,
-                                  a_witness_agrees};
+    const TTest *const tests[] = {prepare_and_an_undo_without_inject_change_nothing,
+                                  it_bites_and_is_undone, undo_needs_only_the_record};
 
     for (size_t i = 0; i < sizeof tests / sizeof tests[0]; i++)
         tcase_add_loop_test(cases, tests[i], fault, fault + 1);
+    if (fault_list()[fault]->witness != NULL)
+        tcase_add_loop_test(cases, a_witness_agrees, fault, fault + 1);
 }
 
 static TCase *lives(const char *name, int first, int end, bool of_memory)

@@ -16,6 +16,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/process.h"
+#include "tests/support/postgres/postgres_version.h"
 #include "topologies/lab/lab.h"
 
 enum { COMMAND_SIZE = 512, TOOL_MS = 5000, DEPTH_MAX = 8 };
@@ -370,7 +371,8 @@ static void add_slots(const struct place *place, struct buffer *text)
     const struct dirent *entry;
     char folder[PATH_MAX];
 
-    snprintf(folder, sizeof folder, "%s/root/var/lib/postgresql/15/main/pg_replslot", place->path);
+    snprintf(folder, sizeof folder, "%s/root/var/lib/postgresql/%d/main/pg_replslot", place->path,
+             test_postgres_version());
     OWNED_DIR DIR *listing = opendir(folder);
     while (listing != NULL && (entry = readdir(listing)) != NULL)
         if (strncmp(entry->d_name, "ordeal_", strlen("ordeal_")) == 0 &&
@@ -385,8 +387,8 @@ static void add_setting(const struct place *place, struct buffer *text)
     char *line = NULL;
     size_t capacity = 0;
 
-    snprintf(path, sizeof path, "%s/root/var/lib/postgresql/15/main/postgresql.auto.conf",
-             place->path);
+    snprintf(path, sizeof path, "%s/root/var/lib/postgresql/%d/main/postgresql.auto.conf",
+             place->path, test_postgres_version());
     OWNED_FILE FILE *file = fopen(path, "re");
     while (file != NULL && getline(&line, &capacity, file) > 0)
         if (strncmp(line, "work_mem", strlen("work_mem")) == 0)

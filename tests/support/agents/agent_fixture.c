@@ -23,6 +23,7 @@
 #include "lib/rpc/rpc.h"
 #include "tests/support/agents/direct_call.h"
 #include "tests/support/pki.h"
+#include "tests/support/postgres/postgres_version.h"
 
 enum { PATIENCE_MS = 10000, HANDSHAKE_MS = 5000 };
 
@@ -415,10 +416,10 @@ static json_t *database(const char *data)
         return json_null();
     return json_pack("{s:i, s:i, s:s, s:s, s:n, s:n, s:{s:s, s:n, s:s}, s:{s:s, s:n, s:s}, s:n, "
                      "s:n}",
-                     "version", 15, "port", 5432, "data", data, "bin", "/usr/lib/postgresql/15/bin",
-                     "start", "stop", "superuser", "user", "ordeal_admin", "password_file",
-                     "database", "postgres", "workload", "user", "ordeal_load", "password_file",
-                     "database", "ordeal", "replication", "ssl_root");
+                     "version", test_postgres_version(), "port", 5432, "data", data, "bin",
+                     test_postgres_bin(), "start", "stop", "superuser", "user", "ordeal_admin",
+                     "password_file", "database", "postgres", "workload", "user", "ordeal_load",
+                     "password_file", "database", "ordeal", "replication", "ssl_root");
 }
 
 json_t *agent_session(const char *run, int lease_ms, const char *data)

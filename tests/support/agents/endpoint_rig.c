@@ -9,14 +9,13 @@
 #include <sys/socket.h>
 
 #include "lib/base/owned.h"
+#include "tests/support/postgres/postgres_version.h"
 
-#define PROGRAMS "/usr/lib/postgresql/15/bin/"
 #define STANDBY "/tmp/standby"
 
 enum { HAPROXY_ADMIN_PORT = 5001, PROCESSES_MAX = 256 };
 
 static const char haproxy_path[] = "/usr/sbin/haproxy", pgbouncer_path[] = "/usr/sbin/pgbouncer";
-static const char pg_ctl[] = PROGRAMS "pg_ctl", pg_basebackup[] = PROGRAMS "pg_basebackup";
 static struct process haproxy, pgbouncer;
 static pid_t frozen_pids[PROCESSES_MAX];
 static size_t frozen_count;
@@ -49,29 +48,33 @@ static void start_primary(void)
     load_rig_execute("CREATE ROLE app LOGIN");
     load_rig_execute("GRANT USAGE ON SCHEMA ordeal TO app; GRANT ALL ON ordeal.journal TO app");
     PQfinish(load_rig_admin);
-    run_as_postgres((const char *[]){pg_ctl, "stop", "-D", load_rig_server.data, NULL});
+    run_as_postgres((const char *[]){test_postgres_program("pg_ctl"), "stop", "-D",
+                                     load_rig_server.data, NULL});
     throwaway_restart(&load_rig_server);
 }
 
 static void start_standby(void)
 {
-    run_as_postgres((const char *[]){pg_basebackup, "-h", "127.0.0.1", "-U", "postgres", "-D",
-                                     STANDBY, "-R", "--no-sync", "--checkpoint=fast", NULL});
-    run_as_postgres((const char *[]){pg_ctl, "start", "-D", STANDBY, "-o", "-p 5433", "-l",
-                                     "/tmp/standby.log", NULL});
+    run_as_postgres((const char *[]){test_postgres_program("pg_basebackup"), "-h", "127.0.0.1",
+                                     "-U", "postgres", "-D", STANDBY, "-R", "--no-sync",
+                                     "--checkpoint=fast", NULL});
+    run_as_postgres((const char *[]){test_postgres_program("pg_ctl"), "start", "-D", STANDBY, "-o",
+                                     "-p 5433", "-l", "/tmp/standby.log", NULL});
 }
 
 /* Also what a failed test has left. */
 static void remove_standby(void)
 {
     if (access(STANDBY "/postmaster.pid", F_OK) == 0)
-        run_as_postgres((const char *[]){pg_ctl, "stop", "-D", STANDBY, "-m", "immediate", NULL});
+        run_as_postgres((const char *[]){test_postgres_program("pg_ctl"), "stop", "-D", STANDBY,
+                                         "-m", "immediate", NULL});
     run_as_postgres((const char *[]){"rm", "-rf", STANDBY, NULL});
 }
 
 void endpoint_rig_promote(void)
 {
-    run_as_postgres((const char *[]){pg_ctl, "promote", "-D", STANDBY, NULL});
+    run_as_postgres(
+        (const char *[]){test_postgres_program("pg_ctl"), "promote", "-D", STANDBY, NULL});
 }
 
 static void freeze_process(pid_t pid)

@@ -5,8 +5,6 @@
 
 #include "topologies/lab/programs.h"
 
-enum { DEFAULT_VERSION = 15 };
-
 static int chosen;
 
 static struct arena *texts(void)
@@ -24,7 +22,8 @@ int test_postgres_version(void)
 
     if (chosen != 0)
         return chosen;
-    return given != NULL && given[0] != '\0' ? (int) strtol(given, NULL, 10) : DEFAULT_VERSION;
+    return given != NULL && given[0] != '\0' ? (int) strtol(given, NULL, 10)
+                                             : lab_postgres_default(texts());
 }
 
 const char *test_postgres_use(int version)

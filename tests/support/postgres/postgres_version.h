@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The version of PostgreSQL that throwaway_start() and postgres_fixture_new() use: 15, or what
- * POSTGRES_VERSION in the environment says. A test of one version calls test_postgres_use() first.
+ * The version of PostgreSQL that throwaway_start() and postgres_fixture_new() use: the host's, or
+ * what POSTGRES_VERSION in the environment says. A test of one version calls test_postgres_use().
  */
 #ifndef ORDEAL_TESTS_SUPPORT_POSTGRES_VERSION_H
 #define ORDEAL_TESTS_SUPPORT_POSTGRES_VERSION_H

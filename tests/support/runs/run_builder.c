@@ -251,6 +251,11 @@ uint64_t run_first(struct run_builder *run, uint32_t client, enum ledger_class c
 
 /* --- present sets ----------------------------------------------------------------------------- */
 
+static uint64_t *highest_seq(struct run_present *set, uint32_t client)
+{
+    return &set->highest_seqs[client % (sizeof set->highest_seqs / sizeof set->highest_seqs[0])];
+}
+
 void run_append_token(struct run_present *set, struct run_token token)
 {
     if (set->count == set->room) {
@@ -259,11 +264,15 @@ void run_append_token(struct run_present *set, struct run_token token)
         ck_assert_ptr_nonnull(set->tokens);
     }
     set->tokens[set->count++] = token;
+    if (token.seq > *highest_seq(set, token.client))
+        *highest_seq(set, token.client) = token.seq;
 }
 
 static void put_token(struct run_present *set, struct run_token token)
 {
-    for (size_t i = 0; i < set->count; i++)
+    bool may_exist = token.seq <= *highest_seq(set, token.client);
+
+    for (size_t i = 0; may_exist && i < set->count; i++)
         if (set->tokens[i].client == token.client && set->tokens[i].seq == token.seq) {
             set->tokens[i] = token;
             return;

@@ -74,11 +74,12 @@ struct run_token {
 struct run_present {
     struct run_token *tokens;
     size_t count, room;
-    bool cut;           /* no end line */
-    const char *system; /* its identifier; NULL: that of the others */
-    const char *lsn;    /* position when read; NULL: that of the others */
-    const char *run;    /* that it says it is of; NULL: this one */
-    uint32_t timeline;  /* that it was read on; 0: the final one */
+    bool cut;                   /* no end line */
+    const char *system;         /* its identifier; NULL: that of the others */
+    const char *lsn;            /* position when read; NULL: that of the others */
+    const char *run;            /* that it says it is of; NULL: this one */
+    uint32_t timeline;          /* that it was read on; 0: the final one */
+    uint64_t highest_seqs[251]; /* by a hash of the client; a higher one needs no search */
 };
 
 struct run_builder {

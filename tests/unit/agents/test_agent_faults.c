@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
+/* takes: 20 s */
 /*
  * Faults through a real agent on a real PostgreSQL: injected, seen, undone; and what happens when
  * orchestrator, agent or guardian are gone before that.

@@ -8,13 +8,14 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "tests/support/agents/agent_fixture.h"
+#include "tests/support/postgres/postgres_version.h"
 #include "tests/support/suite.h"
 
 #define HEAD "schema: ordeal/policy-1\n"
-#define DATABASE                                                                                   \
-    HEAD "target: yes\nallow:\n"                                                                   \
-         "  - data-directory: /none\n"                                                             \
-         "  - bin-directory: /usr/lib/postgresql/15/bin\n"
+#define DATABASE(lines)                                                                            \
+    arena_printf(arena,                                                                            \
+                 HEAD "target: yes\nallow:\n  - data-directory: /none\n  - bin-directory: %s\n%s", \
+                 test_postgres_bin(), lines)
 #define ARCHIVE "'tool': 'wal-g', 'config': '/c', 'wal': 'w', 'backups': 'b', 'back_up': ['/a']"
 #define ARCHIVE_LINES                                                                              \
     "  - archive-config: /c\n  - archive-directory: w\n  - archive-directory: b\n"                 \
@@ -172,7 +173,7 @@ START_TEST(each_member_of_a_session_must_be_listed)
         {"{'archive': {" ARCHIVE ", 'push': '/a'}}", "archiver"},
     };
 
-    agent_fixture_put("policy.yaml", DATABASE ARCHIVE_LINES);
+    agent_fixture_put("policy.yaml", DATABASE(ARCHIVE_LINES));
     open_session("/none", "{'archive': {" ARCHIVE "}}");
     json_decref(agent_call(peer, "postgres.state", NULL));
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -208,7 +209,7 @@ START_TEST(each_parameter_of_a_method_must_be_listed)
     };
 
     agent_fixture_put("policy.yaml",
-                      DATABASE ARCHIVE_LINES "  - scratch: /s\n  - archiver: get %f\n");
+                      DATABASE(ARCHIVE_LINES "  - scratch: /s\n  - archiver: get %f\n"));
     open_session("/none", "{}");
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
         expect_unlisted(cases[i][0], arena_printf(arena, "{'run': 'r', %s}", cases[i][1]),
@@ -220,7 +221,7 @@ START_TEST(a_backup_may_have_any_plain_name)
 {
     static const char *const others[] = {"a/../b", "", "-x", "a b", "a.json', 'b"};
 
-    agent_fixture_put("policy.yaml", DATABASE "  - archiver: [echo, \"in/{backup}.json\"]\n");
+    agent_fixture_put("policy.yaml", DATABASE("  - archiver: [echo, \"in/{backup}.json\"]\n"));
     open_session("/none", "{}");
     OWNED_JSON json_t *result = agent_call(
         peer, "archive.ask", parse("{'argv': ['echo', 'in/2026-1F_2D.json'], 'run': 'r'}"));

@@ -16,6 +16,7 @@
 #include "lib/os/cgroup_values.h"
 #include "lib/os/process.h"
 #include "tests/support/faults/fault_drive.h"
+#include "tests/support/postgres/postgres_version.h"
 #include "tests/support/postgres/throwaway_postgres.h"
 #include "tests/support/suite.h"
 
@@ -164,7 +165,7 @@ static const char *reads_set(const json_t *record)
 static int read_on(void *argument)
 {
     void *page = NULL;
-    OWNED_FD int fd = open("/usr/lib/postgresql/15/bin/postgres", O_RDONLY | O_DIRECT | O_CLOEXEC);
+    OWNED_FD int fd = open(test_postgres_program("postgres"), O_RDONLY | O_DIRECT | O_CLOEXEC);
 
     if (cgroup_join(argument, getpid(), NULL) != STATUS_OK ||
         posix_memalign(&page, PAGE, PAGE) != 0)

@@ -18,6 +18,7 @@
 #include "lib/pg/pg_processes.h"
 #include "tests/support/agents/direct_call.h"
 #include "tests/support/commands.h"
+#include "tests/support/postgres/postgres_version.h"
 #include "tests/support/postgres/throwaway_postgres.h"
 #include "tests/support/suite.h"
 
@@ -82,10 +83,10 @@ static void setup(void)
     session = (struct session){.run = "r",
                                .node = "c1",
                                .spool = server.folder,
-                               .database = {.version = 15,
+                               .database = {.version = test_postgres_version(),
                                             .port = THROWAWAY_PORT,
                                             .data = server.data,
-                                            .bin = "/usr/lib/postgresql/15/bin",
+                                            .bin = test_postgres_bin(),
                                             .owner = "postgres",
                                             .superuser = "postgres"}};
 }

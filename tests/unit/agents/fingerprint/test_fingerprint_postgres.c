@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
+/* takes: 30 s */
 /*
  * Every class of residue in PostgreSQL, planted in real servers: the audit names it with the
  * command that removes it, and after that command, run as it is printed, it is clean. And what a

@@ -250,11 +250,13 @@ END_TEST
 /* A worker that was kept from running looks once, and says what it missed. */
 START_TEST(late_ticks_are_one)
 {
-    clients[0].schedule.next_ns = clock_boot_ns() - (3 * INTERVAL_MS + 1) * NS_PER_MS;
+    int64_t now_ns = clock_boot_ns();
+
+    clients[0].schedule.next_ns = now_ns - (3 * INTERVAL_MS + 1) * NS_PER_MS;
     warm_tick(worker.warm);
     assert_begun(1, 0, 0);
     ck_assert_uint_eq(missed, 3);
-    ck_assert_int_le(clock_boot_ns() - begun_for_ns[1], 2 * INTERVAL_MS * NS_PER_MS);
+    ck_assert_int_le(now_ns - begun_for_ns[1], 2 * INTERVAL_MS * NS_PER_MS);
 }
 END_TEST
 

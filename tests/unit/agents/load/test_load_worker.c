@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
+/* takes: 30 s */
 /* Load workers against a real PostgreSQL: what the ledger says is what the table holds. */
 #include <check.h>
 #include <netinet/in.h>
@@ -20,6 +21,7 @@
 #include "lib/data/json.h"
 #include "lib/os/process.h"
 #include "tests/support/agents/load_rig.h"
+#include "tests/support/postgres/postgres_version.h"
 
 START_TEST(two_seconds_of_load)
 {
@@ -229,8 +231,8 @@ END_TEST
 static void pg_ctl(const char *word, const char *mode)
 {
     const char *argv[] = {
-        "/usr/lib/postgresql/15/bin/pg_ctl", word, "--pgdata", load_rig_server.data, "--wait",
-        mode != NULL ? "--mode" : NULL,      mode, NULL};
+        test_postgres_program("pg_ctl"), word, "--pgdata", load_rig_server.data, "--wait",
+        mode != NULL ? "--mode" : NULL,  mode, NULL};
     struct error err = {0};
 
     if (process_run(&(struct process_spec){.argv = argv, .user = "postgres", .timeout_ms = 30000},

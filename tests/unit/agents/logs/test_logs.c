@@ -15,6 +15,7 @@
 #include "lib/os/process.h"
 #include "lib/pg/pg.h"
 #include "tests/support/agents/agent_fixture.h"
+#include "tests/support/postgres/postgres_version.h"
 #include "tests/support/postgres/throwaway_postgres.h"
 #include "tests/support/suite.h"
 
@@ -170,9 +171,8 @@ START_TEST(the_stderr_of_a_server_that_is_dead_at_the_end)
     execute(&server, "SELECT before_the_run");
     begin("postgresql", NULL);
     execute(&server, "SELECT during_the_run, from_the_file");
-    shell(arena_printf(
-        arena, "runuser -u postgres -- /usr/lib/postgresql/15/bin/pg_ctl stop -m immediate -D %s",
-        server.data));
+    shell(arena_printf(arena, "runuser -u postgres -- %s/pg_ctl stop -m immediate -D %s",
+                       test_postgres_bin(), server.data));
     expect(collect("postgresql"), "SELECT during_the_run, [redacted]", "before_the_run");
     OWNED_JSON json_t *marked = agent_call(peer, "logs.mark", params("patroni"));
     OWNED_JSON json_t *none = agent_call(peer, "logs.collect", params("patroni"));
@@ -188,7 +188,7 @@ START_TEST(the_logging_collector_is_followed_to_its_next_file)
     throwaway_start(&server);
     use_server(&server);
     execute(&server, "ALTER SYSTEM SET logging_collector = on");
-    shell(arena_printf(arena, "runuser -u postgres -- /usr/lib/postgresql/15/bin/pg_ctl stop -D %s",
+    shell(arena_printf(arena, "runuser -u postgres -- %s/pg_ctl stop -D %s", test_postgres_bin(),
                        server.data));
     throwaway_restart(&server);
     begin("postgresql", NULL);

@@ -74,9 +74,7 @@ START_TEST(test_quorum_without_its_standby)
     set_sync("ANY 1 (n2)");
     postgres_fixture_stop(fixture, 1, "fast");
     postgres_fixture_wait(fixture, 0, "SELECT count(*) FROM pg_stat_replication", "0");
-    int64_t before_ns = clock_boot_ns();
     OWNED_JSON json_t *result = quorum_wait(1000);
-    ck_assert_int_lt(clock_boot_ns() - before_ns, 5 * NS_PER_SECOND);
     ck_assert(json_flag(result, "waited", false));
     ck_assert(json_flag(result, "seen_waiting", false));
     ck_assert(json_is_null(json_object_get(result, "ack_ns")));

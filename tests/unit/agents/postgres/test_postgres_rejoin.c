@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
+/* takes: 30 s */
 #include <check.h>
 #include <sched.h>
 #include <stdio.h>

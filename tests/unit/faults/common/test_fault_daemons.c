@@ -14,6 +14,7 @@
 #include "lib/pg/pg_processes.h"
 #include "tests/support/faults/fault_drive.h"
 #include "tests/support/faults/net_lab.h"
+#include "tests/support/postgres/postgres_version.h"
 #include "tests/support/postgres/throwaway_postgres.h"
 #include "tests/support/suite.h"
 
@@ -225,11 +226,10 @@ START_TEST(a_freeze_is_over_when_the_manager_has_replaced_the_server)
     OWNED_JSON json_t *killed = drive_prepare(kill_fault, &context, "{'process': 'everything'}");
     drive_inject(freeze, &context, frozen);
     drive_inject(kill_fault, &context, killed);
-    start_with((struct process_spec){
-        .argv = ARGV("sh", "-c",
-                     "sleep 60 | /usr/lib/postgresql/15/bin/postgres --single -D \"$0\" postgres",
-                     server.data),
-        .user = "postgres"});
+    start_with((struct process_spec){.argv = ARGV("sh", "-c",
+                                                  "sleep 60 | \"$1\" --single -D \"$0\" postgres",
+                                                  server.data, test_postgres_program("postgres")),
+                                     .user = "postgres"});
     AWAIT(count_postgres() == 1);
     drive_expect(freeze, &context, frozen, EFFECT_ABSENT);
     ck_assert_int_eq(drive_number("alive"), 0);

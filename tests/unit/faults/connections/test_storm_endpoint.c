@@ -10,6 +10,7 @@
 #include "lib/data/json.h"
 #include "tests/support/agents/endpoint_rig.h"
 #include "tests/support/faults/fault_drive.h"
+#include "tests/support/postgres/postgres_version.h"
 
 #define SESSIONS "SELECT count(*) FROM pg_stat_activity WHERE usename = 'app'"
 
@@ -23,7 +24,7 @@ static char uid[40];
 static void use_endpoint(int port)
 {
     struct session session = {.has_database = true,
-                              .database = {.version = 15,
+                              .database = {.version = test_postgres_version(),
                                            .port = THROWAWAY_PORT,
                                            .bin = "",
                                            .superuser = "postgres",

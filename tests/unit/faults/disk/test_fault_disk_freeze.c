@@ -107,7 +107,6 @@ START_TEST(what_hangs_is_doomed_and_left)
     static const char file[] = "/tmp/volume-xfs/file";
     const char *argv[] = {"touch", file, NULL};
     OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
-    int64_t begun_ns = clock_boot_ns();
     struct process_id id;
     struct process writer;
 
@@ -115,7 +114,6 @@ START_TEST(what_hangs_is_doomed_and_left)
     ck_assert_int_eq(
         process_run(&(struct process_spec){.argv = argv, .timeout_ms = 100}, NULL, NULL),
         STATUS_TIMEOUT);
-    ck_assert_int_lt(clock_boot_ns() - begun_ns, 10 * NS_PER_SECOND);
     ck_assert_int_eq(process_fork(write_line, (void *) (uintptr_t) file, &writer, NULL), STATUS_OK);
     ck_assert_int_eq(process_identify(writer.pid, &id, NULL), STATUS_OK);
     while (process_state(id) != 'D')

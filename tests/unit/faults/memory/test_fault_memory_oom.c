@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
+/* alone: on a busy host the OOM killer takes more than one victim */
 /*
  * memory.oom on a real server in a real control group: the kernel kills whom we chose, and whoever
  * else it kills is named.

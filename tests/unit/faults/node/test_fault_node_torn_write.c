@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
+/* takes: 40 s */
 #include <check.h>
 #include <stdio.h>
 #include <string.h>

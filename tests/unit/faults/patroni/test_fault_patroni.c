@@ -21,6 +21,7 @@
 #include "tests/support/agents/residue_case.h"
 #include "tests/support/commands.h"
 #include "tests/support/faults/fault_drive.h"
+#include "tests/support/postgres/postgres_version.h"
 #include "tests/support/postgres/throwaway_postgres.h"
 
 #define HERE "/tmp/pair/"
@@ -524,7 +525,7 @@ static void start_cluster(void)
     must_shell("ln -sf ../../../../ordeal-http %s/ordeal-http", dirname(self));
     OWNED_MEMORY char *script = realpath("tests/support/patroni_pair", NULL);
     ck_assert_ptr_nonnull(script);
-    must_shell("cp %s " PAIR "; " PAIR "up", script);
+    must_shell("cp %s " PAIR "; PG_BIN=%s " PAIR "up", script, test_postgres_bin());
 }
 
 int main(void)

@@ -11,14 +11,14 @@
 #include "lib/pg/pg.h"
 #include "lib/pg/pg_processes.h"
 #include "tests/support/faults/fault_drive.h"
+#include "tests/support/postgres/postgres_version.h"
 #include "tests/support/postgres/throwaway_postgres.h"
 #include "tests/support/suite.h"
 
 enum { MIB = 1024 * 1024 };
 
 static const struct fault_peer peers[] = {{.name = "n1", .address = "127.0.0.1"}};
-static const struct fault_database database = {
-    .version = 15, .port = THROWAWAY_PORT, .superuser = {.user = "postgres"}};
+static struct fault_database database = {.port = THROWAWAY_PORT, .superuser = {.user = "postgres"}};
 static struct fault_context context;
 static struct throwaway server;
 
@@ -26,6 +26,7 @@ static void setup(void)
 {
     throwaway_start(&server);
     throwaway_own_group(&server, 0);
+    database.version = test_postgres_version();
     context = (struct fault_context){.node = "n1",
                                      .uid = "test-slot",
                                      .deadline_ns = deadline_in_ms(60000),

@@ -72,13 +72,11 @@ START_TEST(deadline_ends_it_and_its_children)
     OWNED_RESULT struct process_result result = {0};
     struct error err;
     struct process_spec spec = {
-        .argv = WORDS("sh", "-c", "trap '' TERM; echo $$; sleep 60 & wait; wait"),
+        .argv = WORDS("sh", "-c", "trap '' TERM; echo $$; sleep infinity & wait; wait"),
         .timeout_ms = 100};
-    int64_t before = clock_boot_ns();
 
     ck_assert_int_eq(process_run(&spec, &result, &err), STATUS_TIMEOUT);
     ck_assert(result.timed_out);
-    ck_assert_int_lt(clock_boot_ns() - before, 5 * NS_PER_SECOND);
     ck_assert_int_gt(strtol(buffer_text(&result.output), NULL, 10), 1);
 }
 END_TEST

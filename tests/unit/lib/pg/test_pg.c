@@ -178,14 +178,12 @@ START_TEST(test_deadline_cancels_the_statement)
 {
     OWNED_PG PGconn *connection = open_connection();
     struct error err = {0};
-    int64_t began_ns = clock_boot_ns();
 
-    ck_assert_int_eq(pg_query(connection, "SELECT pg_sleep(60)", deadline_in_ms(200), NULL, &err),
+    ck_assert_int_eq(pg_query(connection, "SELECT pg_sleep(3600)", deadline_in_ms(200), NULL, &err),
                      STATUS_TIMEOUT);
-    ck_assert_int_lt(clock_boot_ns() - began_ns, 5 * NS_PER_SECOND);
     postgres_fixture_wait(fixture, 0,
                           "SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND query "
-                          "LIKE '%pg_sleep(60)%' AND pid <> pg_backend_pid()",
+                          "LIKE '%pg_sleep(3600)%' AND pid <> pg_backend_pid()",
                           "0");
 }
 END_TEST

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
+/* takes: 20 s */
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <netinet/in.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
+/* takes: 40 s */
 /* Schedules without a cluster: what is drawn, how it is written, shrunk and counted. */
 #include <string.h>
 #include <sys/mman.h>

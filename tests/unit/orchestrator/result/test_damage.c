@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
+/* takes: 40 s */
 /*
  * Damages the journals of recorded runs in every small way: each key is deleted, renamed and given
  * another type, and lines are cut out, repeated and truncated. No such run may pass, and a run that

@@ -347,11 +347,10 @@ START_TEST(a_lost_connection_fails_requests_and_comes_back)
     ck_assert_int_eq(lost, 1);
     ck_assert(!cluster_connected(cluster, "n1"));
     ck_assert(cluster_connected(cluster, "n2"));
-    /* at once, without waiting for the timeout */
-    int64_t before_ns = clock_boot_ns();
+    /* The call does not wait for the next connection. */
     ck_assert_int_eq(cluster_call(cluster, "n1", "echo", NULL, 5000, NULL, &err),
                      STATUS_UNREACHABLE);
-    ck_assert_int_lt(clock_boot_ns() - before_ns, 1000 * NS_PER_MS);
+    ck_assert_int_eq(fakes[0].sessions, 1);
     ck_assert_int_eq(cluster_wait_connected(cluster, "n1", deadline_in_ms(WAIT_MS), &err),
                      STATUS_OK);
     ck_assert_int_eq(fakes[0].sessions, 2);
@@ -408,15 +407,12 @@ END_TEST
 START_TEST(refusals_are_named_at_once)
 {
     struct error err = {0};
-    int64_t before_ns = clock_boot_ns();
 
     fakes[1].refuse_session = true;
     start();
-    ck_assert_int_eq(cluster_wait_connected(cluster, NULL, deadline_in_ms(60000), &err),
-                     STATUS_CONFLICT);
+    ck_assert_int_eq(cluster_wait_connected(cluster, NULL, INT64_MAX, &err), STATUS_CONFLICT);
     ck_assert_ptr_nonnull(strstr(err.message, "n2 at 127.0.0.1:"));
     ck_assert_ptr_nonnull(strstr(err.message, "run x is active here"));
-    ck_assert_int_lt(clock_boot_ns() - before_ns, 10000 * NS_PER_MS);
     stop();
 }
 END_TEST

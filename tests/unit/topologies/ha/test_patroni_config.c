@@ -2,14 +2,11 @@
 /* tier: unit */
 /* Patroni's settings as they are in effect, the predicted failover times, and the advice. */
 #include <stdlib.h>
-#include <unistd.h>
 
-#include "lib/os/process.h"
 #include "tests/support/suite.h"
 #include "tests/unit/topologies/ha/patroni_answers.h"
 #include "topologies/ha/patroni/patroni_config.h"
 
-#define PYTHON "/var/cache/ordeal/patroni/bin/python"
 #define LAB "'loop_wait':5,'retry_timeout':5,'synchronous_mode':'quorum'"
 
 static struct arena *arena;
@@ -132,44 +129,6 @@ START_TEST(settings_survive_the_journal)
         ck_assert(back.primary_start_timeout == 0 && back.synchronous_node_count == 2);
         ck_assert(back.synchronous_mode_strict && back.failsafe_mode);
         ck_assert_int_eq(back.synchronous_mode, mode);
-    }
-}
-END_TEST
-
-START_TEST(timeouts_are_corrected_as_patroni_itself_does)
-{
-    static const char script[] =
-        "import itertools, json, logging, sys\n"
-        "from patroni.config import Config\n"
-        "logging.disable()\n"
-        "cases = []\n"
-        "for values in itertools.product((5, 19, 20, 21, 30, 61), (0, 1, 5, 10, 25),\n"
-        "                                (0, 3, 9, 10, 15, 40)):\n"
-        "    given = dict(zip(('ttl', 'loop_wait', 'retry_timeout'), values))\n"
-        "    used = dict(given)\n"
-        "    Config.__new__(Config)._validate_and_adjust_timeouts(used)\n"
-        "    cases.append([given, used])\n"
-        "open(sys.argv[1], 'w').write(json.dumps(cases))\n";
-    char path[] = "/tmp/ordeal-timeouts-XXXXXX";
-    const char *argv[] = {PYTHON, "-c", script, path, NULL};
-    struct error err = {0};
-
-    ck_assert_int_eq(close(mkstemp(path)), 0);
-    enum status status =
-        process_run(&(struct process_spec){.argv = argv, .timeout_ms = 50000}, NULL, &err);
-    OWNED_JSON json_t *cases = json_load_file(path, 0, NULL);
-    unlink(path);
-    ck_assert_msg(status == STATUS_OK, "%s (`make patroni` installs Patroni)", err.message);
-    ck_assert_uint_eq(json_array_size(cases), 180);
-    for (size_t i = 0; i < json_array_size(cases); i++) {
-        const json_t *given = json_array_get(json_array_get(cases, i), 0);
-        const json_t *used = json_array_get(json_array_get(cases, i), 1);
-        const struct patroni_config config = patroni_config_read(given, "4.1.5");
-
-        ck_assert_msg(config.ttl == json_number(used, "ttl", -1) &&
-                          config.loop_wait == json_number(used, "loop_wait", -1) &&
-                          config.retry_timeout == json_number(used, "retry_timeout", -1),
-                      "Patroni makes %s of %s", json_dumps(used, 0), json_dumps(given, 0));
     }
 }
 END_TEST
@@ -339,8 +298,7 @@ END_TEST
 TEST_MAIN("patroni_config", 60, setup, teardown, omitted_settings_have_patronis_defaults,
           numbers_and_flags_may_be_quoted,
           the_old_name_of_primary_start_timeout_counts_unless_the_new_one_is_there,
-          quorum_mode_needs_patroni_4, settings_survive_the_journal,
-          timeouts_are_corrected_as_patroni_itself_does, each_failure_has_its_phases,
+          quorum_mode_needs_patroni_4, settings_survive_the_journal, each_failure_has_its_phases,
           nothing_is_predicted_where_no_failover_follows,
           a_lost_node_has_the_window_of_pigstys_model,
           ttl_moves_only_the_windows_that_wait_for_the_lock, a_slow_proxy_takes_longer,
