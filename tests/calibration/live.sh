@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
+# takes: 20 s
 # Calibration on a living cluster: a known defect is planted into a real run, and the verdict must find exactly
 # it, or say that it cannot tell. The neighbour without a defect must pass. Ends with the table
 # "planted | found as | expected".

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: it compares measured times
 # Ordeal does not cause the outage that it measures. The reference is one client that logs in and
 # writes once a second: on a server with half a core, and on one whose logins take a second.
 #
@@ -32,7 +33,7 @@ reports_the_same() { # WHAT
     [ $(((outage_ms - client_ms) ** 2)) -le 1000000 ] || wrong "the outages differ"
 }
 
-postmaster() { on n1 head -n 1 /var/lib/postgresql/15/main/postmaster.pid; }
+postmaster() { on n1 head -n 1 $pg_data/postmaster.pid; }
 
 hang() {
     on n1 sh -c "kill -STOP $(postmaster); sleep 8; kill -CONT $(postmaster)" &

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: it compiles on all CPUs
 # What users could write against each release still works; see interfaces.py.
 . tests/support/lab.sh "$1" unused
 . tests/support/releases.sh

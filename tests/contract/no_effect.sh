@@ -3,7 +3,6 @@
 # tier: full
 # The proof that a fault bites, turned off on purpose: injections do nothing and report that all is well. Then every
 # registered fault is inconclusive, and so is a run; with nothing turned off the same commands say that it bit.
-# May run beside others.
 . tests/support/lab.sh "$1/variants/kill" "t-noeffect-$$"
 
 . tests/support/faults/examples.sh

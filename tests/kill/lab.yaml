@@ -7,7 +7,6 @@ promise: { durability: quorum, failover: 30s }
 ha: { manager: manual, fence: control, management-network: yes, detect: 1s, promote: safe }
 
 database:
-  version: 15
   port: 5432
   settings:
     shared_buffers: 16MB

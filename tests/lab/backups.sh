@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: MIT
 # tier: full
 # A lab that makes base backups on a schedule keeps as many as it was told to.
-# May run beside others.
 . tests/support/lab.sh "$1" "t-backups-$$"
 . tests/support/archive.sh
 sed "s#TOOL#wal-g#; s#PROGRAM }#$PWD/tests/doubles/wal-g, backups: { every: 1s, keep: 2 } }#" "$work/lab.yaml" >"$work/now.yaml"

@@ -56,7 +56,7 @@ after=$(boot_id n1)
 [ "$(on n1 sh -c 'echo $$')" -gt 2000 ] || fail "pids begin where they began before"
 until_ok 10 answers n1 'answers +down$'
 start_postgres n1
-on n1 grep -q 'database system was not properly shut down' /var/lib/postgresql/15/log/postgresql.log ||
+on n1 grep -q 'database system was not properly shut down' /var/lib/postgresql/$pg_version/log/postgresql.log ||
     fail "no crash recovery after a cut"
 [ "$(sql n1 "SELECT string_agg(word, ',' ORDER BY word) FROM kept")" = "before the cut,with n2 off" ] ||
     fail "rows: $(sql n1 'SELECT * FROM kept')"

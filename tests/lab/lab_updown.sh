@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: it looks for leftovers on the whole host
 # A lab comes up, is seen, goes down and leaves nothing; also when `up` was killed at any moment; a second
 # `up` changes nothing; labs live side by side; what a host lacks is refused before anything is changed.
 . tests/support/lab.sh "$1" "t-updown-$$"
@@ -67,7 +68,7 @@ limit=$(cat "/sys/fs/cgroup/memory/ordeal-$lab/n1/postgres/memory.limit_in_bytes
 limit=$(cat "/sys/fs/cgroup/memory/ordeal-$lab/n1/postgres/memory.memsw.limit_in_bytes" 2>/dev/null) || true
 [ -z "$limit" ] || [ "$limit" = $((1280 * 1024 * 1024)) ] || fail "memory and swap limit $limit"
 [ "$(swap_files "$lab" | awk '{ print $3 }')" = $((3 * 512 * 1024 - 4)) ] || fail "swap: $(cat /proc/swaps)"
-postmaster=$(on n1 head -n 1 /var/lib/postgresql/15/main/postmaster.pid)
+postmaster=$(on n1 head -n 1 $pg_data/postmaster.pid)
 on n1 grep -q "ordeal-$lab/n1/postgres" "/proc/$postmaster/cgroup" || fail "PostgreSQL is not in its group"
 
 # no password, no TLS: no way in
@@ -165,7 +166,7 @@ says 'hint: .*smaller volumes'
 sed 's/memory: 768MiB/memory: 90000GiB/' topologies/lab-quorum.yaml >"$work/fat.yaml"
 expect 4 "$ordeal" lab up -t "$work/fat.yaml" --name "$lab"
 says 'not enough memory'
-sed 's/version: 15/version: 13/' topologies/lab-quorum.yaml >"$work/old.yaml"
+sed 's/^database:/&\n  version: 13/' topologies/lab-quorum.yaml >"$work/old.yaml"
 if [ ! -e /usr/lib/postgresql/13/bin ] && [ ! -e /var/cache/ordeal/postgresql/13/bin ]; then
     expect 4 "$ordeal" lab up -t "$work/old.yaml" --name "$lab"
     says 'package postgresql-13'

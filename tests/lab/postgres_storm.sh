@@ -3,7 +3,6 @@
 # tier: full
 # The agent of a client node dies, with a storm under way from there: within the lease and a second no session of it is
 # left on the server.
-# May run beside others.
 . tests/support/lab.sh "$1" "t-storm-$$"
 
 agent_of() { on "$1" ps -eo pid,args | awk '$2 ~ /ordeald$/ && $3 == "--agent" { print $1; exit }'; }

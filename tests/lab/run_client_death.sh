@@ -3,7 +3,6 @@
 # tier: full
 # The agent of the client node is killed, and its load workers with it: what was acknowledged before is in the ledgers, the
 # run goes on to its end and cleans up, and what it did not see is never a pass.
-# May run beside others.
 . tests/support/lab.sh "$1" "t-client-$$"
 signal_at=$1/tests/support/tools/signal_at
 

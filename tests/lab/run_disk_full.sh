@@ -3,7 +3,6 @@
 # tier: full
 # The disk under the run directory fills up: no fault is injected whose event cannot be made durable, what is open is undone,
 # the exit code and the words say why, and the report works from what is there.
-# May run beside others.
 . tests/support/lab.sh "$1" "t-full-$$"
 signal_at=$1/tests/support/tools/signal_at
 trap 'status=$?; last_words $status; "$ordeal" lab down --name "$lab" >/dev/null 2>&1; umount "$work/small" 2>/dev/null; rm -rf "$work"; exit $status' EXIT

@@ -5,7 +5,6 @@
 # SIGTERM, two of them.
 #
 # Every other phase, with one signal; EXTENT=full: every signal in every phase.
-# May run beside others.
 . tests/support/phases.sh "$1" "t-ended-$$"
 
 asked() { # PHASE SIGNAL...: it ends itself

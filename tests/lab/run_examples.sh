@@ -6,7 +6,6 @@
 #
 # usage: tests/lab/run_examples.sh BUILD [--list]   --list: print the commands in order, without a lab
 # Runs the examples that last less than 5 s; EXTENT=full: all.
-# May run beside others.
 . tests/support/faults/examples.sh
 
 examples=$(tests/support/faults/list_examples "$1/ordeal" command) || exit

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: it compares measured times
 # A cluster that Ordeal did not make: built by plain scripts (tests/support/external), described by a topology file
 # of kind external, with two client nodes, agents that somebody else started and the service's own commands.
 #
@@ -59,8 +60,8 @@ promise: { durability: quorum, failover: 30s }
 ha: { $1 }
 control: { ca: pki/ca.crt, certificate: pki/control.crt, key: pki/control.key }
 database:
-  version: 15
-  data: /var/lib/postgresql/15/main
+  version: $pg_version
+  data: $pg_data
   service: { start: [$PWD/tests/support/external/service, start], stop: [$PWD/tests/support/external/service, stop] }
   superuser: { user: admin, password-file: /var/lib/postgresql/admin.pass }
   workload: { user: load, password-file: $root/load.pass, database: app }
@@ -176,7 +177,7 @@ left_behind() { # FILES that Ordeal may leave beside the data
     done
     for node in n1 n2 n3; do
         local found
-        found=$(cd "$root/$node/data/15" && echo *)
+        found=$(cd "$root/$node/data/$pg_version" && echo *)
         [[ $found =~ ^main\ node.conf$1$ ]] || failed "beside the data of $node: $found"
         [ "$(on_cluster sql "$node" "SELECT (SELECT count(*) FROM pg_db_role_setting), (SELECT count(*) FROM pg_prepared_xacts),
             (SELECT string_agg(slot_name, ',' ORDER BY slot_name) FROM pg_replication_slots WHERE pg_is_in_recovery())")" = "0|0|" ] ||

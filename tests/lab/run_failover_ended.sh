@@ -6,7 +6,6 @@
 # runbook had switched off, or says that it cannot.
 #
 # Some moments; EXTENT=full: every signal at every moment of the failover.
-# May run beside others.
 . tests/support/phases.sh "$1" "t-failover-$$"
 
 scenario=$work/failover.yaml

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
+# takes: 50 s
 # However a run ends early, nothing of it stays: a signal, several signals, a stop condition, the death of the
 # orchestrator.
-# May run beside others.
 . tests/support/lab.sh "$1" "t-early-$$"
 
 scenario() { # NAME TARGET EXTRA

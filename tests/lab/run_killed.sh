@@ -5,7 +5,6 @@
 # judges what there is and never passes, and `ordeal recover RUN` ends the run.
 #
 # The phases that run_ended.sh leaves out, and a fault that holds; EXTENT=full: every phase.
-# May run beside others.
 . tests/support/phases.sh "$1" "t-killed-$$"
 
 killed() { # PHASE: others end it

@@ -3,7 +3,6 @@
 # tier: full
 # The shipped lab for PostgreSQL 17: a client begins with TLS, the primary is killed, a standby is promoted, and the old
 # primary comes back by pg_rewind of that version.
-# May run beside others.
 . tests/support/lab.sh "$1" "t-17-$$"
 
 bin=/usr/lib/postgresql/17/bin

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: fast
+# tier: full
 # Bad input and bad clusters: refused before anything is changed, with the thing that is wrong in the message.
-# May run beside others.
 . tests/support/lab.sh "$1" "t-refuse-$$"
 
 refused() { # CODE PATTERN ARGUMENTS of run
@@ -67,8 +66,8 @@ sql n2 "SELECT pg_wal_replay_pause()"
 refused 4 'n2: WAL replay is paused' "${ordinary[@]}"
 junit_agrees "$work/run" 4
 sql n2 "SELECT pg_wal_replay_resume()"
-on n3 sh -c 'kill -INT "$(head -n 1 /var/lib/postgresql/15/main/postmaster.pid)"'
-until_ok 10 sh -c "! '$ordeal' lab exec --name $lab n3 -- test -e /var/lib/postgresql/15/main/postmaster.pid"
+on n3 sh -c 'kill -INT "$(head -n 1 "$0/postmaster.pid")"' "$pg_data"
+until_ok 10 sh -c "! '$ordeal' lab exec --name $lab n3 -- test -e $pg_data/postmaster.pid"
 refused 4 'n3: PostgreSQL is down' "${ordinary[@]}"
 start_postgres n3
 

@@ -3,7 +3,6 @@
 # tier: full
 # A recorded run is done again exactly: the standby that the seed drew, the step that followed another, the nodes that
 # "others" meant. What cannot be repeated is said and refused; with --follow-roles the roles are followed, and that is said.
-# May run beside others.
 . tests/support/lab.sh "$1" "t-replay-$$"
 
 cat >"$work/drawn.yaml" <<END

@@ -3,7 +3,6 @@
 # tier: full
 # What is left on a node is named at the end of a run, with the command that removes it; those commands, run as they
 # are printed, make the nodes clean. After a run to its end, after an interrupted one, and after the orchestrator's death.
-# May run beside others.
 . tests/support/lab.sh "$1" "t-residue-$$"
 
 cat >"$work/s.yaml" <<'END'
@@ -59,7 +58,7 @@ on n3 iptables-nft -A INPUT -s 192.0.2.1 -m comment --comment 'two words' -j DRO
 on n3 tc qdisc add dev lo root pfifo limit 7
 on c1 mount -t tmpfs none /mnt
 on n2 sysctl -qw net.ipv4.tcp_retries2=3
-on n1 touch /var/lib/postgresql/15/ordeal-left.fill
+on n1 touch /var/lib/postgresql/$pg_version/ordeal-left.fill
 sql n1 "SELECT pg_create_physical_replication_slot('ordeal_left', true)" >/dev/null
 sql n1 "ALTER ROLE ordeal_load SET lock_timeout = '1h'"
 sql n3 "ALTER SYSTEM SET work_mem = '5MB'"
@@ -74,7 +73,7 @@ told n3 'iptables-nft filter rule INPUT .*origin unknown' 'iptables-nft -t filte
 told n3 'queueing discipline pfifo at root of lo' 'tc qdisc del dev lo root'
 told c1 'mount /mnt .*origin unknown' 'umount /mnt'
 told n2 'sysctl net/ipv4/tcp_retries2: changed from 15 to 3' 'sysctl -w net/ipv4/tcp_retries2=15'
-told n1 'file .*ordeal-left.fill: left by Ordeal' 'rm -r -- /var/lib/postgresql/15/ordeal-left.fill'
+told n1 'file .*ordeal-left.fill: left by Ordeal' "rm -r -- /var/lib/postgresql/$pg_version/ordeal-left.fill"
 psql='PGPASSWORD="\$\(head -n 1 [^ ]+/admin.pass\)" psql' # the password's file, never the password
 told n1 'replication slot ordeal_left \(physical, inactive, retains WAL from ' "$psql .*pg_drop_replication_slot"
 told n1 'lock_timeout of ROLE ordeal_load' "$psql .*ALTER ROLE ordeal_load RESET lock_timeout"

@@ -3,7 +3,6 @@
 # tier: full
 # No fault comes to a cluster that is not whole any more: a standby dies during the baseline, and the primary lives.
 # The same run shows that a node to which the endpoint does not lead is written to directly.
-# May run beside others.
 . tests/support/lab.sh "$1" "t-unsteady-$$"
 
 lab_up
@@ -25,7 +24,7 @@ in_baseline() { grep -qs '"phase":"baseline"' "$run/journal.ndjson"; }
 "$ordeal" run "$work/kill.yaml" -t "$labs/$lab/two-hosts.yaml" -o "$run" >"$work/out" 2>"$work/err" &
 pid=$!
 until_ok 40 in_baseline
-on n3 sh -c 'kill -QUIT "$(head -n 1 /var/lib/postgresql/15/main/postmaster.pid)"'
+on n3 sh -c 'kill -QUIT "$(head -n 1 "$0/postmaster.pid")"' "$pg_data"
 status=0
 wait "$pid" || status=$?
 [ "$status" -eq 3 ] || { cat "$work/out" "$work/err"; fail "exit $status, not 3"; }

@@ -4,7 +4,6 @@
 # The same clients come to PostgreSQL itself and through the pooler of the lab: all get in both ways, and through the pooler
 # the server has few sessions for them. The pooler comes back when it dies and when its node boots, and after a failover
 # clients find the new primary through it.
-# May run beside others.
 . tests/support/lab.sh "$1" "t-pooler-$$"
 
 storm() { # PORT [KEY=VALUE]...: its last look is in $work/out

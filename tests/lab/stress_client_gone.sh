@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: MIT
 # tier: full
 # The node from which a stress holds a transaction open is cut off, and nobody can undo anything: the server ends it by itself.
-# May run beside others.
 . tests/support/lab.sh "$1" "t-gone-$$"
 
 held() { sql n1 "SELECT count(*) FROM pg_stat_activity WHERE application_name LIKE 'ordeal %' AND query LIKE '%pg_sleep%' AND pid <> pg_backend_pid()"; }

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: it compiles on all CPUs
 # limit: 1800 s
 # The packages pass lintian, install into a bare Debian root, run the main job there, and go away.
 #

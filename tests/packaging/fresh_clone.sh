@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: it compiles on all CPUs
 # limit: 1800 s
 # On a bare Debian root with only make, `make install` is enough to run the main job without the
 # source tree.
@@ -8,13 +9,6 @@
 # EXTENT=full: with the optimiser, and the profile smoke, too.
 . tests/support/lab.sh "$1" "t-clone-$$"
 . tests/support/bare_host.sh
-
-in_clone() { in_host make -C /root/clone "$@"; }
-clone() { # what a clone would have if all changes were committed
-    mkdir "$host/root/clone"
-    git ls-files -z --cached --others --exclude-standard |
-        tar --null --files-from=- --ignore-failed-read -c | tar -x -C "$host/root/clone"
-}
 
 host_up
 expect 0 in_host apt-get install -y --no-install-recommends make

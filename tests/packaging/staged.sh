@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
-# May run beside others.
+# takes: 20 s
 # make install and make uninstall with DESTDIR, and what the installed files do in another directory.
 set -euo pipefail
 build=$1 source=$PWD

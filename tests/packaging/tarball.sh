@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: it compiles on all CPUs
 # limit: 1800 s
 # In a minimal Debian root that has only the tarball, an ordinary user measures a switchover through
-# a connection string, deploys to a cluster, and runs a scenario with the agents.
+# a connection string, deploys to a cluster of Debian 13 hosts, and runs the README's command for CI.
 . tests/support/staging.sh "$1"
 bare=$root/bare
 unpacked='/home/runner/my tools'
@@ -21,7 +22,7 @@ user() { in_bare ordeal "$@"; }
 expect 0 env -u MAKEFLAGS make -s dist BUILD="$1"
 tarball=$(tail -n 1 "$work/out")
 version=$("$ordeal" --version | sed 's/.* //; s/+.*//')
-staging_up
+STAGING_SHAPE=debian-13 staging_up
 snapshot before
 cp -a "$(tests/support/external/bare-root)" "$bare"
 chroot "$bare" useradd --uid "$(staging runner id -u)" runner
@@ -30,7 +31,7 @@ cp -r "$root/runner/.ssh" "$tarball"{,.sha256} "$bare/home/runner"
 # The root has no HTTP client.
 cat >"$bare/home/runner/switchover" <<'END'
 exec 3<>/dev/tcp/pg-01/8008
-printf 'POST /switchover HTTP/1.0\r\nContent-Length: 18\r\n\r\n{"leader":"pg-01"}' >&3
+printf 'POST /switchover HTTP/1.0\r\nContent-Length: 18\r\n\r\n{"leader":"%s"}' "$1" >&3
 grep 'Successfully switched over' <&3
 END
 chroot "$bare" chown -R runner /home/runner
@@ -47,11 +48,14 @@ expect 0 user scenarios smoke
 
 init_site
 expect 0 site deploy --yes
-expect 0 site run standby-loss -o with-agents
+read -ra recipe < <(sed -n 's/^| \[Gate staging in CI\].*`ordeal \(.*\)`.*/\1/p' README.md)
+expect 0 site "${recipe[@]}"
+sed '/^$/Q; s/^/table: /' "$work/out"
 expect 0 site undeploy --yes
 is_as before
 
-expect 0 user run failover --url postgres://shop:shop-secret@app-01:5000/shop --action 'failover=bash switchover' \
+leader=$(staging primary)
+expect 0 user run failover --url postgres://shop:shop-secret@app-01:5000/shop --action "failover=bash switchover $leader" \
     --yes -o by-url
 says 'commits +[0-9]+ acknowledged, 0 lost'
-[ "$(staging primary)" != pg-01 ] || fail "there was no switchover"
+[ "$(staging primary)" != "$leader" ] || fail "there was no switchover"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: it compiles on all CPUs
 # limit: 1800 s
 # Everything cross-compiles for arm64 without a warning and installs. Under qemu-user, the unit
 # tests of byte formats pass, and recorded runs get the same result as on this host.

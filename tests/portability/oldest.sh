@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: it compiles on all CPUs
 # limit: 1800 s
 # With a compiler and libraries no newer than those of Ubuntu 22.04 and RHEL 9, everything builds
 # without a warning, and the tests of what uses these libraries pass, as does the main job.

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: fast
-# May run beside others.
+# tier: full
 # tests/release/run in a repository of its own: results, resuming, shards and later commits.
 set -euo pipefail
 source=$PWD

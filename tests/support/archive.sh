@@ -10,7 +10,6 @@ promise: { durability: quorum, failover: 30s }
 ha: { manager: manual, fence: control, management-network: yes, detect: 1s, promote: safe }
 archive: { tool: TOOL, program: PROGRAM }
 database:
-  version: 15
   settings: { shared_buffers: 32MB, max_connections: 60, min_wal_size: 64MB, max_wal_size: 128MB }
 nodes:
   - { name: n1, zone: a, roles: [database], memory: 384MiB, volumes: { system: 320MiB, data: 1GiB } }

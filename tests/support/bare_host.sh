@@ -37,6 +37,13 @@ host_up() {
     expect 0 in_host apt-get update
 }
 
+in_clone() { in_host make -C /root/clone "$@"; }
+clone() { # what a clone would have if all changes were committed
+    mkdir "$host/root/clone"
+    git ls-files -z --cached --others --exclude-standard |
+        tar --null --files-from=- --ignore-failed-read -c | tar -x -C "$host/root/clone"
+}
+
 main_job() {
     expect 0 in_host ordeal lab up --name "$lab"
     expect 0 in_host ordeal run primary-kill

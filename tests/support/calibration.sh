@@ -3,8 +3,8 @@
 # from outside and judged. Losses are counted a second time by a tool that knows the ledger and nothing of the checks.
 count=$1/tests/support/tools/ledger_count
 topology=$labs/$lab/topology.yaml
-bin=/usr/lib/postgresql/15/bin
-data=/var/lib/postgresql/15/main
+bin=$pg_bin
+data=$pg_data
 pid=
 
 # A run that was given up ends before its lab does; it may have ended by itself. The table comes last, as far as it got.

@@ -4,6 +4,7 @@
 # Skips (77) when this host cannot hold a lab, takes the lab NAME down at the end whatever happens, and
 # keeps the output of commands in $work.
 set -euo pipefail
+. tests/support/postgres.sh
 . tests/support/reports.sh
 ordeal=$1/ordeal
 lab=$2

@@ -4,10 +4,8 @@
 mkdir "$work/bin" "$work/tmp"
 cp -r "${ordeal%/*}"/{ordeal,ordeald,ordeal-guardian} scenarios tests/support/outage_client.py "$work/bin"
 chown -R nobody "$work"
-postgres_bin=/usr/lib/postgresql/${POSTGRES_VERSION:-15}/bin
-[ -d "$postgres_bin" ] || postgres_bin=/var/cache/ordeal/postgresql/$POSTGRES_VERSION/bin
 user=(setpriv --reuid nobody --regid nogroup --clear-groups env -C "$work" HOME="$work" TMPDIR="$work/tmp"
-    XDG_STATE_HOME= PATH="$work/bin:$postgres_bin:/usr/bin:/bin")
+    XDG_STATE_HOME= PATH="$work/bin:$pg_bin:/usr/bin:/bin")
 
 as_user() { "${user[@]}" "$@"; } # [NAME=VALUE...] COMMAND...
 

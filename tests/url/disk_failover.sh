@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
-# May run beside others.
+# takes: 30 s
 # A failover by disk and DNS, on a server that refuses the WAL functions.
 # EXTENT=full: also a copy that is older than the run, and a server that never returns.
 . tests/support/url.sh "$1"

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: fast
-# May run beside others.
+# tier: full
 # What protects a server that has no policy: the question, the refusals, the undo, and the schemas.
 # EXTENT=full: also the limit on connections in a long stall, and actions that fail or do nothing.
 . tests/support/url.sh "$1"
@@ -10,7 +9,7 @@ new_server 2
 as_user point 2
 
 expect 4 as_user ordeal run baseline --url "$url" <<<n
-says 'app@db.test:5432/app: PostgreSQL 15.*97 free connections'
+says "app@db.test:5432/app: PostgreSQL $pg_version.*97 free connections"
 says '^writes +[0-9]+ a second'
 says '^connections +at most [1-4][0-9]$'
 expect 4 as_user ordeal watch "$url" </dev/null

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: it compares measured times
 # Failovers by Debian's repmgr and pg_auto_failover, with their default timing. Ordeal knows neither.
 [ $$ -eq 1 ] || make --silent managers || exit
 . tests/support/url.sh "$1"
@@ -28,7 +29,7 @@ says 'then server 2 \(127.0.0.3:5432, timeline 2\)'
 
 autoctl() { # NAME KIND PORT OPTION...
     as_user XDG_RUNTIME_DIR="$work" PG_REGRESS_SOCK_DIR= PGHOST=localhost pg_autoctl create "$2" \
-        --pgdata "$work/$1" --pgport "$3" --pgctl "$postgres_bin/pg_ctl" --hostname 127.0.0.1 --auth trust \
+        --pgdata "$work/$1" --pgport "$3" --pgctl "$pg_bin/pg_ctl" --hostname 127.0.0.1 --auth trust \
         --no-ssl --run "${@:4}" >"$1.log" 2>&1 &
 }
 monitor=postgres://autoctl_node@127.0.0.1:6000/pg_auto_failover

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: it compares measured times
 # Patroni behind HAProxy, as an ordinary user with an ordinary role; then actions beside agents.
 . tests/support/lab.sh "$1" "t-url-$$"
 . tests/support/patroni.sh

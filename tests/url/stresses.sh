@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: it compares measured times
 # Storms and SQL stresses with an ordinary role: across a DNS failover, in a stall, with a killed
 # orchestrator and behind a pooler; then the profile `endpoint`. The WAL functions are refused.
 . tests/support/url.sh "$1"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: it exhausts memory and uses the swap of the host
 # limit: 3000 s
 # The profile `standard` gives a complete certificate on lab-archive, in at most 20 minutes.
 #

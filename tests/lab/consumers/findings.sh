@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: fast
+# tier: full
 # limit: 1200 s
-# Clusters on which change-stream and reads must fail. TIER=fast runs only the first.
+# Clusters on which change-stream and reads must fail.
 . tests/support/lab.sh "$1" "t-findings-$$"
 . tests/support/consumers.sh
 
@@ -66,5 +66,4 @@ case_stale_endpoint() {
     head -n 2 "$work/out"
 }
 
-[ "${TIER-}" != fast ] || set -- "$1" slot-created-anew
 run_cases slot-created-anew phantom stale-endpoint -- "${@:2}"

@@ -112,7 +112,7 @@ YAML
 # A loop device has a volatile cache. This hides the standby's WAL, so it comes last.
 no_flushes() {
     on n3 sh -ec 'truncate -s 32M /tmp/wal && mkfs.ext4 -q /tmp/wal
-        mount -o loop,nobarrier /tmp/wal /var/lib/postgresql/15/main/pg_wal'
+        mount -o loop,nobarrier /tmp/wal "$0/pg_wal"' "$pg_data"
     diagnose 4
     shows 'found("write-cache") == ["n3"] and "pg_wal is mounted with nobarrier" in what("write-cache")'
 }

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: it compares measured times
 # limit: 3600 s
 # On correct clusters the profile `degraded` passes, and `ordeal explore` finds nothing and leaves nothing.
 # On the default lab, at most 1 in 20 schedules is inconclusive.

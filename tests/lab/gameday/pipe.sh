@@ -3,7 +3,6 @@
 # tier: full
 # Game days from a pipe. A skip, a stop, the end of input, too long a wait and the death of ordeal
 # never pass, and leave no fault.
-# May run beside others.
 . tests/support/lab.sh "$1" "t-gamepipe-$$"
 topology=$labs/$lab/topology.yaml
 here=tests/lab/gameday

@@ -3,7 +3,6 @@
 # tier: full
 # A real Prometheus, with TLS and a password, ends a game day with an alert, and a run with its
 # silence. A query that is wrong or fires already is refused before anything is changed.
-# May run beside others.
 . tests/support/lab.sh "$1" "t-prometheus-$$"
 topology=$labs/$lab/topology.yaml
 servers=()

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: it compiles on all CPUs
 # limit: 2400 s
 # Today's orchestrator with the agents of each release, which are built from the history.
 . tests/support/lab.sh "$1" "t-released-$$"

@@ -4,7 +4,7 @@
 # A cluster with a tablespace and its WAL on another volume gets its erased member back, links included.
 # What could not be rebuilt is refused before the first fault.
 . tests/support/lab.sh "$1" "t-space-$$"
-data=/var/lib/postgresql/15/main
+data=$pg_data
 
 sed 's/data: 2GiB }/data: 2GiB, wal: 768MiB }/' topologies/lab-quorum.yaml >"$work/lab.yaml"
 sed 's|rate: 300/s|rate: 50/s|' scenarios/volume-erased.yaml >"$work/erase.yaml"

@@ -3,7 +3,6 @@
 # tier: full
 # Secrets in settings reach neither the run directory nor a file that others can read, and yet a changed one is a leftover.
 # So are a file and a setting on a node that has rebooted since.
-# May run beside others.
 . tests/support/lab.sh "$1" "t-secrets-$$"
 
 cat >"$work/s.yaml" <<'END'
@@ -34,7 +33,7 @@ pid=$!
 until_ok 40 grep -qs '"phase":"method"' "$work/run/journal.ndjson"
 plant sesame2
 sql n3 "ALTER SYSTEM SET work_mem = '5MB'"
-on n3 sh -c 'touch /var/lib/postgresql/15/ordeal-left.fill; sync -f /var/lib/postgresql/15'
+on n3 sh -c "touch /var/lib/postgresql/$pg_version/ordeal-left.fill; sync -f /var/lib/postgresql/$pg_version"
 code=0
 wait "$pid" || code=$?
 [ "$code" -eq 5 ] || { cat "$work/printed"; fail "exit $code, not 5"; }

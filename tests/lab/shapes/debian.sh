@@ -7,28 +7,28 @@
 . tests/support/staging.sh "$1"
 . tests/support/shapes.sh
 
-patronictl() { staging on "$(staging primary)" patronictl -c /etc/patroni/15-staging.yml "$@" --force; }
+patronictl() { staging on "$(staging primary)" patronictl -c /etc/patroni/$pg_version-staging.yml "$@" --force; }
 
 deploy_shape debian
 head -n 1 "$work/out" | grep -q '^warning \[rewind-login\]' || fail "doctor does not begin with the rewind login"
 
 former=$(staging primary)
 expect 1 site run primary-partition
-says "^FAIL +recovery: .*$former.*no pg_hba.conf entry.*\`patronictl reinit 15-staging $former\`"
+says "^FAIL +recovery: .*$former.*no pg_hba.conf entry.*\`patronictl reinit $pg_version-staging $former\`"
 says "failed over from $former"
 expect 5 site undeploy --yes
 says "$former.*ordeal_admin"
-expect 0 patronictl reinit 15-staging "$former"
+expect 0 patronictl reinit $pg_version-staging "$former"
 staging healthy
 expect 0 site undeploy --yes
 
 staging sql "ALTER ROLE postgres PASSWORD 'super-secret'"
 expect 0 patronictl edit-config -s 'postgresql.pg_hba=["local all,replication all peer", "host all,replication all samenet md5"]'
 for host in pg-0{1,2,3}; do
-    staging on "$host" sed -i 's/^      password:$/& super-secret/' /etc/patroni/15-staging.yml
-    staging on "$host" systemctl reload patroni@15-staging
+    staging on "$host" sed -i 's/^      password:$/& super-secret/' /etc/patroni/$pg_version-staging.yml
+    staging on "$host" systemctl reload patroni@$pg_version-staging
 done
-for host in pg-0{1,2,3}; do until_ok 30 staging on "$host" grep -q samenet /etc/postgresql/15/staging/pg_hba.conf; done
+for host in pg-0{1,2,3}; do until_ok 30 staging on "$host" grep -q samenet /etc/postgresql/$pg_version/staging/pg_hba.conf; done
 snapshot before
 expect 0 site deploy --yes
 expect 0 site doctor

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
-# May run beside others.
+# takes: 120 s
 # init, deploy and undeploy on a Patroni cluster: the agents answer, and afterward nothing is left.
 . tests/support/staging.sh "$1"
 

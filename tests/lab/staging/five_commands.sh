@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: it compares measured times
 # limit: 1800 s
 # From an SSH login to a verdict: init, deploy, doctor, run and undeploy on a Patroni cluster that has nothing of
 # Ordeal, by a user without root. Afterward the hosts are as before, and no secret was written anywhere.

@@ -5,7 +5,7 @@
 # What deploy does to PostgreSQL and undeploy reverses: roles, password files, and pg_hba rules in the DCS, in
 # patroni.yml and in pg_hba.conf. A second argument (dcs, yml or file) runs only that cluster.
 . tests/support/staging.sh "$1"
-data=/var/lib/postgresql/15/staging
+data=/var/lib/postgresql/$pg_version/staging
 yml=/etc/patroni/patroni.yml
 mark='# added by ordeal deploy'
 

@@ -3,7 +3,7 @@
 # tier: full
 # ordeal init describes a Patroni cluster, and a plain one beside it, and changes nothing on the hosts.
 . tests/support/staging.sh "$1"
-bin=/usr/lib/postgresql/15/bin
+bin=$pg_bin
 plain=/var/lib/postgresql/plain
 file=$root/runner/site/topology.yaml
 
@@ -40,9 +40,9 @@ endpoint:
   address: app-01
   port: 5000
 database:
-  version: 15
+  version: $pg_version
   port: 5432
-  data: /var/lib/postgresql/15/staging
+  data: /var/lib/postgresql/$pg_version/staging
   bin: $bin
   superuser: { user: ordeal_admin, password-file: /etc/ordeal/admin.pass }
   workload: { user: ordeal_load, password-file: /etc/ordeal/load.pass, database: ordeal }

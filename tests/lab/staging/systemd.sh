@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: it keeps all CPUs busy
 # limit: 3600 s
 # Kills, memory and limits of a Patroni cluster whose primary is an emulated Debian machine with
 # systemd and cgroup v2. Its unit is Debian's unless a case changes it.

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: it compiles on all CPUs
 # What the release 6f6187e4 has deployed can be removed, and can be upgraded with its own topology
 # and certificates.
 . tests/support/staging.sh "$1"

@@ -74,7 +74,7 @@ case_slow_share() { # the file is there before it is complete
 }
 case_delta() {
     configure "$all" 'WALG_DELTA_MAX_STEPS: 3' 'WALG_USE_WAL_DELTA: true' 'WALG_UPLOAD_WAL_METADATA: INDIVIDUAL'
-    on n1 runuser -u postgres -- $call backup-push --full /var/lib/postgresql/15/main 2>"$work/err"
+    on n1 runuser -u postgres -- $call backup-push --full $pg_data 2>"$work/err"
     passes delta
     on c1 runuser -u postgres -- $call backup-list 2>&1 | grep -q _D_ || fail "no delta backup was taken"
 }
@@ -83,7 +83,7 @@ case_tablespace() { # with limits that WAL-G's sessions must not get; c1 has no 
     sql n1 "CREATE TABLESPACE extra LOCATION '/srv/extra'"
     sql n1 'CREATE TABLE far TABLESPACE extra AS SELECT generate_series(1, 1000) AS n'
     configure "$all" 'WALG_DELTA_MAX_STEPS: 3'
-    on n1 runuser -u postgres -- $call backup-push --full /var/lib/postgresql/15/main 2>"$work/err"
+    on n1 runuser -u postgres -- $call backup-push --full $pg_data 2>"$work/err"
     sql n1 'ALTER ROLE ALL SET idle_session_timeout = 500'
     passes tablespace
     sql n1 'ALTER ROLE ALL RESET idle_session_timeout'
@@ -130,7 +130,7 @@ else
 fi
 [ $# -le 1 ] || cases=("${@:2}")
 lab_up -t "$work/now.yaml"
-on n1 test -L /var/lib/postgresql/15/main/pg_wal
+on n1 test -L $pg_data/pg_wal
 sed 's/^archive: {/& restore-within: 60s,/' "$labs/$lab/topology.yaml" >"$work/topology.yaml"
 spoil=("$ordeal" inject archive.object --target c1 --with object=segment --with kind=cut --for 1s)
 prepare_wal_g $all

@@ -26,7 +26,7 @@ archive() {
 restore_by_hand() { # prints how many of the workload's transactions the archive has
     # shellcheck disable=SC2016
     on c1 setpriv --reuid postgres --regid postgres --init-groups --reset-env sh -ec '
-        cd /var/tmp; PATH=$PATH:/usr/lib/postgresql/15/bin
+        cd /var/tmp; PATH=$PATH:$2
         $1 backup-fetch /var/tmp/hand LATEST
         chmod 700 hand; touch hand/recovery.signal; : >hand/postgresql.auto.conf
         echo "local all all trust" >hand/pg_hba.conf
@@ -34,7 +34,7 @@ restore_by_hand() { # prints how many of the workload's transactions the archive
         pg_ctl -s -D hand -l hand/log -o "-k /var/tmp -h 127.0.0.1" start
         until pg_isready -q -h /var/tmp; do pg_ctl -D hand status >/dev/null; sleep 0.2; done
         psql -XAt -h /var/tmp -U ordeal_admin ordeal -c "SELECT count(DISTINCT (client, seq)) FROM ordeal.journal WHERE client <= 8"
-        pg_ctl -s -D hand stop; rm -r hand' sh "$walg --config $config"
+        pg_ctl -s -D hand stop; rm -r hand' sh "$walg --config $config" "$pg_bin"
 }
 
 # The load fills a segment. The checks `archive` and `integrity` would switch the next one afterward.

@@ -11,9 +11,11 @@
 # ROOT/pki holds the certificates and ROOT/programs the folder of ordeald; both are made by the caller.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
+# shellcheck source=tests/support/postgres.sh
+. "$here/../postgres.sh"
 root=$(cd "$1" && pwd)
-bin=/usr/lib/postgresql/15/bin
-data=/var/lib/postgresql/15/main
+bin=$pg_bin
+data=$pg_data
 databases=(n1 n2 n3)
 clients=(c1 c2)
 gateway=10.91.0.254 # the switch's own address: who runs `ordeal` is there, and the power agent
@@ -80,8 +82,8 @@ init_primary() {
     local node=$1
     as_postgres "$node" "$bin/initdb" -D "$data" -A scram-sha-256 --pwfile=/var/lib/postgresql/admin.pass -U admin -k -N >/dev/null
     printf '%s\n' 'local all all scram-sha-256' 'host all all 10.91.0.0/24 scram-sha-256' \
-        'host replication all 10.91.0.0/24 scram-sha-256' >"$root/$node/data/15/main/pg_hba.conf"
-    echo "include_if_exists = '../node.conf'" >>"$root/$node/data/15/main/postgresql.conf"
+        'host replication all 10.91.0.0/24 scram-sha-256' >"$root/$node/data/$pg_version/main/pg_hba.conf"
+    echo "include_if_exists = '../node.conf'" >>"$root/$node/data/$pg_version/main/postgresql.conf"
     start "$node"
     # there is no standby yet that a commit could wait for
     sql "$node" "SET synchronous_commit = local" "ALTER ROLE admin PASSWORD '$(secret admin)'" \
@@ -94,20 +96,20 @@ init_primary() {
 init_standby() { # NODE PRIMARY
     as_postgres "$1" env PGPASSFILE=/var/lib/postgresql/pgpass "$bin/pg_basebackup" -D "$data" -h "$(address_of "$2")" \
         -U replicator -S "$1" -X stream -c fast -N
-    follow "$1" "$2" >"$root/$1/data/15/main/postgresql.auto.conf"
-    touch "$root/$1/data/15/main/standby.signal"
+    follow "$1" "$2" >"$root/$1/data/$pg_version/main/postgresql.auto.conf"
+    touch "$root/$1/data/$pg_version/main/standby.signal"
     chown -R postgres:postgres "$root/$1/data"
     start "$1"
 }
 
 prepare_folder() {
     local folder=$root/$1/data
-    mkdir -p "$folder/15"
+    mkdir -p "$folder/$pg_version"
     for user in admin load replicator; do
         echo "$user" >"$folder/$user.pass"
         echo "*:*:*:$user:$user"
     done >"$folder/pgpass"
-    own_settings "$1" >"$folder/15/node.conf"
+    own_settings "$1" >"$folder/$pg_version/node.conf"
     chmod 600 "$folder"/*pass
     chown -R postgres:postgres "$folder"
 }

@@ -8,9 +8,11 @@
 #        failover.sh ROOT PRIMARY rejoin CHOSEN      only the last part
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
+# shellcheck source=tests/support/postgres.sh
+. "$here/../postgres.sh"
 root=$1 primary=$2 mode=${3-}
-data=/var/lib/postgresql/15/main
-bin=/usr/lib/postgresql/15/bin
+data=$pg_data
+bin=$pg_bin
 
 cluster() { "$here/cluster.sh" "$root" "$@"; }
 sql() { cluster sql "$@"; }
@@ -65,7 +67,7 @@ promote() {
 }
 
 rejoin() {
-    local folder=$root/$primary/data/15/main
+    local folder=$root/$primary/data/$pg_version/main
     cluster on_node "$primary" "$here/service" stop 2>/dev/null || true # it is dead: nothing to stop
     cluster as_postgres "$primary" env PGPASSFILE=/var/lib/postgresql/pgpass "$bin/pg_rewind" -D "$data" \
         --source-server="host=$(cluster address_of "$chosen") user=admin dbname=postgres"

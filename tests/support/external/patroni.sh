@@ -8,6 +8,8 @@
 # etcd shares the database hosts, and HAProxy the client's. Hosts are known by name.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
+# shellcheck source=tests/support/postgres.sh
+. "$here/../postgres.sh"
 root=$(cd "$1" && pwd)
 databases=(Db_1.east Db_2.west Db_3.north)
 clients=(App.1)
@@ -48,7 +50,7 @@ postgresql:
   listen: 127.0.0.1,10.92.0.$1:5433
   connect_address: 10.92.0.$1:5433
   data_dir: $home/orders/pgdata
-  bin_dir: /usr/lib/postgresql/15/bin
+  bin_dir: $pg_bin
   authentication:
     superuser: { username: postgres, password: super-secret }
     replication: { username: replicator, password: copy-secret }
@@ -63,7 +65,7 @@ promise: { durability: quorum, failover: 60s }
 ha: { manager: patroni, port: 8018, user: operator, password-file: $root/api.pass }
 control: { ca: pki/ca.crt, certificate: pki/control.crt, key: pki/control.key }
 database:
-  version: 15
+  version: $pg_version
   port: 5433
   data: $home/orders/pgdata
   superuser: { user: postgres, password-file: $root/super.pass }

@@ -35,7 +35,7 @@
 # var/log/patroni.log.
 #
 # Environment of up, with the default first:
-#   STAGING_SHAPE=own|autobase|pigsty|debian   a file in shapes/ then says what differs
+#   STAGING_SHAPE=own|autobase|pigsty|debian|debian-13   a file in shapes/ then says what differs
 #   STAGING_HBA=dcs|yml|file          where the pg_hba rules are kept
 #   STAGING_SUDO=nopasswd|password
 #   STAGING_API=open|password         whether Patroni's REST API needs a password for changes
@@ -46,6 +46,8 @@
 #                                     `/usr/local/bin/power off|on pg-03`.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
+# shellcheck source=tests/support/postgres.sh
+. "$here/../postgres.sh"
 root=$(cd "$1" && pwd)
 databases=(pg-01 pg-02 pg-03)
 clients=(app-01 bastion)
@@ -310,7 +312,7 @@ is_healthy() {
     sleep 0.2
     members=$(api pg-01 cluster) &&
         [[ $members == *'"streaming"'*'"streaming"'* && $members == *'"sync_standby"'* ]] &&
-        [ "$(nsenter -t "$(pid_of app-01)" -n env PGPASSWORD=super-secret PGCONNECT_TIMEOUT=2 "$bin/psql" -XAt \
+        [ "$(nsenter -t "$(pid_of app-01)" -n env PGPASSWORD=super-secret PGCONNECT_TIMEOUT=2 "$pg_bin/psql" -XAt \
             -h 127.0.0.1 -p 5000 -U postgres -c 'SELECT count(*) FROM pg_stat_replication')" = 2 ]
 }
 
@@ -380,7 +382,7 @@ do_up() {
     local host names=() started=()
     [ ! -e "$root/switch" ] || die "$root has been used; up needs an empty directory"
     [ -x "$venv/bin/patroni" ] || die "Patroni is not installed; run: make patroni"
-    keep_option SHAPE own autobase pigsty debian
+    keep_option SHAPE own autobase pigsty debian debian-13
     keep_option HBA dcs yml file
     keep_option SUDO nopasswd password
     keep_option API open password

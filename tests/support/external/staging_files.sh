@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
 # shellcheck shell=bash disable=SC2154,SC2034
 # The root file systems of the hosts of staging.sh, which sources this.
-bin=/usr/lib/postgresql/15/bin
-data=$home/15/staging
+bin=$pg_bin
+data=$home/$pg_version/staging
 config=$data
 port=5432
 api_scheme=http

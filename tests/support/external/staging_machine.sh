@@ -3,7 +3,7 @@
 # The emulated machine of staging.sh, which sources this. It is a Debian host as the packages leave
 # it: kernel, systemd, and the unit of Patroni. Only Patroni's program is that of the other members.
 machine=pg-03
-machine_packages=(systemd-sysv udev dbus linux-image-cloud-amd64 openssh-server sudo postgresql-15 patroni lvm2
+machine_packages=(systemd-sysv udev dbus linux-image-cloud-amd64 openssh-server sudo postgresql patroni lvm2
     nftables iproute2 procps e2fsprogs)
 machine_files=$root/$machine
 
@@ -29,7 +29,7 @@ FSTAB
     sed '1c#!/opt/patroni/bin/python3' "$venv/bin/patroni" | put "$machine" /usr/bin/patroni 755
     patroni_yml "$machine" | put "$machine" /etc/patroni/config.yml 600
     in_root "$machine" chown -R postgres: /etc/patroni
-    in_root "$machine" rm -rf /etc/postgresql/15 "$home/15" # as pg_dropcluster would
+    in_root "$machine" rm -rf /etc/postgresql/$pg_version "$home/$pg_version" # as pg_dropcluster would
     in_root "$machine" chown root: "$home"
     in_root "$machine" systemctl -q enable systemd-networkd.service patroni.service
     in_root "$machine" systemctl -q mask apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer fstrim.timer \

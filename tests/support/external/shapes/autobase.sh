@@ -5,8 +5,8 @@
 # (on pg-02 and pg-03), and WAL-G if it is on PATH. app-01 can restore backups.
 endpoint=$virtual_ip:5000
 api_scheme=https
-data=$home/15/main
-config=/etc/postgresql/15/main
+data=$home/$pg_version/main
+config=/etc/postgresql/$pg_version/main
 wal_g=$(command -v wal-g || true)
 archiver="/usr/local/bin/wal-g --config $home/.walg.json"
 

@@ -10,7 +10,15 @@ is_healthy() {
     sleep 0.5
     [ "$(for host in "${databases[@]}"; do sql_on "$host" 'SELECT status FROM pg_stat_wal_receiver'; done |
         grep -cx streaming)" = 2 ] &&
-        in_switch "$bin/pg_isready" -t 2 -h "${endpoint%:*}" -p "${endpoint#*:}"
+        in_switch "$pg_bin/pg_isready" -t 2 -h "${endpoint%:*}" -p "${endpoint#*:}"
+}
+
+mount_debian_root() { # HOST: with Debian's packages of a member
+    local lower
+    lower=$("$here/bare-root" systemd-sysv dbus openssh-server sudo postgresql patroni python3-etcd etcd-server \
+        nftables iproute2 procps e2fsprogs)
+    mount_root "$1" "$lower"
+    add_logins "$1"
 }
 
 issue_certificate() { # HOST DIRECTORY

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
-# May run beside others.
 # ordeal-http against a server on loopback that redirects, hangs and answers without end.
 # test_fault_patroni.c covers TLS and a real Patroni.
 set -euo pipefail

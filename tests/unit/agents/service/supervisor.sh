@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
-# May run beside others.
 # ordeald --supervise and --stop, on the loopback device of a network namespace.
 [ "$(id -u)" -ne 0 ] || [ "${2-}" = inside ] || exec unshare --net "$0" "$1" inside
 . tests/support/lab.sh "$1" unused

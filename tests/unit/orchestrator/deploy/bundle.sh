@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
-# May run beside others.
 # The directory that `ordeal deploy --save-agent` writes is complete, and from Debian 12 it runs with glibc 2.34.
 set -euo pipefail
 build=$(realpath "$1")

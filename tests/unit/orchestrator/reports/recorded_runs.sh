@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
-# May run beside others.
 # Runs that earlier releases recorded: their verdicts and figures, and their JUnit files.
 exec /usr/bin/python3 tests/support/recorded_runs.py "$1/ordeal"

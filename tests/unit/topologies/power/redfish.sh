@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
-# May run beside others.
 # ordeal-redfish against a management controller of the test's own: every word, the words again, and what must not work.
 set -euo pipefail
 build=$1

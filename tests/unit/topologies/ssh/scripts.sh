@@ -1,7 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
 # tier: fast
-# May run beside others.
 # Scripts as root through a real sshd and sudo: arguments, bytes, exit codes and daemons.
 # shellcheck disable=SC2016,SC2317 # scripts are expanded remotely; cases are called through check
 # shellcheck source=tests/support/sshd.sh
