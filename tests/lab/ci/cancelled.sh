@@ -12,7 +12,7 @@ steps = {step.get("name"): step.get("run") for step in github["jobs"]["ordeal"][
 scripts = {"github-test": steps["Test"], "github-clean": steps["Clean up"] + steps["Summary"],
            "gitlab-test": gitlab["ordeal"]["script"][0], "gitlab-clean": gitlab["ordeal"]["after_script"][0]}
 for name, script in scripts.items():
-    open(f"{sys.argv[1]}/{name}", "w").write(script.replace("smoke", "profile.yaml") + "\n")
+    open(f"{sys.argv[1]}/{name}", "w").write(script.replace("run ci", "run profile.yaml") + "\n")
 PYTHON
 printf 'schema: ordeal/profile-1\ntitle: Two\nscenarios: [primary-kill, standby-loss]\n' >"$work/profile.yaml"
 lab_up
