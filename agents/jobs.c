@@ -11,7 +11,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -21,6 +20,7 @@
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/os/descriptors.h"
 #include "lib/os/program_output.h"
 
 enum { GRACE_MS = 2000, TIMEOUT_MAX_MS = 7 * 24 * 3600 * 1000, CHUNK = 16 * 1024 };
@@ -68,8 +68,8 @@ static json_t *work_out(const struct child_work *work)
 static void close_inherited(int keep)
 {
     if (keep > 3)
-        syscall(SYS_close_range, 3U, (unsigned) keep - 1, 0U);
-    syscall(SYS_close_range, (unsigned) keep + 1, UINT_MAX, 0U);
+        descriptors_close(3U, (unsigned) keep - 1, CLOSE_NOW);
+    descriptors_close((unsigned) keep + 1, UINT_MAX, CLOSE_NOW);
 }
 
 static int run_child(void *argument)

@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -15,6 +14,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/os/descriptors.h"
 
 enum {
     LOGIN_MS = 30000,
@@ -123,7 +123,7 @@ static int serve(void *argument)
 
     /* with the agent's sockets it would keep the agent's connections alive */
     work->listener = dup2(work->listener, STDIN_FILENO);
-    syscall(SYS_close_range, 3U, UINT_MAX, 0U);
+    descriptors_close(3U, UINT_MAX, CLOSE_NOW);
     if (log_in(work, &connection, &ignored) != STATUS_OK)
         return 1;
     int64_t keep_until_ns = began_ns + KEEP_FACTOR * (clock_boot_ns() - began_ns);
