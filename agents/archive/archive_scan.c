@@ -20,6 +20,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/own_process.h"
+#include "lib/pg/pg_version.h"
 
 enum { DEPTH_MAX = 4, CLEAN_MS = 20000, STORE_WORDS = 3 };
 
@@ -205,6 +206,7 @@ enum status archive_scan(const struct method_call *call, json_t **ret_result, st
     struct error removal = {0};
 
     TRY(check_request(request, err));
+    TRY(pg_version_check_format(call->session->database.version, "WAL", err));
     if (request->fetch == NULL && request->store.items == NULL)
         return scan_all(&scan, ret_result, err);
     enum status status = scratch_create(call->session, request->folder, call->deadline_ns, err);

@@ -10,6 +10,7 @@
 #include "faults/allow_list.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/pg/pg_version.h"
 #include "lib/protocol/protocol.h"
 #include "lib/rpc/rpc.h"
 
@@ -106,7 +107,7 @@ static const char *owner_of(struct arena *arena, const char *folder)
 
 static enum status check_database(const struct session_database *database, struct error *err)
 {
-    if (database->version < 10 || database->version > 99)
+    if (database->version < 10 || database->version > PG_NEWEST_VALID)
         return error_set(err, STATUS_INVALID, "session.open: invalid database.version %d",
                          database->version);
     if (database->port < 1 || database->port > UINT16_MAX)

@@ -20,6 +20,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/pg/pg_version.h"
 
 enum {
     PAGE_SIZE = 8192,
@@ -219,8 +220,9 @@ static enum status check_database(const struct session *session, const char *dat
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *databases = NULL;
     const char *noted = arena_printf(arena, "%s/databases.json", session->spool);
-    enum status status = json_read_file(noted, &databases, err);
 
+    TRY(pg_version_check_format(session->database.version, "data pages", err));
+    enum status status = json_read_file(noted, &databases, err);
     if (status != STATUS_OK) {
         error_hint(err, "The preflight of this node (postgres.preflight) writes this file; run it "
                         "before the server is stopped.");

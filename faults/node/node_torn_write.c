@@ -26,6 +26,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/pg/pg_version.h"
 
 enum { HALF_MAX = 16384, LOOK_MS = 10000, READS_MAX = 100 };
 enum { NEXT_WRITE_MS = 5000, POLL_MS = 100 };
@@ -314,8 +315,9 @@ static enum status supported(const struct fault_context *context, const json_t *
     OWNED_ARENA struct arena *arena = arena_new();
     const char *programs = NULL;
 
-    TRY(kill_fault()->supported(context, killing, err));
     TRY(needs_local_server(context, err));
+    TRY(pg_version_check_format(context->database->version, "data pages", err));
+    TRY(kill_fault()->supported(context, killing, err));
     if (wal_programs(arena, context->data_directory, &programs, NULL) == STATUS_OK &&
         access(arena_printf(arena, "%s/pg_waldump", programs), X_OK) != 0) {
         error_set(err, STATUS_UNSUPPORTED, "pg_waldump was not found in %s", programs);

@@ -23,6 +23,9 @@ enum status own_slot_check_wal_level(const struct fault_context *context, PGconn
 
     TRY(pg_query_text(connection, "SHOW wal_level", context->deadline_ns, level, sizeof level,
                       err));
+    /* From 19 on, the first logical slot on the primary turns logical decoding on. */
+    if (strcmp(level, "replica") == 0 && PQserverVersion(connection) >= 190000)
+        return STATUS_OK;
     if (strcmp(level, "logical") != 0) {
         error_set(err, STATUS_UNSUPPORTED, "wal_level is %s", level);
         error_hint(err, "Set wal_level = logical and restart PostgreSQL.");
@@ -44,6 +47,14 @@ static enum status check_logical(const struct fault_context *context, PGconn *co
     if (strcmp(level, "t") == 0)
         return error_set(err, STATUS_UNSUPPORTED,
                          "logical decoding on a standby requires PostgreSQL 16 or later");
+    TRY(pg_query_text(connection,
+                      "SELECT pg_is_in_recovery() AND"
+                      " coalesce(current_setting('effective_wal_level', true) = 'replica', false)",
+                      context->deadline_ns, level, sizeof level, err));
+    if (strcmp(level, "t") == 0)
+        return error_set(err, STATUS_UNSUPPORTED,
+                         "logical decoding on a standby requires wal_level = logical or a logical "
+                         "slot on the primary");
     if (pg_query(connection, "LOAD 'test_decoding'", context->deadline_ns, NULL, NULL) == STATUS_OK)
         return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED, "the output plugin test_decoding is not installed");

@@ -15,7 +15,7 @@
 #include "lib/base/arena.h"
 #include "lib/pg/pg.h"
 
-/* Can this server have one? A logical one needs wal_level = logical, and the plugin. */
+/* Can this server have one? A logical one needs logical decoding, and the plugin. */
 MUST_CHECK enum status own_slot_supported(const struct fault_context *context, bool logical,
                                           struct error *err);
 /* {"server", "data_directory", "name", "logical"} and the HA manager's change, for a record. */

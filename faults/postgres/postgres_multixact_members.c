@@ -102,6 +102,10 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
     double until = json_number_value(json_object_get(values, "until")) / 100 * SPACE;
     double locks = rate > 0 ? rate / TURNS / (double) (holders + 1) : SPACE;
 
+    if (context->database->version >= 19) /* USED_FUNCTION would misread its offsets of 8 bytes */
+        return (struct stress){
+            .unsupported =
+                "from PostgreSQL 19 on, the member space has 64 bits and cannot be used up"};
     return (struct stress){
         .title = "postgres.multixact-members",
         .setup = setup_of(arena, context, holders),

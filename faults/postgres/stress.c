@@ -86,6 +86,11 @@ enum status stress_supported(const struct fault_context *context, const json_t *
 
     TRY(needs_endpoint(context, err));
     struct stress stress = plan(arena, context, values);
+    if (stress.unsupported != NULL) {
+        error_set(err, STATUS_UNSUPPORTED, "%s", stress.unsupported);
+        error_hint(err, "Remove the step, or mark it as optional.");
+        return STATUS_UNSUPPORTED;
+    }
     storm.clients = count_clients(&stress);
     TRY(aim(arena, context, values, &target, &storm, err));
     if (target.pooled) {

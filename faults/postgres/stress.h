@@ -40,6 +40,7 @@ struct stress {
     int delay_ms;             /* between the fill and the first session */
     const char *standby_look; /* the same of a standby, for the columns behind; NULL: nothing */
     size_t standby_figure_count;
+    const char *unsupported; /* why this version of PostgreSQL cannot run it, or NULL */
 };
 
 /* What the looks told of one column of theirs. */

@@ -7,6 +7,7 @@
  * other must agree (wal_segment_follows). Its checksum is known there (wal_segment_check_after).
  *
  * Source of the format: access/xlog_internal.h and access/xlogrecord.h of PostgreSQL 13 to 18.
+ * The caller checks the version, with pg_version_check_format().
  */
 #ifndef ORDEAL_LIB_WAL_SEGMENT_H
 #define ORDEAL_LIB_WAL_SEGMENT_H

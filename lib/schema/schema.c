@@ -166,7 +166,8 @@ static bool read_lsn(const struct schema_field *field, const char *text, void *o
 
     if (may_be_absent(field) && text[0] == '\0')
         return true;
-    if (lsn == 0 && strcmp(text, "0/0") != 0)
+    /* PostgreSQL 19 pads the second half. */
+    if (lsn == 0 && strcmp(text, "0/0") != 0 && strcmp(text, "0/00000000") != 0)
         return mistyped(reader, place, SCHEMA_LSN);
     if (may_be_absent(field))
         *(struct opt_lsn *) out = (struct opt_lsn){lsn, true};

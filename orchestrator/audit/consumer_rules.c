@@ -17,7 +17,7 @@ const char *slot_obstacle(const struct facts *facts, const struct ha_member *mem
 
     if (server == NULL)
         return NULL;
-    if (is(server->settings.wal_level, "replica"))
+    if (is(server->settings.wal_level, "replica") && server->version_number < 190000)
         return "wal_level is replica, so there can be no logical slot";
     if (promises_slots(promise, "none"))
         return NULL;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* Versions with known defects. */
+/* Versions that have known defects, or that Ordeal was not tested with. */
+#include "lib/pg/pg_version.h"
 #include "orchestrator/analysis/known_defects.h"
 #include "orchestrator/audit/audit.h"
 
@@ -28,7 +29,40 @@ static void known_defect(const struct audit *audit)
     }
 }
 
+static void untested_version(const struct audit *audit)
+{
+    int major = (int) (audit->server->version_number / 10000);
+
+    if (major > PG_NEWEST_TESTED)
+        audit_found(
+            audit, "PostgreSQL %d is newer than the versions that Ordeal is tested with (%d to %d)",
+            major, PG_OLDEST, PG_NEWEST_TESTED);
+}
+
+static void topology_version(const struct audit *audit)
+{
+    int major = (int) (audit->server->version_number / 10000);
+
+    if (major > PG_NEWEST_TESTED && major != audit->topology->database.version)
+        audit_found(audit, "the server runs PostgreSQL %d, but the topology says %d", major,
+                    (int) audit->topology->database.version);
+}
+
 const struct audit_rule version_rules[] = {
+    {.id = "untested-version",
+     .access = WITH_EITHER,
+     .source = FACT_SERVER,
+     .preflight = true,
+     .why = "A new major version may change views, settings and messages that Ordeal reads.",
+     .fix = "Use a newer release of Ordeal if there is one; see docs/postgresql-versions.md.",
+     .check = untested_version},
+    {.id = "topology-version",
+     .source = FACT_SERVER,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .why = "Agents would read the server's files in the format of the topology's version.",
+     .fix = "Correct database.version in the topology.",
+     .check = topology_version},
     {.id = "known-defect",
      .source = FACT_SERVER,
      .risk = RISK_OUTAGE,

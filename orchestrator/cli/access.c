@@ -10,9 +10,10 @@
 
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
+#include "lib/pg/pg_version.h"
 #include "orchestrator/deploy/consent.h"
 
-enum { ASK_MS = 60000, OLDEST_VERSION = 13 };
+enum { ASK_MS = 60000 };
 
 /* ---- options ---- */
 
@@ -136,9 +137,8 @@ static enum status show_server(struct arena *arena, struct topology *topology, s
     fprintf(stderr, "server       %s: PostgreSQL %.*s, %" PRId64 " free connections\n",
             url->url.text, (int) strspn(server->version, "0123456789."), server->version,
             server->access->free_connections);
-    if (topology->database.version < OLDEST_VERSION)
-        return error_set(err, STATUS_REFUSED, "Ordeal needs PostgreSQL %d or later",
-                         OLDEST_VERSION);
+    if (topology->database.version < PG_OLDEST)
+        return error_set(err, STATUS_REFUSED, "Ordeal needs PostgreSQL %d or later", PG_OLDEST);
     return STATUS_OK;
 }
 

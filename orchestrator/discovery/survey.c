@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include <string.h>
 
+#include "lib/pg/pg_version.h"
 #include "orchestrator/discovery/manager.h"
 #include "orchestrator/discovery/survey_state.h"
 
@@ -126,12 +127,11 @@ static enum status find_primary(struct found_cluster *cluster, struct error *err
 
 static enum status check_members(struct survey *survey, struct error *err)
 {
-    enum { OLDEST = 13, NEWEST = 18 };
     int version = (int) survey->cluster->hosts[0]->server->version;
 
-    if (version < OLDEST || version > NEWEST)
-        return error_set(err, STATUS_UNSUPPORTED, "%s runs PostgreSQL %d; Ordeal supports %d to %d",
-                         survey->cluster->hosts[0]->destination, version, OLDEST, NEWEST);
+    if (version < PG_OLDEST)
+        return error_set(err, STATUS_UNSUPPORTED, "%s runs PostgreSQL %d; Ordeal needs %d or later",
+                         survey->cluster->hosts[0]->destination, version, PG_OLDEST);
     for (size_t i = 0; i < SHARED_FACTS; i++)
         TRY(check_shared(survey, i, err));
     return find_primary(survey->cluster, err);

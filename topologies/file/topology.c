@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/topology.h"
+#include "lib/pg/pg_version.h"
 
 #include <stddef.h>
 #include <stdlib.h>
@@ -241,8 +242,8 @@ static const struct yaml_field credential_fields[] = {
 };
 
 static const struct yaml_field database_fields[] = {
-    DATABASE_MEMBER("version", YAML_INTEGER, version, .required = true, .minimum = 13,
-                    .maximum = 18),
+    DATABASE_MEMBER("version", YAML_INTEGER, version, .required = true, .minimum = PG_OLDEST,
+                    .maximum = PG_NEWEST_VALID),
     DATABASE_MEMBER("port", YAML_INTEGER, port, .minimum = 1, .maximum = 65535),
     DATABASE_MEMBER("data", YAML_PATH, data, .required = true),
     DATABASE_MEMBER("bin", YAML_PATH, bin),

@@ -316,7 +316,7 @@ static const char *const mistakes[][3] = {
     {"10.77.0.11", "10.77.0.1", "nodes n1 and c1 have the same address 10.77.0.1"},
     {"data: /var/lib/postgresql }", "data: postgresql }",
      "volume data: postgresql must be an absolute path"},
-    {"  version: 15", "  version: 12", "version: 12 is out of range, it must be from 13 to 18"},
+    {"  version: 15", "  version: 12", "version: 12 is out of range, it must be from 13 to 99"},
     {"data: /var/lib/postgresql/15", "data: var/lib",
      "data: var/lib/main must be an absolute path"},
     {"fence: control", "fence: script", "fence: script needs the key fence-script"},

@@ -13,8 +13,10 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/pg/pg_version.h"
 #include "tests/support/agents/direct_call.h"
 #include "tests/support/commands.h"
+#include "tests/support/postgres/postgres_version.h"
 #include "tests/support/postgres/throwaway_postgres.h"
 #include "tests/support/suite.h"
 
@@ -25,10 +27,12 @@ enum { SEGMENT = 16 * 1024 * 1024 };
 
 static struct throwaway server;
 static json_t *result;
+static int version;
 
 /* Two finished segments, one packed and one as it is. */
 static void setup(void)
 {
+    version = test_postgres_version();
     throwaway_start(&server);
     OWNED_PG PGconn *session = throwaway_connect(&server);
     PQclear(PQexec(session, "SELECT pg_switch_wal()"));
@@ -49,8 +53,10 @@ static void teardown(void)
 
 static enum status ask(json_t *params, struct error *err)
 {
-    struct session session = {
-        .run = "r", .node = "c1", .spool = SPOOL, .database.owner = "postgres"};
+    struct session session = {.run = "r",
+                              .node = "c1",
+                              .spool = SPOOL,
+                              .database = {.owner = "postgres", .version = version}};
     struct method_call call = {
         .session = &session, .params = params, .deadline_ns = deadline_in_ms(20000)};
 
@@ -289,6 +295,17 @@ START_TEST(what_is_encrypted_comes_through_its_archiver)
 }
 END_TEST
 
+START_TEST(wal_of_an_unknown_version_is_neither_intact_nor_damaged)
+{
+    OWNED_JSON json_t *params =
+        json_pack("{s:s, s:s, s:i, s:s, s:[], s:i}", "run", "r", "folder", FOLDER, "segment_bytes",
+                  (int) SEGMENT, "first", "000000010000000000000001", "names", "wait_ms", 0);
+
+    version = PG_NEWEST_FORMAT + 1;
+    ck_assert_int_eq(ask(params, &(struct error){0}), STATUS_UNSUPPORTED);
+}
+END_TEST
+
 int main(void)
 {
     const TTest *const tests[] = {whole_files_are_whole,
@@ -300,6 +317,7 @@ int main(void)
                                   no_child_outlives_the_scan,
                                   an_object_that_the_archiver_alone_cannot_fetch_is_damaged,
                                   histories_are_read,
+                                  wal_of_an_unknown_version_is_neither_intact_nor_damaged,
                                   a_name_is_neither_a_path_nor_a_command,
                                   what_is_encrypted_comes_through_its_archiver};
 

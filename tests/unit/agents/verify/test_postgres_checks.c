@@ -6,9 +6,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agents/postgres/postgres_methods.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/pg/pg_version.h"
 #include "tests/support/commands.h"
 #include "tests/support/postgres/postgres_fixture.h"
 
@@ -341,6 +343,17 @@ static void check_checksums(int64_t bad)
     ck_assert_int_gt(blocks[0], 2 * blocks[1]); /* four databases and the shared relations */
 }
 
+static void expect_unknown_pages_refused(void)
+{
+    struct session newer = *postgres_fixture_session(fixture, 1);
+    OWNED_JSON json_t *result = NULL;
+    struct error err = {0};
+
+    newer.database.version = PG_NEWEST_FORMAT + 1;
+    ck_assert_int_eq(postgres_check_pages(&newer, "ordeal", deadline_in_ms(10000), &result, &err),
+                     STATUS_UNSUPPORTED);
+}
+
 START_TEST(test_checksums_of_a_stopped_standby)
 {
     struct error err = {0};
@@ -362,6 +375,7 @@ START_TEST(test_checksums_of_a_stopped_standby)
     bend(1, relation);
     ck_assert_int_eq(try(1, "postgres.checksums", json_pack("{s:s}", "scope", "nowhere"), &err),
                      STATUS_NOT_FOUND);
+    expect_unknown_pages_refused();
     OWNED_JSON json_t *started = call(1, "postgres.start", NULL);
 }
 END_TEST

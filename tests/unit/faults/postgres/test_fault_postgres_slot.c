@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "faults/database.h"
+#include "faults/postgres/own_slot.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/pg/pg.h"
@@ -136,6 +137,11 @@ START_TEST(a_server_without_logical_wal_is_told)
     while (pg_postmaster(server.data) != 0)
         continue;
     throwaway_restart(&server);
+    if (test_postgres_version() >= 19) {
+        context.deadline_ns = deadline_in_ms(10000);
+        ck_assert_int_eq(own_slot_supported(&context, true, NULL), STATUS_OK);
+        return;
+    }
     drive_expect_unsupported(fault_find("postgres.logical-lag"), &context, "{}",
                              "wal_level is replica");
     drive_expect_unsupported(fault_find("postgres.slot"), &context, "{'kind': 'logical'}",

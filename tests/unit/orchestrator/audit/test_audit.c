@@ -54,6 +54,13 @@ static void no_slot_sync(bool bad)
     set(STANDBY, "sync_replication_slots", bad ? "off" : "on");
 }
 
+static void replica_level(bool bad)
+{
+    topology.consumers.slots = "native";
+    answer(STANDBY, FACT_SERVER, bad ? "{'version_number': 180001}" : "{'version_number': 190000}");
+    set(STANDBY, "wal_level", "replica");
+}
+
 static void phantoms(bool bad)
 {
     topology.consumers.slots = "native";
@@ -270,6 +277,24 @@ static void use_url(bool used)
     topology.url = used ? &url : NULL;
 }
 
+static void newer_server_by_url(bool bad)
+{
+    use_url(true);
+    answer(PRIMARY, FACT_SERVER, bad ? "{'version_number': 190000}" : "{'version_number': 180099}");
+}
+
+static void outdated_topology(bool bad)
+{
+    topology.database.version = bad ? 18 : 19;
+    answer(PRIMARY, FACT_SERVER, "{'version_number': 190000}");
+}
+
+static void outdated_agent(bool bad)
+{
+    topology.database.version = bad ? 19 : 18;
+    answer(CLIENT, FACT_GREETING, "{'version': '0.0.1'}");
+}
+
 static void no_create_privilege(bool bad)
 {
     use_url(true);
@@ -476,12 +501,16 @@ static const struct example {
     {"agent-at-boot", "reboot: it is not enabled", NULL, CLIENT, FACT_HOST,
      "{'boot': {'starts': false, 'reason': 'it is not enabled'}}", "{'boot': {'starts': true}}"},
     {"slot-failover", "sync_replication_slots is off", .change = no_slot_sync},
+    {"slot-failover", "wal_level is replica", .change = replica_level},
     {"slot-phantoms", "synchronized_standby_slots is empty", .change = phantoms},
     {"slot-copy", "no copy of the logical slot debezium", .change = no_slot_copy},
     {"known-defect", "strict-mode-wildcard of Patroni 4.1.5", .change = defective_patroni},
     {"known-defect", "slot-sync-blocks-promotion", NULL, STANDBY, FACT_SERVER,
      "{'version': '17.9', 'settings': {'sync_replication_slots': 'on'}}",
      "{'version': '17.9', 'settings': {'sync_replication_slots': 'off'}}"},
+    {"untested-version", "PostgreSQL 19 is newer", .change = newer_server_by_url},
+    {"topology-version", "the topology says 18", .change = outdated_topology},
+    {"agent-upgrade", "the agent has version 0.0.1", .change = outdated_agent},
     {"create-privilege", "role app may not create a schema", .change = no_create_privilege},
     {"other-schema", "DROP SCHEMA ordeal_x CASCADE;", .change = other_schema},
     {"unreplicated", "fsync is off", .change = unreplicated},
@@ -623,6 +652,18 @@ START_TEST(without_a_primary_the_standbys_show_the_roles)
 }
 END_TEST
 
+/* Reports and certificates list the warnings of the preflight. */
+START_TEST(a_newer_server_is_a_warning_of_each_run)
+{
+    outdated_topology(false);
+    const struct audit_findings findings = audit_preflight(facts, FACT_SERVER);
+    ck_assert_uint_eq(findings.count, 1);
+    ck_assert_str_eq(findings.items[0].rule->id, "untested-version");
+    ck_assert(!audit_refuses(&findings.items[0], false));
+    ck_assert_uint_eq(audit_preflight(facts, FACT_GREETING).count, 0);
+}
+END_TEST
+
 START_TEST(the_preflight_applies_only_its_own_rules)
 {
     set(PRIMARY, "max_slot_wal_keep_size", "-1");
@@ -718,8 +759,7 @@ TEST_MAIN("audit", 20, setup, teardown, a_healthy_cluster_has_no_findings,
           each_example_raises_its_rule_and_the_near_one_does_not,
           each_rule_has_an_example_and_a_row_in_the_docs, without_facts_nothing_is_fine,
           an_older_agent_hides_only_what_it_does_not_report, parts_of_answers_can_be_unknown,
-
-          without_a_primary_the_standbys_show_the_roles, the_preflight_applies_only_its_own_rules,
-          a_copy_must_fit_into_the_recovery,
+          a_newer_server_is_a_warning_of_each_run, without_a_primary_the_standbys_show_the_roles,
+          the_preflight_applies_only_its_own_rules, a_copy_must_fit_into_the_recovery,
           a_manager_cannot_rebuild_into_a_tablespace_that_is_left, the_worst_finding_comes_first,
           the_fix_fits_the_refusal_of_a_possible_primary)
