@@ -20,7 +20,7 @@
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "lib/os/descriptors.h"
+#include "lib/os/own_process.h"
 #include "lib/os/program_output.h"
 
 enum { GRACE_MS = 2000, TIMEOUT_MAX_MS = 7 * 24 * 3600 * 1000, CHUNK = 16 * 1024 };
@@ -68,8 +68,8 @@ static json_t *work_out(const struct child_work *work)
 static void close_inherited(int keep)
 {
     if (keep > 3)
-        descriptors_close(3U, (unsigned) keep - 1, CLOSE_NOW);
-    descriptors_close((unsigned) keep + 1, UINT_MAX, CLOSE_NOW);
+        own_descriptors_close(3U, (unsigned) keep - 1, CLOSE_NOW);
+    own_descriptors_close((unsigned) keep + 1, UINT_MAX, CLOSE_NOW);
 }
 
 static int run_child(void *argument)

@@ -14,7 +14,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "lib/os/descriptors.h"
+#include "lib/os/own_process.h"
 
 enum {
     LOGIN_MS = 30000,
@@ -123,7 +123,7 @@ static int serve(void *argument)
 
     /* with the agent's sockets it would keep the agent's connections alive */
     work->listener = dup2(work->listener, STDIN_FILENO);
-    descriptors_close(3U, UINT_MAX, CLOSE_NOW);
+    own_descriptors_close(3U, UINT_MAX, CLOSE_NOW);
     if (log_in(work, &connection, &ignored) != STATUS_OK)
         return 1;
     int64_t keep_until_ns = began_ns + KEEP_FACTOR * (clock_boot_ns() - began_ns);

@@ -22,7 +22,6 @@
 #include "lib/data/json.h"
 #include "lib/kernel/proc.h"
 #include "lib/os/cgroup.h"
-#include "lib/os/descriptors.h"
 #include "lib/os/own_process.h"
 #include "lib/os/process.h"
 #include "lib/os/title.h"
@@ -216,7 +215,7 @@ static void keep_descriptors(struct start *start)
     dup2(board, BOARD_FD);
     dup2(report, REPORT_FD);
     start->report = REPORT_FD;
-    descriptors_close(REPORT_FD + 1U, UINT_MAX, CLOSE_NOW);
+    own_descriptors_close(REPORT_FD + 1U, UINT_MAX, CLOSE_NOW);
 }
 
 /* No service manager would start a guardian again that was killed together with its agent. */

@@ -8,6 +8,10 @@
 
 #include "lib/base/error.h"
 
+enum close_time { CLOSE_NOW = 0, CLOSE_ON_EXEC = 4 /* CLOSE_RANGE_CLOEXEC */ };
+
+/* close_range(2), also on kernels without it: it came with Linux 5.9, and its flag with 5.11. */
+void own_descriptors_close(unsigned first, unsigned last, enum close_time when);
 /* Every signal as a new program has it: its default action, and none blocked. */
 void own_signals_reset(void);
 /*

@@ -19,7 +19,6 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/os/cgroup.h"
-#include "lib/os/descriptors.h"
 #include "lib/os/own_process.h"
 #include "lib/os/process_filter.h"
 #include "lib/os/program_output.h"
@@ -147,7 +146,7 @@ static void child_descriptors(const struct child_plan *plan)
         (plan->errors >= 0 && dup2(plan->errors, 2) < 0))
         child_fails(plan, "could not redirect the output");
     /* descriptors of Ordeal are close-on-exec; what a library opened may not be */
-    descriptors_close(3U, UINT_MAX, CLOSE_ON_EXEC);
+    own_descriptors_close(3U, UINT_MAX, CLOSE_ON_EXEC);
 }
 
 /* A parent that entered a PID namespace before it forked is outside of the child's: seen as 0. */

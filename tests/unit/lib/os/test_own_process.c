@@ -11,7 +11,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "lib/os/descriptors.h"
+#include "lib/os/own_process.h"
 #include "lib/os/process.h"
 #include "tests/support/suite.h"
 
@@ -35,7 +35,7 @@ static void setup(void)
 
 static void expect_only_the_range(enum close_time when, int flags)
 {
-    descriptors_close(FIRST, LAST, when);
+    own_descriptors_close(FIRST, LAST, when);
     for (int fd = BELOW; fd <= ABOVE; fd++)
         ck_assert_int_eq(fcntl(fd, F_GETFD), fd == BELOW || fd == ABOVE ? 0 : flags);
 }
@@ -54,7 +54,7 @@ START_TEST(no_free_descriptor_is_needed)
         continue;
     expect_only_the_range(CLOSE_ON_EXEC, FD_CLOEXEC);
     expect_only_the_range(CLOSE_NOW, CLOSED);
-    descriptors_close(BELOW - 10, ABOVE, CLOSE_NOW); /* a sanitizer opens files at the exit */
+    own_descriptors_close(BELOW - 10, ABOVE, CLOSE_NOW); /* a sanitizer opens files at the exit */
 }
 END_TEST
 
