@@ -11,6 +11,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/pg/pg_version.h"
 #include "tests/support/faults/fault_drive.h"
 #include "tests/support/postgres/postgres_fixture.h"
 #include "tests/support/postgres/throwaway_postgres.h"
@@ -371,6 +372,17 @@ START_TEST(the_application_is_intact_after_twenty_torn_writes)
 }
 END_TEST
 
+START_TEST(pages_of_an_unknown_version_are_not_torn)
+{
+    struct fault_database newer = database;
+    struct fault_context there = context;
+
+    newer.version = PG_NEWEST_FORMAT + 1;
+    there.database = &newer;
+    drive_expect_unsupported(fault, &there, "{}", "format of data pages");
+}
+END_TEST
+
 START_TEST(an_earlier_agent_is_not_asked_to_tear)
 {
     OWNED_JSON json_t *answer =
@@ -394,6 +406,7 @@ int main(void)
                                   a_page_without_an_image_is_refused,
                                   with_images_no_page_is_irreparable,
                                   an_idle_server_has_no_page_to_tear,
+                                  pages_of_an_unknown_version_are_not_torn,
                                   a_page_behind_thousands_of_records_is_found,
                                   a_checkpoint_in_between_leaves_the_page_alone,
                                   without_the_workload_nothing_is_torn,
