@@ -5,6 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/pg/pg_version.h"
+
 /* Of Debian's packages, the PostgreSQL project's RPMs, and "make postgresql-N". */
 static const char *const prefixes[] = {"/usr/lib/postgresql/", "/usr/pgsql-",
                                        LAB_CACHE "/postgresql/"};
@@ -29,7 +31,7 @@ const char *lab_postgres_find(struct arena *arena, int version)
 int lab_postgres_default(struct arena *arena)
 {
     for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++)
-        for (int version = LAB_POSTGRES_MAX; version >= LAB_POSTGRES_MIN; version--)
+        for (int version = PG_NEWEST_VALID; version >= PG_OLDEST; version--)
             if (server_directory(arena, prefixes[i], version) != NULL)
                 return version;
     return 0;
@@ -60,10 +62,10 @@ enum status lab_postgres_choose(struct arena *arena, struct lab_spec *spec, cons
     long major = strtol(version, NULL, 10);
     int parts = count_parts(version);
 
-    if (parts < 1 || parts > 2 || major < LAB_POSTGRES_MIN || major > LAB_POSTGRES_MAX)
+    if (parts < 1 || parts > 2 || major < PG_OLDEST || major > PG_NEWEST_VALID)
         return error_set(err, STATUS_INVALID,
                          "--postgres takes version %d or later, such as 17 or 17.9, not \"%s\"",
-                         LAB_POSTGRES_MIN, version);
+                         PG_OLDEST, version);
     if (parts == 2)
         spec->bin = minor_bin(arena, version);
     else if (spec->version != major)

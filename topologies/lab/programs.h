@@ -5,8 +5,6 @@
 
 #include "topologies/lab/lab.h"
 
-enum { LAB_POSTGRES_MIN = 13, LAB_POSTGRES_MAX = 99 };
-
 /* The directory with the server of that version: a package's, else that of make; or NULL. */
 const char *lab_postgres_find(struct arena *arena, int version);
 /* The newest major version among the host's packages, else among those of make; 0 without any. */

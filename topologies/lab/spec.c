@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/units.h"
+#include "lib/pg/pg_version.h"
 #include "lib/pg/slot_name.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/lab/programs.h"
@@ -69,8 +70,8 @@ static const struct yaml_field pooler_fields[] = {
 };
 
 static const struct yaml_field database_fields[] = {
-    FIELD(struct database_section, "version", YAML_INTEGER, version, .minimum = LAB_POSTGRES_MIN,
-          .maximum = LAB_POSTGRES_MAX),
+    FIELD(struct database_section, "version", YAML_INTEGER, version, .minimum = PG_OLDEST,
+          .maximum = PG_NEWEST_VALID),
     FIELD(struct database_section, "port", YAML_INTEGER, port, .minimum = 1024, .maximum = 65535),
     FIELD(struct database_section, "bin", YAML_PATH, bin),
     FIELD(struct database_section, "member-space", YAML_PERCENT, member_space, .minimum = 0,

@@ -19,6 +19,7 @@
 #include "lib/base/owned.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/loop.h"
+#include "lib/os/own_process.h"
 #include "lib/os/process.h"
 #include "lib/os/title.h"
 #include "topologies/lab/node/node_mounts.h"
@@ -308,7 +309,7 @@ static void close_others(const struct node_boot *boot)
         unsigned high = i + 1 < KEPT ? (unsigned) kept[i + 1] - 1 : ~0U;
 
         if (kept[i] >= 2 && low <= high)
-            close_range(low, high, 0);
+            own_descriptors_close(low, high, CLOSE_NOW);
     }
 }
 

@@ -17,6 +17,7 @@
 #include "lib/base/owned.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/namespace.h"
+#include "lib/os/own_process.h"
 #include "lib/os/title.h"
 #include "topologies/lab/files.h"
 #include "topologies/lab/node/host_mounts.h"
@@ -63,7 +64,7 @@ static enum status leave_caller(const char *lab, int *ready, struct error *err)
         dup3(*ready, 3, O_CLOEXEC) < 0)
         return error_system(err, "could not open %s", path);
     *ready = 3;
-    close_range(4, ~0U, 0);
+    own_descriptors_close(4, ~0U, CLOSE_NOW);
     setsid();
     clearenv();
     setenv("PATH", LAB_SEARCH_PATH, 1);

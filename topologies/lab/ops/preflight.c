@@ -218,10 +218,6 @@ static enum status want_postgres(const struct question *question, struct error *
                    installer(), question->spec->file);
         return STATUS_REFUSED;
     }
-    if (question->spec->member_space > 0 && version > 18)
-        return error_set(err, STATUS_REFUSED,
-                         "member-space needs PostgreSQL 18 or earlier: later versions do not run "
-                         "out of MultiXact member space");
     if (promises_slots(&question->spec->consumers, "native") && version < 17)
         return error_set(err, STATUS_REFUSED, "slots: native needs PostgreSQL 17 or later");
     TRY(want_minor_version(question->spec->bin, err));

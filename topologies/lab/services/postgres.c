@@ -386,7 +386,7 @@ enum status lab_postgres_create(const struct lab_spec *spec, const struct lab_no
     TRY(init_data(bin, data, spec->stock, cgroup, err));
     TRY(write_config(data, err));
     lab_postgres_first_sql(spec, primary, passwords, &sql);
-    if (spec->member_space > 0)
+    if (spec->member_space > 0 && spec->version < 19) /* later versions have no such limit */
         TRY(use_member_space(bin, data, cgroup, spec->member_space, err));
     return run_first_sql(bin, data, cgroup, buffer_text(&sql), err);
 }
