@@ -19,6 +19,7 @@
 #include "lib/base/buffer.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/os/ca_bundle.h"
 
 enum {
     HEAD_MAX = 64 * 1024, /* of a request */
@@ -124,8 +125,10 @@ static bool connect_tls(struct end *store, const char *host, const char *ca)
 {
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
     struct in_addr address;
-    bool known = context != NULL && (ca != NULL ? SSL_CTX_load_verify_file(context, ca) == 1
-                                                : SSL_CTX_set_default_verify_paths(context) == 1);
+    const char *file = ca != NULL ? ca : ca_bundle();
+    bool known = context != NULL &&
+                 (file == NULL || SSL_CTX_load_verify_file(context, file) == 1) &&
+                 (ca != NULL || SSL_CTX_set_default_verify_dir(context) == 1);
 
     if (known) {
         SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);

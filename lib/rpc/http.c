@@ -4,6 +4,7 @@
 #include <curl/curl.h>
 
 #include "lib/base/owned.h"
+#include "lib/os/ca_bundle.h"
 #include "lib/rpc/curl_protocols.h"
 
 static void close_curl(CURL **curl)
@@ -33,10 +34,9 @@ static void set_tls(CURL *curl, const struct http_call *call)
     bool pinned = call->pinned_key != NULL &&
                   curl_easy_setopt(curl, CURLOPT_PINNEDPUBLICKEY, call->pinned_key) == CURLE_OK;
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, pinned ? 0L : 2L);
-    if (call->ca != NULL) {
-        curl_easy_setopt(curl, CURLOPT_CAINFO, call->ca);
+    curl_easy_setopt(curl, CURLOPT_CAINFO, call->ca != NULL ? call->ca : ca_bundle());
+    if (call->ca != NULL)
         curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
-    }
     curl_easy_setopt(curl, CURLOPT_SSLCERT, call->certificate);
     curl_easy_setopt(curl, CURLOPT_SSLKEY, call->key);
 }

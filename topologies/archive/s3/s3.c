@@ -10,6 +10,7 @@
 
 #include "lib/base/buffer.h"
 #include "lib/base/owned.h"
+#include "lib/os/ca_bundle.h"
 #include "lib/rpc/curl_protocols.h"
 #include "topologies/archive/s3/s3_sign.h"
 #include "topologies/archive/s3/s3_xml.h"
@@ -164,8 +165,7 @@ static enum status ask(const struct s3_place *place, const struct request *reque
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, problem);
     curl_easy_setopt(curl, CURLOPT_URL, url);
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-    if (place->ca != NULL)
-        curl_easy_setopt(curl, CURLOPT_CAINFO, place->ca);
+    curl_easy_setopt(curl, CURLOPT_CAINFO, place->ca != NULL ? place->ca : ca_bundle());
     CURLcode result = curl_easy_perform(curl);
     if (result != CURLE_OK)
         return error_set(err, STATUS_UNREACHABLE, "%s: %s", url,

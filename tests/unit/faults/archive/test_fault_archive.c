@@ -8,6 +8,7 @@
 #include <libgen.h>
 #include <limits.h>
 #include <poll.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -300,6 +301,21 @@ START_TEST(an_upload_that_hangs_is_ended_with_the_fault)
 }
 END_TEST
 
+/* By the proxy (OpenSSL) and by ordeal-s3 (libcurl). */
+START_TEST(the_ca_bundle_of_rhel_is_found)
+{
+    ck_assert(unsetenv("SSL_CERT_FILE") == 0 && unshare(CLONE_NEWNS) == 0);
+    must_shell("mount --make-rprivate / && sed -i /CA_CERT_FILE/d " CONFIG " && "
+               "install -D " PEM ".crt /tmp/rhel/pki/ca-trust/extracted/pem/tls-ca-bundle.pem && "
+               "mount -t overlay -o lowerdir=/tmp/rhel:/etc none /etc && "
+               "mount -t tmpfs none /etc/ssl");
+    inject(&fault_archive_store, "{'kind': 'slow', 'delay': 1}");
+    await_stored(finish_segment());
+    undo(&fault_archive_store);
+    must_shell("/tmp/put put wal-g " CONFIG " direct " CONFIG);
+}
+END_TEST
+
 START_TEST(half_of_the_requests)
 {
     inject(&fault_archive_store, "{'kind': 'error', 'share': 50.0}");
@@ -521,6 +537,7 @@ int main(void)
                                   uploads_that_are_cut,
                                   bytes_that_change_on_their_way,
                                   a_slow_store,
+                                  the_ca_bundle_of_rhel_is_found,
                                   an_upload_that_hangs_is_ended_with_the_fault,
                                   half_of_the_requests,
                                   a_command_that_stores_too_little,
