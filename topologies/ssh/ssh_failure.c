@@ -265,7 +265,8 @@ static enum status connection_error(const char *destination, const struct hop *h
                   hop->last != NULL ? hop->last : "no answer");
     return with_hint(err, STATUS_UNREACHABLE,
                      "Check the address and the port, that sshd runs there, and that no firewall "
-                     "is in the way. --jump or ssh.jump names a jump host.");
+                     "is in the way. --jump or ssh.jump names a jump host. After failed logins, "
+                     "sshd may block this address for a while (PerSourcePenalties).");
 }
 
 enum status ssh_failure(struct ssh_stream *stream, struct error *err)

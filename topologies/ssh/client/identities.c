@@ -32,7 +32,6 @@ static bool check_type(struct identities *identities, struct blob key, const cha
 {
     const char *type = blob_type(identities->arena, key);
 
-    identities->has_certificate |= strstr(type, "-cert-") != NULL;
     if (key_type_is_supported(type))
         return true;
     identities->unsupported = arena_printf(identities->arena, "the %s key in %s", type, where);
@@ -109,10 +108,8 @@ static struct identity read_file(struct identities *identities, const char *path
 
     if (key.text != NULL)
         describe_file(identities, &key);
-    if (access(certificate, F_OK) == 0) {
-        identities->has_certificate = true;
+    if (access(certificate, F_OK) == 0)
         identities->unsupported = arena_printf(identities->arena, "certificate %s", certificate);
-    }
     return key;
 }
 
@@ -176,15 +173,6 @@ struct identities identities_find(struct arena *arena, LIBSSH2_SESSION *session,
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         add_file(&identities, read_file(&identities, ssh_home_file(arena, names[i])));
     return identities;
-}
-
-bool identities_prefer_openssh(const struct identities *identities)
-{
-    const struct identity *key = identities->first;
-
-    while (key != NULL && !key->supported)
-        key = key->next;
-    return identities->has_certificate || (key == NULL && identities->unsupported != NULL);
 }
 
 const char *identities_locked_key(const struct identities *identities)

@@ -21,13 +21,10 @@ struct identities {
     LIBSSH2_AGENT *agent;
     struct identity *first;  /* the agent's, then the files that it does not hold */
     const char *unsupported; /* a key that only ssh can use, described; or NULL */
-    bool has_certificate;
 };
 
 /* Only `key` or, if that is NULL, all of the agent's keys and the default files. */
 struct identities identities_find(struct arena *arena, LIBSSH2_SESSION *session, const char *key);
-/* Whether ssh should be used without trying libssh2 first. */
-bool identities_prefer_openssh(const struct identities *identities);
 /* The path of the only key if it is encrypted, else NULL. */
 const char *identities_locked_key(const struct identities *identities);
 /* Tries the supported keys in turn. May set `unsupported`. */

@@ -106,12 +106,22 @@ static bool authenticate(const struct login *login, struct identities *identitie
     return false;
 }
 
+/* Since 9.8, sshd blocks an address whose connections end without a login (PerSourcePenalties). */
+static bool may_need_openssh(const struct identities *identities, const struct known_host *known)
+{
+    const struct known_key *key = known->keys != NULL ? known->keys : known->portless;
+
+    while (key != NULL && !key_type_is_supported(key->type))
+        key = key->next;
+    return identities->unsupported != NULL || (key == NULL && known->unsupported != NULL);
+}
+
 static int log_in(const struct login *login, struct identities *identities)
 {
     struct known_host known =
         known_host_read(login->arena, login->known_hosts, login->host, login->port);
 
-    if (identities_prefer_openssh(identities))
+    if (may_need_openssh(identities, &known))
         execvp(login->openssh[0], login->openssh); /* if it is missing, a later step says so */
     if (!transport_connect(login->transport, login->host, login->port))
         return EXIT_SSH_FAILURE;

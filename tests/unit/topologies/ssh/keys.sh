@@ -49,6 +49,15 @@ keeps_secret() {
              exit 1; fi; echo searched'
 }
 
+# sshd penalizes a connection that ends without a login.
+ssh-keygen -q -s ca -I test -h -n 127.0.0.3 host_ed25519.pub
+echo "127.0.0.3 $(<host_ed25519.pub)" >>known
+server 127.0.0.3:22 -h $work/host_ed25519 -c $work/host_ed25519-cert.pub -o LogLevel=VERBOSE
+connects_once() {
+    : >sshd.log
+    logs_in deploy@127.0.0.3 && [ "$(grep -c '^Connection from' sshd.log)" = 1 ]
+}
+
 check_both "a default key" logs_in $host
 check_both "ECDSA" logs_in -i ecdsa $host
 check_both "ECDSA in PEM" logs_in -i ecdsa_pem $host
@@ -91,7 +100,10 @@ cp -p locked_ecdsa "$HOME/.ssh/id_ecdsa"
 check "a question for the key that is" types other -- "$remote_run" $host
 fresh_home stranger id_ed25519
 cp -p rsa "$HOME/.ssh/id_rsa"
-check "RSA after a refused key" logs_in $host
+check "RSA after a refused key" connects_once
+fresh_home ed25519 id_ed25519
+echo "@cert-authority * $(<ca.pub)" >"$HOME/.ssh/known_hosts"
+check "a host that is known by its CA" connects_once
 
 account operator1 /bin/sh
 HOME=$work/homes/operator1 fresh_home locked_rsa id_rsa
