@@ -40,14 +40,40 @@ static bool read_keywords(struct arena *arena, const char *at, json_t *options)
     return true;
 }
 
-static void read_uri(const char *text, json_t *options)
+/* With a `keyword`, the URI's only value is stored under that. */
+static bool read_with_libpq(const char *uri, const char *keyword, json_t *options)
 {
-    PQconninfoOption *parsed = PQconninfoParse(text, NULL);
+    PQconninfoOption *parsed = PQconninfoParse(uri, NULL);
 
-    for (PQconninfoOption *option = parsed; option != NULL && option->keyword != NULL; option++)
+    if (parsed == NULL)
+        return false;
+    for (const PQconninfoOption *option = parsed; option->keyword != NULL; option++)
         if (option->val != NULL)
-            json_object_set_new(options, option->keyword, json_string_nocheck(option->val));
+            json_object_set_new(options, keyword != NULL ? keyword : option->keyword,
+                                json_string_nocheck(option->val));
     PQconninfoFree(parsed);
+    return true;
+}
+
+/* libpq decodes the value of a parameter that it does not know under the name of one that it does.
+ */
+static bool read_uri(struct arena *arena, const char *text, json_t *options)
+{
+    char *uri = arena_strdup(arena, text), *rest = uri + strcspn(uri, "/") + strlen("//");
+
+    if (rest[strcspn(rest, "@/")] == '@') /* a password may contain "?" */
+        rest += strcspn(rest, "@");
+    strsep(&rest, "?");
+    bool valid = read_with_libpq(uri, NULL, options);
+    while (valid && rest != NULL) {
+        const char *pair = strsep(&rest, "&");
+        size_t length = strspn(pair, "abcdefghijklmnopqrstuvwxyz_");
+
+        valid = read_with_libpq(arena_printf(arena, "postgres:///?%s", pair), NULL, options) ||
+                read_with_libpq(arena_printf(arena, "postgres:///?user%s", pair + length),
+                                arena_strndup(arena, pair, length), options);
+    }
+    return valid;
 }
 
 static bool starts_with(const char *text, const char *prefix)
@@ -58,10 +84,9 @@ static bool starts_with(const char *text, const char *prefix)
 json_t *conninfo_parse(struct arena *arena, const char *text)
 {
     json_t *options = json_own(arena, json_object());
+    bool is_uri = starts_with(text, "postgresql://") || starts_with(text, "postgres://");
 
-    if (starts_with(text, "postgresql://") || starts_with(text, "postgres://"))
-        read_uri(text, options);
-    else if (!read_keywords(arena, text, options))
+    if (!(is_uri ? read_uri(arena, text, options) : read_keywords(arena, text, options)))
         json_object_clear(options);
     return options;
 }

@@ -3,7 +3,7 @@
  * Connection strings as JSON objects of keywords and values.
  *
  * PQconninfoParse() refuses keywords that are newer than the linked libpq, and `pg_basebackup -R`
- * of a newer server writes some into every primary_conninfo. It is used for URIs only.
+ * of a newer server writes some into every primary_conninfo. Here they are kept, also in a URI.
  */
 #ifndef ORDEAL_LIB_PG_CONNINFO_H
 #define ORDEAL_LIB_PG_CONNINFO_H

@@ -13,6 +13,10 @@ START_TEST(texts_are_read_as_libpq_reads_them)
         {"host=a sslnegotiation=direct", "host=a sslnegotiation=direct"},
         {"postgresql://me@a:5/db?sslmode=require",
          "user=me dbname=db host=a port=5 sslmode=require"},
+        {"postgres://a?require_auth=md%35&future=1&ssl=true",
+         "host=a require_auth=md5 future=1 sslmode=require"},
+        {"postgres://m?e@a?user=me", "user=me host=a"},
+        {"postgres://a?future", ""},
         {"host=a port", ""},
         {"host='a", ""},
     };
