@@ -78,7 +78,9 @@ static void fill(struct parameters *parameters, const struct pg_target *target, 
     add(parameters, "password", password);
     add(parameters, "application_name",
         target->application != NULL ? target->application : "ordeal");
+    add(parameters, "sslrootcert", target->ssl_root);
     if (target->conninfo != NULL) {
+        add(parameters, "sslmode", target->sslmode);
         add(parameters, "target_session_attrs", "any");
         add(parameters, "client_encoding", "UTF8");
         return;
@@ -87,7 +89,6 @@ static void fill(struct parameters *parameters, const struct pg_target *target, 
         local                     ? "disable"
         : target->sslmode != NULL ? target->sslmode
                                   : "prefer");
-    add(parameters, "sslrootcert", target->ssl_root);
     add(parameters, "gssencmode", "disable");
     add(parameters, "replication",
         target->logical       ? "database"

@@ -19,7 +19,7 @@
 enum { PG_PASSWORD_SIZE = 16384 }; /* a cloud's access token takes several kB */
 
 struct pg_target {
-    /* The user's (pg_url.h), which decides everything about the login and TLS; or NULL. */
+    /* The user's (pg_url.h), which decides whatever is NULL below; or NULL. */
     const char *conninfo;
     const char *host; /* address, or directory of a Unix socket */
     int port;

@@ -12,7 +12,9 @@
 #include "lib/base/crc32c.h"
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
+#include "lib/os/ca_bundle.h"
 #include "lib/os/host_lookup.h"
+#include "lib/pg/pg_options.h"
 
 enum { DEFAULT_PORT = 5432, HOSTS_MAX = 10, HOST_MS = 5000, LABEL_MAX = 63 };
 
@@ -44,19 +46,6 @@ bool pg_host_parse(struct arena *arena, const char *text, int default_port,
                     rest + (*rest == ':'), default_port, ret_host);
 }
 
-static char *option_of(struct arena *arena, PGconn *connection, const char *keyword)
-{
-    PQconninfoOption *options = PQconninfo(connection);
-    const char *value = "";
-
-    for (const PQconninfoOption *at = options; at != NULL && at->keyword != NULL; at++)
-        if (strcmp(at->keyword, keyword) == 0 && at->val != NULL)
-            value = at->val;
-    char *copy = arena_strdup(arena, value);
-    PQconninfoFree(options);
-    return copy;
-}
-
 static const char *next_item(char **list, const char *otherwise)
 {
     const char *item = strsep(list, ",");
@@ -66,9 +55,9 @@ static const char *next_item(char **list, const char *otherwise)
 
 static bool read_hosts(struct arena *arena, PGconn *connection, struct pg_url *url)
 {
-    char *names = option_of(arena, connection, "host");
-    char *addresses = option_of(arena, connection, "hostaddr");
-    char *ports = option_of(arena, connection, "port");
+    char *names = pg_option(arena, connection, "host");
+    char *addresses = pg_option(arena, connection, "hostaddr");
+    char *ports = pg_option(arena, connection, "port");
     const char *port = "";
 
     url->items = arena_array(arena, HOSTS_MAX, sizeof *url->items);
@@ -86,18 +75,32 @@ static bool read_hosts(struct arena *arena, PGconn *connection, struct pg_url *u
     return names == NULL && addresses == NULL;
 }
 
-/* What libpq quotes may be part of a password that was not escaped. */
-static enum status invalid(const char *message, struct error *err)
+/*
+ * Before version 16, libpq takes sslrootcert=system for a missing file and verifies nothing. Later
+ * ones look only where their OpenSSL was built to look. So each gets the host's bundle as a file.
+ */
+static enum status use_system_cas(struct arena *arena, PGconn *connection, struct pg_url *url,
+                                  struct error *err)
 {
-    bool harmless = strncmp(message, "definition of service", 21) == 0 ||
-                    strncmp(message, "service file", 12) == 0;
-    size_t length = strcspn(message, harmless ? "\n" : "\"\n");
+    const char *mode = pg_option(arena, connection, "sslmode"), *bundle = ca_bundle();
+    bool has_crl = pg_option(arena, connection, "sslcrl")[0] != '\0' ||
+                   pg_option(arena, connection, "sslcrldir")[0] != '\0';
 
-    error_set(err, STATUS_INVALID, "invalid connection string: %.*s%s", (int) length, message,
-              message[length] == '"' ? "..." : "");
-    error_hint(err, "Write postgres://USER@HOST:PORT/DATABASE, or host=HOST dbname=DATABASE. In a "
-                    "URI, percent-encode the characters @ : / ? %% of a password.");
-    return STATUS_INVALID;
+    /* "prefer" is the default of an older libpq */
+    if (strcmp(mode, "verify-full") != 0 && strcmp(mode, "prefer") != 0)
+        return pg_options_error("weak sslmode may not be used with sslrootcert=system", err);
+    /* libpq's own "system" can search a directory, but reads no CRL */
+    if (pg_libpq_version() >= 16 && !has_crl && (bundle == NULL || getenv("SSL_CERT_DIR") != NULL))
+        return STATUS_OK;
+    if (bundle == NULL || access(bundle, R_OK) != 0) {
+        error_set(err, STATUS_INVALID, "found no CA bundle for sslrootcert=system (libpq %d)",
+                  pg_libpq_version());
+        error_hint(err,
+                   "Install the package ca-certificates, or set SSL_CERT_FILE to a readable file.");
+        return STATUS_INVALID;
+    }
+    url->ca_bundle = arena_strdup(arena, bundle);
+    return STATUS_OK;
 }
 
 static bool is_uri(const char *text)
@@ -118,17 +121,20 @@ enum status pg_url_parse(struct arena *arena, const char *text, struct pg_url *r
     struct pg_url url = {.secret = arena_strdup(arena, text)};
 
     if (!is_uri(text) && text[strcspn(text, "=:")] != '=')
-        return invalid(text[0] == '\0' ? "it is empty" : "it is neither a URI nor KEYWORD=VALUE",
-                       err);
+        return pg_options_error(
+            text[0] == '\0' ? "it is empty" : "it is neither a URI nor KEYWORD=VALUE", err);
     OWNED_PG PGconn *connection =
         PQconnectStartParams(keywords, (const char *const[]){text, "none", NULL}, 1);
     if (strstr(PQerrorMessage(connection), keywords[1]) == NULL ||
-        strcmp(option_of(arena, connection, keywords[1]), "none") != 0)
-        return invalid(PQerrorMessage(connection), err);
-    url.user = option_of(arena, connection, "user");
-    url.database = option_of(arena, connection, "dbname");
+        strcmp(pg_option(arena, connection, keywords[1]), "none") != 0)
+        return pg_options_error(PQerrorMessage(connection), err);
+    TRY(pg_options_check_environment(err));
+    if (strcmp(pg_option(arena, connection, "sslrootcert"), "system") == 0)
+        TRY(use_system_cas(arena, connection, &url, err));
+    url.user = pg_option(arena, connection, "user");
+    url.database = pg_option(arena, connection, "dbname");
     if (!read_hosts(arena, connection, &url) || (is_uri(text) && strchr(url.database, '@') != NULL))
-        return invalid("a host or port is invalid, or there are more than 10 hosts", err);
+        return pg_options_error("a host or port is invalid, or there are more than 10 hosts", err);
     url.text = url.user;
     for (size_t i = 0; i < url.count; i++)
         url.text = arena_printf(arena, "%s%c%s", url.text, i == 0 ? '@' : ',', url.items[i].name);
@@ -179,6 +185,8 @@ struct pg_target pg_url_target(const struct pg_url *url, const struct pg_host *h
                               .database = url->database,
                               .user = url->user,
                               .password_file = url->password_file,
+                              .sslmode = url->ca_bundle != NULL ? "verify-full" : NULL,
+                              .ssl_root = url->ca_bundle,
                               .pooled = true};
 }
 

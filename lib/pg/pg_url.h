@@ -31,6 +31,7 @@ struct pg_url {
     const char *secret;        /* the string itself, which may have a password */
     const char *text;          /* "USER@HOST:PORT,.../DATABASE", for messages */
     const char *password_file; /* has the latest output of the password command, or NULL */
+    const char *ca_bundle;     /* stands for sslrootcert=system, or NULL */
     const char *run;           /* that an inherited one belongs to */
     const char *user, *database;
     size_t count;

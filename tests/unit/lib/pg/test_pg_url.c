@@ -3,6 +3,7 @@
 #include <check.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "lib/base/owned.h"
 #include "lib/pg/pg_url.h"
@@ -49,6 +50,8 @@ START_TEST(no_error_quotes_a_password)
                                         "jdbc:postgresql://db/shop?password=hunter",
                                         "host=db password=a hunter",
                                         "host=db password=hunter sslmode=always",
+                                        "host=db sslrootcert=system sslmode= password=hunter",
+                                        "host=db ssl_min_protocol_version= password=hunter",
                                         "host=a,b,c port=1,2 password=hunter",
                                         "service=absent password=hunter",
                                         ""};
@@ -61,6 +64,61 @@ START_TEST(no_error_quotes_a_password)
         ck_assert_msg(pg_url_parse(arena, wrong[i], &url, &err) == STATUS_INVALID, "%s", wrong[i]);
         ck_assert_msg(strstr(err.message, "hunter") == NULL, "%s", err.message);
     }
+}
+END_TEST
+
+/* A libpq older than `since` refuses it, and the error has the name and the version. */
+static void expect_since(const char *given, int since, const char *name)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    int version = PQlibVersion() / 10000;
+    struct pg_url url;
+    struct error err = {0};
+
+    ck_assert_msg((pg_url_parse(arena, given, &url, &err) == STATUS_OK) == (version >= since),
+                  "%s: %s", given, err.message);
+    if (version >= since)
+        return;
+    ck_assert_msg(strstr(err.message, name) != NULL && strstr(err.message, "hunter") == NULL, "%s",
+                  err.message);
+    ck_assert_ptr_nonnull(strstr(err.message, arena_printf(arena, "libpq %d", version)));
+}
+
+static void expect_option(const char *name, const char *value, const char *variable, int since)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_FD int file = memfd_create("services", MFD_CLOEXEC);
+
+    expect_since(arena_printf(arena, "postgres://a:hunter@db?%s=%s", name, value), since, name);
+    expect_since(arena_printf(arena, "password=hunter %s=%s", name, value), since, name);
+    dprintf(file, "[s]\npassword=hunter\n\n  %s=%s\n", name, value);
+    setenv("PGSERVICEFILE", arena_printf(arena, "/proc/self/fd/%d", file), 1);
+    expect_since("service=s", since, name);
+    if (variable == NULL)
+        return;
+    setenv(variable, value, 1);
+    expect_since("host=db", since, name);
+    unsetenv(variable);
+}
+
+START_TEST(an_option_is_known_or_refused_by_name)
+{
+    enum { NEVER = 1000 };
+
+    setenv("PGSSLMODE", "require", 1);
+    expect_option("require_auth", "md5", "PGREQUIREAUTH", 16);
+    expect_option("sslcertmode", "disable", "PGSSLCERTMODE", 16);
+    expect_option("gssdelegation", "1", "PGGSSDELEGATION", 16);
+    expect_option("load_balance_hosts", "random", NULL, 16);
+    expect_option("sslnegotiation", "direct", "PGSSLNEGOTIATION", 17);
+    expect_option("min_protocol_version", "3.2", "PGMINPROTOCOLVERSION", 18);
+    expect_option("oauth_client_secret", "hunter", NULL, 18);
+    expect_option("ssl_min_protocol_version", "hunter", "PGSSLMINPROTOCOLVERSION", NEVER);
+    expect_option("sslrootcert", "system", "PGSSLROOTCERT", NEVER); /* with this sslmode */
+    setenv("SSL_CERT_FILE", "/nonexistent", 1);
+    expect_since("sslrootcert=system sslmode=verify-full", NEVER, "CA bundle");
+    setenv("PGSSLNEGOTIATION", "postgres", 1);
+    expect_text("host=db", "me@db:5432/me");
 }
 END_TEST
 
@@ -80,4 +138,5 @@ START_TEST(a_member_is_a_host_with_an_optional_port)
 END_TEST
 
 TEST_MAIN("pg_url", 10, setup, NULL, hosts_and_defaults_are_those_of_libpq,
-          no_error_quotes_a_password, a_member_is_a_host_with_an_optional_port)
+          no_error_quotes_a_password, an_option_is_known_or_refused_by_name,
+          a_member_is_a_host_with_an_optional_port)
