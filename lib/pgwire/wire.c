@@ -203,6 +203,7 @@ static bool shake(struct wire *wire)
 {
     const unsigned char *protocol = NULL;
     unsigned int length = 0;
+    int signature = 0;
 
     int result = SSL_connect(fresh(wire));
     if (result != 1) {
@@ -215,6 +216,8 @@ static bool shake(struct wire *wire)
         return false;
     }
     wire->auth->encrypted = true;
+    /* a client signs the handshake only if it has sent a certificate */
+    wire->auth->sent_certificate = SSL_get_signature_type_nid(wire->ssl, &signature) == 1;
     begin_talk(wire);
     return true;
 }
@@ -284,6 +287,17 @@ static bool tune(const struct wire_client *client, int fd)
              set_option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, SILENCE_MS)));
 }
 
+bool wire_socket_user(int fd, uid_t *ret_user)
+{
+    struct ucred peer;
+    socklen_t size = sizeof peer;
+
+    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0)
+        return false;
+    *ret_user = peer.uid;
+    return true;
+}
+
 struct wire *wire_open(struct wire_client *client, const struct sockaddr_storage *server,
                        const struct sockaddr_storage *source)
 {
@@ -291,11 +305,15 @@ struct wire *wire_open(struct wire_client *client, const struct sockaddr_storage
         server = &client->server;
     int fd = socket(server->ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     struct wire *wire = new_wire(client, fd);
+    const struct wire_rules *rules = &client->secret.rules;
+    uid_t peer = 0;
 
     if (fd < 0 || (server->ss_family != AF_UNIX && !tune(client, fd)) || !bind_source(fd, source) ||
         (connect(fd, (const struct sockaddr *) server, address_size(server)) != 0 &&
          errno != EINPROGRESS))
         fail_errno(wire, errno);
+    else if (rules->checks_peer && (!wire_socket_user(fd, &peer) || peer != rules->peer))
+        wire_fail(wire, 0, "the server does not run as the user that requirepeer names");
     return wire;
 }
 

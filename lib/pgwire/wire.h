@@ -32,6 +32,15 @@ enum wire_encryption {
     WIRE_TLS_DIRECT /* at once: PostgreSQL 17 and later */
 };
 
+/* The options of libpq that each login must meet anew. All zero: no restriction. */
+struct wire_rules {
+    char require_auth[80];           /* validated by libpq, which allows each method once */
+    bool needs_binding, never_binds; /* channel_binding=require, =disable */
+    bool needs_certificate;          /* sslcertmode=require */
+    bool checks_peer;                /* requirepeer */
+    uid_t peer;
+};
+
 struct wire_login {
     const char *user, *password; /* NULL: none */
     const char *database, *application;
@@ -39,8 +48,8 @@ struct wire_login {
     enum wire_encryption encryption;
     const char *ssl_root; /* CA file; NULL: the server's certificate is not checked */
     bool mute;            /* asks to be let in, and never says who it is: the server waits */
-    /* Or NULL. It decides server, password and TLS; the texts above must then outlive the client.
-     */
+    struct wire_rules rules;
+    /* Or NULL. It decides server, password, TLS and rules; the texts must outlive the client. */
     const struct pg_url *url;
     bool pooled; /* with `url`: it may lead to a pooler */
 };

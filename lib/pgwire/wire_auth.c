@@ -45,14 +45,18 @@ static bool read_mechanisms(struct wire_frame *request, bool *ret_plain, bool *r
 }
 
 /* With a binding wherever both sides can. */
-static enum status begin_scram(struct wire_auth *auth, struct wire_frame *request,
-                               struct buffer *out, struct error *err)
+static enum status begin_scram(struct wire_auth *auth, const struct wire_rules *rules,
+                               struct wire_frame *request, struct buffer *out, struct error *err)
 {
     bool has_plain = false, has_plus = false;
 
     if (auth->scram != AUTH_NONE || !read_mechanisms(request, &has_plain, &has_plus))
         return error_set(err, STATUS_PROTOCOL, "malformed SASL authentication request");
-    bool binds = has_plus && auth->encrypted && auth->peer.binding_length > 0;
+    bool binds =
+        has_plus && auth->encrypted && auth->peer.binding_length > 0 && !rules->never_binds;
+    if (!binds && rules->needs_binding)
+        return error_set(err, STATUS_REFUSED,
+                         "channel_binding=require, but the server offers none");
     if (!binds && !has_plain)
         return error_set(err, STATUS_UNSUPPORTED,
                          "the server requires a SASL mechanism other than SCRAM");
@@ -125,6 +129,43 @@ static enum status accept_end(const struct wire_auth *auth, bool *ret_done, stru
     return STATUS_OK;
 }
 
+/* The method that a request begins, as require_auth names it; or NULL. */
+static const char *method_of(const struct wire_auth *auth, int32_t code)
+{
+    switch (code) {
+    case REQUEST_OK:
+        return auth->challenged ? NULL : "none";
+    case REQUEST_CLEARTEXT:
+        return "password";
+    case REQUEST_MD5:
+        return "md5";
+    case REQUEST_SASL:
+        return "scram-sha-256";
+    default:
+        return NULL;
+    }
+}
+
+/* In require_auth, either all methods are negated or none, and no name contains another. */
+static enum status check_rules(const struct wire_auth *auth, const struct wire_rules *rules,
+                               int32_t code, struct error *err)
+{
+    const char *method = method_of(auth, code), *list = rules->require_auth;
+
+    if (code == REQUEST_OK && rules->needs_certificate && !auth->sent_certificate)
+        return error_set(err, STATUS_REFUSED,
+                         "sslcertmode=require, but the login used no client certificate");
+    if (method == NULL)
+        return STATUS_OK;
+    if (list[0] != '\0' && (strstr(list, method) != NULL) == (list[0] == '!'))
+        return error_set(err, STATUS_REFUSED, "require_auth=%s, but the server's method is %s",
+                         list, method);
+    if (rules->needs_binding && code != REQUEST_SASL)
+        return error_set(err, STATUS_REFUSED,
+                         "channel_binding=require, but the server's method is %s", method);
+    return STATUS_OK;
+}
+
 enum status wire_auth_answer(struct wire_auth *auth, const struct wire_secret *secret,
                              struct wire_frame request, struct buffer *out, bool *ret_done,
                              struct error *err)
@@ -133,6 +174,8 @@ enum status wire_auth_answer(struct wire_auth *auth, const struct wire_secret *s
 
     if (!wire_frame_int32(&request, &code))
         return error_set(err, STATUS_PROTOCOL, "the authentication request has no type code");
+    TRY(check_rules(auth, &secret->rules, code, err));
+    auth->challenged |= code != REQUEST_OK;
     if (code != REQUEST_OK && secret->password == NULL)
         return error_set(err, STATUS_INVALID,
                          "the server requests a password, but none is configured");
@@ -144,7 +187,7 @@ enum status wire_auth_answer(struct wire_auth *auth, const struct wire_secret *s
     case REQUEST_MD5:
         return answer_md5(secret, &request, out, err);
     case REQUEST_SASL:
-        return begin_scram(auth, &request, out, err);
+        return begin_scram(auth, &secret->rules, &request, out, err);
     case REQUEST_SASL_CONTINUE:
         return continue_scram(auth, secret, &request, out, err);
     case REQUEST_SASL_FINAL:

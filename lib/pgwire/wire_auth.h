@@ -10,20 +10,22 @@
 
 #include "lib/base/buffer.h"
 #include "lib/pgwire/scram.h"
-#include "lib/pgwire/wire_frame.h"
+#include "lib/pgwire/wire.h"
 #include "lib/pgwire/wire_tls.h"
 
 /* Of all connections of a user. */
 struct wire_secret {
     const char *user, *password; /* NULL: none */
     struct scram_keys *keys;
+    struct wire_rules rules;
     bool trusted; /* libpq logs in there, and would send the password in clear text, too */
     bool checked; /* the server's certificate is */
 };
 
 /* Of one connection, until the server says that it is satisfied. */
 struct wire_auth {
-    bool encrypted;
+    bool encrypted, sent_certificate;
+    bool challenged;       /* the server has asked for a password in some way */
     struct wire_peer peer; /* of TLS */
     enum { AUTH_NONE, AUTH_BEGUN, AUTH_PROVEN, AUTH_VERIFIED } scram;
     struct scram exchange;

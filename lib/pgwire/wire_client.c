@@ -63,6 +63,7 @@ enum status wire_client_set(struct wire_client *client, const struct wire_login 
     client->secret = (struct wire_secret){.user = client->user,
                                           .password = client->password,
                                           .keys = &client->keys,
+                                          .rules = login->rules,
                                           .checked = login->ssl_root != NULL,
                                           .trusted = login->url != NULL};
     buffer_reset(&client->startup);

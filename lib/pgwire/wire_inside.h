@@ -58,6 +58,8 @@ MUST_CHECK enum status wire_client_set(struct wire_client *client, const struct 
                                        struct error *err);
 /* The same and the server, as libpq finds them for the connection string now. */
 MUST_CHECK enum status wire_client_imitate(struct wire_client *client, struct error *err);
+/* The user at the other end of a Unix socket. */
+bool wire_socket_user(int fd, uid_t *ret_user);
 /* For good; the first reason counts. */
 void wire_fail(struct wire *wire, int errnum, const char *text);
 /* Every whole message of `data`; how many bytes they had. */

@@ -2,7 +2,8 @@
 /*
  * A client for a connection string. libpq logs in once, by all its rules, and the client repeats
  * that login: the same address, password, options, TLS version, server name and client certificate.
- * It accepts only server certificates that libpq has accepted.
+ * It accepts only server certificates that libpq has accepted. What a server may change without
+ * a new certificate, such as the authentication method, is checked at each login (wire_rules).
  */
 #include <poll.h>
 #include <signal.h>
@@ -14,33 +15,62 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/os/host_lookup.h"
+#include "lib/pg/pg_options.h"
 #include "lib/pgwire/wire_inside.h"
 
 enum { LOGIN_MS = 10000, LOOKUP_MS = 200, REFRESH_MS = 1000 };
 
-/* The first character of its value; 0 if it is not set, or this libpq does not know it. */
-static char option_initial(PGconn *model, const char *keyword)
+static bool option_is(PGconn *model, const char *keyword, const char *value)
 {
-    PQconninfoOption *options = PQconninfo(model);
-    char initial = 0;
+    OWNED_ARENA struct arena *arena = arena_new();
 
-    for (const PQconninfoOption *at = options; at != NULL && at->keyword != NULL; at++)
-        if (strcmp(at->keyword, keyword) == 0 && at->val != NULL)
-            initial = at->val[0];
-    PQconninfoFree(options);
-    return initial;
+    return strcmp(pg_option(arena, model, keyword), value) == 0;
+}
+
+/* An option that only libpq can honor, or NULL. */
+static const char *unsupported_option(PGconn *model)
+{
+    static const char *const allowed[][2] = {{"min_protocol_version", "3.0"},
+                                             {"sslkeylogfile", ""},
+                                             {"scram_client_key", ""},
+                                             {"scram_server_key", ""},
+                                             {"oauth_issuer", ""}};
+
+    for (size_t i = 0; i < sizeof allowed / sizeof allowed[0]; i++)
+        if (!option_is(model, allowed[i][0], "") && !option_is(model, allowed[i][0], allowed[i][1]))
+            return allowed[i][0];
+    return PQgssEncInUse(model) ? "gssencmode" : NULL;
 }
 
 static enum status check_model(const struct wire_client *client, PGconn *model, struct error *err)
 {
     if (!client->login.pooled && pg_is_pooled(model, deadline_in_ms(LOGIN_MS)))
         return error_set(err, STATUS_UNREACHABLE, "%s now leads to a pooler", PQhost(model));
-    if (!PQgssEncInUse(model) && (PQsslInUse(model) || option_initial(model, "require_auth") == 0))
+    const char *option = unsupported_option(model);
+    if (option == NULL)
         return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED,
-              "the fault's clients support neither GSSAPI encryption nor require_auth without TLS");
-    error_hint(err, "Connect with TLS and gssencmode=disable.");
+    error_set(err, STATUS_UNSUPPORTED, "the fault's clients do not support option %s of libpq %d",
+              option, pg_libpq_version());
+    error_hint(err, "%s",
+               PQgssEncInUse(model) ? "Connect with TLS and gssencmode=disable."
+                                    : "Remove the option to use this fault.");
     return STATUS_UNSUPPORTED;
+}
+
+static enum status copy_rules(struct arena *arena, PGconn *model, struct wire_rules *rules,
+                              struct error *err)
+{
+    *rules = (struct wire_rules){.needs_binding = option_is(model, "channel_binding", "require"),
+                                 .never_binds = option_is(model, "channel_binding", "disable"),
+                                 .needs_certificate = option_is(model, "sslcertmode", "require"),
+                                 .checks_peer = PQhostaddr(model)[0] == '\0' &&
+                                                !option_is(model, "requirepeer", "")};
+    if (snprintf(rules->require_auth, sizeof rules->require_auth, "%s",
+                 pg_option(arena, model, "require_auth")) >= (int) sizeof rules->require_auth)
+        return error_set(err, STATUS_UNSUPPORTED, "require_auth is too long");
+    if (rules->checks_peer && !wire_socket_user(PQsocket(model), &rules->peer))
+        return error_system(err, "could not get the server's user for requirepeer");
+    return STATUS_OK;
 }
 
 /* The peer name of a Unix socket is its path as the server sees it, maybe in a container. */
@@ -71,14 +101,15 @@ enum status wire_client_imitate(struct wire_client *client, struct error *err)
 
     TRY(pg_url_connect(login.url, "ordeal-watch", deadline_in_ms(LOGIN_MS), &model, err));
     TRY(check_model(client, model, err));
+    TRY(copy_rules(arena, model, &login.rules, err));
     login.encryption = WIRE_PLAIN;
     if (PQsslInUse(model)) {
         TRY(wire_tls_imitate(client->tls, PQsslStruct(model, "OpenSSL"), err));
         login.encryption =
-            option_initial(model, "sslnegotiation") == 'd' ? WIRE_TLS_DIRECT : WIRE_TLS;
+            option_is(model, "sslnegotiation", "direct") ? WIRE_TLS_DIRECT : WIRE_TLS;
     }
     login.password = PQpass(model)[0] != '\0' ? PQpass(model) : NULL;
-    if (option_initial(model, "options") != 0)
+    if (!option_is(model, "options", ""))
         login.options = arena_printf(arena, "%s%s", PQoptions(model),
                                      login.options != NULL ? login.options : "");
     copy_address(client, model);

@@ -266,6 +266,44 @@ START_TEST(a_foreign_certificate_is_refused)
 }
 END_TEST
 
+static const struct {
+    const char *user, *password;
+    enum wire_encryption encryption;
+    struct wire_rules rules;
+    const char *failure;
+} ruled[] = {
+    {"ordeal_load", "ordeal_load-secret", WIRE_PLAIN, {.require_auth = "md5,scram-sha-256"}, ""},
+    {"ordeal_load", "", WIRE_TLS, {.require_auth = "md5"}, "require_auth"},
+    {"ordeal_md5", "md5-secret", WIRE_TLS, {.require_auth = "!password,!none"}, ""},
+    {"ordeal_md5", "", WIRE_TLS, {.require_auth = "!password,!md5"}, "require_auth"},
+    {"ordeal_clear", "", WIRE_TLS, {.require_auth = "scram-sha-256"}, "require_auth"},
+    {"ordeal_trust", NULL, WIRE_PLAIN, {.require_auth = "!password"}, ""},
+    {"ordeal_trust", NULL, WIRE_PLAIN, {.require_auth = "password"}, "require_auth"},
+    {"ordeal_trust", NULL, WIRE_PLAIN, {.needs_binding = true}, "channel_binding"},
+    {"ordeal_load", "", WIRE_PLAIN, {.needs_binding = true}, "channel_binding"},
+    {"ordeal_load", "ordeal_load-secret", WIRE_TLS, {.never_binds = true}, ""},
+    {"ordeal_md5", "md5-secret", WIRE_TLS, {.needs_certificate = true}, "sslcertmode"},
+};
+
+START_TEST(a_login_meets_its_rules)
+{
+    struct wire_login login = {.user = ruled[_i].user,
+                               .password = ruled[_i].password,
+                               .database = "ordeal",
+                               .encryption = ruled[_i].encryption,
+                               .ssl_root = fixture->ssl_root,
+                               .rules = ruled[_i].rules};
+    struct wire_client *client = NULL;
+
+    ck_assert_int_eq(wire_client_new(&login, &client, NULL), STATUS_OK);
+    struct wire *wire = open_to(client, fixture->port);
+    ck_assert_int_eq(settle(wire), ruled[_i].failure[0] == '\0' ? WIRE_READY : WIRE_FAILED);
+    ck_assert_ptr_nonnull(strstr(wire_failure(wire)->text, ruled[_i].failure));
+    wire_free(wire);
+    wire_client_free(client);
+}
+END_TEST
+
 int main(void)
 {
     const char *why = NULL;
@@ -277,6 +315,7 @@ int main(void)
     tcase_add_unchecked_fixture(cases, up, down);
     if (postgres_fixture_possible(&why)) {
         tcase_add_test(cases, every_way_to_log_in);
+        tcase_add_loop_test(cases, a_login_meets_its_rules, 0, sizeof ruled / sizeof ruled[0]);
         tcase_add_test(cases, a_secret_made_here_is_the_servers);
         tcase_add_test(cases, an_error_leaves_the_session);
         tcase_add_test(cases, failures_say_where_and_why);
