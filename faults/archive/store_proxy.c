@@ -19,7 +19,7 @@
 #include "lib/base/buffer.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/os/ca_bundle.h"
+#include "lib/rpc/ca_bundle.h"
 
 enum {
     HEAD_MAX = 64 * 1024, /* of a request */

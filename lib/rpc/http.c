@@ -4,7 +4,7 @@
 #include <curl/curl.h>
 
 #include "lib/base/owned.h"
-#include "lib/os/ca_bundle.h"
+#include "lib/rpc/ca_bundle.h"
 #include "lib/rpc/curl_protocols.h"
 
 static void close_curl(CURL **curl)

@@ -10,7 +10,7 @@
 
 #include "lib/base/buffer.h"
 #include "lib/base/owned.h"
-#include "lib/os/ca_bundle.h"
+#include "lib/rpc/ca_bundle.h"
 #include "lib/rpc/curl_protocols.h"
 #include "topologies/archive/s3/s3_sign.h"
 #include "topologies/archive/s3/s3_xml.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "lib/os/ca_bundle.h"
+#include "lib/rpc/ca_bundle.h"
 
 #include <stdlib.h>
 #include <unistd.h>
