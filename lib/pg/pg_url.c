@@ -93,7 +93,7 @@ static enum status use_system_cas(struct arena *arena, PGconn *connection, struc
     if (pg_libpq_version() >= 16 && !has_crl && (bundle == NULL || getenv("SSL_CERT_DIR") != NULL))
         return STATUS_OK;
     if (bundle == NULL || access(bundle, R_OK) != 0) {
-        error_set(err, STATUS_INVALID, "found no CA bundle for sslrootcert=system (libpq %d)",
+        error_set(err, STATUS_INVALID, "sslrootcert=system found no CA bundle (libpq %d)",
                   pg_libpq_version());
         error_hint(err,
                    "Install the package ca-certificates, or set SSL_CERT_FILE to a readable file.");
