@@ -1,13 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: fast
-# takes: 20 s
+# tier: full
 # Calibration on a living cluster: a known defect is planted into a real run, and the verdict must find exactly
 # it, or say that it cannot tell. The neighbour without a defect must pass. Ends with the table
 # "planted | found as | expected".
 #
 # usage: tests/calibration/live.sh BUILD [all|CASE...]   CASE: a function of tests/calibration/live/*.sh
-#        without: one of each kind; TIER=fast: one that loses data; EXTENT=full: all
+#        without: one of each kind; EXTENT=full: all
 . tests/support/lab.sh "$1" "calib-$$"
 . tests/support/calibration.sh
 for file in tests/calibration/live/*.sh; do
@@ -20,7 +19,6 @@ others=(cancelled_waits wal_panic killed_worker refused_settings weak_database w
 cases=("${@:2}")
 if [ "${#cases[@]}" -eq 0 ]; then
     cases=("${few[@]}")
-    [ "${TIER-}" != fast ] || cases=(wrong_promotion)
     ! in_full || cases=(all)
 fi
 [ "${cases[0]}" != all ] || cases=("${few[@]::${#few[@]}-1}" "${others[@]}" wrong_promotion) # the wrong server leads after it

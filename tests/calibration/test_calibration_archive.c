@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
+/* takes: 20 s */
 /*
  * Damage to an archive that a real server filled, through a failover: the reader and the check must
  * find and name it. Beside it stands what a second server archived on the same timeline.

@@ -448,11 +448,13 @@ END_TEST
 
 static void add_life(TCase *cases, int fault)
 {
-    const TTest *const tests[] = {prepare_and_an_undo_without_inject_change_nothing,
-                                  it_bites_and_is_undone, undo_needs_only_the_record};
+    const char *tier = getenv("TIER");
 
-    for (size_t i = 0; i < sizeof tests / sizeof tests[0]; i++)
-        tcase_add_loop_test(cases, tests[i], fault, fault + 1);
+    tcase_add_loop_test(cases, it_bites_and_is_undone, fault, fault + 1);
+    if (tier != NULL && strcmp(tier, "fast") == 0) /* each case starts a server */
+        return;
+    tcase_add_loop_test(cases, prepare_and_an_undo_without_inject_change_nothing, fault, fault + 1);
+    tcase_add_loop_test(cases, undo_needs_only_the_record, fault, fault + 1);
     if (fault_list()[fault]->witness != NULL)
         tcase_add_loop_test(cases, a_witness_agrees, fault, fault + 1);
 }

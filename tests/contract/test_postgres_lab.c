@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /*
  * The PostgreSQL methods as the orchestrator uses them: over the wire, by real agents, on the
  * lab's quorum cluster. A failover and the two ways back, by hand. What single methods do in odd

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: fast
+# tier: full
 # A fault never outlives its lease: the orchestrator killed, the agent killed, the guardian killed, and the power cut
 # while a fault holds. Each time the node comes back clean by itself.
 . tests/support/lab.sh "$1" "t-lease-$$"

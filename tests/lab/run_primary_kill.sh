@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
-# takes: 20 s
+# takes: 40 s
 # The main job end to end: the primary is killed, a standby is promoted, nothing acknowledged is lost, every
 # node is clean, and the verdict comes from files that can be judged again.
 . tests/support/lab.sh "$1" "t-run-$$"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: fast
+# tier: full
 # takes: 20 s
 # make install and make uninstall with DESTDIR, and what the installed files do in another directory.
 set -euo pipefail

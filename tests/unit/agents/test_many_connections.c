@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /*
  * A real agent beside a server with 5,000 backends. Real ones would need 10 GiB, so these are small
  * processes with the titles, the working directory and the parent that backends have.

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /* takes: 20 s */
 /* Faults through a connection string, as the user nobody and a role that may create a schema. */
 #include <check.h>

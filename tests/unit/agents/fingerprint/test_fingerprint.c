@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
+/* takes: 20 s */
 /*
  * Every class of residue of a host, planted for real in namespaces of its own: the audit names it
  * with the command that removes it, and after that command, run as it is printed, it is clean.

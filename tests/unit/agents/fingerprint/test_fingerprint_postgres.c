@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /* takes: 30 s */
 /*
  * Every class of residue in PostgreSQL, planted in real servers: the audit names it with the

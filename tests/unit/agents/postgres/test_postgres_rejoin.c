@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /* takes: 30 s */
 #include <check.h>
 #include <sched.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
+/* takes: 20 s */
 /* The sampler of a real agent beside a real PostgreSQL: rate, classes, gaps, and what it leaves. */
 #include <check.h>
 #include <poll.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
+/* takes: 20 s */
 #include <check.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /* alone: on a busy host the OOM killer takes more than one victim */
 /*
  * memory.oom on a real server in a real control group: the kernel kills whom we chose, and whoever

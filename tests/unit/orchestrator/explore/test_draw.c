@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /* takes: 40 s */
 /* Schedules without a cluster: what is drawn, how it is written, shrunk and counted. */
 #include <string.h>

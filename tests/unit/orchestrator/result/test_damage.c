@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /* takes: 40 s */
 /*
  * Damages the journals of recorded runs in every small way: each key is deleted, renamed and given

@@ -410,7 +410,8 @@ START_TEST(refusals_are_named_at_once)
 
     fakes[1].refuse_session = true;
     start();
-    ck_assert_int_eq(cluster_wait_connected(cluster, NULL, INT64_MAX, &err), STATUS_CONFLICT);
+    ck_assert_int_eq(cluster_wait_connected(cluster, NULL, deadline_in_ms(3600000), &err),
+                     STATUS_CONFLICT);
     ck_assert_ptr_nonnull(strstr(err.message, "n2 at 127.0.0.1:"));
     ck_assert_ptr_nonnull(strstr(err.message, "run x is active here"));
     stop();

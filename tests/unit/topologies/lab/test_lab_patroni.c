@@ -55,7 +55,7 @@ static const char *lab_file(const char *sections, const char *nodes)
 {
     return put("lab.yaml", arena_printf(arena,
                                         "schema: ordeal/lab-1\nname: small\n%s\n"
-                                        "database: {version: 15}\nnodes:\n%s"
+                                        "nodes:\n%s"
                                         "  - {name: p1, zone: a, roles: power}\n",
                                         sections, nodes));
 }
