@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
-# takes: 30 s
+# alone: it measures the time from a death to the undo
 # Every registered fault, held at every moment of its life, and somebody dies there: agent, guardian, both, the
 # orchestrator, the network to the agent, the node by a power cut. Each time the node looks as before within the lease
 # and a second, seen from outside and by the agent. What is not synced when the power goes is really gone.

@@ -309,7 +309,7 @@ do_sql() {
 
 is_healthy() {
     local members
-    sleep 0.2
+    sleep 0.5
     members=$(api pg-01 cluster) &&
         [[ $members == *'"streaming"'*'"streaming"'* && $members == *'"sync_standby"'* ]] &&
         [ "$(nsenter -t "$(pid_of app-01)" -n env PGPASSWORD=super-secret PGCONNECT_TIMEOUT=2 "$pg_bin/psql" -XAt \
@@ -358,7 +358,7 @@ database_state() { # HOST
         UNION ALL SELECT format('schema %s %s', nspname, nspacl) FROM pg_namespace WHERE nspname !~ '^pg_'
         UNION ALL SELECT format('extension %s', extname) FROM pg_extension ORDER BY 1"
     on_host "$1" sed 's/^/pg_hba /' "$config/pg_hba.conf"
-    api "$1" config | python3 -m json.tool --sort-keys | sed 's/^/patroni /'
+    api "$1" config | /usr/bin/python3 -m json.tool --sort-keys | sed 's/^/patroni /'
 }
 
 do_snapshot() {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /* takes: 20 s */
 /*
  * Every class of residue of a host, planted for real in namespaces of its own: the audit names it

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
-/* takes: 30 s */
+/* tier: full */
+/* alone: it measures the delay that the client adds to an outage */
 /* Load workers against a real PostgreSQL: what the ledger says is what the table holds. */
 #include <check.h>
 #include <netinet/in.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /* Logs of a run, from a real agent beside a real PostgreSQL and journald. */
 #include <poll.h>
 #include <string.h>

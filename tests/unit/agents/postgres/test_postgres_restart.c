@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /* A restart that a fault asks for, alone, cut short, and against a fence. */
 #include <check.h>
 #include <fcntl.h>

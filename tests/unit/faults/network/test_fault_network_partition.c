@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /* takes: 20 s */
 #include <check.h>
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 #include <check.h>
 #include <signal.h>
 #include <stdio.h>

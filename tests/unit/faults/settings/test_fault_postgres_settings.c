@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /* postgres.settings on a real server: what is changed comes back, also when the server is down. */
 #include <check.h>
 #include <signal.h>
