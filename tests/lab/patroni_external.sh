@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: its agents would report the loop devices of a lab as leftovers
 # limit: 2400 s
 # The profile smoke passes on a Patroni cluster that the lab's code did not build.
 . tests/support/lab.sh "$1" unused

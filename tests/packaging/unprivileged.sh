@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: its agents would report the loop devices of a lab as leftovers
 # The installed orchestrator tests a remote cluster as the user nobody, without a home directory,
 # unable to lock memory or raise its priority, and with nothing writable but its working directory.
 . tests/support/lab.sh "$1" unused

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: its agents would report the loop devices of a lab as leftovers
 # limit: 2400 s
 # From init to undeploy, with a spare HAProxy, a long archive_timeout and WALG_PREFETCH_DIR.
 . tests/support/staging.sh "$1"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: its agents would report the loop devices of a lab as leftovers
 # limit: 1800 s
 # From init to undeploy, through poolers with their own lists that use the server's socket.
 . tests/support/staging.sh "$1"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: its agents would report the loop devices of a lab as leftovers
 # limit: 1800 s
 # What deploy does to PostgreSQL and undeploy reverses: roles, password files, and pg_hba rules in the DCS, in
 # patroni.yml and in pg_hba.conf. A second argument (dcs, yml or file) runs only that cluster.

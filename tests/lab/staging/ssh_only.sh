@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: its agents would report the loop devices of a lab as leftovers
 # limit: 1800 s
 # With only port 22 open, failovers are tested and `halt` ends an isolation: with direct logins,
 # through a bastion, and through a jump host that is the isolated node itself.
