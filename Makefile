@@ -315,7 +315,8 @@ check check-full:
 	@PACKAGES="$(PACKAGES_RUN) $(PACKAGES_BUILD) $(PACKAGES_PATRONI) $(PACKAGES_TEST) $(if $(T),,$(PACKAGES_LINT))" \
 		tests/install-packages
 	@tests/install-venv $(PATRONI_FOLDER) '$(PATRONI)'
-	@$(if $(T),,$(INSTALL_FORMATTER) && tests/support/external/bare-root openssh-server sudo >/dev/null)
+	@$(if $(T),,$(INSTALL_FORMATTER))
+	@$(if $(T)$(filter no,$(DEPS)),,tests/support/external/bare-root openssh-server sudo >/dev/null)
 	$(run_tests)
 
 # The table is printed even if a test fails.
@@ -382,8 +383,11 @@ defects: patroni
 managers: deps
 	@PACKAGES="$(PACKAGES_MANAGERS)" tests/install-packages
 
-postgresql-%: deps
+postgresql-%:
 	@PACKAGES_NEWER="$(PACKAGES_NEWER)" topologies/lab/install-postgres $(POSTGRES_FOLDER) $*
+
+# On Debian 12, this version comes with the packages.
+postgresql-15: deps
 
 s3:
 	@[ -x $(STORE_FOLDER)/versitygw ] || GOBIN=$(STORE_FOLDER) go install $(STORE)

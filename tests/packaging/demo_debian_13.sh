@@ -13,5 +13,5 @@ expect 0 in_host apt-get install -y --no-install-recommends make git
 clone
 expect 0 in_clone demo CI=true
 sed -n '/^scenario /,/^$/s/^./table: &/p' "$work/out"
-grep -q '"17\.[0-9]* (Debian' "$host"/root/clone/runs/demo-*/*-primary-kill/result.json ||
+grep -q '"17\.[0-9]* (Debian' "$host"/root/clone/runs/demo-*/*-primary-kill/journal.ndjson ||
     fail "the lab did not run Debian's PostgreSQL 17"

@@ -7,6 +7,7 @@ build_release() { # COMMIT: into $work/COMMIT; sets $released, its orchestrator
     chmod a+x "$work"
     mkdir "$work/$1"
     git archive "$1" | tar -xC "$work/$1"
+    sed -i "s/version: 15/version: $pg_version/" "$work/$1"/topologies/lab-*.yaml
     expect 0 env -u CI -u MAKEFLAGS make -sC "$work/$1" -j"$(nproc)" OPTIMISE=-O0 HARDENING=-fPIE
     # shellcheck disable=SC2034 # for the tests
     released=$work/$1/build/ordeal

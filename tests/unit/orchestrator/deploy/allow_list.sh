@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: its agents would report the loop devices of a lab as leftovers
 # The list that deploy writes is enough for a run with each archiver. For an entry that is missing,
 # deploy, doctor and run print the same lines, and those lines are the remedy.
 # The hosts are mount and PID namespaces: a server, a client and a power node.
