@@ -29,7 +29,6 @@
 #include "lib/os/program_output.h"
 
 enum { TEXT_MAX = 16384, POLL_MS = 50, CLEAN_MS = 20000, STOP_MS = 5000 };
-enum { COPY_REMOVAL_MS = 65000 };
 enum { LEAST_ROOM = 32 * 1024 * 1024 }; /* two segments of WAL */
 
 struct restore {
@@ -307,10 +306,8 @@ static enum status write_once(const struct restore *restore, struct error *err)
 
 static void check_new_backup(const struct restore *restore)
 {
-    /* its copy is removed afterward, however it ends */
-    int64_t removal_ms = MIN(deadline_left_ms(restore->deadline_ns) / 2, COPY_REMOVAL_MS);
     const struct method_call call = {.session = restore->session,
-                                     .deadline_ns = restore->deadline_ns - removal_ms * NS_PER_MS};
+                                     .deadline_ns = restore->deadline_ns};
     OWNED_JSON json_t *json = NULL;
     struct error error = {0};
 
@@ -319,7 +316,7 @@ static void check_new_backup(const struct restore *restore)
         return;
     }
     const struct postgres_verify_reply *backup = REPLY_OF(restore->arena, postgres_verify, json);
-    add_result(restore, "backup", backup->files, backup->problems);
+    add_result(restore, "backup", backup->examined, backup->problems);
 }
 
 static enum status check_running(const struct restore *restore, struct error *err)

@@ -247,12 +247,17 @@ enum status postgres_passfile(struct arena *arena, const struct session *session
     return write_passfile(session, *ret_path, err);
 }
 
-enum status postgres_passfile_once(struct arena *arena, const struct session *session,
-                                   const char **ret_path, struct error *err)
+enum status postgres_connect_replication(const struct session *session, const char *host,
+                                         const char *application, int64_t deadline_ns,
+                                         PGconn **ret_connection, struct error *err)
 {
-    *ret_path = arena_printf(arena, "%s/ordeal-%s.once.pgpass", postgres_parent(arena, session),
-                             session->node);
-    return write_passfile(session, *ret_path, err);
+    struct pg_target target = session_target(
+        session, host,
+        session->database.replication != NULL ? SESSION_REPLICATION : SESSION_SUPERUSER);
+
+    target.replication = true;
+    target.application = application;
+    return pg_connect(&target, deadline_ns, ret_connection, err);
 }
 
 static void add_keyword(struct buffer *text, const char *keyword, const char *value)

@@ -441,7 +441,7 @@ static enum status next_message(PGconn *connection, int64_t deadline_ns, char **
             return STATUS_OK;
         }
         enum status status = wait_socket(connection, POLLIN, deadline_ns);
-        if (status == STATUS_TIMEOUT) {
+        if (deadline_passed(deadline_ns)) { /* also while data keeps coming */
             cancel_statement(connection);
             return error_set(err, STATUS_TIMEOUT, "timed out waiting for the end of the COPY");
         }
@@ -450,18 +450,22 @@ static enum status next_message(PGconn *connection, int64_t deadline_ns, char **
     }
 }
 
-static enum status begin_copy(PGconn *connection, const char *sql, int64_t deadline_ns,
-                              struct error *err)
+static enum status read_copy(PGconn *connection, int64_t deadline_ns,
+                             enum status (*take)(void *argument, const char *data, size_t length,
+                                                 struct error *err),
+                             void *argument, struct error *err)
 {
-    if (PQsetnonblocking(connection, 1) != 0 || !PQsendQuery(connection, sql))
-        return lost(connection, err);
-    TRY(flush(connection, deadline_ns, err));
-    TRY(wait_result(connection, deadline_ns, err));
-    OWNED_PG_RESULT PGresult *result = PQgetResult(connection);
-    if (PQresultStatus(result) == PGRES_COPY_OUT)
-        return STATUS_OK;
-    TRY(check_result(connection, result, err));
-    return error_set(err, STATUS_INTERNAL, "not a COPY TO STDOUT: %s", sql);
+    for (;;) {
+        char *data = NULL;
+        size_t length = 0;
+
+        TRY(next_message(connection, deadline_ns, &data, &length, err));
+        if (data == NULL)
+            return STATUS_OK;
+        enum status status = take(argument, data, length, err);
+        PQfreemem(data);
+        TRY(status);
+    }
 }
 
 enum status pg_copy_out(PGconn *connection, const char *sql, int64_t deadline_ns,
@@ -469,19 +473,24 @@ enum status pg_copy_out(PGconn *connection, const char *sql, int64_t deadline_ns
                                             struct error *err),
                         void *argument, struct error *err)
 {
-    enum status status = begin_copy(connection, sql, deadline_ns, err);
+    bool copied = false;
 
-    while (status == STATUS_OK) {
-        char *data = NULL;
-        size_t length = 0;
-        status = next_message(connection, deadline_ns, &data, &length, err);
-        if (status == STATUS_OK && data == NULL)
-            return collect(connection, deadline_ns, NULL, err);
-        if (status == STATUS_OK)
-            status = take(argument, data, length, err);
-        PQfreemem(data);
+    if (PQsetnonblocking(connection, 1) != 0 || !PQsendQuery(connection, sql))
+        return lost(connection, err);
+    TRY(flush(connection, deadline_ns, err));
+    for (;;) {
+        TRY(wait_result(connection, deadline_ns, err));
+        OWNED_PG_RESULT PGresult *result = PQgetResult(connection);
+        if (result == NULL)
+            break;
+        if (PQresultStatus(result) == PGRES_COPY_OUT) {
+            copied = true;
+            TRY(read_copy(connection, deadline_ns, take, argument, err));
+        } else {
+            TRY(check_result(connection, result, err));
+        }
     }
-    return status;
+    return copied ? STATUS_OK : error_set(err, STATUS_INTERNAL, "not a COPY TO STDOUT: %s", sql);
 }
 
 static bool parse_half(const char **at, char end, uint64_t *ret_half)

@@ -136,7 +136,7 @@ static void verify(struct examination *all, const char *node)
                      &found.error) == STATUS_OK) {
         const char *text = reply->text != NULL ? reply->text : "backup verification failed";
 
-        found.examined = reply->files;
+        found.examined = reply->examined;
         found.problems = reply->ok ? json_array() : json_pack("[s]", text);
     }
     journal_finding(all, node, "verify", &found);

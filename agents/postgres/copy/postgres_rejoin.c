@@ -243,19 +243,15 @@ static enum status ask_sizes(struct rejoin *rejoin, struct error *err)
 /* pg_basebackup needs two WAL senders, and pg_hba.conf must let it in. */
 static enum status require_senders(const struct rejoin *rejoin, struct error *err)
 {
-    const struct session *session = rejoin->session;
-    struct pg_target target = session_target(
-        session, rejoin->source->address,
-        session->database.replication != NULL ? SESSION_REPLICATION : SESSION_SUPERUSER);
     OWNED_PG PGconn *first = NULL;
     OWNED_PG PGconn *second = NULL;
 
-    target.replication = true;
-    target.application = "ordeal-rebuild";
-    if (pg_connect(&target, rejoin->call->deadline_ns, &first, err) != STATUS_OK ||
-        pg_connect(&target, rejoin->call->deadline_ns, &second, err) != STATUS_OK)
-        return error_context(err, "could not open two replication connections to %s",
-                             rejoin->source->name);
+    for (int i = 0; i < 2; i++)
+        if (postgres_connect_replication(rejoin->session, rejoin->source->address, "ordeal-rebuild",
+                                         rejoin->call->deadline_ns, i == 0 ? &first : &second,
+                                         err) != STATUS_OK)
+            return error_context(err, "could not open two replication connections to %s",
+                                 rejoin->source->name);
     return STATUS_OK;
 }
 

@@ -135,7 +135,7 @@ START_TEST(a_program_gets_the_settings)
     struct error err = {0};
 
     set_everything();
-    ck_assert_int_eq(postgres_passfile_once(fixture->arena, session, &passfile, &err), STATUS_OK);
+    ck_assert_int_eq(postgres_passfile(fixture->arena, session, &passfile, &err), STATUS_OK);
     const char *logins[] = {
         postgres_conninfo(fixture->arena, session, &peer, SESSION_SUPERUSER, "test", passfile),
         arena_printf(fixture->arena, "host=%s port=%d user=ordeal_replication dbname=postgres",

@@ -242,41 +242,26 @@ START_TEST(test_amcheck_of_an_index_that_misses_rows)
 }
 END_TEST
 
-static bool left_behind(size_t server)
-{
-    return access(arena_printf(fixture->arena, "%s/ordeal-%s.verify", fixture->servers[server].home,
-                               fixture->servers[server].name),
-                  F_OK) == 0;
-}
-
 START_TEST(test_verify_of_sound_data)
 {
     for (size_t server = 0; server < 2; server++) {
         OWNED_JSON json_t *result = call(server, "postgres.verify", NULL);
         ck_assert(json_flag(result, "ok", false));
         ck_assert_int_gt(json_number(result, "files", 0), 100);
-        ck_assert(!left_behind(server));
     }
 }
 END_TEST
 
-/* The agent kills a job at its deadline, and a large copy takes a while to remove. */
-START_TEST(test_verify_gives_up_in_time_to_remove_its_copy)
+START_TEST(test_verify_gives_up_on_a_stuck_server)
 {
-    enum { LIMIT_MS = 10000 };
     const char *checkpointer =
         query(0, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'");
-    int64_t deadline_ns = deadline_in_ms(LIMIT_MS);
     struct error err = {0};
 
     must_shell("kill -STOP %s", checkpointer);
-    enum status status =
-        try(0, "postgres.verify", json_pack("{s:i}", "timeout_ms", LIMIT_MS), &err);
-    bool late = deadline_passed(deadline_ns);
+    enum status status = try(0, "postgres.verify", json_pack("{s:i}", "timeout_ms", 2000), &err);
     must_shell("kill -CONT %s", checkpointer);
     ck_assert_int_eq(status, STATUS_TIMEOUT);
-    ck_assert(!late);
-    ck_assert(!left_behind(0));
 }
 END_TEST
 
@@ -318,8 +303,7 @@ START_TEST(test_verify_finds_a_rotten_page)
     OWNED_JSON json_t *result = call(0, "postgres.verify", NULL);
     bend(0, relation);
     ck_assert(!json_flag(result, "ok", true));
-    ck_assert_uint_gt(json_array_size(json_object_get(result, "problems")), 0);
-    ck_assert(!left_behind(0));
+    ck_assert_ptr_nonnull(strstr(json_text(result, "text", ""), relation));
 }
 END_TEST
 
@@ -396,7 +380,7 @@ int main(void)
     tcase_add_test(servers, test_amcheck_of_sound_data);
     tcase_add_test(servers, test_amcheck_of_an_index_that_misses_rows);
     tcase_add_test(servers, test_verify_of_sound_data);
-    tcase_add_test(servers, test_verify_gives_up_in_time_to_remove_its_copy);
+    tcase_add_test(servers, test_verify_gives_up_on_a_stuck_server);
     tcase_add_test(servers, test_state_has_what_a_checkpoint_wrote);
     tcase_add_test(servers, test_verify_finds_a_rotten_page);
     tcase_add_test(servers, test_checksums_of_a_stopped_standby);
