@@ -6,6 +6,7 @@
  */
 #include "agents/postgres/postgres_methods.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -14,6 +15,7 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "agents/postgres/kept_session.h"
@@ -168,6 +170,38 @@ static json_t *written_bytes(struct arena *arena, const struct pg_processes *pro
     return json_integer(bytes);
 }
 
+static bool has_open_directory(struct arena *arena, pid_t pid)
+{
+    OWNED_DIR DIR *descriptors = opendir(arena_printf(arena, "/proc/%d/fd", (int) pid));
+    const struct dirent *entry;
+    struct stat info;
+
+    while (descriptors != NULL && (entry = readdir(descriptors)) != NULL)
+        if (entry->d_name[0] != '.' && fstatat(dirfd(descriptors), entry->d_name, &info, 0) == 0 &&
+            S_ISDIR(info.st_mode))
+            return true;
+    return false;
+}
+
+/*
+ * After a crash, the startup process walks the data directory to sync every file. It writes and
+ * replays nothing meanwhile, so its CPU time is the only sign of progress. At other times that
+ * would mislead, since waiting for WAL takes CPU time too.
+ */
+static json_t *syncing_cpu_ns(struct arena *arena, const struct pg_processes *processes)
+{
+    for (size_t i = 0; i < processes->count; i++) {
+        pid_t pid = processes->items[i].id.pid;
+        struct timespec used;
+        clockid_t clock;
+
+        if (processes->items[i].class == PG_STARTUP && has_open_directory(arena, pid) &&
+            clock_getcpuclockid(pid, &clock) == 0 && clock_gettime(clock, &used) == 0)
+            return json_integer(used.tv_sec * NS_PER_SECOND + used.tv_nsec);
+    }
+    return json_integer(0);
+}
+
 static enum status describe_processes(const struct session *session, json_t *state,
                                       bool *ret_may_answer, struct error *err)
 {
@@ -184,6 +218,7 @@ static enum status describe_processes(const struct session *session, json_t *sta
     set(state, "orphans", json_integer(postmaster != NULL ? 0 : (json_int_t) processes.count));
     set(state, "recovering", recovering(&processes));
     set(state, "written_bytes", written_bytes(arena, &processes));
+    set(state, "syncing_cpu_ns", syncing_cpu_ns(arena, &processes));
     set(state, "restoring_ms", restoring_ms(&processes));
     set(state, "pid", postmaster != NULL ? json_integer(postmaster->id.pid) : json_null());
     set(state, "start_ticks",

@@ -164,14 +164,16 @@ static void note_movement(struct care *care, const struct ha_member *member)
 {
     const char *recovering = member->server.recovering;
     bool replays = recovering != NULL && strcmp(recovering, care->recovering) > 0;
+    bool syncs = !member->running && member->server.syncing_cpu_ns.value > care->syncing_cpu_ns;
 
     if (recovery_writes(care, member) || member->timeline > care->timeline ||
-        member->lsn > care->lsn || replays || care->moved_ns == 0)
+        member->lsn > care->lsn || replays || syncs || care->moved_ns == 0)
         care->moved_ns = clock_boot_ns();
     if (replays)
         snprintf(care->recovering, sizeof care->recovering, "%s", recovering);
     care->timeline = member->timeline;
     care->lsn = member->lsn;
+    care->syncing_cpu_ns = member->server.syncing_cpu_ns.value;
     care->patient.since_ms = (clock_boot_ns() - care->moved_ns) / NS_PER_MS;
 }
 

@@ -140,7 +140,9 @@ static inline json_t *fake_state(struct model_node *node)
     if (node->replay_until_ns > 0)
         node->accepting = node->running && fake_now_ns >= node->replay_until_ns;
     json_t *state = model_state(node);
-    if (fake_now_ns < node->replay_until_ns - node->checkpoint_ns)
+    if (fake_now_ns < node->sync_until_ns)
+        json_object_set_new(state, "syncing_cpu_ns", json_integer(node->stuck ? 1 : fake_now_ns));
+    else if (fake_now_ns < node->replay_until_ns - node->checkpoint_ns)
         json_object_set_new(state, "recovering",
                             json_sprintf("%024llX", (long long) (fake_now_ns / NS_PER_SECOND)));
     else if (fake_now_ns < node->replay_until_ns)

@@ -60,6 +60,28 @@ START_TEST(a_long_checkpoint_at_the_end_of_recovery_is_waited_for)
 }
 END_TEST
 
+static bool is_killed_while_syncing(bool stuck)
+{
+    struct error err = {0};
+
+    model[2].sync_until_ns = model[2].replay_until_ns = fake_now_ns + 50 * NS_PER_SECOND;
+    model[2].stuck = stuck;
+    ck_assert_msg(recover(120000, &err) == STATUS_OK, "%s", err.message);
+    return called("n3 postgres.fence") >= 0;
+}
+
+START_TEST(a_long_sync_is_waited_for)
+{
+    ck_assert(!is_killed_while_syncing(false));
+}
+END_TEST
+
+START_TEST(a_sync_that_hangs_is_killed)
+{
+    ck_assert(is_killed_while_syncing(true));
+}
+END_TEST
+
 START_TEST(a_copy_may_take_an_hour)
 {
     struct error err = {0};
@@ -75,4 +97,5 @@ END_TEST
 TEST_MAIN("ha rebuild", 30, setup, end_scene, a_member_that_is_stuck_after_a_rewind_is_rebuilt,
           a_standby_that_hangs_at_each_start_is_rebuilt_in_the_end,
           a_long_crash_recovery_is_waited_for,
-          a_long_checkpoint_at_the_end_of_recovery_is_waited_for, a_copy_may_take_an_hour)
+          a_long_checkpoint_at_the_end_of_recovery_is_waited_for, a_long_sync_is_waited_for,
+          a_sync_that_hangs_is_killed, a_copy_may_take_an_hour)
