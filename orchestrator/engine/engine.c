@@ -166,8 +166,8 @@ static void on_clock(void *argument, const struct topology_node *node, int64_t o
 static void on_ha_event(void *argument, const char *event, const char *node, json_t *details)
 {
     struct engine *engine = argument;
-    json_t *members =
-        event_kind_of(event) == EVENT_note ? json_object() : json_pack("{s:s?}", "node", node);
+    bool text_only = event_kind_of(event) == EVENT_note || event_kind_of(event) == EVENT_warning;
+    json_t *members = text_only ? json_object() : json_pack("{s:s?}", "node", node);
 
     if (details != NULL) {
         json_object_update_missing(members, details);

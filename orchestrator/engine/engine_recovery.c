@@ -194,6 +194,16 @@ static bool relieve_late_members(void *argument, const struct ha_state *state)
     return true;
 }
 
+/* The check recovery still counts this time. A timeout that the user wrote is never extended. */
+static int64_t extend_deadline(void *argument, int64_t spent_ns)
+{
+    struct engine *engine = argument;
+
+    if (engine->resumed || engine->scenario->recovery.name != LIMIT_NONE)
+        engine->recovery.deadline_ns += spent_ns;
+    return engine->recovery.deadline_ns;
+}
+
 /* Then writes cannot return. */
 static bool lost_schema(const struct ha_state *state, struct error *why)
 {
@@ -254,13 +264,15 @@ static enum status recover_cluster(struct engine *engine, int64_t began_ns, stru
     engine->recovery.deadline_ns = began_ns + engine->scenario->recovery_ms * NS_PER_MS;
     engine->recovery.polled_ns = clock_boot_ns();
     engine->ha.recovery_waits = relieve_late_members;
-    /* once more if the load was stopped, which has moved the deadline */
+    engine->ha.recovery_advanced = extend_deadline;
+    /* once more if the deadline has moved */
     while (engine->ha_begun && deadline_ns != engine->recovery.deadline_ns) {
         deadline_ns = engine->recovery.deadline_ns;
         status = engine->ha.driver->recover(&engine->ha, deadline_ns, &error);
         if (status != STATUS_TIMEOUT)
             break;
     }
+    engine->ha.recovery_advanced = NULL;
     if (status != STATUS_OK)
         journal_note(engine->journal, "HA manager %s: %s", engine->ha.driver->name, error.message);
     bool overdue = status == STATUS_TIMEOUT && deadline_passed(deadline_ns);

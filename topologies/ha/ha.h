@@ -54,6 +54,8 @@ struct ha {
      * it has just stopped the load, so that members that answer late deserve new patience.
      */
     bool (*recovery_waits)(void *argument, const struct ha_state *state);
+    /* Optional; recover() has spent this time on work that advances. Returns its new deadline. */
+    int64_t (*recovery_advanced)(void *argument, int64_t spent_ns);
 };
 
 /* What Ordeal does itself under a driver. Everything else is the work of the cluster's manager. */

@@ -11,6 +11,7 @@
 
 #include "agents/postgres/copy/clean_shutdown.h"
 #include "agents/postgres/copy/own_files.h"
+#include "agents/postgres/copy/pending_wal.h"
 #include "agents/postgres/copy/replace.h"
 #include "agents/postgres/copy/tree.h"
 #include "agents/postgres/postgres_files.h"
@@ -21,7 +22,6 @@
 #include "agents/postgres/postgres_stopped.h"
 #include "agents/postgres/postgres_upstream.h"
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
 #include "lib/data/json.h"
@@ -36,7 +36,7 @@ struct rejoin {
     const char *passfile, *slot;
     struct data_layout layout;
     const json_t *sizes; /* of the source, as struct replacement has them */
-    struct postgres_left left;
+    struct pending_wal wal;
     struct texts fetch_argv; /* of a rebuild from the archive */
 };
 
@@ -92,15 +92,11 @@ static enum status begin(struct rejoin *rejoin, const char *source, int *ret_loc
     rejoin->slot = postgres_slot_name(rejoin->arena, rejoin->session);
     TRY(postgres_files_parents(rejoin->arena, rejoin->session, err));
     TRY(postgres_passfile(rejoin->arena, rejoin->session, &rejoin->passfile, err));
+    TRY(pending_wal_save(rejoin->arena, rejoin->session, rejoin->call->deadline_ns, &rejoin->wal,
+                         err));
     TRY(prepare_source(rejoin, err));
     TRY(data_layout_read(rejoin->arena, rejoin->session, &rejoin->layout, err));
-    TRY(own_files_keep(&rejoin->layout, err));
-    rejoin->left = postgres_stopped_archive(rejoin->session, rejoin->call->deadline_ns);
-    if (rejoin->left.left > 0)
-        log_line(LOG_WARNING,
-                 "%d WAL files were never archived and will be discarded with the old data",
-                 rejoin->left.left);
-    return STATUS_OK;
+    return own_files_keep(&rejoin->layout, err);
 }
 
 static enum status finish(struct rejoin *rejoin, struct error *err)
@@ -194,9 +190,21 @@ static enum status run_rewind(struct rejoin *rejoin, struct error *err)
 
 static json_t *answer(const struct rejoin *rejoin, const char *how)
 {
-    return json_pack("{s:s, s:s, s:s, s:i, s:i, s:I}", "how", how, "source", rejoin->source->name,
-                     "slot", rejoin->slot, "archived", rejoin->left.archived, "not_archived",
-                     rejoin->left.left, "done_ns", (json_int_t) clock_boot_ns());
+    return json_pack("{s:s, s:s, s:s, s:i, s:i, s:s*, s:I}", "how", how, "source",
+                     rejoin->source->name, "slot", rejoin->slot, "archived", rejoin->wal.archived,
+                     "not_archived", rejoin->wal.left, "kept_in", rejoin->wal.kept_in, "done_ns",
+                     (json_int_t) clock_boot_ns());
+}
+
+static enum status explain(const struct rejoin *rejoin, enum status status, const char *verb,
+                           struct error *err)
+{
+    if (status == STATUS_CONFLICT) /* a report of progress */
+        return status;
+    if (rejoin->wal.kept_in != NULL)
+        return error_context(err, "could not %s %s, whose unarchived WAL is kept in %s", verb,
+                             rejoin->session->node, rejoin->wal.kept_in);
+    return error_context(err, "could not %s %s", verb, rejoin->session->node);
 }
 
 enum status postgres_rewind(const struct method_call *call, json_t **ret_result, struct error *err)
@@ -212,7 +220,7 @@ enum status postgres_rewind(const struct method_call *call, json_t **ret_result,
     if (status == STATUS_OK)
         status = finish(&rejoin, err);
     if (status != STATUS_OK)
-        return error_context(err, "could not rewind %s", call->session->node);
+        return explain(&rejoin, status, "rewind", err);
     *ret_result = answer(&rejoin, "rewind");
     return STATUS_OK;
 }
@@ -382,7 +390,7 @@ enum status postgres_rebuild(const struct method_call *call, json_t **ret_result
     if (status == STATUS_OK)
         status = replace_finish(call->session, err);
     if (status != STATUS_OK)
-        return error_context(err, "could not rebuild %s", call->session->node);
+        return explain(&rejoin, status, "rebuild", err);
     *ret_result = answer(&rejoin, request->argv.count > 0 ? "archive" : "rebuild");
     return STATUS_OK;
 }

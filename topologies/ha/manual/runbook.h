@@ -48,6 +48,7 @@ struct runbook {
     struct arena *arena;  /* for the life of the driver */
     struct memory memory; /* its texts are in `knowledge`, renewed with each primary */
     struct arena *knowledge;
+    bool archived_wal; /* of a stopped member, in this pass of the recovery */
     enum stage stage;
     bool allow_loss; /* the election of `chosen` was not safe, and the topology allows that */
     const struct topology_node *chosen;

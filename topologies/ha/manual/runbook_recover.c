@@ -32,7 +32,7 @@ struct step {
 
 /* A method of the member's agent with a timeout that the recovery's deadline cuts short. */
 static enum status call(const struct step *step, const char *method, json_t *params,
-                        int64_t timeout_ms, struct error *err)
+                        int64_t timeout_ms, json_t **ret_reply, struct error *err)
 {
     int64_t left_ms = deadline_left_ms(step->deadline_ns);
 
@@ -40,7 +40,7 @@ static enum status call(const struct step *step, const char *method, json_t *par
         timeout_ms = left_ms < ANSWER_MARGIN_MS ? ANSWER_MARGIN_MS : left_ms;
     json_object_set_new(params, "timeout_ms", json_integer(timeout_ms));
     return cluster_call(step->runbook->ha->cluster, step->node->name, method, params,
-                        timeout_ms + ANSWER_MARGIN_MS, NULL, err);
+                        timeout_ms + ANSWER_MARGIN_MS, ret_reply, err);
 }
 
 static json_t *source_params(const struct step *step)
@@ -58,7 +58,7 @@ static enum status do_power_on(const struct step *step, struct error *err)
 
 static enum status do_kill(const struct step *step, struct error *err)
 {
-    return call(step, "postgres.fence", runbook_params(step->runbook), FENCE_TIMEOUT_MS, err);
+    return call(step, "postgres.fence", runbook_params(step->runbook), FENCE_TIMEOUT_MS, NULL, err);
 }
 
 /* Children that outlived their postmaster hold the shared memory: nothing starts beside them. */
@@ -70,7 +70,7 @@ static enum status clear_orphans(const struct step *step, struct error *err)
 static enum status do_start(const struct step *step, struct error *err)
 {
     TRY(clear_orphans(step, err));
-    return call(step, "postgres.start", runbook_params(step->runbook), START_TIMEOUT_MS, err);
+    return call(step, "postgres.start", runbook_params(step->runbook), START_TIMEOUT_MS, NULL, err);
 }
 
 static enum status do_point(const struct step *step, struct error *err)
@@ -81,7 +81,7 @@ static enum status do_point(const struct step *step, struct error *err)
     if (place->upstream != NULL)
         json_object_set_new(params, "source", json_string(place->upstream->name));
     json_object_set_new(params, "slot", json_string(place->slot));
-    return call(step, "postgres.receiver", params, POINT_TIMEOUT_MS, err);
+    return call(step, "postgres.receiver", params, POINT_TIMEOUT_MS, NULL, err);
 }
 
 /* A server that cannot be stopped in order is killed. */
@@ -91,14 +91,36 @@ static enum status stop_server(const struct step *step, struct error *err)
         return clear_orphans(step, err);
     json_t *params = runbook_params(step->runbook);
     json_object_set_new(params, "mode", json_string("fast"));
-    enum status status = call(step, "postgres.stop", params, STOP_TIMEOUT_MS, NULL);
+    enum status status = call(step, "postgres.stop", params, STOP_TIMEOUT_MS, NULL, NULL);
     return status == STATUS_OK ? STATUS_OK : do_kill(step, err);
+}
+
+/* A rewind and a rebuild have the same reply. */
+static void warn_of_copy(const struct step *step, const json_t *json)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct postgres_rewind_reply *reply = REPLY_OF(arena, postgres_rewind, json);
+    const char *node = step->node->name;
+
+    if (reply->kept_in != NULL)
+        runbook_tell(step->runbook, "warning", node, NULL,
+                     "%s has WAL that could not be archived; it is kept in %s", node,
+                     reply->kept_in);
+    else if (reply->not_archived > 0)
+        runbook_tell(step->runbook, "warning", node, NULL,
+                     "the agent of %s discarded %d unarchived WAL files; take a base backup, and "
+                     "upgrade the agents",
+                     node, (int) reply->not_archived);
+    if (strcmp(reply->how, "rewind") != 0)
+        runbook_tell(step->runbook, "warning", node, NULL, "Ordeal rebuilt %s from a base backup",
+                     node);
 }
 
 /* A copy cannot be resumed, so it has all the time that is left. Takes `params`. */
 static enum status copy_from_primary(const struct step *step, const char *method, json_t *params,
                                      struct error *err)
 {
+    OWNED_JSON json_t *reply = NULL;
     enum status status = stop_server(step, err);
 
     /* half a copy must not be started, neither by us nor by who ends this run in our place */
@@ -107,14 +129,15 @@ static enum status copy_from_primary(const struct step *step, const char *method
     runbook_care(step->runbook, step->node)->copied = true;
     runbook_note(step->runbook);
     if (status == STATUS_OK)
-        status = call(step, method, json_incref(params), INT64_MAX, err);
+        status = call(step, method, json_incref(params), INT64_MAX, &reply, err);
     json_decref(params);
     if (status != STATUS_OK)
         return status;
+    warn_of_copy(step, reply);
     runbook_care(step->runbook, step->node)->patient.deposed = false;
     runbook_care(step->runbook, step->node)->patient.copied = true;
     /* From here on its progress counts: one that never becomes consistent must leave time. */
-    status = call(step, "postgres.start", runbook_params(step->runbook), PATIENCE_MS, err);
+    status = call(step, "postgres.start", runbook_params(step->runbook), PATIENCE_MS, NULL, err);
     return status == STATUS_TIMEOUT ? STATUS_OK : status;
 }
 
@@ -243,7 +266,12 @@ static enum status treat(struct runbook *runbook, const struct ha_member *member
     if (repair >= REPAIR_REWIND && deadline_left_ms(deadline_ns) < ANSWER_MARGIN_MS)
         return STATUS_OK; /* a copy that is cut short leaves less than there was */
     enum status status = steps[repair](&step, &problem);
-    return note_step(runbook, care, repair, status, &problem, err);
+    if (repair < REPAIR_REWIND || status != STATUS_CONFLICT)
+        return note_step(runbook, care, repair, status, &problem, err);
+    /* The agent has archived a part of the member's WAL. The next pass takes the same step. */
+    runbook_tell(runbook, "ha.wait", member->node->name, NULL, "%s", problem.message);
+    runbook->archived_wal = true;
+    return STATUS_OK;
 }
 
 /* ---- the primary ---- */
@@ -397,16 +425,23 @@ static enum status give_up(struct runbook *runbook, const struct error *why, str
 
 enum status runbook_recover(struct runbook *runbook, int64_t deadline_ns, struct error *err)
 {
+    int64_t passed_ns = clock_boot_ns(); /* the end of the last pass */
     bool whole = false;
 
     for (size_t i = 0; i < runbook->care_count; i++)
         runbook->cares[i].moved_ns = clock_boot_ns();
     for (;;) {
         struct error why = {0};
+        int64_t previous_ns = passed_ns;
 
+        runbook->archived_wal = false;
         TRY(pass(runbook, deadline_ns, &whole, &why, err));
         if (whole)
             return STATUS_OK;
+        passed_ns = clock_boot_ns();
+        if (runbook->archived_wal && runbook->ha->recovery_advanced != NULL)
+            deadline_ns =
+                runbook->ha->recovery_advanced(runbook->ha->argument, passed_ns - previous_ns);
         if (deadline_passed(deadline_ns))
             return give_up(runbook, &why, err);
         TRY(cluster_pause(runbook->ha->cluster, PASS_MS + runbook->ha->slow_poll_ms, err));

@@ -3,7 +3,7 @@
 /* Ordeal's calls of the real pgBackRest, for a real server, in the layouts that people use. */
 #include <string.h>
 
-#include "agents/postgres/postgres_stopped.h"
+#include "agents/postgres/copy/pending_wal.h"
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
 #include "lib/data/json.h"
@@ -149,7 +149,9 @@ START_TEST(what_a_library_left_is_pushed_by_the_archiver)
 {
     OWNED_JSON json_t *archive = json_pack("{s:s}", "push", push_command());
     char bin[256] = "";
-    struct session session = {.database = {.data = server.data, .bin = bin, .owner = "postgres"}};
+    struct session session = {.run = "r",
+                              .node = "n1",
+                              .database = {.data = server.data, .bin = bin, .owner = "postgres"}};
     OWNED_PG PGconn *connection = throwaway_connect(&server);
 
     ck_assert_int_eq(pg_query_text(connection,
@@ -163,11 +165,15 @@ START_TEST(what_a_library_left_is_pushed_by_the_archiver)
     say("CREATE TABLE t(); SELECT pg_switch_wal()");
     must_shell("runuser -u postgres -- %s/pg_ctl -s -w -D %s -m immediate stop", bin, server.data);
 
-    struct postgres_left left = postgres_stopped_archive(&session, INT64_MAX);
+    OWNED_ARENA struct arena *paths = arena_new();
+    struct pending_wal left;
+    ck_assert_int_eq(pending_wal_save(paths, &session, INT64_MAX, &left, NULL), STATUS_OK);
     ck_assert_int_eq(left.archived, 0);
     ck_assert_int_ge(left.left, 1);
+    must_shell("cd %s && for f in *; do cmp $f %s/pg_wal/$f || exit; done", left.kept_in,
+               server.data);
     session.archive = archive;
-    left = postgres_stopped_archive(&session, INT64_MAX);
+    ck_assert_int_eq(pending_wal_save(paths, &session, INT64_MAX, &left, NULL), STATUS_OK);
     ck_assert_int_ge(left.archived, 1);
     ck_assert_int_eq(left.left, 0);
     must_shell("[ $(find " REPOSITORY "/archive -name '*.lz4' | wc -l) = %d ]", left.archived);

@@ -20,7 +20,7 @@ static inline void fake_repoint(struct model_node *node, const char *source)
     model_flow();
 }
 
-static inline void fake_copy(struct model_node *node, const json_t *params, const char *method)
+static inline json_t *fake_copy(struct model_node *node, const json_t *params, const char *method)
 {
     struct model_node *from = model_at(json_text(params, "source", "n1"));
 
@@ -39,6 +39,9 @@ static inline void fake_copy(struct model_node *node, const json_t *params, cons
         node->incarnation = "rebuilt";
         node->stuck = false;
     }
+    return json_pack("{s:s, s:s, s:s, s:I, s:i, s:i}", "how", strchr(method, '.') + 1, "source",
+                     from->name, "slot", node->name, "done_ns", (json_int_t) fake_now_ns,
+                     "archived", 0, "not_archived", 0);
 }
 
 static inline const char *fake_keep(const char *text)
@@ -165,7 +168,7 @@ static inline json_t *fake_do(struct model_node *node, const char *method, const
     else if (strcmp(method, "postgres.slots") == 0)
         fake_take_slots(node, params);
     else if (strcmp(method, "postgres.rewind") == 0 || strcmp(method, "postgres.rebuild") == 0)
-        fake_copy(node, params, method);
+        return fake_copy(node, params, method);
     else if (strcmp(method, "postgres.restore") == 0) {
         node->erased = node->standby = false;
         node->incarnation = "restored";

@@ -24,6 +24,8 @@ START_TEST(a_member_that_is_stuck_after_a_rewind_is_rebuilt)
     ck_assert_msg(recover(60000, &err) == STATUS_OK, "%s", err.message);
     ck_assert_int_ge(called("n1 postgres.rewind n2"), 0);
     ck_assert_int_gt(called("n1 postgres.rebuild n2"), called("n1 postgres.rewind n2"));
+    ck_assert_str_eq(json_text(told("warning")->details, "text", ""),
+                     "Ordeal rebuilt n1 from a base backup");
 }
 END_TEST
 
@@ -82,6 +84,32 @@ START_TEST(a_sync_that_hangs_is_killed)
 }
 END_TEST
 
+static int64_t extended_ns;
+
+static int64_t extend(void *argument, int64_t spent_ns)
+{
+    (void) argument;
+    return extended_ns += spent_ns;
+}
+
+START_TEST(a_backlog_is_archived_beyond_the_timeout)
+{
+    struct error err = {0};
+
+    crash_server("n1");
+    attend_for(3000);
+    fake_failures[0].node = "n1";
+    fake_failures[0].method = "postgres.rewind";
+    fake_failures[0].status = STATUS_CONFLICT;
+    fake_failures[0].until_ns = fake_now_ns + 12 * NS_PER_SECOND;
+    extended_ns = fake_now_ns + 8 * NS_PER_SECOND;
+    scene.recovery_advanced = extend;
+    ck_assert_msg(recover(8000, &err) == STATUS_OK, "%s", err.message);
+    ck_assert_int_eq(called("n1 postgres.rebuild n2"), -1);
+    ck_assert_uint_eq(times_told("warning"), 0);
+}
+END_TEST
+
 START_TEST(a_copy_may_take_an_hour)
 {
     struct error err = {0};
@@ -98,4 +126,5 @@ TEST_MAIN("ha rebuild", 30, setup, end_scene, a_member_that_is_stuck_after_a_rew
           a_standby_that_hangs_at_each_start_is_rebuilt_in_the_end,
           a_long_crash_recovery_is_waited_for,
           a_long_checkpoint_at_the_end_of_recovery_is_waited_for, a_long_sync_is_waited_for,
-          a_sync_that_hangs_is_killed, a_copy_may_take_an_hour)
+          a_sync_that_hangs_is_killed, a_backlog_is_archived_beyond_the_timeout,
+          a_copy_may_take_an_hour)

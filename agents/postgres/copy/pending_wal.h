@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: MIT */
+/* WAL that a stopped server has completed but not archived. */
+#ifndef ORDEAL_AGENTS_POSTGRES_COPY_PENDING_WAL_H
+#define ORDEAL_AGENTS_POSTGRES_COPY_PENDING_WAL_H
+
+#include "agents/core/session.h"
+#include "lib/base/arena.h"
+
+struct pending_wal {
+    int archived, left;  /* files, in this call */
+    const char *kept_in; /* the directory of the files that this run could not archive, or NULL */
+};
+
+/*
+ * After STATUS_OK the data directory may be overwritten. STATUS_CONFLICT: uploads succeed but take
+ * long, and the next call goes on with them.
+ */
+MUST_CHECK enum status pending_wal_save(struct arena *arena, const struct session *session,
+                                        int64_t deadline_ns, struct pending_wal *ret_wal,
+                                        struct error *err);
+
+#endif
