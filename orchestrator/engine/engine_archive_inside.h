@@ -30,11 +30,17 @@ MUST_CHECK enum status archive_check_restored(const struct archive_restore_reply
 /* An event with what came of something on a node. Takes the result. */
 void archive_journal(struct engine *engine, enum event_kind event, const char *node,
                      enum status status, json_t *result, const struct error *error);
+struct archive_wait {
+    int64_t ms;
+    int64_t patience_ns;   /* until then, a segment that has not come is not yet missing */
+    int64_t late_segments; /* left when archive.restore-within ended a wait that advanced */
+};
 /*
- * Gives the primary time to archive all segments through `last`, and returns the ms that it took.
+ * Waits until the primary has archived all segments through `last`, or its archiver stands still.
  * A file may exist before it is complete: only the server knows when its archiver is done.
  */
-int64_t archive_await(struct engine *engine, const struct ha_member *primary, const char *last);
+struct archive_wait archive_await(struct engine *engine, const struct ha_member *primary,
+                                  const char *last);
 /* Events archive and verify: what is in the repository, and what its archiver says of it. */
 void archive_read(struct engine *engine, const struct archiver *archiver,
                   const struct ha_member *primary);

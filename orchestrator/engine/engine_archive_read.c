@@ -15,8 +15,9 @@
 
 enum {
     SWITCH_MS = 10000,
-    DRAIN_MS = 30000, /* until the last finished segment has come */
-    SETTLE_MS = 3000  /* what each scan may wait when that time is used up */
+    DRAIN_MS = 30000, /* without another archived segment */
+    BACKLOG_POLL_MS = 5000,
+    SETTLE_MS = 3000 /* what each scan may wait when that time is used up */
 };
 
 /* What is looked at: the names of its segments, and on whose word. */
@@ -53,17 +54,51 @@ static int64_t drain_ms(const struct engine *engine)
     return MIN(archive_restore_ms(engine) / 2, DRAIN_MS);
 }
 
-int64_t archive_await(struct engine *engine, const struct ha_member *primary, const char *last)
+/* The segments through `last` that the server has yet to archive, after a wait of up to `wait_ms`.
+ */
+static int64_t backlog_after(struct engine *engine, const struct ha_member *primary,
+                             const char *last, int64_t wait_ms)
 {
-    int64_t begun_ns = clock_boot_ns(), timeout_ms = drain_ms(engine) + SWITCH_MS;
-    json_t *params =
-        json_pack("{s:s, s:s, s:I, s:I}", "run", engine->run, "last", last, "wait_ms",
-                  (json_int_t) drain_ms(engine), "timeout_ms", (json_int_t) timeout_ms);
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct archive_backlog_reply *reply = NULL;
+    int64_t timeout_ms = wait_ms + SWITCH_MS;
+    uint64_t bytes = archive_segment_bytes(primary), oldest_lsn = 0, last_lsn = 0;
+    uint32_t timeline;
+    json_t *params = json_pack("{s:s, s:s, s:I, s:I}", "run", engine->run, "last", last, "wait_ms",
+                               (json_int_t) wait_ms, "timeout_ms", (json_int_t) timeout_ms);
 
-    if (cluster_call(engine->cluster, primary->node->name, "archive.backlog", params,
-                     timeout_ms + ARCHIVE_ANSWER_MS, NULL, NULL) != STATUS_OK)
-        return 0;
-    return (clock_boot_ns() - begun_ns) / NS_PER_MS;
+    if (CLUSTER_CALL(arena, engine->cluster, primary->node->name, archive_backlog, params,
+                     timeout_ms + ARCHIVE_ANSWER_MS, &reply, NULL) != STATUS_OK)
+        return 0; /* the scan of the archive waits too */
+    bool waiting = wal_name_parse(reply->oldest, bytes, &timeline, &oldest_lsn) &&
+                   wal_name_parse(last, bytes, &timeline, &last_lsn) && oldest_lsn <= last_lsn;
+    return waiting ? (int64_t) ((last_lsn - oldest_lsn) / bytes) + 1 : 0;
+}
+
+struct archive_wait archive_await(struct engine *engine, const struct ha_member *primary,
+                                  const char *last)
+{
+    int64_t begun_ns = clock_boot_ns(), limit_ms = engine->topology->archive.restore_ms;
+    struct archive_wait wait = {.patience_ns = deadline_in_ms(drain_ms(engine))};
+    int64_t left = backlog_after(engine, primary, last, 0);
+
+    for (int64_t fewest = left; left > 0 && !deadline_passed(wait.patience_ns);) {
+        left = backlog_after(engine, primary, last,
+                             MIN(deadline_left_ms(wait.patience_ns), BACKLOG_POLL_MS));
+        wait.ms = (clock_boot_ns() - begun_ns) / NS_PER_MS;
+        if (left == 0 || left >= fewest)
+            continue;
+        fewest = left;
+        wait.patience_ns = deadline_in_ms(drain_ms(engine));
+        if (limit_ms > 0 && wait.ms >= limit_ms) {
+            wait.late_segments = fewest;
+            break;
+        }
+        progress_next_is(engine->progress, EVENT_MILESTONE);
+        journal_note(engine->journal, "waiting for the archiver of %s; segments left: %d",
+                     primary->node->name, (int) fewest);
+    }
+    return wait;
 }
 
 /* The server's own copies, as far as it still has them: NULL where it does not answer. */
@@ -311,8 +346,19 @@ void archive_read(struct engine *engine, const struct archiver *archiver,
     OWNED_JSON json_t *names = names_of(&range), *sums = sums_of(engine, &range);
     range.names = names;
     range.sums = sums;
-    range.drain_ns = deadline_in_ms(drain_ms(engine));
-    range.waited_ms = archive_await(engine, primary, range.last);
+    struct archive_wait wait = archive_await(engine, primary, range.last);
+    if (wait.late_segments > 0) {
+        struct error late = {0};
+
+        error_set(&late, STATUS_TIMEOUT,
+                  "the archiver works, but was still %d segments behind after %.1f s; raise "
+                  "archive.restore-within",
+                  (int) wait.late_segments, (double) wait.ms / 1000);
+        archive_journal(engine, EVENT_archive, primary->node->name, late.code, NULL, &late);
+        return;
+    }
+    range.drain_ns = wait.patience_ns;
+    range.waited_ms = wait.ms;
     journal_archive(engine, archiver, &range);
     journal_verify(engine, archiver, &range);
 }
