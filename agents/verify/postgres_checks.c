@@ -54,12 +54,13 @@ static enum status count_bytes(void *argument, const char *data, size_t length, 
     return STATUS_OK;
 }
 
-/* The warnings name the damaged blocks; the final error does not. */
+/* The warnings name the damaged blocks; the final error does not. They may be translated. */
 static void keep_warning(void *warnings, const PGresult *notice)
 {
     const char *message = PQresultErrorField(notice, PG_DIAG_MESSAGE_PRIMARY);
+    const char *function = PQresultErrorField(notice, PG_DIAG_SOURCE_FUNCTION);
 
-    if (message != NULL)
+    if (message != NULL && function != NULL && strcmp(function, "sendFile") == 0)
         postgres_problem_lines(warnings, message, "");
 }
 
@@ -82,7 +83,7 @@ static enum status take_backup(const struct method_call *call, struct backup *ba
         postgres_problem_lines(problems, failure.message, "");
         return STATUS_OK;
     }
-    json_array_clear(problems); /* warnings about something else, such as a skipped socket */
+    json_array_clear(problems); /* only that error makes a warning a finding */
     if (status != STATUS_OK && err != NULL)
         *err = failure;
     return status;

@@ -17,6 +17,7 @@ enum {
     SWITCH_MS = 10000,
     DRAIN_MS = 30000, /* without another archived segment */
     BACKLOG_POLL_MS = 5000,
+    RETRY_MS = 500,
     SETTLE_MS = 3000 /* what each scan may wait when that time is used up */
 };
 
@@ -54,10 +55,9 @@ static int64_t drain_ms(const struct engine *engine)
     return MIN(archive_restore_ms(engine) / 2, DRAIN_MS);
 }
 
-/* The segments through `last` that the server has yet to archive, after a wait of up to `wait_ms`.
- */
-static int64_t backlog_after(struct engine *engine, const struct ha_member *primary,
-                             const char *last, int64_t wait_ms)
+/* How many segments through `last` are not archived after a wait of up to `wait_ms`. */
+static enum status backlog_after(struct engine *engine, const struct ha_member *primary,
+                                 const char *last, int64_t wait_ms, int64_t *ret_count)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct archive_backlog_reply *reply = NULL;
@@ -67,12 +67,12 @@ static int64_t backlog_after(struct engine *engine, const struct ha_member *prim
     json_t *params = json_pack("{s:s, s:s, s:I, s:I}", "run", engine->run, "last", last, "wait_ms",
                                (json_int_t) wait_ms, "timeout_ms", (json_int_t) timeout_ms);
 
-    if (CLUSTER_CALL(arena, engine->cluster, primary->node->name, archive_backlog, params,
-                     timeout_ms + ARCHIVE_ANSWER_MS, &reply, NULL) != STATUS_OK)
-        return 0; /* the scan of the archive waits too */
+    TRY(CLUSTER_CALL(arena, engine->cluster, primary->node->name, archive_backlog, params,
+                     timeout_ms + ARCHIVE_ANSWER_MS, &reply, NULL));
     bool waiting = wal_name_parse(reply->oldest, bytes, &timeline, &oldest_lsn) &&
                    wal_name_parse(last, bytes, &timeline, &last_lsn) && oldest_lsn <= last_lsn;
-    return waiting ? (int64_t) ((last_lsn - oldest_lsn) / bytes) + 1 : 0;
+    *ret_count = waiting ? (int64_t) ((last_lsn - oldest_lsn) / bytes) + 1 : 0;
+    return STATUS_OK;
 }
 
 struct archive_wait archive_await(struct engine *engine, const struct ha_member *primary,
@@ -80,11 +80,15 @@ struct archive_wait archive_await(struct engine *engine, const struct ha_member 
 {
     int64_t begun_ns = clock_boot_ns(), limit_ms = engine->topology->archive.restore_ms;
     struct archive_wait wait = {.patience_ns = deadline_in_ms(drain_ms(engine))};
-    int64_t left = backlog_after(engine, primary, last, 0);
+    int64_t left = INT64_MAX;
+    enum status status = backlog_after(engine, primary, last, 0, &left);
 
     for (int64_t fewest = left; left > 0 && !deadline_passed(wait.patience_ns);) {
-        left = backlog_after(engine, primary, last,
-                             MIN(deadline_left_ms(wait.patience_ns), BACKLOG_POLL_MS));
+        /* A poll that fails is no progress, and no end either. */
+        if (status != STATUS_OK && cluster_pause(engine->cluster, RETRY_MS, NULL) != STATUS_OK)
+            break;
+        status = backlog_after(engine, primary, last,
+                               MIN(deadline_left_ms(wait.patience_ns), BACKLOG_POLL_MS), &left);
         wait.ms = (clock_boot_ns() - begun_ns) / NS_PER_MS;
         if (left == 0 || left >= fewest)
             continue;

@@ -9,6 +9,7 @@
 #include "agents/postgres/copy/pending_wal.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
@@ -25,7 +26,13 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
-enum { BATCH_MS = 5000, UPLOAD_MS = 60000, TRIES = 3, BETWEEN_MS = 1000 };
+enum {
+    BATCH_MS = 5000,
+    UPLOAD_MIN_MS = 15000,
+    UPLOAD_MAX_MS = 60000,
+    TRIES = 3,
+    BETWEEN_MS = 1000
+};
 
 static const char ready[] = ".ready";
 
@@ -77,11 +84,14 @@ static const char *command_for(struct arena *arena, const struct session *sessio
     return postgres_stopped_setting(arena, session, "archive_command", deadline_ns);
 }
 
-/* In order, up to NULL. A crash can leave a status file whose segment is gone. */
+/* In order, up to NULL; NULL on an error. A crash can leave a status file without its segment. */
 static const char *const *pending_names(struct arena *arena, const char *wal, int *ret_count)
 {
     struct dirent **entries = NULL;
     int found = scandir(tree_path(arena, wal, "archive_status"), &entries, is_ready, alphasort);
+
+    if (found < 0 && errno != ENOENT)
+        return NULL;
     const char **names = arena_array(arena, (size_t) MAX(found, 0) + 1, sizeof *names);
 
     *ret_count = 0;
@@ -147,15 +157,19 @@ enum status pending_wal_save(struct arena *arena, const struct session *session,
     const char *directory =
         arena_printf(arena, "%s/unarchived-wal-%s-%s", postgres_parent(arena, session),
                      session->node, session->run);
-    int64_t third_ms =
-        deadline_left_ms(deadline_ns) / 3; /* a hung upload must leave time to copy */
+    /* A hung upload should leave time for the rewind. */
+    int64_t upload_ms = MIN(MAX(deadline_left_ms(deadline_ns) / 3, UPLOAD_MIN_MS), UPLOAD_MAX_MS);
     int64_t batch_end_ns = deadline_in_ms(BATCH_MS);
     struct pending_wal result = {0};
+    struct error failure = {0};
     const char *const *names = pending_names(arena, wal, &result.left);
+
+    if (names == NULL)
+        return error_system(err, "could not read %s/archive_status", wal);
     const char *command = result.left > 0 ? command_for(arena, session, deadline_ns) : "";
 
     while (*names != NULL && command[0] != '\0' &&
-           archive_it(session, command, *names, deadline_in_ms(MIN(third_ms, UPLOAD_MS)))) {
+           archive_it(session, command, *names, postgres_deadline(deadline_ns, upload_ms))) {
         names++;
         result.archived++;
         result.left--;
@@ -163,9 +177,13 @@ enum status pending_wal_save(struct arena *arena, const struct session *session,
             return error_set(err, STATUS_CONFLICT, "archiving its WAL first; files left: %d",
                              result.left);
     }
-    if (result.left > 0 && keep_files(arena, session, wal, names, directory, err) != STATUS_OK)
-        return error_context(err, "could neither archive nor copy %d WAL files in %s", result.left,
-                             wal);
+    if (result.left > 0 && deadline_passed(deadline_ns))
+        return error_set(err, STATUS_EXISTS, "timed out with %d unarchived WAL files in %s",
+                         result.left, wal);
+    if (result.left > 0 && keep_files(arena, session, wal, names, directory, &failure) != STATUS_OK)
+        return error_set(err, STATUS_EXISTS,
+                         "could neither archive nor copy %d WAL files in %s: %s", result.left, wal,
+                         failure.message);
     result.kept_in = tree_type(directory) != 0 ? directory : NULL;
     *ret_wal = result;
     return STATUS_OK;

@@ -13,7 +13,7 @@ struct pending_wal {
 
 /*
  * After STATUS_OK the data directory may be overwritten. STATUS_CONFLICT: uploads succeed but take
- * long, and the next call goes on with them.
+ * long, and the next call goes on with them. STATUS_EXISTS: it still has the only copy of some.
  */
 MUST_CHECK enum status pending_wal_save(struct arena *arena, const struct session *session,
                                         int64_t deadline_ns, struct pending_wal *ret_wal,

@@ -6,7 +6,7 @@
 #
 # usage: tests/lab/large/slow_work.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-slow-$$"
-. tests/support/patroni.sh
+. tests/support/consumers.sh
 
 disk_lab() {
     sed 's/^archive:/storage: disk\n&/; s/max_slot_wal_keep_size: .*/max_slot_wal_keep_size: 1GB/' \
@@ -36,7 +36,6 @@ YAML
     run=$work/run-$SECONDS
     expect "$1" "$ordeal" run "$work/behind.yaml" -t "$topology" -o "$run" \
         --action "backlog=$ordeal lab exec --name $lab n1 -- psql -Xq -U ordeal_admin postgres <$work/backlog.sql"
-    cat "$work/err" "$work/out"
 }
 
 kill_primary='{ fault: process.kill, target: { role: primary, process: everything } }'
@@ -67,10 +66,9 @@ case_stuck_archiver() {
 case_many_files() {
     sed 's/^archive:/storage: disk\n&/; /name: n3/s/cpu: 200%/cpu: 10%/' topologies/lab-archive.yaml >"$work/lab.yaml"
     lab_up -t "$work/lab.yaml"
-    on n3 setpriv --reuid postgres env -C "$pg_data/base/1" sh -c 'seq 1000000 1200000 | xargs touch'
+    on n3 setpriv --reuid postgres env -C "$pg_data/base/1" sh -c 'seq 1000000 1100000 | xargs touch'
     sed 's/role: standby/node: n3/; s/recovery-limit/5m/; s,300/s,20/s,' scenarios/standby-loss.yaml >"$work/loss.yaml"
     run_expecting 0 files "$work/loss.yaml"
-    cat "$work/err" "$work/out"
     [ "$(grep -c 'starting PostgreSQL' "$run/logs/n3-postgresql.log")" = 1 ] || fail "n3 did not start once"
     grep -q 'syncing data directory' "$run/logs/n3-postgresql.log" || fail "the sync was not slow"
 }

@@ -226,7 +226,8 @@ static enum status note_step(struct runbook *runbook, struct care *care, enum re
 {
     const char *node = care->patient.node->name;
 
-    care->patient.last = repair;
+    if (status != STATUS_EXISTS) /* unarchived WAL kept the step from beginning */
+        care->patient.last = repair;
     care->recovering[0] = '\0';
     care->moved_ns = clock_boot_ns();
     if (status == STATUS_ABORTED) {

@@ -84,6 +84,26 @@ START_TEST(a_sync_that_hangs_is_killed)
 }
 END_TEST
 
+static void hold_rewind_for_12_s(enum status status)
+{
+    crash_server("n1");
+    attend_for(3000);
+    fake_failures[0].node = "n1";
+    fake_failures[0].method = "postgres.rewind";
+    fake_failures[0].status = status;
+    fake_failures[0].until_ns = fake_now_ns + 12 * NS_PER_SECOND;
+}
+
+START_TEST(wal_that_cannot_be_saved_causes_no_rebuild)
+{
+    struct error err = {0};
+
+    hold_rewind_for_12_s(STATUS_EXISTS);
+    ck_assert_msg(recover(60000, &err) == STATUS_OK, "%s", err.message);
+    ck_assert_int_eq(called("n1 postgres.rebuild n2"), -1);
+}
+END_TEST
+
 static int64_t extended_ns;
 
 static int64_t extend(void *argument, int64_t spent_ns)
@@ -96,12 +116,7 @@ START_TEST(a_backlog_is_archived_beyond_the_timeout)
 {
     struct error err = {0};
 
-    crash_server("n1");
-    attend_for(3000);
-    fake_failures[0].node = "n1";
-    fake_failures[0].method = "postgres.rewind";
-    fake_failures[0].status = STATUS_CONFLICT;
-    fake_failures[0].until_ns = fake_now_ns + 12 * NS_PER_SECOND;
+    hold_rewind_for_12_s(STATUS_CONFLICT);
     extended_ns = fake_now_ns + 8 * NS_PER_SECOND;
     scene.recovery_advanced = extend;
     ck_assert_msg(recover(8000, &err) == STATUS_OK, "%s", err.message);
@@ -127,4 +142,4 @@ TEST_MAIN("ha rebuild", 30, setup, end_scene, a_member_that_is_stuck_after_a_rew
           a_long_crash_recovery_is_waited_for,
           a_long_checkpoint_at_the_end_of_recovery_is_waited_for, a_long_sync_is_waited_for,
           a_sync_that_hangs_is_killed, a_backlog_is_archived_beyond_the_timeout,
-          a_copy_may_take_an_hour)
+          wal_that_cannot_be_saved_causes_no_rebuild, a_copy_may_take_an_hour)
