@@ -58,9 +58,12 @@ static enum status count_bytes(void *argument, const char *data, size_t length, 
 static void keep_warning(void *warnings, const PGresult *notice)
 {
     const char *message = PQresultErrorField(notice, PG_DIAG_MESSAGE_PRIMARY);
+    const char *sqlstate = PQresultErrorField(notice, PG_DIAG_SQLSTATE);
     const char *function = PQresultErrorField(notice, PG_DIAG_SOURCE_FUNCTION);
+    bool is_notice = sqlstate != NULL && strcmp(sqlstate, "00000") == 0;
+    bool skips_special_file = function != NULL && strcmp(function, "sendDir") == 0;
 
-    if (message != NULL && function != NULL && strcmp(function, "sendFile") == 0)
+    if (message != NULL && !is_notice && !skips_special_file)
         postgres_problem_lines(warnings, message, "");
 }
 

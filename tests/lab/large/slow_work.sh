@@ -67,7 +67,8 @@ case_many_files() {
     sed 's/^archive:/storage: disk\n&/; /name: n3/s/cpu: 200%/cpu: 10%/' topologies/lab-archive.yaml >"$work/lab.yaml"
     lab_up -t "$work/lab.yaml"
     on n3 setpriv --reuid postgres env -C "$pg_data/base/1" sh -c 'seq 1000000 1100000 | xargs touch'
-    sed 's/role: standby/node: n3/; s/recovery-limit/5m/; s,300/s,20/s,' scenarios/standby-loss.yaml >"$work/loss.yaml"
+    sed 's/role: standby/node: n3/; s/recovery-limit/5m/; s,300/s,20/s,; s/, writes: auto//' \
+        scenarios/standby-loss.yaml >"$work/loss.yaml"
     run_expecting 0 files "$work/loss.yaml"
     [ "$(grep -c 'starting PostgreSQL' "$run/logs/n3-postgresql.log")" = 1 ] || fail "n3 did not start once"
     grep -q 'syncing data directory' "$run/logs/n3-postgresql.log" || fail "the sync was not slow"

@@ -37,10 +37,9 @@ struct care {
     int64_t moved_ns;
     uint32_t timeline; /* of the last look */
     uint64_t lsn;
-    char recovering[32];    /* the WAL segment that its startup process replayed */
-    int64_t written_bytes;  /* by its recovery, when that last counted as a move */
-    int64_t syncing_cpu_ns; /* at the last poll */
-    char problem[512];      /* of the last step that failed */
+    char recovering[32];                   /* the WAL segment that its startup process replayed */
+    int64_t written_bytes, syncing_cpu_ns; /* of its recovery; more is progress */
+    char problem[512];                     /* of the last step that failed */
 };
 
 struct runbook {

@@ -26,10 +26,9 @@ struct model_node {
     bool cut;          /* network: nothing from or to other nodes, the agent excepted */
     bool bare;         /* the receive position was lost by a restart */
     bool stuck;        /* it never becomes consistent, until it is rebuilt */
-    int64_t copy_ms, replay_until_ns, checkpoint_ns; /* crash recovery: its end, its last part */
-    int64_t sync_until_ns;                           /* the end of its first part */
-    int orphans;                                     /* children that outlived the postmaster */
-    int room_bytes;                                  /* 0: not known */
+    int64_t copy_ms, sync_until_ns, replay_until_ns, checkpoint_ns; /* parts of a crash recovery */
+    int orphans;    /* children that outlived the postmaster */
+    int room_bytes; /* 0: not known */
     int restoring_ms, hung_writes;
     uint32_t timeline;
     uint64_t lsn;
