@@ -30,7 +30,8 @@ cat >bin/stale <<'END'
 table=$(admin 3 "SELECT oid::regclass FROM pg_class WHERE relname = 'journal'")
 count() { admin "$1" "SELECT count(DISTINCT (client, seq)) FROM $table"; }
 pg_basebackup -h "$PWD/socket3" -U postgres -D data4 -N -c fast
-sleep 1
+wanted=$(($(count 3) + 80))
+until [ "$(count 3)" -ge $wanted ]; do sleep 0.2; done
 stop 3 fast
 start 5 data3
 start 4
