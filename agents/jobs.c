@@ -2,7 +2,10 @@
 /*
  * Jobs: methods that block. Each runs in a forked child, which writes one JSON object,
  * {"result": ...} or {"error": ...}, to a pipe and ends. Its member "output" has what the programs
- * printed that failed during the job.
+ * printed that failed during the job. Lines before that object report progress (lib/os/work.h).
+ *
+ * With stall_ms, each report restarts the job's timer. When that runs out, a signal makes the
+ * child's deadline pass, so that it stops its programs and cleans up. Then it is killed.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -24,6 +27,7 @@
 #include "lib/os/program_output.h"
 
 enum { GRACE_MS = 2000, TIMEOUT_MAX_MS = 7 * 24 * 3600 * 1000, CHUNK = 16 * 1024 };
+enum { STALLED_GRACE_MS = 15000 };
 enum { KEPT_BYTES = 256 * 1024, ENVELOPE_BYTES = 256 /* that job.done adds to a result */ };
 
 /* --- the child ------------------------------------------------------------------------------- */
@@ -72,17 +76,26 @@ static void close_inherited(int keep)
     own_descriptors_close((unsigned) keep + 1, UINT_MAX, CLOSE_NOW);
 }
 
+static void on_stall_signal(int number)
+{
+    (void) number;
+    deadlines_expire_distant();
+}
+
 static int run_child(void *argument)
 {
     const struct child_work *work = argument;
     struct failures failures = {.session = work->call.session, .text = BUFFER(KEPT_BYTES)};
 
     close_inherited(work->output);
+    sigaction(SIGURG, &(struct sigaction){.sa_handler = on_stall_signal}, NULL);
+    work_report_to(work->output);
     program_output_keeper(
         (struct program_keeper){.keep = keep_failure,
                                 .secrets = failures.session != NULL ? secrets_of : NULL,
                                 .argument = &failures});
     OWNED_JSON json_t *answer = work_out(work);
+    work_report_to(-1);
     if (answer != NULL && failures.text.length > 0)
         json_object_set_new(answer, "output", json_string(buffer_text(&failures.text)));
     program_output_keeper((struct program_keeper){0});
@@ -112,7 +125,8 @@ static void job_free(struct job *job)
     free(job);
 }
 
-static void tell(struct job *job, json_t *answer)
+/* Takes `answer`. */
+static void notify(struct job *job, const char *method, json_t *answer)
 {
     struct connection *connection = agent_connection(job->agent, job->connection);
     struct error err;
@@ -120,14 +134,28 @@ static void tell(struct job *job, json_t *answer)
     json_object_set_new(answer, "job", json_integer(job->id));
     if (connection == NULL)
         json_decref(answer);
-    else if (rpc_send(connection->rpc, rpc_notification("job.done", answer), &err) != STATUS_OK)
-        log_line(LOG_WARNING, "could not send the result of job %lld (%s): %s", (long long) job->id,
+    else if (rpc_send(connection->rpc, rpc_notification(method, answer), &err) != STATUS_OK)
+        log_line(LOG_WARNING, "could not send %s of job %lld (%s): %s", method, (long long) job->id,
                  job->method->name, err.message);
 }
 
 static json_t *error_answer(const struct error *err)
 {
     return json_pack("{s:o}", "error", json_from_error(err));
+}
+
+static void tell(struct job *job, json_t *answer)
+{
+    const json_t *failure = json_object_get(answer, "error");
+    struct error err = {0};
+
+    if (job->stalled && failure != NULL) {
+        json_to_error(failure, &err);
+        error_context(&err, "no progress for %g s (%s)", (double) job->stall_ms / 1000,
+                      job->progress[0] != '\0' ? job->progress : "from the start");
+        json_object_set_new(answer, "error", json_from_error(&err));
+    }
+    notify(job, "job.done", answer);
 }
 
 /* The child has ended: what did it say, or how did it end without a word? */
@@ -150,6 +178,36 @@ static json_t *conclude(const struct job *job, int wait_status)
     return error_answer(&err);
 }
 
+static void on_deadline(void *argument);
+
+static void set_timer(struct job *job, int64_t ms)
+{
+    loop_remove(job->agent->loop, job->timer);
+    job->timer = loop_at(job->agent->loop, deadline_in_ms(ms), on_deadline, job);
+}
+
+static void send_progress(struct job *job)
+{
+    notify(job, "job.progress", json_pack("{s:o}", "text", json_lossy_string(job->progress)));
+}
+
+/* Compact JSON has no line breaks. */
+static void take_output(struct job *job, const char *data, const char *end)
+{
+    for (const char *line_end; (line_end = memchr(data, '\n', (size_t) (end - data))) != NULL;) {
+        buffer_append(&job->said, data, (size_t) (line_end - data));
+        if (!job->told && !job->stalled) {
+            snprintf(job->progress, sizeof job->progress, "%s", buffer_text(&job->said));
+            send_progress(job);
+            if (job->stall_ms > 0)
+                set_timer(job, job->stall_ms);
+        }
+        buffer_reset(&job->said);
+        data = line_end + 1;
+    }
+    buffer_append(&job->said, data, (size_t) (end - data));
+}
+
 /* Take what is there; closes the pipe at its end. */
 static void drain(struct job *job)
 {
@@ -157,7 +215,7 @@ static void drain(struct job *job)
     ssize_t count = 0;
 
     while (job->output >= 0 && (count = read(job->output, chunk, sizeof chunk)) > 0)
-        buffer_append(&job->said, chunk, (size_t) count);
+        take_output(job, chunk, chunk + count);
     if (job->output < 0 || (count < 0 && (errno == EAGAIN || errno == EINTR)))
         return;
     loop_remove(job->agent->loop, job->output_watch);
@@ -201,6 +259,13 @@ static void on_deadline(void *argument)
     job->timer = 0;
     if (job->told)
         return;
+    if (job->stall_ms > 0 && !job->stalled) {
+        job->stalled = true;
+        kill(job->process.pid, SIGURG);
+        send_progress(job); /* so that the caller waits for the error */
+        set_timer(job, MIN(job->stall_ms, STALLED_GRACE_MS));
+        return;
+    }
     error_set(&err, STATUS_TIMEOUT, "%s timed out and was killed", job->method->name);
     tell(job, error_answer(&err));
     give_up(job);
@@ -248,7 +313,8 @@ enum status job_start(const struct method *method, const struct method_call *cal
 {
     struct agent *agent = call->agent;
     const json_t *params = call->params;
-    int64_t timeout_ms = timeout_of(method, params);
+    int64_t stall_ms = json_number(params, "stall_ms", 0);
+    int64_t timeout_ms = stall_ms > 0 ? TIMEOUT_MAX_MS : timeout_of(method, params);
 
     if (job_count(agent) >= JOBS_MAX)
         return error_set(err, STATUS_REFUSED, "%d jobs are already running", JOBS_MAX);
@@ -260,6 +326,7 @@ enum status job_start(const struct method *method, const struct method_call *cal
                         .connection = agent->serving->id,
                         .method = method,
                         .output = -1,
+                        .stall_ms = stall_ms,
                         .said = BUFFER(RPC_FRAME_MAX - ENVELOPE_BYTES)};
     enum status status = fork_job(method, call, timeout_ms, job, err);
     if (status != STATUS_OK) {
@@ -269,7 +336,7 @@ enum status job_start(const struct method *method, const struct method_call *cal
     job->params = json_incref((json_t *) (uintptr_t) params);
     job->output_watch = loop_watch(agent->loop, job->output, POLLIN, on_output, job);
     job->end_watch = loop_watch(agent->loop, job->process.pidfd, POLLIN, on_end, job);
-    job->timer = loop_at(agent->loop, deadline_in_ms(timeout_ms + GRACE_MS), on_deadline, job);
+    set_timer(job, stall_ms > 0 ? stall_ms : timeout_ms + GRACE_MS);
     job->next = agent->jobs;
     agent->jobs = job;
     *ret_job = job->id;

@@ -14,6 +14,7 @@
 #include "agents/core/options.h"
 #include "lib/base/clock.h"
 #include "lib/os/process.h"
+#include "lib/os/work.h"
 #include "lib/rpc/rpc.h"
 
 enum { CONNECTIONS_MAX = 16, JOBS_MAX = 32, END_CALLS_MAX = 8 };
@@ -36,6 +37,9 @@ struct job {
     int output; /* what the child says; -1 at its end */
     bool told;  /* the caller has its answer, or wants none */
     struct buffer said;
+    int64_t stall_ms;              /* of the request; 0: the deadline is fixed */
+    bool stalled;                  /* for that long; the child has been told to end */
+    char progress[WORK_TEXT_SIZE]; /* its last report */
     loop_handle output_watch, end_watch, timer;
 };
 

@@ -21,7 +21,8 @@ struct method_call {
     const char *state_folder;      /* of the agent */
     const void *request;           /* the method's struct NAME_request */
     const json_t *params;          /* the same as it was received */
-    int64_t deadline_ns; /* jobs: params.timeout_ms from now, or the method's own timeout */
+    /* Of a job: timeout_ms from now, or the method's own. For stall_ms, see lib/os/work.h. */
+    int64_t deadline_ns;
 };
 
 struct method {

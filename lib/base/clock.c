@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -66,11 +67,18 @@ void clock_wall_text(int64_t wall_ns, char text[WALL_TEXT_SIZE])
              (int) (wall_ns % NS_PER_SECOND / NS_PER_MS));
 }
 
+static volatile sig_atomic_t distant_expired;
+
+void deadlines_expire_distant(void)
+{
+    distant_expired = 1;
+}
+
 int deadline_left_ms(int64_t deadline_ns)
 {
     int64_t left = deadline_ns - clock_boot_ns();
 
-    if (left <= 0)
+    if (left <= 0 || (distant_expired && left > NS_PER_SECOND * 24 * 3600))
         return 0;
     left = (left + NS_PER_MS - 1) / NS_PER_MS;
     return left > INT_MAX ? INT_MAX : (int) left;

@@ -61,8 +61,15 @@ int deadline_left_ms(int64_t deadline_ns);
 
 static inline bool deadline_passed(int64_t deadline_ns)
 {
-    return clock_boot_ns() >= deadline_ns;
+    return deadline_left_ms(deadline_ns) == 0;
 }
+
+/*
+ * A job that runs as long as it makes progress has a deadline that is a week away. After this call,
+ * every deadline more than a day away has passed, so that the job ends as after any timeout. A
+ * signal handler may call it.
+ */
+void deadlines_expire_distant(void);
 
 /* Sleeps for `ms`, or until a signal is handled. */
 void sleep_ms(int64_t ms);

@@ -329,7 +329,7 @@ static void enforce_deadline(struct run *run)
 {
     int64_t now = clock_boot_ns();
 
-    if (!run->result->timed_out && now >= run->deadline_ns) {
+    if (!run->result->timed_out && deadline_passed(run->deadline_ns)) {
         run->result->timed_out = true;
         run->next_ns = now + TERM_GRACE_MS * NS_PER_MS;
         kill(-run->process.pid, SIGTERM);
@@ -375,7 +375,9 @@ static enum status conclude(const struct process_spec *spec, struct process_resu
     result->signal = WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : 0;
     if (result->exit_code == 0 && !result->timed_out)
         return STATUS_OK;
-    if (result->timed_out)
+    if (result->timed_out && deadline_passed(INT64_MAX)) /* see deadlines_expire_distant() */
+        error_set(err, STATUS_TIMEOUT, "%s was stopped", spec->argv[0]);
+    else if (result->timed_out)
         error_set(err, STATUS_TIMEOUT, "%s did not finish within %lld ms", spec->argv[0],
                   (long long) spec->timeout_ms);
     else if (result->signal != 0)

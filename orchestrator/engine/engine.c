@@ -59,6 +59,18 @@ int64_t engine_data_limit_ms(const struct engine *engine, int64_t base_ms)
     return limit_ms < LONGEST_MS ? limit_ms : LONGEST_MS;
 }
 
+int64_t engine_limit_job(const struct engine *engine, json_t *params, int64_t stall_ms,
+                         int64_t user_limit_ms)
+{
+    enum { ANSWER_MS = 5000 };
+    int64_t limit_ms = user_limit_ms > 0 ? user_limit_ms : engine_data_limit_ms(engine, stall_ms);
+
+    json_object_set_new(params, "timeout_ms", json_integer(limit_ms));
+    if (user_limit_ms == 0)
+        json_object_set_new(params, "stall_ms", json_integer(stall_ms));
+    return limit_ms + ANSWER_MS;
+}
+
 void engine_fail(struct engine *engine, const struct error *reason)
 {
     if (engine->failed.code == STATUS_OK)
@@ -123,6 +135,8 @@ static void on_notification(void *argument, const struct topology_node *node, co
         on_halted(engine, node, params);
     else if (strcmp(method, "job.done") == 0)
         logs_keep_output(engine, node->name, output != NULL ? output : "");
+    else if (strcmp(method, "job.progress") == 0)
+        progress_work(engine->progress, node->name, values_text((struct values){params}, "text"));
     else if (strcmp(method, "user-load.status") == 0)
         user_loads_notified(engine, node, params);
     else

@@ -13,6 +13,8 @@ enum {
     NAME_SIZE = 160,
     LINE_BYTES = 16384,
     DEFAULT_WIDTH = 80,
+    WORK_SHOWN_MS = 10000, /* after its last report */
+    WORK_LINE_MS = 15000,
     MARGIN = 3 /* keeps the cursor, and the echo of ^C, from wrapping to the next line */
 };
 
@@ -25,6 +27,8 @@ struct progress {
     bool heading_due;
     char run[NAME_SIZE], phase[NAME_SIZE];
     const char *activity;
+    char work[NAME_SIZE];
+    int64_t work_shown_until_ns, work_line_due_ns;
     json_t *steps; /* the running steps as keys, oldest first */
     bool started;
     int64_t started_ns, now_ns, expected_ms;
@@ -63,6 +67,10 @@ static void write_activity(const struct progress *progress, struct buffer *text)
     const struct values steps = {progress->steps};
     const char *separator = values_count(steps) > 1 ? "steps " : "step ";
 
+    if (progress->now_ns < progress->work_shown_until_ns) {
+        buffer_puts(text, progress->work);
+        return;
+    }
     if (values_count(steps) == 0)
         buffer_puts(text, progress->activity != NULL ? progress->activity : progress->phase);
     for (const char *name = NULL; (name = values_next_key(steps, name)) != NULL;) {
@@ -184,6 +192,8 @@ static bool follow(struct progress *progress, const struct event *event)
     } else {
         return false;
     }
+    progress->work_shown_until_ns = 0;
+    progress->work_line_due_ns = progress->now_ns + WORK_LINE_MS * NS_PER_MS;
     return true;
 }
 
@@ -191,6 +201,17 @@ void progress_say(struct progress *progress, const char *text)
 {
     progress->now_ns = clock_boot_ns();
     print_event(progress, text, NULL);
+}
+
+void progress_work(struct progress *progress, const char *node, const char *text)
+{
+    snprintf(progress->work, sizeof progress->work, "%s: %s", node, text);
+    terminal_plain(progress->work);
+    progress->work_shown_until_ns = deadline_in_ms(WORK_SHOWN_MS);
+    if (progress->live || !deadline_passed(progress->work_line_due_ns))
+        return;
+    progress->work_line_due_ns = deadline_in_ms(WORK_LINE_MS);
+    progress_say(progress, progress->work);
 }
 
 void progress_quote(struct progress *progress, const char *lines)

@@ -44,6 +44,8 @@ void progress_next_is(struct progress *progress, enum event_level level);
 void progress_expect(struct progress *progress, int64_t expected_ms);
 /* Shown in place of the phase until the next phase begins. `activity` must be a constant. */
 void progress_activity(struct progress *progress, const char *activity);
+/* How far a node is with long work. Without a status line, it is printed every 15 s. */
+void progress_work(struct progress *progress, const char *node, const char *text);
 /* Whether there is a status line, which needs progress_tick() every PROGRESS_TICK_MS. */
 bool progress_is_live(const struct progress *progress);
 void progress_tick(struct progress *progress, int64_t now_ns, const struct writes *writes);

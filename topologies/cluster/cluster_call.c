@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Requests to agents and who waits for them. A request ends once: by its answer, by the end of its
- * job, by its deadline or with its connection.
+ * job, by its deadline or with its connection. A job's progress restarts the deadline.
  */
 #include <assert.h>
 #include <inttypes.h>
@@ -84,6 +84,8 @@ void link_request(struct link *link, const char *method, json_t *params, int64_t
     pending->argument = argument;
     if (params == NULL)
         params = json_object();
+    if (!link->reports_progress) /* then timeout_ms limits the whole job */
+        json_object_del(params, "stall_ms");
     if (link->rpc == NULL) {
         json_decref(params);
         pending->unsent = true;
@@ -189,6 +191,16 @@ static void answer(struct pending *pending, const json_t *outcome)
     }
 }
 
+static void restart_deadline(struct pending *pending)
+{
+    if (pending == NULL)
+        return;
+    struct loop *loop = pending->link->cluster->loop;
+
+    loop_remove(loop, pending->timer);
+    pending->timer = loop_at(loop, deadline_in_ms(pending->timeout_ms), on_deadline, pending);
+}
+
 void link_receive(struct link *link, const json_t *message)
 {
     const struct cluster_options *options = &link->cluster->options;
@@ -206,6 +218,8 @@ void link_receive(struct link *link, const json_t *message)
         answer(find_pending(link, json_number(message, "id", 0), 0), message);
         return;
     }
+    if (strcmp(method, "job.progress") == 0)
+        restart_deadline(find_pending(link, 0, json_number(params, "job", 0)));
     if (strcmp(method, "job.done") == 0) {
         answer(find_pending(link, 0, json_number(params, "job", 0)), params);
         if (json_object_get(params, "output") == NULL) /* that goes to the run's logs */

@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: MIT */
+#include "lib/kernel/proc_work.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/array.h"
+#include "lib/kernel/proc.h"
+
+static int64_t number_after(const char *text, const char *label, int base)
+{
+    const char *at = strstr(text, label);
+
+    return at != NULL ? strtoll(at + strlen(label), NULL, base) : 0;
+}
+
+/* Unlike stat(), fdinfo does not ask the file system, which may hang. */
+static bool reads_directory(pid_t pid)
+{
+    char path[NAME_MAX + 16], text[256];
+
+    snprintf(path, sizeof path, "/proc/%d/fdinfo", (int) pid);
+    OWNED_DIR DIR *descriptors = opendir(path);
+    for (const struct dirent *fd; descriptors != NULL && (fd = readdir(descriptors)) != NULL;) {
+        snprintf(path, sizeof path, "fdinfo/%s", fd->d_name);
+        if (proc_read(pid, path, text, sizeof text) > 0 && number_after(text, "pos:", 10) != 0 &&
+            (number_after(text, "flags:", 8) & O_DIRECTORY) != 0)
+            return true;
+    }
+    return false;
+}
+
+int64_t proc_sync_cpu_ns(pid_t pid)
+{
+    struct timespec used;
+    clockid_t clock;
+
+    if (!reads_directory(pid) || clock_getcpuclockid(pid, &clock) != 0 ||
+        clock_gettime(clock, &used) != 0)
+        return 0;
+    return used.tv_sec * NS_PER_SECOND + used.tv_nsec;
+}
+
+/* pg_basebackup forks to stream WAL. That goes on while its copy hangs. */
+static bool streams_wal(const struct proc_stat *parent, const struct proc_stat *child)
+{
+    return strcmp(parent->name, "pg_basebackup") == 0 && strcmp(child->name, parent->name) == 0;
+}
+
+/* The kernel adds the counters of a child that has exited to those of its parent. */
+struct proc_work proc_work_of_tree(pid_t root)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_DIR DIR *proc = proc_open();
+    struct proc_stat *others = NULL, *tree = NULL, one;
+    size_t other_count = 0, tree_count = 0;
+    struct proc_work work = {0};
+
+    for (pid_t pid, self = getpid(); (pid = proc_next(proc)) != 0;) {
+        if (pid == self || !proc_stat(pid, &one))
+            continue;
+        if (pid == root)
+            ARRAY_APPEND(arena, tree, tree_count, one);
+        else
+            ARRAY_APPEND(arena, others, other_count, one);
+    }
+    for (size_t i = 0; i < tree_count; i++) {
+        char text[512] = "";
+
+        proc_read(tree[i].pid, "io", text, sizeof text);
+        work.bytes += number_after(text, "rchar:", 10) + number_after(text, "wchar:", 10);
+        work.sync_cpu_ns += proc_sync_cpu_ns(tree[i].pid);
+        for (size_t k = 0; k < other_count; k++)
+            if (others[k].parent == tree[i].pid && !streams_wal(&tree[i], &others[k]))
+                ARRAY_APPEND(arena, tree, tree_count, others[k]);
+    }
+    return work;
+}
