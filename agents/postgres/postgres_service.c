@@ -26,6 +26,7 @@
 #include "lib/base/owned.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/program_output.h"
+#include "lib/os/work.h"
 
 enum { ATTEMPT_MS = 1000, KILL_ROUND_MS = 500, SERVICE_MS = 3000 };
 
@@ -321,6 +322,10 @@ enum status postgres_stop(const struct method_call *call, json_t **ret_result, s
                          "invalid shutdown mode \"%s\": use smart, fast or immediate", mode);
     enum status status = list(arena, session, &processes, err);
     bool already = status == STATUS_OK && processes.count == 0;
+    if (request->stall_ms.known) {
+        work_begin("shutting down", 0, NULL);
+        work_follow(pg_postmaster(session->database.data));
+    }
     if (status == STATUS_OK && postgres_postmaster(&processes) != NULL)
         status = run_stop(session, mode, call->deadline_ns, err);
     if (status == STATUS_FAILED && is_ending(session))

@@ -6,7 +6,6 @@
  */
 #include "agents/postgres/postgres_methods.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -15,7 +14,6 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "agents/postgres/kept_session.h"
@@ -23,11 +21,11 @@
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/url/url_server.h"
 #include "lib/base/clock.h"
-#include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/cgroup.h"
 #include "lib/pg/conninfo.h"
+#include "lib/pg/pg_progress.h"
 
 enum { ASK_MS = 2000, FIRST_TRY_PERCENT = 60, SLOW_MS = 300 };
 
@@ -43,6 +41,10 @@ static const char state_query[] =
     " AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream')),"
     "'replay_wait', (SELECT min(wait_event) FROM pg_stat_activity WHERE backend_type = 'startup'"
     " AND (wait_event_type = 'LWLock' OR wait_event = 'ReplicationSlotsyncShutdown')),"
+    "'conflict_ms', (SELECT greatest(setting::int, 0) FROM pg_settings"
+    " WHERE name = 'max_standby_streaming_delay' AND EXISTS (SELECT FROM pg_stat_activity"
+    " WHERE backend_type = 'startup' AND (wait_event LIKE 'RecoveryConflict%'"
+    " OR wait_event_type IN ('Lock', 'BufferPin')))),"
     "'current_lsn', CASE WHEN NOT r THEN pg_current_wal_lsn()::text END,"
     "'time', clock_timestamp()," /* not before the position: see
                                     orchestrator/engine/engine_archive.c */
@@ -131,75 +133,26 @@ static json_t *restoring_ms(const struct pg_processes *processes)
     return json_integer(process_age_ms(command));
 }
 
-/* The WAL segment in the startup process's title: the only sign of progress in crash recovery. */
-static json_t *recovering(const struct pg_processes *processes)
+static void describe_start(const struct pg_processes *processes, json_t *state)
 {
-    static const char word[] = "recovering ";
+    const struct pg_start_progress start = pg_start_progress(processes);
 
-    for (size_t i = 0; i < processes->count; i++) {
-        const struct pg_process *process = &processes->items[i];
-        const char *at = process->class == PG_STARTUP ? strstr(process->title, word) : NULL;
-
-        if (at != NULL)
-            return json_stringn(at + strlen(word), strspn(at + strlen(word), "0123456789ABCDEF"));
-    }
-    return json_null();
+    set(state, "recovering",
+        start.recovering[0] != '\0' ? json_string(start.recovering) : json_null());
+    set(state, "written_bytes", json_integer(start.written_bytes));
+    set(state, "syncing_cpu_ns", json_integer(start.syncing_cpu_ns));
 }
 
-/*
- * The checkpoint at the end of crash recovery replays no WAL, and with large shared buffers it
- * takes minutes. The file of the thread leaves out what children such as restore_command have
- * written.
- */
-static json_t *written_bytes(struct arena *arena, const struct pg_processes *processes)
+static void describe_repair(const struct session *session, json_t *state)
 {
-    json_int_t bytes = 0;
+    struct proc_work work = {0};
+    const char *what = pg_repair_progress(session->database.data, &work);
 
-    for (size_t i = 0; i < processes->count; i++) {
-        const struct pg_process *process = &processes->items[i];
-        char text[512];
-
-        if (process->class != PG_STARTUP && process->class != PG_CHECKPOINTER)
-            continue;
-        file_read_text(arena_printf(arena, "/proc/%d/task/%d/io", (int) process->id.pid,
-                                    (int) process->id.pid),
-                       text, sizeof text);
-        const char *count = strstr(text, "wchar:");
-        bytes += count != NULL ? strtoll(count + strlen("wchar:"), NULL, 10) : 0;
-    }
-    return json_integer(bytes);
-}
-
-static bool has_open_directory(struct arena *arena, pid_t pid)
-{
-    OWNED_DIR DIR *descriptors = opendir(arena_printf(arena, "/proc/%d/fd", (int) pid));
-    const struct dirent *entry;
-    struct stat info;
-
-    while (descriptors != NULL && (entry = readdir(descriptors)) != NULL)
-        if (entry->d_name[0] != '.' && fstatat(dirfd(descriptors), entry->d_name, &info, 0) == 0 &&
-            S_ISDIR(info.st_mode))
-            return true;
-    return false;
-}
-
-/*
- * After a crash, the startup process walks the data directory to sync every file. It writes and
- * replays nothing meanwhile, so its CPU time is the only sign of progress. At other times that
- * would mislead, since waiting for WAL takes CPU time too.
- */
-static json_t *syncing_cpu_ns(struct arena *arena, const struct pg_processes *processes)
-{
-    for (size_t i = 0; i < processes->count; i++) {
-        pid_t pid = processes->items[i].id.pid;
-        struct timespec used;
-        clockid_t clock;
-
-        if (processes->items[i].class == PG_STARTUP && has_open_directory(arena, pid) &&
-            clock_getcpuclockid(pid, &clock) == 0 && clock_gettime(clock, &used) == 0)
-            return json_integer(used.tv_sec * NS_PER_SECOND + used.tv_nsec);
-    }
-    return json_integer(0);
+    set(state, "unarchived", json_integer(pg_unarchived_count(session->database.data)));
+    if (what != NULL)
+        set(state, "repair",
+            json_pack("{s:s, s:I, s:I}", "what", what, "bytes", (json_int_t) work.bytes,
+                      "syncing_cpu_ns", (json_int_t) work.sync_cpu_ns));
 }
 
 static enum status describe_processes(const struct session *session, json_t *state,
@@ -216,9 +169,7 @@ static enum status describe_processes(const struct session *session, json_t *sta
     set(state, "running", json_boolean(postmaster != NULL));
     set(state, "frozen", json_boolean(frozen));
     set(state, "orphans", json_integer(postmaster != NULL ? 0 : (json_int_t) processes.count));
-    set(state, "recovering", recovering(&processes));
-    set(state, "written_bytes", written_bytes(arena, &processes));
-    set(state, "syncing_cpu_ns", syncing_cpu_ns(arena, &processes));
+    describe_start(&processes, state);
     set(state, "restoring_ms", restoring_ms(&processes));
     set(state, "pid", postmaster != NULL ? json_integer(postmaster->id.pid) : json_null());
     set(state, "start_ticks",
@@ -414,6 +365,8 @@ enum status postgres_describe(const struct session *session, int64_t ask_ms, int
         set(state, "error", why.message[0] != '\0' ? json_lossy_string(why.message) : json_null());
         set(state, "refusal", why.detail[0] != '\0' ? json_string(why.detail) : json_null());
         TRY(describe_processes(session, state, &may_answer, err));
+        if (!json_flag(state, "running", false))
+            describe_repair(session, state);
         if (exists)
             describe_disk(session, state, postgres_deadline(deadline_ns, ASK_MS));
     }

@@ -617,11 +617,10 @@ static const struct param params[] = {
              "lost under the promises quorum and no-loss, no limit under local and none"},
     {.name = "budget",
      .type = PARAM_DURATION,
-     .fallback = "120s",
      .minimum = 1000,
      .maximum = INT64_C(604800000),
-     .help =
-         "time limit for reading each node's transactions; if exceeded, the check is inconclusive"},
+     .help = "time limit for reading each node's transactions; if exceeded, the check is "
+             "inconclusive. Without one, reading goes on while it makes progress"},
     {.name = NULL},
 };
 

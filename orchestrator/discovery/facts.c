@@ -32,6 +32,7 @@ struct found_settings found_settings_read(struct arena *arena, const json_t *ans
     const json_t *slots = json_object_get(answer, "idle_slots");
     struct found_settings settings = {
         .primary = json_flag(answer, "primary", false),
+        .data_bytes = json_number(answer, "data_bytes", 0),
         .system_identifier = json_text(answer, "system_identifier", ""),
         .conninfo_name = found_text(answer, "conninfo_name"),
         .cluster_name = found_text(values, "cluster_name"),

@@ -24,6 +24,7 @@ struct found_server {
 
 struct found_settings {
     bool primary;
+    int64_t data_bytes; /* of a primary */
     const char *system_identifier, *cluster_name, *listen_addresses;
     const char *synchronous_standby_names, *synchronous_commit;
     const char *archive_command, *archive_library; /* NULL if they archive nothing */

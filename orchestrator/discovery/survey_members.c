@@ -12,6 +12,8 @@ static const char state_sql[] =
     "SELECT json_build_object("
     " 'primary', NOT pg_is_in_recovery(),"
     " 'system_identifier', (SELECT system_identifier::text FROM pg_control_system()),"
+    " 'data_bytes', (SELECT sum(pg_database_size(oid))::bigint FROM pg_database"
+    "   WHERE NOT pg_is_in_recovery() AND has_database_privilege(oid, 'CONNECT')),"
     " 'settings', (SELECT json_object_agg(name, reset_val) FROM pg_settings WHERE name IN ("
     "   'cluster_name', 'listen_addresses', 'synchronous_standby_names', 'synchronous_commit',"
     "   'archive_mode', 'archive_command', 'archive_library')),"

@@ -198,6 +198,11 @@ static int64_t on_last_ack(void *argument)
     return load_last_ack_ns(argument);
 }
 
+static void on_member_progress(void *argument, const char *node, const char *text)
+{
+    progress_work(((struct engine *) argument)->progress, node, text);
+}
+
 static void on_progress_tick(void *argument)
 {
     struct engine *engine = argument;
@@ -365,7 +370,8 @@ struct engine *engine_new(const struct engine_options *options)
                              .topology = engine->topology,
                              .event = on_ha_event,
                              .argument = engine,
-                             .last_ack = on_last_ack};
+                             .last_ack = on_last_ack,
+                             .progress = on_member_progress};
     name_run(engine);
     list_loads(engine);
     engine->ledgers = json_array();

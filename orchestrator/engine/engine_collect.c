@@ -23,8 +23,7 @@
 enum {
     FILE_MS = 20000,
     QUORUM_MS = 20000,
-    TOKENS_MS = 120000,
-    REPLAY_MS = 30000,
+    TOKENS_STALL_MS = 120000,
     REPLAY_LOOK_MS = 100,
     CHUNK_MAX = 1024 * 1024
 };
@@ -128,16 +127,15 @@ static enum status read_tokens(struct engine *engine, const char *node,
 {
     struct opt_int budget =
         values_int((struct values){engine->scenario->checks}, "durability.budget");
-    int64_t budget_ms = budget.known ? budget.value : TOKENS_MS;
-    json_t *params =
-        json_pack("{s:s, s:I}", "run", engine->run, "timeout_ms", (json_int_t) budget_ms);
+    json_t *params = engine_params(engine);
+    int64_t timeout_ms = engine_limit_job(engine, params, TOKENS_STALL_MS, budget.value);
     char words[32];
     enum status status = CLUSTER_CALL(engine->arena, engine->cluster, node, postgres_tokens, params,
-                                      budget_ms + FILE_MS, ret_reply, err);
+                                      timeout_ms, ret_reply, err);
 
-    if (status == STATUS_TIMEOUT)
+    if (status == STATUS_TIMEOUT && budget.known)
         return error_context(err, "exceeded the time limit of %s",
-                             units_duration_text(budget_ms, words, sizeof words));
+                             units_duration_text(budget.value, words, sizeof words));
     return status;
 }
 
@@ -179,7 +177,8 @@ static bool all_replayed(const struct ha_state *state, uint64_t lsn)
 /* Absence on a standby means something only once it has replayed what the primary had. */
 static enum status wait_replayed(struct engine *engine, uint64_t lsn, struct error *err)
 {
-    int64_t deadline_ns = deadline_in_ms(REPLAY_MS);
+    OWNED_WAIT struct ha_wait *wait = ha_wait_begin(&engine->ha, HA_STALL_MS);
+    int64_t deadline_ns = deadline_in_ms(HA_STALL_MS);
 
     for (;;) {
         OWNED_ARENA struct arena *arena = arena_new();
@@ -188,11 +187,9 @@ static enum status wait_replayed(struct engine *engine, uint64_t lsn, struct err
 
         if (status == STATUS_OK && all_replayed(&state, lsn))
             return STATUS_OK;
-        if (status == STATUS_OK && deadline_passed(deadline_ns))
-            return error_set(
-                err, STATUS_TIMEOUT,
-                "the standbys did not replay up to the primary's WAL position within %d s",
-                REPLAY_MS / 1000);
+        if (status == STATUS_OK && ha_wait_over(&engine->ha, deadline_ns))
+            return error_set(err, STATUS_TIMEOUT,
+                             "a standby's replay stands still before the primary's WAL position");
         if (status == STATUS_OK)
             status = cluster_pause(engine->cluster, REPLAY_LOOK_MS, err);
         if (status != STATUS_OK)

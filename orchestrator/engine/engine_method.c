@@ -190,7 +190,7 @@ static enum status turn_until(struct engine *engine, bool (*over)(const struct e
 {
     char last[1024] = "";
 
-    while (!over(engine) && !deadline_passed(deadline_ns)) {
+    while (!over(engine) && !ha_wait_over(&engine->ha, deadline_ns)) {
         TRY(attend(engine, last, err));
         TRY(healthy_attend(engine, err));
         TRY(cluster_pause(engine->cluster, ATTEND_MS, err));
@@ -242,11 +242,19 @@ static int64_t failover_deadline_ns(const struct engine *engine)
     return from_ns + engine->limits.failover_ms * NS_PER_MS;
 }
 
+/* Every step has ended, so no fault is held for a redo that takes long. */
+static enum status await_failover(struct engine *engine, struct error *err)
+{
+    OWNED_WAIT struct ha_wait *wait = ha_wait_begin(&engine->ha, HA_STALL_MS);
+
+    progress_activity(engine->progress, "waiting for failover");
+    return turn_until(engine, failover_done, failover_deadline_ns(engine), err);
+}
+
 static enum status attend_steps(struct engine *engine, struct error *err)
 {
     TRY(turn_until(engine, all_ended, INT64_MAX, err));
-    progress_activity(engine->progress, "waiting for failover");
-    TRY(turn_until(engine, failover_done, failover_deadline_ns(engine), err));
+    TRY(await_failover(engine, err));
     if (failover_pending(engine))
         journal_note(engine->journal, "the expected failover was not seen within %" PRId64 " ms",
                      engine->limits.failover_ms);

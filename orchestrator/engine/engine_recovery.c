@@ -143,9 +143,13 @@ static void journal_recovered(struct engine *engine, int64_t began_ns, int64_t l
 
 /* Both ends of a replication connection that is dead may still report it as streaming. */
 static bool is_recovered(const struct engine *engine, const struct ha_state *state,
-                         struct error *why)
+                         uint64_t *mark_lsn, struct error *why)
 {
-    if (!ha_healthy(state, why) || !ha_caught_up(state, why))
+    if (!ha_healthy(state, why)) {
+        *mark_lsn = 0;
+        return false;
+    }
+    if (!ha_caught_up(state, mark_lsn, why))
         return false;
     if (engine->resumed || !load_stalled(engine))
         return true;
@@ -175,7 +179,7 @@ static bool relieve_late_members(void *argument, const struct ha_state *state)
     /* with rare polls, a single late answer would reach the limit */
     if (engine->recovery.late_ns <
             (LATE_BEFORE_STOP_MS + LATE_POLLS * engine->ha.slow_poll_ms) * NS_PER_MS &&
-        !deadline_passed(engine->recovery.deadline_ns))
+        !ha_wait_over(&engine->ha, engine->recovery.deadline_ns))
         return false;
     while (!ha_late(late))
         late++;
@@ -194,14 +198,12 @@ static bool relieve_late_members(void *argument, const struct ha_state *state)
     return true;
 }
 
-/* The check recovery still counts this time. A timeout that the user wrote is never extended. */
-static int64_t extend_deadline(void *argument, int64_t spent_ns)
+/* The check recovery still counts the time. A timeout that the user wrote is never extended. */
+static struct ha_wait *begin_wait(struct engine *engine)
 {
-    struct engine *engine = argument;
+    bool fixed = !engine->resumed && engine->scenario->recovery.name == LIMIT_NONE;
 
-    if (engine->resumed || engine->scenario->recovery.name != LIMIT_NONE)
-        engine->recovery.deadline_ns += spent_ns;
-    return engine->recovery.deadline_ns;
+    return ha_wait_begin(&engine->ha, fixed ? 0 : HA_STALL_MS);
 }
 
 /* Then writes cannot return. */
@@ -220,7 +222,9 @@ static bool lost_schema(const struct ha_state *state, struct error *why)
 static enum status confirm(struct engine *engine, int64_t began_ns, const struct error *overdue,
                            struct error *err)
 {
-    for (;;) {
+    OWNED_WAIT struct ha_wait *wait = begin_wait(engine); /* for the primary's position now */
+
+    for (uint64_t mark_lsn = 0;;) {
         OWNED_ARENA struct arena *arena = arena_new();
         struct ha_state state;
         struct error why = {0};
@@ -228,7 +232,7 @@ static enum status confirm(struct engine *engine, int64_t began_ns, const struct
 
         TRY(engine->ha.driver->state(&engine->ha, arena, &state, err));
         keep_primary(engine, &state);
-        bool recovered = is_recovered(engine, &state, &why);
+        bool recovered = is_recovered(engine, &state, &mark_lsn, &why);
         if (recovered && overdue != NULL) {
             why = *overdue;
         } else if (recovered) {
@@ -238,7 +242,7 @@ static enum status confirm(struct engine *engine, int64_t began_ns, const struct
         }
         if (relieve_late_members(engine, &state))
             overdue = NULL;
-        if (lost_schema(&state, &why) || deadline_passed(engine->recovery.deadline_ns) ||
+        if (lost_schema(&state, &why) || ha_wait_over(&engine->ha, engine->recovery.deadline_ns) ||
             engine_hurried(engine)) {
             json_t *missing = missing_json(&state, &why);
 
@@ -257,6 +261,7 @@ static enum status confirm(struct engine *engine, int64_t began_ns, const struct
 
 static enum status recover_cluster(struct engine *engine, int64_t began_ns, struct error *err)
 {
+    OWNED_WAIT struct ha_wait *wait = begin_wait(engine);
     int64_t deadline_ns = 0;
     struct error error = {0};
     enum status status = STATUS_OK;
@@ -264,7 +269,6 @@ static enum status recover_cluster(struct engine *engine, int64_t began_ns, stru
     engine->recovery.deadline_ns = began_ns + engine->scenario->recovery_ms * NS_PER_MS;
     engine->recovery.polled_ns = clock_boot_ns();
     engine->ha.recovery_waits = relieve_late_members;
-    engine->ha.recovery_advanced = extend_deadline;
     /* once more if the deadline has moved */
     while (engine->ha_begun && deadline_ns != engine->recovery.deadline_ns) {
         deadline_ns = engine->recovery.deadline_ns;
@@ -272,7 +276,6 @@ static enum status recover_cluster(struct engine *engine, int64_t began_ns, stru
         if (status != STATUS_TIMEOUT)
             break;
     }
-    engine->ha.recovery_advanced = NULL;
     if (status != STATUS_OK)
         journal_note(engine->journal, "HA manager %s: %s", engine->ha.driver->name, error.message);
     bool overdue = status == STATUS_TIMEOUT && deadline_passed(deadline_ns);

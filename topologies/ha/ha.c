@@ -254,6 +254,7 @@ enum status ha_ask(struct ha *ha, struct arena *arena, struct ha_state *ret_stat
     TRY(ask_all(ha, arena, &state, err));
     mark_sync(arena, &state, ha_find_primary(&state));
     layout_read(ha->cluster, &state);
+    ha_wait_observe(ha, &state);
     *ret_state = state;
     return STATUS_OK;
 }
@@ -469,7 +470,7 @@ bool ha_healthy(const struct ha_state *state, struct error *why)
     return false;
 }
 
-bool ha_caught_up(const struct ha_state *state, struct error *why)
+bool ha_caught_up(const struct ha_state *state, uint64_t *mark_lsn, struct error *why)
 {
     const struct ha_member *primary = ha_primary(state);
 
@@ -477,11 +478,13 @@ bool ha_caught_up(const struct ha_state *state, struct error *why)
         error_set(why, STATUS_FAILED, "%s", ha_no_primary_text(state));
         return false;
     }
+    if (*mark_lsn == 0 || *mark_lsn > primary->lsn)
+        *mark_lsn = primary->lsn;
     for (size_t i = 0; i < state->count; i++) {
         const struct ha_member *member = &state->members[i];
         uint64_t replayed = member->server.replay_lsn.value;
 
-        if (member == primary || member->delayed || replayed + HA_REPLAY_LAG_MAX >= primary->lsn)
+        if (member == primary || member->delayed || replayed + HA_REPLAY_LAG_MAX >= *mark_lsn)
             continue;
         error_set(why, STATUS_FAILED, "%s has %" PRIu64 " MiB of WAL to replay", member->node->name,
                   (primary->lsn - replayed) >> 20);

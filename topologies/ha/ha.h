@@ -9,6 +9,7 @@
 #include "faults/fault.h"
 #include "topologies/cluster/cluster.h"
 #include "topologies/ha/members.h"
+#include "topologies/ha/wait.h"
 
 /* What the manager's own configuration means for a run. All zero where nothing is known. */
 struct ha_settings {
@@ -54,8 +55,9 @@ struct ha {
      * it has just stopped the load, so that members that answer late deserve new patience.
      */
     bool (*recovery_waits)(void *argument, const struct ha_state *state);
-    /* Optional; recover() has spent this time on work that advances. Returns its new deadline. */
-    int64_t (*recovery_advanced)(void *argument, int64_t spent_ns);
+    /* Optional; how far a member is that a wait has seen to make progress. */
+    void (*progress)(void *argument, const char *node, const char *text);
+    struct ha_wait *wait; /* the innermost, or NULL */
 };
 
 /* What Ordeal does itself under a driver. Everything else is the work of the cluster's manager. */
@@ -116,7 +118,7 @@ struct ha_driver {
      */
     enum status (*attend)(struct ha *ha, struct error *err);
     /*
-     * Recovery phase: bring every member back until ha_healthy() or the deadline; a driver that
+     * Recovery phase: bring every member back until ha_healthy() or ha_wait_over(); a driver that
      * does not act only waits.
      */
     enum status (*recover)(struct ha *ha, int64_t deadline_ns, struct error *err);

@@ -71,8 +71,11 @@ const char *ha_member_problem(struct arena *arena, const struct ha_member *membe
                               const struct ha_member *primary);
 /* One primary, every other member streaming on its timeline or holding, sync set satisfied. */
 bool ha_healthy(const struct ha_state *state, struct error *why);
-/* Of a healthy one: no standby has more than that to replay, unless it is delayed. */
+/*
+ * Of a healthy one: every standby that is not delayed has replayed to within so many bytes of
+ * `mark_lsn`. If that is 0, it becomes the primary's position: a busy primary is always ahead.
+ */
 enum { HA_REPLAY_LAG_MAX = 16 * 1024 * 1024 };
-bool ha_caught_up(const struct ha_state *state, struct error *why);
+bool ha_caught_up(const struct ha_state *state, uint64_t *mark_lsn, struct error *why);
 
 #endif

@@ -247,7 +247,7 @@ enum status watch_recover(struct ha *ha, struct watch *watch, int64_t deadline_n
             return STATUS_OK;
         if (ha->recovery_waits != NULL)
             ha->recovery_waits(ha->argument, &state);
-        if (deadline_passed(deadline_ns)) {
+        if (ha_wait_over(ha, deadline_ns)) {
             error_set(err, STATUS_TIMEOUT, "not recovered: %s", why.message);
             if (!ha_awaits_answer(&state))
                 error_hint(err, "Recovery is the responsibility of %s.", ha->driver->whose);

@@ -3,8 +3,7 @@
  * No other server archives the WAL that a former primary had completed, and a rewind or rebuild
  * removes the only copy. So the server's own archive_command gets these files first, in order. If
  * it fails or hangs, the rest is copied beside the data directory, where it stays for the
- * administrator. A long backlog takes several calls, so that the orchestrator sees the progress and
- * can repair other members meanwhile.
+ * administrator.
  */
 #include "agents/postgres/copy/pending_wal.h"
 
@@ -25,14 +24,9 @@
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/os/work.h"
 
-enum {
-    BATCH_MS = 5000,
-    UPLOAD_MIN_MS = 15000,
-    UPLOAD_MAX_MS = 60000,
-    TRIES = 3,
-    BETWEEN_MS = 1000
-};
+enum { UPLOAD_MIN_MS = 15000, UPLOAD_MAX_MS = 60000, TRIES = 3, BETWEEN_MS = 1000 };
 
 static const char ready[] = ".ready";
 
@@ -134,6 +128,8 @@ static enum status keep_files(struct arena *arena, const struct session *session
     const char *incomplete = tree_path(arena, directory, ".incomplete");
     OWNED_ACTING struct acting acting = {0};
 
+    work_begin("copying unarchived WAL", 0, NULL);
+    work_follow(getpid());
     TRY(require_room(arena, wal, names, directory, err));
     TRY(postgres_files_create(session, directory, err));
     TRY(acting_begin(session, &acting, err));
@@ -150,16 +146,14 @@ static enum status keep_files(struct arena *arena, const struct session *session
                                      : error_system(err, "could not sync %s", directory);
 }
 
-enum status pending_wal_save(struct arena *arena, const struct session *session,
+enum status pending_wal_save(struct arena *arena, const struct session *session, int64_t stall_ms,
                              int64_t deadline_ns, struct pending_wal *ret_wal, struct error *err)
 {
     const char *wal = tree_path(arena, session->database.data, "pg_wal");
     const char *directory =
         arena_printf(arena, "%s/unarchived-wal-%s-%s", postgres_parent(arena, session),
                      session->node, session->run);
-    /* A hung upload should leave time for the rewind. */
-    int64_t upload_ms = MIN(MAX(deadline_left_ms(deadline_ns) / 3, UPLOAD_MIN_MS), UPLOAD_MAX_MS);
-    int64_t batch_end_ns = deadline_in_ms(BATCH_MS);
+    int64_t upload_ms = MIN(MAX(stall_ms, UPLOAD_MIN_MS), UPLOAD_MAX_MS);
     struct pending_wal result = {0};
     struct error failure = {0};
     const char *const *names = pending_names(arena, wal, &result.left);
@@ -168,14 +162,13 @@ enum status pending_wal_save(struct arena *arena, const struct session *session,
         return error_system(err, "could not read %s/archive_status", wal);
     const char *command = result.left > 0 ? command_for(arena, session, deadline_ns) : "";
 
+    work_begin("archiving WAL", result.left, "files");
     while (*names != NULL && command[0] != '\0' &&
            archive_it(session, command, *names, postgres_deadline(deadline_ns, upload_ms))) {
         names++;
         result.archived++;
         result.left--;
-        if (deadline_passed(batch_end_ns))
-            return error_set(err, STATUS_CONFLICT, "archiving its WAL first; files left: %d",
-                             result.left);
+        work_reached(result.archived);
     }
     if (result.left > 0 && deadline_passed(deadline_ns))
         return error_set(err, STATUS_EXISTS, "timed out with %d unarchived WAL files in %s",

@@ -7,16 +7,16 @@
 #include "lib/base/arena.h"
 
 struct pending_wal {
-    int archived, left;  /* files, in this call */
+    int archived, left;  /* files */
     const char *kept_in; /* the directory of the files that this run could not archive, or NULL */
 };
 
 /*
- * After STATUS_OK the data directory may be overwritten. STATUS_CONFLICT: uploads succeed but take
- * long, and the next call goes on with them. STATUS_EXISTS: it still has the only copy of some.
+ * After STATUS_OK the data directory may be overwritten. STATUS_EXISTS: it still has the only copy
+ * of some files. An upload gets `stall_ms`, but 15 to 60 s.
  */
 MUST_CHECK enum status pending_wal_save(struct arena *arena, const struct session *session,
-                                        int64_t deadline_ns, struct pending_wal *ret_wal,
-                                        struct error *err);
+                                        int64_t stall_ms, int64_t deadline_ns,
+                                        struct pending_wal *ret_wal, struct error *err);
 
 #endif

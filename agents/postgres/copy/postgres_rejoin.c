@@ -25,6 +25,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
 #include "lib/data/json.h"
+#include "lib/os/work.h"
 
 enum { SETTINGS_MAX = 1024 * 1024 };
 
@@ -37,6 +38,7 @@ struct rejoin {
     struct data_layout layout;
     const json_t *sizes; /* of the source, as struct replacement has them */
     struct pending_wal wal;
+    int64_t stall_ms;        /* of a step that must leave time for another way if it hangs */
     struct texts fetch_argv; /* of a rebuild from the archive */
 };
 
@@ -59,6 +61,29 @@ static enum status wait_slot_free(struct rejoin *rejoin, PGconn *connection, str
                      rejoin->source->name);
 }
 
+/* PostgreSQL's statistics do not change during an immediate checkpoint. */
+static int64_t checkpoint_bytes(void *argument)
+{
+    enum { ASK_MS = 10000 };
+    static const char query[] =
+        "SELECT substring(pg_read_file('/proc/' || pid || '/io') FROM 'wchar: ([0-9]+)')"
+        " FROM pg_stat_activity WHERE backend_type = 'checkpointer'";
+    static int64_t first = -1;
+    const struct rejoin *rejoin = argument;
+    int64_t deadline_ns = deadline_in_ms(ASK_MS);
+    OWNED_PG PGconn *connection = NULL;
+    struct error ignored = {0};
+    char text[32];
+
+    if (postgres_connect(rejoin->session, rejoin->source->address, NULL, deadline_ns, &connection,
+                         &ignored) != STATUS_OK ||
+        pg_query_text(connection, query, deadline_ns, text, sizeof text, &ignored) != STATUS_OK)
+        return 0;
+    int64_t bytes = strtoll(text, NULL, 10);
+    first = first < 0 ? bytes : first;
+    return bytes - first;
+}
+
 /*
  * The source must be a primary, must have our slot before WAL that we need can go, and its control
  * file must name its timeline: pg_rewind compares control files, which lag behind a promotion until
@@ -77,12 +102,20 @@ static enum status prepare_source(struct rejoin *rejoin, struct error *err)
         return error_set(err, STATUS_REFUSED, "%s is not a primary", rejoin->source->name);
     TRY(postgres_slot_ensure(connection, rejoin->slot, deadline_ns, err));
     TRY(wait_slot_free(rejoin, connection, err));
-    return pg_query(connection, "CHECKPOINT", deadline_ns, NULL, err);
+    work_begin(arena_printf(rejoin->arena, "checkpoint on %s", rejoin->source->name), 0, NULL);
+    work_poll(checkpoint_bytes, rejoin);
+    enum status status = pg_query(connection, "CHECKPOINT", deadline_ns, NULL, err);
+    if (status == STATUS_TIMEOUT) /* a slow source is no reason to rebuild this member */
+        return error_set(err, STATUS_EXISTS, "the checkpoint on %s has not ended",
+                         rejoin->source->name);
+    return status;
 }
 
-static enum status begin(struct rejoin *rejoin, const char *source, int *ret_lock,
-                         struct error *err)
+static enum status begin(struct rejoin *rejoin, const char *source, struct opt_int stall_ms,
+                         int *ret_lock, struct error *err)
 {
+    rejoin->stall_ms =
+        (stall_ms.known ? stall_ms.value : deadline_left_ms(rejoin->call->deadline_ns)) / 3;
     TRY(postgres_files_lock(rejoin->session, rejoin->call->deadline_ns, ret_lock, err));
     TRY(postgres_require_stopped(rejoin->session, err));
     TRY(postgres_lock_files_clear(rejoin->session, rejoin->call->deadline_ns, err));
@@ -92,9 +125,11 @@ static enum status begin(struct rejoin *rejoin, const char *source, int *ret_loc
     rejoin->slot = postgres_slot_name(rejoin->arena, rejoin->session);
     TRY(postgres_files_parents(rejoin->arena, rejoin->session, err));
     TRY(postgres_passfile(rejoin->arena, rejoin->session, &rejoin->passfile, err));
-    TRY(pending_wal_save(rejoin->arena, rejoin->session, rejoin->call->deadline_ns, &rejoin->wal,
-                         err));
+    TRY(pending_wal_save(rejoin->arena, rejoin->session, rejoin->stall_ms,
+                         rejoin->call->deadline_ns, &rejoin->wal, err));
     TRY(prepare_source(rejoin, err));
+    work_begin("preparing the copy", 0, NULL);
+    work_follow(getpid());
     TRY(data_layout_read(rejoin->arena, rejoin->session, &rejoin->layout, err));
     return own_files_keep(&rejoin->layout, err);
 }
@@ -183,7 +218,9 @@ static enum status run_rewind(struct rejoin *rejoin, struct error *err)
     const char *config = postgres_stopped_config(rejoin->arena, rejoin->session);
 
     TRY(require_rewindable(rejoin, err));
-    TRY(clean_shutdown(rejoin->session, rejoin->call->deadline_ns, err));
+    TRY(clean_shutdown(rejoin->session, rejoin->stall_ms, rejoin->call->deadline_ns, err));
+    work_begin("pg_rewind", 0, NULL);
+    work_follow(getpid());
     TRY(own_files_make_plain(&rejoin->layout, err));
     return config != NULL ? run_with_config(rejoin, config, err) : run_pg_rewind(rejoin, err);
 }
@@ -196,11 +233,8 @@ static json_t *answer(const struct rejoin *rejoin, const char *how)
                      (json_int_t) clock_boot_ns());
 }
 
-static enum status explain(const struct rejoin *rejoin, enum status status, const char *verb,
-                           struct error *err)
+static enum status explain(const struct rejoin *rejoin, const char *verb, struct error *err)
 {
-    if (status == STATUS_CONFLICT) /* a report of progress */
-        return status;
     if (rejoin->wal.kept_in != NULL)
         return error_context(err, "could not %s %s, whose unarchived WAL is kept in %s", verb,
                              rejoin->session->node, rejoin->wal.kept_in);
@@ -213,14 +247,14 @@ enum status postgres_rewind(const struct method_call *call, json_t **ret_result,
     OWNED_ARENA struct arena *arena = arena_new();
     struct rejoin rejoin = {.call = call, .session = call->session, .arena = arena};
     OWNED_FD int lock = -1;
-    enum status status = begin(&rejoin, request->source, &lock, err);
+    enum status status = begin(&rejoin, request->source, request->stall_ms, &lock, err);
 
     if (status == STATUS_OK)
         status = run_rewind(&rejoin, err);
     if (status == STATUS_OK)
         status = finish(&rejoin, err);
     if (status != STATUS_OK)
-        return explain(&rejoin, status, "rewind", err);
+        return explain(&rejoin, "rewind", err);
     *ret_result = answer(&rejoin, "rewind");
     return STATUS_OK;
 }
@@ -362,6 +396,8 @@ static enum status run_rebuild(struct rejoin *rejoin, bool keep_old, struct erro
 {
     bool from_archive = rejoin->fetch_argv.count > 0;
 
+    work_begin(from_archive ? "restoring the latest backup" : "pg_basebackup", 0, NULL);
+    work_follow(getpid());
     TRY(ask_sizes(rejoin, err));
     TRY(require_senders(rejoin, err));
     TRY(remove_leftovers(rejoin, err));
@@ -381,16 +417,16 @@ enum status postgres_rebuild(const struct method_call *call, json_t **ret_result
     struct rejoin rejoin = {
         .call = call, .session = call->session, .arena = arena, .fetch_argv = request->argv};
     OWNED_FD int lock = -1;
-    enum status status = begin(&rejoin, request->source, &lock, err);
+    enum status status = begin(&rejoin, request->source, request->stall_ms, &lock, err);
 
     if (status == STATUS_OK)
-        status = run_rebuild(&rejoin, request->keep_old, err);
+        status = run_rebuild(&rejoin, request->keep_old && !request->stall_ms.known, err);
     if (status == STATUS_OK)
         status = finish(&rejoin, err);
     if (status == STATUS_OK)
         status = replace_finish(call->session, err);
     if (status != STATUS_OK)
-        return explain(&rejoin, status, "rebuild", err);
+        return explain(&rejoin, "rebuild", err);
     *ret_result = answer(&rejoin, request->argv.count > 0 ? "archive" : "rebuild");
     return STATUS_OK;
 }

@@ -22,6 +22,7 @@
 #include "faults/disk/disk.h"
 #include "faults/settings/auto_conf.h"
 #include "lib/base/owned.h"
+#include "lib/os/work.h"
 
 /* After a boot without its disks a node has an empty folder where its data were, and has lost
  * nothing. */
@@ -107,6 +108,8 @@ static enum status fetch(const struct method_call *call, const struct data_layou
                                             .copy = run_archiver,
                                             .argument = &fetching};
 
+    work_begin("restoring the latest backup", 0, NULL);
+    work_follow(getpid());
     TRY(own_files_keep(layout, err));
     TRY(replace_data(&replacement, err));
     TRY(own_files_restore(layout, err));

@@ -2,6 +2,7 @@
 /* The section `ha`: a known manager's API and DCS, or one that is only observed. */
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/os/host_lookup.h"
 #include "orchestrator/discovery/describe/describing.h"
@@ -193,11 +194,27 @@ static void describe_dcs(struct describing *describing, const struct found_manag
         draft_line(draft, "dcs-port: %" PRId64, manager->dcs_api.port);
 }
 
+/* Without it, a member has about a minute to return. */
+static void describe_rebuild_time(struct describing *describing)
+{
+    enum { MIB_PER_MINUTE = 6000, MINUTES_MAX = 720 };
+    int64_t mib = describing->primary->settings.data_bytes >> 20;
+
+    if (mib < MIB_PER_MINUTE / 4)
+        return;
+    draft_guess(describing->draft, "ha.rebuild-time",
+                "%lld MiB of data at 100 MiB/s; write how long a base backup takes",
+                (long long) mib);
+    draft_line(describing->draft, "rebuild-time: %dm",
+               (int) MIN(mib / MIB_PER_MINUTE + 1, MINUTES_MAX));
+}
+
 void describe_ha(struct describing *describing)
 {
     const struct found_manager *manager = describing->primary->manager;
 
     draft_section(describing->draft, "ha");
+    describe_rebuild_time(describing);
     if (manager == NULL) {
         describe_observed(describing);
         return;

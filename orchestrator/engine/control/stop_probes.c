@@ -31,6 +31,16 @@ static void stop_for(struct engine *engine, const struct probe_use *use, double 
     stop_run(engine, use->probe->name, probe_json(value), &reason);
 }
 
+/* With no fault left to undo, an abort would not shorten a redo. A number is never extended. */
+static bool is_due(const struct engine *engine, const struct probe_use *use, int64_t due_ns)
+{
+    bool fixed = use->false_for.name == LIMIT_NONE;
+
+    for (size_t i = 0; i < engine->scenario->step_count; i++)
+        fixed |= engine->steps[i].state == STEP_RUNNING && !engine->steps[i].step->until_healthy;
+    return fixed ? deadline_passed(due_ns) : ha_wait_over(&engine->ha, due_ns);
+}
+
 static void poll_probes(void *argument)
 {
     struct engine *engine = argument;
@@ -46,7 +56,7 @@ static void poll_probes(void *argument)
             stop->false_since_ns = 0;
         else if (stop->false_since_ns == 0)
             stop->false_since_ns = now_ns;
-        else if (now_ns - stop->false_since_ns >= use->false_for_ms * NS_PER_MS)
+        else if (is_due(engine, use, stop->false_since_ns + use->false_for_ms * NS_PER_MS))
             stop_for(engine, use, value);
     }
 }

@@ -30,6 +30,8 @@ static bool replays(const struct ha_state *state, uint64_t *mark_lsn, struct err
 
 enum status healthy_await(struct engine *engine, int64_t deadline_ns, struct error *err)
 {
+    OWNED_WAIT struct ha_wait *wait = ha_wait_begin(&engine->ha, HA_STALL_MS);
+
     for (uint64_t mark_lsn = 0;;) {
         OWNED_ARENA struct arena *arena = arena_new();
         struct ha_state state;
@@ -39,7 +41,7 @@ enum status healthy_await(struct engine *engine, int64_t deadline_ns, struct err
         engine_journal_members(engine, &state, false);
         if (replays(&state, &mark_lsn, &why) && !load_stalled(engine))
             return STATUS_OK;
-        if (deadline_passed(deadline_ns))
+        if (ha_wait_over(&engine->ha, deadline_ns))
             return error_set(err, STATUS_FAILED, "%s", why.message);
         TRY(cluster_pause(engine->cluster, POLL_MS + engine->ha.slow_poll_ms, err));
     }
@@ -52,15 +54,17 @@ void steps_give_up(struct engine *engine, const char *reason)
         engine->steps[i].declined |= engine->steps[i].state < STEP_RUNNING;
 }
 
-static enum status recover(struct step_run *run, struct error *err)
+static enum status recover(struct step_run *run, bool *ret_late, struct error *err)
 {
     struct engine *engine = run->engine;
+    OWNED_WAIT struct ha_wait *wait = ha_wait_begin(&engine->ha, HA_STALL_MS);
 
     units_release(engine, NULL);
     TRY(boots_await(engine_injector(engine)->boots, NULL, err));
     int64_t deadline_ns = deadline_in_ms(run->step->pause_ms);
     TRY(engine->ha.driver->recover(&engine->ha, deadline_ns, err));
     TRY(healthy_await(engine, deadline_ns, err));
+    *ret_late = deadline_passed(deadline_ns);
     if (engine->ha.driver->settle != NULL)
         TRY(engine->ha.driver->settle(&engine->ha, err));
     return consumer_slot_await_copies(engine, run->step->name, err);
@@ -69,17 +73,19 @@ static enum status recover(struct step_run *run, struct error *err)
 static enum status await_step(struct step_run *run, struct error *err)
 {
     struct engine *engine = run->engine;
-    enum status status = recover(run, err);
+    bool late = false;
+    enum status status = recover(run, &late, err);
     double seconds = (double) (clock_boot_ns() - run->started_ns) / NS_PER_SECOND;
 
     if (status == STATUS_ABORTED)
         return status;
-    journal_event(
-        engine->journal, EVENT_step_healthy,
-        json_pack("{s:s, s:b, s:o}", "step", run->step->name, "ok", status == STATUS_OK, "text",
-                  status == STATUS_OK
-                      ? json_sprintf("all members stream and replay after %.1f s", seconds)
-                      : json_sprintf("after %.1f s, %s", seconds, err->message)));
+    journal_event(engine->journal, EVENT_step_healthy,
+                  json_pack("{s:s, s:b, s:o}", "step", run->step->name, "ok",
+                            status == STATUS_OK && !late, "text",
+                            status == STATUS_OK
+                                ? json_sprintf("all members stream and replay after %.1f s%s",
+                                               seconds, late ? ", later than recovery-limit" : "")
+                                : json_sprintf("after %.1f s, %s", seconds, err->message)));
     if (status != STATUS_OK)
         steps_give_up(engine, "the cluster has not recovered from an earlier step");
     error_clear(err);

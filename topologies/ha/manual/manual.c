@@ -216,6 +216,7 @@ static enum status gather_votes(struct runbook *runbook, struct error *err)
 {
     int64_t deadline_ns = deadline_in_ms(VOTES_TIMEOUT_MS);
     const char *missing = "";
+    OWNED_WAIT struct ha_wait *wait = ha_wait_begin(runbook->ha, VOTES_TIMEOUT_MS);
 
     for (;;) {
         OWNED_ARENA struct arena *arena = arena_new();
@@ -224,7 +225,7 @@ static enum status gather_votes(struct runbook *runbook, struct error *err)
         TRY(runbook_look(runbook, arena, &state, err));
         if (memory_complete(&runbook->memory, &state, &missing))
             return STATUS_OK;
-        if (deadline_passed(deadline_ns))
+        if (ha_wait_over(runbook->ha, deadline_ns))
             return error_set(err, STATUS_TIMEOUT, "%s did not catch up with %s within %d ms",
                              missing, runbook->memory.primary->name, VOTES_TIMEOUT_MS);
         TRY(cluster_pause(runbook->ha->cluster, VOTE_LOOK_MS, err));

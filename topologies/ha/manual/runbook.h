@@ -37,9 +37,8 @@ struct care {
     int64_t moved_ns;
     uint32_t timeline; /* of the last look */
     uint64_t lsn;
-    char recovering[32];                   /* the WAL segment that its startup process replayed */
-    int64_t written_bytes, syncing_cpu_ns; /* of its recovery; more is progress */
-    char problem[512];                     /* of the last step that failed */
+    struct ha_marks marks;
+    char problem[512]; /* of the last step that failed */
 };
 
 struct runbook {
@@ -47,7 +46,6 @@ struct runbook {
     struct arena *arena;  /* for the life of the driver */
     struct memory memory; /* its texts are in `knowledge`, renewed with each primary */
     struct arena *knowledge;
-    bool archived_wal; /* of a stopped member, in this pass of the recovery */
     enum stage stage;
     bool allow_loss; /* the election of `chosen` was not safe, and the topology allows that */
     const struct topology_node *chosen;

@@ -109,6 +109,8 @@ static enum status set_source(struct runbook *runbook, const struct topology_nod
 static enum status await_position(struct runbook *runbook, const struct topology_node *node,
                                   uint64_t lsn, struct error *err)
 {
+    uint64_t reached = 0;
+
     for (int64_t deadline_ns = deadline_in_ms(CATCH_UP_MS); !deadline_passed(deadline_ns);) {
         OWNED_ARENA struct arena *arena = arena_new();
         struct ha_state state;
@@ -116,6 +118,10 @@ static enum status await_position(struct runbook *runbook, const struct topology
         TRY(runbook_look(runbook, arena, &state, err));
         if (ha_member_of(&state, node)->lsn >= lsn)
             break;
+        if (ha_member_of(&state, node)->lsn > reached) {
+            reached = ha_member_of(&state, node)->lsn;
+            deadline_ns = deadline_in_ms(CATCH_UP_MS);
+        }
         TRY(cluster_pause(runbook->ha->cluster, SETTLE_LOOK_MS, err));
     }
     return STATUS_OK;

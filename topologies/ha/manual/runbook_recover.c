@@ -8,195 +8,19 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "topologies/ha/manual/runbook.h"
+#include "topologies/ha/manual/repair_steps.h"
 
-enum {
-    PASS_MS = 200,
-    PATIENCE_MS = 10000, /* without a move forward, before a harder step */
-    START_TIMEOUT_MS = 30000,
-    STOP_TIMEOUT_MS = 10000,
-    FENCE_TIMEOUT_MS = 5000,
-    POINT_TIMEOUT_MS = 5000,
-    COMMIT_TIMEOUT_MS = 5000,
-    PROGRESS_BYTES = 1024 * 1024
-};
-
-/* ---- steps for one member ---- */
-
-struct step {
-    struct runbook *runbook;
-    const struct topology_node *node;
-    const struct ha_member *member, *primary;
-    int64_t deadline_ns; /* of the recovery */
-};
-
-/* A method of the member's agent with a timeout that the recovery's deadline cuts short. */
-static enum status call(const struct step *step, const char *method, json_t *params,
-                        int64_t timeout_ms, json_t **ret_reply, struct error *err)
-{
-    int64_t left_ms = deadline_left_ms(step->deadline_ns);
-
-    if (left_ms < timeout_ms)
-        timeout_ms = left_ms < ANSWER_MARGIN_MS ? ANSWER_MARGIN_MS : left_ms;
-    json_object_set_new(params, "timeout_ms", json_integer(timeout_ms));
-    return cluster_call(step->runbook->ha->cluster, step->node->name, method, params,
-                        timeout_ms + ANSWER_MARGIN_MS, ret_reply, err);
-}
-
-static json_t *source_params(const struct step *step)
-{
-    json_t *params = runbook_params(step->runbook);
-
-    json_object_set_new(params, "source", json_string(step->primary->node->name));
-    return params;
-}
-
-static enum status do_power_on(const struct step *step, struct error *err)
-{
-    return runbook_power(step->runbook, step->node, "on", err);
-}
-
-static enum status do_kill(const struct step *step, struct error *err)
-{
-    return call(step, "postgres.fence", runbook_params(step->runbook), FENCE_TIMEOUT_MS, NULL, err);
-}
-
-/* Children that outlived their postmaster hold the shared memory: nothing starts beside them. */
-static enum status clear_orphans(const struct step *step, struct error *err)
-{
-    return step->member->server.orphans > 0 ? do_kill(step, err) : STATUS_OK;
-}
-
-static enum status do_start(const struct step *step, struct error *err)
-{
-    TRY(clear_orphans(step, err));
-    return call(step, "postgres.start", runbook_params(step->runbook), START_TIMEOUT_MS, NULL, err);
-}
-
-static enum status do_point(const struct step *step, struct error *err)
-{
-    const struct place *place = &runbook_care(step->runbook, step->node)->place;
-    json_t *params = source_params(step);
-
-    if (place->upstream != NULL)
-        json_object_set_new(params, "source", json_string(place->upstream->name));
-    json_object_set_new(params, "slot", json_string(place->slot));
-    return call(step, "postgres.receiver", params, POINT_TIMEOUT_MS, NULL, err);
-}
-
-/* A server that cannot be stopped in order is killed. */
-static enum status stop_server(const struct step *step, struct error *err)
-{
-    if (!step->member->server.running)
-        return clear_orphans(step, err);
-    json_t *params = runbook_params(step->runbook);
-    json_object_set_new(params, "mode", json_string("fast"));
-    enum status status = call(step, "postgres.stop", params, STOP_TIMEOUT_MS, NULL, NULL);
-    return status == STATUS_OK ? STATUS_OK : do_kill(step, err);
-}
-
-/* A rewind and a rebuild have the same reply. */
-static void warn_of_copy(const struct step *step, const json_t *json)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    const struct postgres_rewind_reply *reply = REPLY_OF(arena, postgres_rewind, json);
-    const char *node = step->node->name;
-
-    if (reply->kept_in != NULL)
-        runbook_tell(step->runbook, "warning", node, NULL,
-                     "%s has WAL that could not be archived; it is kept in %s", node,
-                     reply->kept_in);
-    else if (reply->not_archived > 0)
-        runbook_tell(step->runbook, "warning", node, NULL,
-                     "the agent of %s discarded %d unarchived WAL files; take a base backup, and "
-                     "upgrade the agents",
-                     node, (int) reply->not_archived);
-    if (strcmp(reply->how, "rewind") != 0)
-        runbook_tell(step->runbook, "warning", node, NULL, "Ordeal rebuilt %s from a base backup",
-                     node);
-}
-
-/* A copy cannot be resumed, so it has all the time that is left. Takes `params`. */
-static enum status copy_from_primary(const struct step *step, const char *method, json_t *params,
-                                     struct error *err)
-{
-    OWNED_JSON json_t *reply = NULL;
-    enum status status = stop_server(step, err);
-
-    /* half a copy must not be started, neither by us nor by who ends this run in our place */
-    memory_distrust(&step->runbook->memory, step->node);
-    runbook_care(step->runbook, step->node)->patient.deposed = true;
-    runbook_care(step->runbook, step->node)->copied = true;
-    runbook_note(step->runbook);
-    if (status == STATUS_OK)
-        status = call(step, method, json_incref(params), INT64_MAX, &reply, err);
-    json_decref(params);
-    if (status != STATUS_OK)
-        return status;
-    warn_of_copy(step, reply);
-    runbook_care(step->runbook, step->node)->patient.deposed = false;
-    runbook_care(step->runbook, step->node)->patient.copied = true;
-    /* From here on its progress counts: one that never becomes consistent must leave time. */
-    status = call(step, "postgres.start", runbook_params(step->runbook), PATIENCE_MS, NULL, err);
-    return status == STATUS_TIMEOUT ? STATUS_OK : status;
-}
-
-static enum status do_rewind(const struct step *step, struct error *err)
-{
-    return copy_from_primary(step, "postgres.rewind", source_params(step), err);
-}
-
-/* One that could not be built from the archive, or does not follow then, is copied from the
- * primary. */
-static enum status do_rebuild(const struct step *step, struct error *err)
-{
-    struct runbook *runbook = step->runbook;
-    const struct patient *patient = &runbook_care(runbook, step->node)->patient;
-    json_t *params = source_params(step);
-
-    if (deadline_left_ms(step->deadline_ns) < runbook->ha->topology->ha.rebuild_ms)
-        json_object_set_new(params, "keep_old", json_true());
-    if (runbook->ha->topology->ha.from_archive && patient->failed == 0 &&
-        patient->last != REPAIR_REBUILD) {
-        runbook_tell(runbook, "ha.restore", step->node->name, NULL,
-                     "rebuilding from the latest backup in the archive");
-        json_object_set_new(params, "argv", runbook_fetch(runbook));
-    }
-    return copy_from_primary(step, "postgres.rebuild", params, err);
-}
-
-static enum status (*const steps[])(const struct step *step, struct error *err) = {
-    [REPAIR_POWER_ON] = do_power_on, [REPAIR_FENCE] = do_kill,    [REPAIR_START] = do_start,
-    [REPAIR_POINT] = do_point,       [REPAIR_REWIND] = do_rewind, [REPAIR_REBUILD] = do_rebuild,
-};
+enum { PASS_MS = 200, COMMIT_TIMEOUT_MS = 5000 };
 
 /* ---- one member ---- */
 
-/* Lines in the server log are no progress. An agent of an earlier release does not count. */
-static bool recovery_writes(struct care *care, const struct ha_member *member)
-{
-    int64_t bytes = member->server.written_bytes.value;
-    bool grew = bytes >= care->written_bytes + PROGRESS_BYTES;
-
-    if (grew || bytes < care->written_bytes)
-        care->written_bytes = bytes;
-    return grew && !member->running;
-}
-
 static void note_movement(struct care *care, const struct ha_member *member)
 {
-    const char *recovering = member->server.recovering;
-    bool replays = recovering != NULL && strcmp(recovering, care->recovering) > 0;
-    bool syncs = !member->running && member->server.syncing_cpu_ns.value > care->syncing_cpu_ns;
-
-    if (recovery_writes(care, member) || member->timeline > care->timeline ||
-        member->lsn > care->lsn || replays || syncs || care->moved_ns == 0)
+    if (ha_member_works(&care->marks, member) || member->timeline > care->timeline ||
+        member->lsn > care->lsn || member->server.conflict_ms.value > 0)
         care->moved_ns = clock_boot_ns();
-    if (replays)
-        snprintf(care->recovering, sizeof care->recovering, "%s", recovering);
     care->timeline = member->timeline;
     care->lsn = member->lsn;
-    care->syncing_cpu_ns = member->server.syncing_cpu_ns.value;
     care->patient.since_ms = (clock_boot_ns() - care->moved_ns) / NS_PER_MS;
 }
 
@@ -226,9 +50,9 @@ static enum status note_step(struct runbook *runbook, struct care *care, enum re
 {
     const char *node = care->patient.node->name;
 
-    if (status != STATUS_EXISTS) /* unarchived WAL kept the step from beginning */
+    if (status != STATUS_EXISTS)
         care->patient.last = repair;
-    care->recovering[0] = '\0';
+    care->marks = (struct ha_marks){0};
     care->moved_ns = clock_boot_ns();
     if (status == STATUS_ABORTED) {
         if (err != NULL)
@@ -249,30 +73,33 @@ static enum status note_step(struct runbook *runbook, struct care *care, enum re
     return STATUS_OK;
 }
 
-static enum status treat(struct runbook *runbook, const struct ha_member *member,
-                         const struct ha_member *primary, int64_t deadline_ns, struct error *err)
+static enum repair choose_repair(struct runbook *runbook, const struct ha_state *state,
+                                 const struct ha_member *member, const struct ha_member *primary)
 {
     struct care *care = runbook_care(runbook, member->node);
-    struct step step = {runbook, member->node, member, primary, deadline_ns};
-    struct error problem = {0};
-
-    note_movement(care, member);
     bool has_power = runbook->ha->topology->power.on != NULL &&
                      !cluster_connected(runbook->ha->cluster, member->node->name);
-    enum repair repair = repair_next(&care->patient, member, primary, has_power, PATIENCE_MS);
+
+    runbook_place_patient(runbook, state, member, primary);
+    note_movement(care, member);
+    enum repair repair = repair_next(&care->patient, member, primary, has_power, REPAIR_STALL_MS);
     if (repair == REPAIR_NOTHING && member != primary)
         note_follows(runbook, care);
+    return repair;
+}
+
+static enum status treat(const struct repair_step *step, enum repair repair, struct error *err)
+{
+    struct runbook *runbook = step->runbook;
+    struct error problem = {0};
+
     if (repair == REPAIR_NOTHING || repair == REPAIR_WAIT)
         return STATUS_OK;
-    if (repair >= REPAIR_REWIND && deadline_left_ms(deadline_ns) < ANSWER_MARGIN_MS)
+    if (repair >= REPAIR_REWIND &&
+        deadline_left_ms(ha_wait_deadline(runbook->ha, step->deadline_ns)) < ANSWER_MARGIN_MS)
         return STATUS_OK; /* a copy that is cut short leaves less than there was */
-    enum status status = steps[repair](&step, &problem);
-    if (repair < REPAIR_REWIND || status != STATUS_CONFLICT)
-        return note_step(runbook, care, repair, status, &problem, err);
-    /* The agent has archived a part of the member's WAL. The next pass takes the same step. */
-    runbook_tell(runbook, "ha.wait", member->node->name, NULL, "%s", problem.message);
-    runbook->archived_wal = true;
-    return STATUS_OK;
+    enum status status = repair_take_step(step, repair, &problem);
+    return note_step(runbook, runbook_care(runbook, step->node), repair, status, &problem, err);
 }
 
 /* ---- the primary ---- */
@@ -297,7 +124,7 @@ static bool old_primary_is_hopeless(struct runbook *runbook, const struct ha_sta
     const struct care *care = runbook_care(runbook, runbook->memory.primary);
 
     return care->patient.deposed || member->erased || care->patient.failed > 1 ||
-           (!member->reachable && care->patient.since_ms > PATIENCE_MS);
+           (!member->reachable && care->patient.since_ms > REPAIR_STALL_MS);
 }
 
 /* The one primary to follow is known after this: it is memory.primary, if that accepts. */
@@ -360,17 +187,27 @@ static enum status open_on_primary(struct runbook *runbook, struct error *err)
 
 /* ---- passes ---- */
 
+/*
+ * All decisions come first: the time of one member's copy must not count as another's standstill.
+ * Copies come last, since writes may wait for a standby that only needs to be started.
+ */
 static enum status treat_all(struct runbook *runbook, const struct ha_state *state,
                              int64_t deadline_ns, struct error *err)
 {
     const struct ha_member *primary = ha_member_of(state, runbook->memory.primary);
+    enum repair *repairs = arena_array(state->arena, state->count, sizeof *repairs);
 
-    for (size_t i = 0; i < state->count; i++) {
-        runbook_place_patient(runbook, state, &state->members[i],
-                              primary->primary ? primary : NULL);
-        TRY(treat(runbook, &state->members[i], primary->primary ? primary : NULL, deadline_ns,
-                  err));
-    }
+    primary = primary->primary ? primary : NULL;
+    for (size_t i = 0; i < state->count; i++)
+        repairs[i] = choose_repair(runbook, state, &state->members[i], primary);
+    for (int copies = 0; copies <= 1; copies++)
+        for (size_t i = 0; i < state->count; i++) {
+            const struct ha_member *member = &state->members[i];
+            const struct repair_step step = {runbook, member->node, member, primary, deadline_ns};
+
+            if ((repairs[i] >= REPAIR_REWIND) == copies)
+                TRY(treat(&step, repairs[i], err));
+        }
     return STATUS_OK;
 }
 
@@ -426,24 +263,17 @@ static enum status give_up(struct runbook *runbook, const struct error *why, str
 
 enum status runbook_recover(struct runbook *runbook, int64_t deadline_ns, struct error *err)
 {
-    int64_t passed_ns = clock_boot_ns(); /* the end of the last pass */
     bool whole = false;
 
     for (size_t i = 0; i < runbook->care_count; i++)
         runbook->cares[i].moved_ns = clock_boot_ns();
     for (;;) {
         struct error why = {0};
-        int64_t previous_ns = passed_ns;
 
-        runbook->archived_wal = false;
         TRY(pass(runbook, deadline_ns, &whole, &why, err));
         if (whole)
             return STATUS_OK;
-        passed_ns = clock_boot_ns();
-        if (runbook->archived_wal && runbook->ha->recovery_advanced != NULL)
-            deadline_ns =
-                runbook->ha->recovery_advanced(runbook->ha->argument, passed_ns - previous_ns);
-        if (deadline_passed(deadline_ns))
+        if (ha_wait_over(runbook->ha, deadline_ns))
             return give_up(runbook, &why, err);
         TRY(cluster_pause(runbook->ha->cluster, PASS_MS + runbook->ha->slow_poll_ms, err));
     }

@@ -9,7 +9,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "topologies/archive/archiver.h"
-#include "topologies/ha/manual/runbook.h"
+#include "topologies/ha/manual/repair_steps.h"
 
 enum { LOOK_MS = 200 };
 
@@ -20,19 +20,6 @@ bool runbook_all_is_lost(const struct ha_state *state)
         if (!state->members[i].erased)
             return false;
     return state->count > 0;
-}
-
-/* `more` parameters, or NULL; takes them. */
-static enum status call(struct runbook *runbook, const char *method, json_t *more,
-                        int64_t deadline_ns, struct error *err)
-{
-    int64_t timeout_ms = deadline_left_ms(deadline_ns);
-    json_t *params = runbook_timed_params(runbook, timeout_ms);
-
-    if (more != NULL)
-        json_object_update_new(params, more);
-    return cluster_call(runbook->ha->cluster, runbook->memory.primary->name, method, params,
-                        timeout_ms + ANSWER_MARGIN_MS, NULL, err);
 }
 
 /* The new data folder is that of the primary from here on: nobody else may take it for a
@@ -67,12 +54,15 @@ static enum status fetch(struct runbook *runbook, int64_t deadline_ns, struct er
     const struct archive_use use = archiver_use(topology);
     const char *command =
         archiver_command(arena, archiver_find(topology->archive.tool)->restore_command, &use);
-    json_t *more =
-        json_pack("{s:o, s:s}", "argv", runbook_fetch(runbook), "restore_command", command);
+    const struct repair_step step = {
+        .runbook = runbook, .node = runbook->memory.primary, .deadline_ns = deadline_ns};
+    json_t *params = runbook_params(runbook);
 
-    TRY(call(runbook, "postgres.restore", more, deadline_ns, err));
+    json_object_set_new(params, "argv", runbook_fetch(runbook));
+    json_object_set_new(params, "restore_command", json_string(command));
+    TRY(repair_call_copy(&step, "postgres.restore", params, NULL, err));
     TRY(accept_folder(runbook, err));
-    return call(runbook, "postgres.start", NULL, deadline_ns, err);
+    return repair_start_server(&step, REPAIR_START_MS, err);
 }
 
 /* It reads the archive to its end first, and takes writes then. */
@@ -94,7 +84,10 @@ static enum status await_primary(struct runbook *runbook, const struct topology_
             runbook_remember(runbook, &state, primary);
             return STATUS_OK;
         }
-        if (deadline_passed(deadline_ns))
+        if (ha_member_of(&state, node)->reachable && !ha_member_of(&state, node)->server.running)
+            return error_set(err, STATUS_FAILED, "PostgreSQL on %s exited during recovery",
+                             node->name);
+        if (ha_wait_over(runbook->ha, deadline_ns))
             return error_set(err, STATUS_TIMEOUT, "%s is still replaying WAL from the archive",
                              node->name);
         TRY(cluster_pause(runbook->ha->cluster, LOOK_MS, err));

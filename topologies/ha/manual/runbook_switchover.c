@@ -31,8 +31,9 @@ static enum status switch_over(struct runbook *runbook, struct error *err)
     TRY(runbook_look(runbook, arena, &state, err));
     TRY(check_ready(runbook, &state, err));
     TRY(runbook_close_endpoint(runbook, err));
-    TRY(cluster_call(runbook->ha->cluster, from->name, "postgres.stop",
-                     runbook_timed_params(runbook, STOP_TIMEOUT_MS),
+    json_t *params = runbook_timed_params(runbook, STOP_TIMEOUT_MS);
+    json_object_set_new(params, "stall_ms", json_integer(STOP_TIMEOUT_MS));
+    TRY(cluster_call(runbook->ha->cluster, from->name, "postgres.stop", params,
                      STOP_TIMEOUT_MS + ANSWER_MARGIN_MS, NULL, err));
     runbook_tell(runbook, "ha.fence", from->name,
                  json_pack("{s:s, s:b}", "path", "shutdown", "fenced", true),

@@ -138,8 +138,11 @@ START_TEST(describes_a_patroni_cluster)
     use_patroni(ETCD ", 'restapi': {'listen': '[::]:8018', 'authentication': {'username': 'op'}}",
                 "{'synchronous_mode': true, 'synchronous_mode_strict': true}");
     tell_members("daemon|etcd\n");
+    ck_assert_int_eq(described()->ha.rebuild_ms, 0);
+    pg1->settings.data_bytes = INT64_C(2) << 40;
     const struct topology *topology = described();
 
+    ck_assert_int_eq(topology->ha.rebuild_ms / 60000, 350);
     ck_assert_str_eq(topology->name, "shop-eu");
     ck_assert_str_eq(topology->ha.manager, "patroni");
     ck_assert_int_eq(topology->ha.api.port, 8018);

@@ -182,6 +182,9 @@ START_TEST(the_line_shows_step_times_and_writes)
     send_event("{\"event\": \"phase\", \"phase\": \"checks\"}");
     progress_expect(progress, 0);
     ck_assert_str_eq(tick(first_ns, 3725, (struct writes){0}), "primary-kill  checks  1:02:05");
+    progress_work(progress, "n1", "pg_rewind, 7 MiB of I/O");
+    ck_assert(strstr(tick(clock_boot_ns(), 1, flowing), "  n1: pg_rewind, 7 MiB of I/O  "));
+    ck_assert(strstr(tick(clock_boot_ns(), 11, flowing), "  checks  "));
 }
 END_TEST
 

@@ -34,7 +34,8 @@ static inline json_t *fake_copy(struct model_node *node, const json_t *params, c
     node->slot = node->slot == NULL ? NULL : node->name;
     memset(node->slots, 0, sizeof node->slots);
     fake_now_ns += node->copy_ms * NS_PER_MS;
-    node->half = node->half || json_number(params, "timeout_ms", 0) < node->copy_ms;
+    node->half = node->half || (json_number(params, "stall_ms", 0) == 0 &&
+                                json_number(params, "timeout_ms", 0) < node->copy_ms);
     if (strcmp(method, "postgres.rebuild") == 0) {
         node->incarnation = "rebuilt";
         node->stuck = false;

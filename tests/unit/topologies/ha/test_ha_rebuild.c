@@ -104,23 +104,18 @@ START_TEST(wal_that_cannot_be_saved_causes_no_rebuild)
 }
 END_TEST
 
-static int64_t extended_ns;
-
-static int64_t extend(void *argument, int64_t spent_ns)
-{
-    (void) argument;
-    return extended_ns += spent_ns;
-}
-
-START_TEST(a_backlog_is_archived_beyond_the_timeout)
+START_TEST(a_long_rewind_harms_no_other_member)
 {
     struct error err = {0};
 
-    hold_rewind_for_12_s(STATUS_CONFLICT);
-    extended_ns = fake_now_ns + 8 * NS_PER_SECOND;
-    scene.recovery_advanced = extend;
-    ck_assert_msg(recover(8000, &err) == STATUS_OK, "%s", err.message);
-    ck_assert_int_eq(called("n1 postgres.rebuild n2"), -1);
+    crash_server("n1");
+    attend_for(3000);
+    model[0].copy_ms = 600000;
+    model[2].replay_until_ns = fake_now_ns + 900 * NS_PER_SECOND;
+    OWNED_WAIT struct ha_wait *wait = ha_wait_begin(&scene, HA_STALL_MS);
+    ck_assert_msg(recover(60000, &err) == STATUS_OK, "%s", err.message);
+    ck_assert(!model[0].ruined);
+    ck_assert_int_eq(called("n3 postgres.fence"), -1);
     ck_assert_uint_eq(times_told("warning"), 0);
 }
 END_TEST
@@ -141,5 +136,5 @@ TEST_MAIN("ha rebuild", 30, setup, end_scene, a_member_that_is_stuck_after_a_rew
           a_standby_that_hangs_at_each_start_is_rebuilt_in_the_end,
           a_long_crash_recovery_is_waited_for,
           a_long_checkpoint_at_the_end_of_recovery_is_waited_for, a_long_sync_is_waited_for,
-          a_sync_that_hangs_is_killed, a_backlog_is_archived_beyond_the_timeout,
+          a_sync_that_hangs_is_killed, a_long_rewind_harms_no_other_member,
           wal_that_cannot_be_saved_causes_no_rebuild, a_copy_may_take_an_hour)

@@ -133,12 +133,13 @@ END_TEST
 
 START_TEST(who_has_much_to_replay_has_not_caught_up)
 {
-    ck_assert(healthy() && ha_caught_up(&state, &why));
+    ck_assert(healthy() && ha_caught_up(&state, &(uint64_t){0}, &why));
     model[0].lsn += HA_REPLAY_LAG_MAX;
-    ck_assert(healthy() && ha_caught_up(&state, &why));
+    ck_assert(healthy() && ha_caught_up(&state, &(uint64_t){0}, &why));
     model[0].lsn++;
-    ck_assert(healthy() && !ha_caught_up(&state, &why));
+    ck_assert(healthy() && !ha_caught_up(&state, &(uint64_t){0}, &why));
     ck_assert_str_eq(why.message, "n2 has 16 MiB of WAL to replay");
+    ck_assert(ha_caught_up(&state, &(uint64_t){model[1].lsn}, &why));
 }
 END_TEST
 

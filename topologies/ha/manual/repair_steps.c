@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: MIT */
+#include "topologies/ha/manual/repair_steps.h"
+
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+
+enum { STOP_TIMEOUT_MS = 10000, FENCE_TIMEOUT_MS = 5000, POINT_TIMEOUT_MS = 5000 };
+
+static int64_t left_ms(const struct repair_step *step)
+{
+    return deadline_left_ms(ha_wait_deadline(step->runbook->ha, step->deadline_ns));
+}
+
+/* A method of the member's agent with a timeout that the recovery's deadline cuts short. */
+static enum status call(const struct repair_step *step, const char *method, json_t *params,
+                        int64_t timeout_ms, json_t **ret_reply, struct error *err)
+{
+    int64_t stall_ms = values_int((struct values){params}, "stall_ms").value;
+
+    timeout_ms = MAX(MIN(timeout_ms, left_ms(step)), MAX(stall_ms, ANSWER_MARGIN_MS));
+    json_object_set_new(params, "timeout_ms", json_integer(timeout_ms));
+    return cluster_call(step->runbook->ha->cluster, step->node->name, method, params,
+                        timeout_ms + ANSWER_MARGIN_MS, ret_reply, err);
+}
+
+static void await_progress(const struct repair_step *step, json_t *params, int64_t stall_ms)
+{
+    if (ha_wait_extends(step->runbook->ha))
+        json_object_set_new(params, "stall_ms", json_integer(stall_ms));
+}
+
+enum status repair_call_copy(const struct repair_step *step, const char *method, json_t *params,
+                             json_t **ret_reply, struct error *err)
+{
+    const char *name = values_has((struct values){params}, "argv") ? "postgres.restore" : method;
+
+    await_progress(step, params, MAX(left_ms(step), HA_STALL_MS));
+    enum status status = call(step, method, params, INT64_MAX, ret_reply, err);
+    if (status != STATUS_TIMEOUT && status != STATUS_EXISTS)
+        ha_wait_step(step->runbook->ha, step->node, name);
+    return status;
+}
+
+enum status repair_start_server(const struct repair_step *step, int64_t wait_ms, struct error *err)
+{
+    enum status status =
+        call(step, "postgres.start", runbook_params(step->runbook), wait_ms, NULL, err);
+
+    ha_wait_step(step->runbook->ha, step->node, "postgres.start");
+    return status == STATUS_TIMEOUT ? STATUS_OK : status;
+}
+
+static json_t *source_params(const struct repair_step *step)
+{
+    json_t *params = runbook_params(step->runbook);
+
+    json_object_set_new(params, "source", json_string(step->primary->node->name));
+    return params;
+}
+
+static enum status do_power_on(const struct repair_step *step, struct error *err)
+{
+    return runbook_power(step->runbook, step->node, "on", err);
+}
+
+static enum status do_kill(const struct repair_step *step, struct error *err)
+{
+    return call(step, "postgres.fence", runbook_params(step->runbook), FENCE_TIMEOUT_MS, NULL, err);
+}
+
+/* Children that outlived their postmaster hold the shared memory: nothing starts beside them. */
+static enum status clear_orphans(const struct repair_step *step, struct error *err)
+{
+    return step->member->server.orphans > 0 ? do_kill(step, err) : STATUS_OK;
+}
+
+static enum status do_start(const struct repair_step *step, struct error *err)
+{
+    TRY(clear_orphans(step, err));
+    return repair_start_server(step, REPAIR_START_MS, err);
+}
+
+static enum status do_point(const struct repair_step *step, struct error *err)
+{
+    const struct place *place = &runbook_care(step->runbook, step->node)->place;
+    json_t *params = source_params(step);
+
+    if (place->upstream != NULL)
+        json_object_set_new(params, "source", json_string(place->upstream->name));
+    json_object_set_new(params, "slot", json_string(place->slot));
+    return call(step, "postgres.receiver", params, POINT_TIMEOUT_MS, NULL, err);
+}
+
+/* A server that cannot be stopped in order is killed. */
+static enum status stop_server(const struct repair_step *step, struct error *err)
+{
+    if (!step->member->server.running)
+        return clear_orphans(step, err);
+    json_t *params = runbook_params(step->runbook);
+    json_object_set_new(params, "mode", json_string("fast"));
+    await_progress(step, params, STOP_TIMEOUT_MS);
+    enum status status = call(step, "postgres.stop", params, STOP_TIMEOUT_MS, NULL, NULL);
+    return status == STATUS_OK ? STATUS_OK : do_kill(step, err);
+}
+
+/* A rewind and a rebuild have the same reply. */
+static void warn_of_copy(const struct repair_step *step, const json_t *json)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct postgres_rewind_reply *reply = REPLY_OF(arena, postgres_rewind, json);
+    const char *node = step->node->name;
+
+    if (reply->kept_in != NULL)
+        runbook_tell(step->runbook, "warning", node, NULL,
+                     "%s has WAL that could not be archived; it is kept in %s", node,
+                     reply->kept_in);
+    else if (reply->not_archived > 0)
+        runbook_tell(step->runbook, "warning", node, NULL,
+                     "the agent of %s discarded %d unarchived WAL files; take a base backup, and "
+                     "upgrade the agents",
+                     node, (int) reply->not_archived);
+    if (strcmp(reply->how, "rewind") != 0)
+        runbook_tell(step->runbook, "warning", node, NULL, "Ordeal rebuilt %s from a base backup",
+                     node);
+}
+
+/* Takes `params`. */
+static enum status copy_from_primary(const struct repair_step *step, const char *method,
+                                     json_t *params, struct error *err)
+{
+    OWNED_JSON json_t *reply = NULL;
+    enum status status = stop_server(step, err);
+
+    /* half a copy must not be started, neither by us nor by who ends this run in our place */
+    memory_distrust(&step->runbook->memory, step->node);
+    runbook_care(step->runbook, step->node)->patient.deposed = true;
+    runbook_care(step->runbook, step->node)->copied = true;
+    runbook_note(step->runbook);
+    if (status == STATUS_OK)
+        status = repair_call_copy(step, method, json_incref(params), &reply, err);
+    json_decref(params);
+    if (status != STATUS_OK)
+        return status;
+    warn_of_copy(step, reply);
+    runbook_care(step->runbook, step->node)->patient.deposed = false;
+    runbook_care(step->runbook, step->node)->patient.copied = true;
+    return repair_start_server(step, REPAIR_STALL_MS, err); /* a rebuild may have to follow */
+}
+
+static enum status do_rewind(const struct repair_step *step, struct error *err)
+{
+    return copy_from_primary(step, "postgres.rewind", source_params(step), err);
+}
+
+/* One that could not be built from the archive, or does not follow then, is copied from the
+ * primary. */
+static enum status do_rebuild(const struct repair_step *step, struct error *err)
+{
+    struct runbook *runbook = step->runbook;
+    const struct patient *patient = &runbook_care(runbook, step->node)->patient;
+    json_t *params = source_params(step);
+
+    if (left_ms(step) < runbook->ha->topology->ha.rebuild_ms)
+        json_object_set_new(params, "keep_old", json_true());
+    if (runbook->ha->topology->ha.from_archive && patient->failed == 0 &&
+        patient->last != REPAIR_REBUILD) {
+        runbook_tell(runbook, "ha.restore", step->node->name, NULL,
+                     "rebuilding from the latest backup in the archive");
+        json_object_set_new(params, "argv", runbook_fetch(runbook));
+    }
+    return copy_from_primary(step, "postgres.rebuild", params, err);
+}
+
+static enum status (*const steps[])(const struct repair_step *step, struct error *err) = {
+    [REPAIR_POWER_ON] = do_power_on, [REPAIR_FENCE] = do_kill,    [REPAIR_START] = do_start,
+    [REPAIR_POINT] = do_point,       [REPAIR_REWIND] = do_rewind, [REPAIR_REBUILD] = do_rebuild,
+};
+
+enum status repair_take_step(const struct repair_step *step, enum repair repair, struct error *err)
+{
+    return steps[repair](step, err);
+}
