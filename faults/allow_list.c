@@ -41,6 +41,7 @@ static const struct {
     {"archive.ask", "argv", "archiver"},
     {"archive.backup", "argv", "archiver"},
     {"archive.clean", "folder", "scratch"},
+    {"archive.room", "folder", "scratch"},
     {"archive.scan", "folder", "archive-directory"},
     {"archive.scan", "store", "archive-store"},
     {"archive.scan", "fetch", "archiver"},

@@ -3,7 +3,10 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <libgen.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "agents/archive/backup_service.h"
@@ -11,10 +14,12 @@
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/kernel/proc_work.h"
+#include "lib/os/work.h"
 #include "lib/pg/wal_segment.h"
 
 enum { MINUTE = 60000, HOUR = 60 * MINUTE, BUSY_MS = 1000, BACKLOG_POLL_MS = 200 };
-enum { CLEAN_POLL_MS = 10, TIMELINE_DIGITS = 8 };
+enum { CLEAN_POLL_MS = 10, SERVER_POLL_MS = 5000, TIMELINE_DIGITS = 8 };
 
 /* Of two segment names, whatever their timelines. */
 static int compare_positions(const char *name, const char *other)
@@ -92,6 +97,7 @@ static enum status sum_wal(const struct method_call *call, json_t **ret_result, 
     if (entries == NULL)
         return error_system(err, "could not open %s", folder);
     json_t *segments = json_object();
+    work_begin("reading pg_wal", 0, "segments");
     for (const struct dirent *entry; (entry = readdir(entries)) != NULL;) {
         const char *name = entry->d_name;
         uint32_t timeline, crc;
@@ -100,16 +106,63 @@ static enum status sum_wal(const struct method_call *call, json_t **ret_result, 
             compare_positions(name, first) >= 0 && compare_positions(name, last) <= 0 &&
             sum_file(arena_printf(arena, "%s/%s", folder, name), name, segment_bytes, &crc))
             json_object_set_new(segments, name, json_integer(crc));
+        work_reached((int64_t) json_object_size(segments));
     }
     *ret_result = json_pack("{s:o}", "segments", segments);
     return STATUS_OK;
+}
+
+struct server_work {
+    const struct session *session;
+    int64_t next_ns, amount, seconds;
+};
+
+/*
+ * An archiver is idle while the server does the backup's first checkpoint, and archives its last
+ * segment. Returns for how many seconds the server was seen to advance with either.
+ */
+static int64_t measure_server(void *argument)
+{
+    static const char checkpointer[] =
+        "SELECT coalesce(max(pid), 0) FROM pg_stat_activity WHERE backend_type = 'checkpointer'"
+        " AND EXISTS (SELECT FROM pg_stat_activity"
+        " WHERE wait_event IN ('CheckpointStart', 'CheckpointDone'))";
+    static const char archived[] =
+        "SELECT coalesce(max(archived_count), 0) FROM pg_stat_archiver"
+        " WHERE EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'BackupWaitWalArchive')";
+    struct server_work *work = argument;
+    const struct method_call call = {.session = work->session,
+                                     .deadline_ns = deadline_in_ms(SERVER_POLL_MS)};
+    char pid[WAL_NAME_SIZE], count[WAL_NAME_SIZE];
+    struct error error = {0};
+
+    if (!deadline_passed(work->next_ns))
+        return work->seconds;
+    work->next_ns = call.deadline_ns;
+    if (ask_server(&call, checkpointer, pid, &error) != STATUS_OK ||
+        ask_server(&call, archived, count, &error) != STATUS_OK)
+        return work->seconds;
+    int64_t amount =
+        strtoll(count, NULL, 10) + proc_work_of_tree((pid_t) strtol(pid, NULL, 10)).bytes;
+    if (amount != work->amount)
+        work->seconds += SERVER_POLL_MS / 1000;
+    work->amount = amount;
+    return work->seconds;
 }
 
 /* An archiver takes one backup at a time, and the owner's may be running. */
 static enum status make_backup(const struct method_call *call, struct error *err)
 {
     const struct archive_backup_request *request = call->request;
+    struct server_work server = {.session = call->session,
+                                 .next_ns = deadline_in_ms(SERVER_POLL_MS)};
+    /* The I/O of the attempts would count as progress forever. */
+    int64_t busy_ns =
+        request->timeout_ms.known ? deadline_in_ms(request->timeout_ms.value) : call->deadline_ns;
 
+    work_begin("taking a base backup", 0, "s for its checkpoint and WAL");
+    work_poll(measure_server, &server);
+    work_follow(getpid());
     for (;;) {
         OWNED_RESULT struct process_result result = {0};
         enum status status =
@@ -117,7 +170,7 @@ static enum status make_backup(const struct method_call *call, struct error *err
         if (status == STATUS_PROTOCOL && result.output.overflow)
             return STATUS_OK; /* an archiver may log a line for each file */
         if (status != STATUS_FAILED || request->busy.value == 0 ||
-            result.exit_code != request->busy.value || !wait_more(call->deadline_ns, BUSY_MS))
+            result.exit_code != request->busy.value || !wait_more(busy_ns, BUSY_MS))
             return status;
     }
 }
@@ -143,6 +196,8 @@ static enum status ask_archiver(const struct method_call *call, json_t **ret_res
     const struct archive_ask_request *request = call->request;
     OWNED_RESULT struct process_result result = {0};
 
+    work_begin("querying the archiver", 0, NULL);
+    work_follow(getpid());
     if (postgres_run(call->session, request->argv.items, NULL, call->deadline_ns, &result, err) !=
         STATUS_OK)
         return error_context(err, "could not query the archiver");
@@ -150,6 +205,20 @@ static enum status ask_archiver(const struct method_call *call, json_t **ret_res
     return *ret_result != NULL
                ? STATUS_OK
                : error_set(err, STATUS_PROTOCOL, "the archiver's output is not valid text");
+}
+
+static enum status room(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct archive_room_request *request = call->request;
+    const char *parent = dirname(arena_strdup(arena, request->folder));
+    struct statvfs info;
+
+    if (statvfs(parent, &info) != 0)
+        return error_system(err, "could not read the free space of %s", parent);
+    *ret_result =
+        json_pack("{s:I}", "free_bytes", (json_int_t) info.f_bavail * (json_int_t) info.f_frsize);
+    return STATUS_OK;
 }
 
 static enum status clean(const struct method_call *call, json_t **ret_result, struct error *err)
@@ -170,6 +239,7 @@ static enum status clean(const struct method_call *call, json_t **ret_result, st
 const struct method archive_methods[] = {
     {.name = "archive.backup", .timeout_ms = HOUR, .call = back_up},
     {.name = "archive.ask", .timeout_ms = HOUR, .call = ask_archiver},
+    {.name = "archive.room", .timeout_ms = MINUTE, .call = room},
     {.name = "archive.switch", .timeout_ms = MINUTE, .call = switch_wal},
     {.name = "archive.backlog", .timeout_ms = MINUTE, .call = backlog},
     {.name = "archive.wal", .timeout_ms = HOUR, .call = sum_wal},

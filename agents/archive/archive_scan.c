@@ -8,6 +8,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sysexits.h>
 #include <unistd.h>
 
@@ -18,131 +19,205 @@
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
+#include "lib/data/array.h"
 #include "lib/data/json.h"
 #include "lib/os/own_process.h"
+#include "lib/os/work.h"
+#include "lib/pg/newest_object.h"
 #include "lib/pg/pg_version.h"
 
-enum { DEPTH_MAX = 4, CLEAN_MS = 20000, STORE_WORDS = 3 };
+enum { DEPTH_MAX = 4, CLEAN_MS = 20000, STORE_WORDS = 3, NAMES_MAX = 1 << 24 };
 
 /* --- the folder ------------------------------------------------------------------------------- */
 
-/* Every file below, each folder in the order of its names; `visit` says when it is enough. */
-static bool walk(const struct scan *scan, const char *below, int depth,
-                 bool (*visit)(void *argument, const char *object), void *argument)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct dirent **entries = NULL;
-    int count = scandir(arena_printf(arena, "%s/%s", scan->request->folder, below), &entries, NULL,
-                        alphasort);
-    bool enough = false;
+/* Only the objects that are to be read, so that older ones cost no memory. */
+struct listing {
+    struct arena *arena;
+    const char **items;
+    size_t count;
+};
 
-    for (int i = 0; i < count; i++) {
-        const char *name = entries[i]->d_name;
-        const char *object = below[0] != '\0' ? arena_printf(arena, "%s/%s", below, name) : name;
-        if (name[0] != '.' && !enough)
-            enough = entries[i]->d_type != DT_DIR ? visit(argument, object)
-                     : depth < DEPTH_MAX          ? walk(scan, object, depth + 1, visit, argument)
-                                                  : false;
-        free(entries[i]);
+static void list_folder(const struct scan *scan, const char *below, int depth,
+                        struct listing *listing)
+{
+    struct arena *arena = listing->arena;
+    OWNED_DIR DIR *folder = opendir(arena_printf(arena, "%s/%s", scan->request->folder, below));
+
+    for (const struct dirent *entry; folder != NULL && (entry = readdir(folder)) != NULL;) {
+        const char *name = entry->d_name;
+
+        if (name[0] == '.' || object_precedes(name, scan->request->first))
+            continue;
+        if (entry->d_type != DT_DIR && scan_wants(scan, name))
+            ARRAY_APPEND(arena, listing->items, listing->count,
+                         arena_printf(arena, "%s%s", below, name));
+        else if (entry->d_type == DT_DIR && depth < DEPTH_MAX)
+            list_folder(scan, arena_printf(arena, "%s%s/", below, name), depth + 1, listing);
     }
-    free(entries);
-    return enough;
 }
 
-static bool scan_object(void *argument, const char *object)
+static const char *download_path(struct arena *arena, const struct scan *scan)
 {
-    struct scan *scan = argument;
-    json_t *line = scan_examine(scan, object);
-
-    while (line != NULL && scan_await_writer(scan, line)) {
-        json_decref(line);
-        line = scan_examine(scan, object);
-    }
-    if (line != NULL)
-        scan_put(scan, line);
-    return false;
+    return arena_printf(arena, "%s/%s", scan->request->folder, scan->download);
 }
 
 /*
- * What lies in a bucket is copied into the folder first, by a program that knows buckets.
- * STATUS_INVALID: the archiver's configuration leads it to none, however often it is asked.
+ * Runs ordeal-s3, whose result replaces the last download. STATUS_INVALID: the archiver's
+ * configuration leads it to no bucket, however often it is asked.
  */
-static enum status bring(const struct scan *scan, struct error *err)
+static enum status ask_store(const struct scan *scan, const char *command, const char *name,
+                             const char *first, struct error *err)
 {
-    const struct archive_scan_request *request = scan->request;
-    const char *const *store = request->store.items;
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *const *store = scan->request->store.items;
     char program[PATH_MAX];
     OWNED_RESULT struct process_result result = {0};
 
-    if (store == NULL)
-        return STATUS_OK;
     TRY(own_program_beside(program, sizeof program, "ordeal-s3", err));
-    const char *const argv[] = {program,  "copy",         store[0],        store[1],
-                                store[2], request->first, request->folder, NULL};
+    const char *const argv[] = {
+        program, command, store[0], store[1], name, download_path(arena, scan), first, NULL};
     enum status status =
         postgres_run(scan->call->session, argv, NULL, scan->call->deadline_ns, &result, err);
     return status == STATUS_FAILED && result.exit_code == EX_CONFIG ? STATUS_INVALID : status;
 }
 
-/* `argument` has the names of those that were not seen yet as its members. */
-static bool strike_off(void *argument, const char *object)
+static enum status list_store(const struct scan *scan, struct listing *listing, struct error *err)
 {
-    char name[256];
+    struct arena *arena = listing->arena;
+    char line[PATH_MAX];
 
-    scan_name_of(object, name, sizeof name);
-    json_object_del(argument, name);
-    return json_object_size(argument) == 0;
+    TRY(ask_store(scan, "wal", scan->request->store.items[2], scan->request->first, err));
+    OWNED_FILE FILE *file = fopen(download_path(arena, scan), "re");
+    while (file != NULL && fgets(line, sizeof line, file) != NULL) {
+        line[strcspn(line, "\n")] = '\0';
+        if (scan_wants(scan, line))
+            ARRAY_APPEND(arena, listing->items, listing->count, arena_strdup(arena, line));
+    }
+    if (file == NULL || ferror(file))
+        return error_system(err, "could not read %s", download_path(arena, scan));
+    return STATUS_OK;
+}
+
+static enum status list(const struct scan *scan, struct listing *listing, struct error *err)
+{
+    arena_free(listing->arena);
+    *listing = (struct listing){.arena = arena_new()};
+    if (scan->download != NULL)
+        return list_store(scan, listing, err);
+    list_folder(scan, "", 0, listing);
+    return STATUS_OK;
 }
 
 /*
  * Each by its name: archivers send several at once, and a deposed primary may have sent others for
  * the same places.
  */
-static size_t count_missing(const struct scan *scan)
+static size_t count_missing(const struct scan *scan, const struct listing *listing)
 {
     OWNED_JSON json_t *missing = json_object();
+    char found[NAME_MAX + 1];
 
     EACH (name, scan->request->names)
         json_object_set_new(missing, *name, json_true());
-    walk(scan, "", 0, strike_off, missing);
+    EACH (object, *listing) {
+        scan_name_of(*object, found, sizeof found);
+        json_object_del(missing, found);
+    }
     return json_object_size(missing);
 }
 
 /*
- * Archiving goes on behind the server: what it has finished comes soon, or there is a backlog. A
- * store that does not answer now is asked again until then. A place that has none of the names is
- * probably not the archive, and gets little time. `ret_waited_ms` is -1: not all came.
+ * The primary has reported its segments as archived, so one listing is the rule. Those of a former
+ * primary may still come: it is repeated, ever more rarely, until none has arrived for wait_ms. So
+ * is one that fails. A place that has none of the names is probably not the archive, and gets
+ * little time. `ret_waited_ms` is -1: not all came.
  */
-static enum status wait_for(const struct scan *scan, int64_t *ret_waited_ms, struct error *err)
+static enum status wait_for(const struct scan *scan, struct listing *listing,
+                            int64_t *ret_waited_ms, struct error *err)
 {
     int64_t begun_ns = clock_boot_ns(), until_ns = deadline_in_ms(scan->request->wait_ms);
     int64_t any_ns = deadline_in_ms(scan_settle_ms(scan));
-    size_t wanted = scan->request->names.count;
+    size_t wanted = scan->request->names.count, fewest = wanted;
 
-    for (;;) {
+    work_begin("listing the archive", (int64_t) wanted, "files");
+    work_follow(getpid());
+    for (int64_t pause_ms = SCAN_POLL_MS;; pause_ms *= 2) {
         struct error why = {0};
-        enum status status = bring(scan, &why);
-        size_t missing = count_missing(scan);
+        enum status status = list(scan, listing, &why);
+        size_t missing = count_missing(scan, listing);
         *ret_waited_ms = missing == 0 ? (clock_boot_ns() - begun_ns) / NS_PER_MS : -1;
         if (status == STATUS_OK && (missing == 0 || (missing == wanted && deadline_passed(any_ns))))
             return STATUS_OK;
+        if (missing < fewest) {
+            fewest = missing;
+            until_ns = deadline_in_ms(scan->request->wait_ms);
+            work_reached((int64_t) (wanted - missing));
+        }
         if (status == STATUS_INVALID || deadline_passed(until_ns) ||
             deadline_passed(scan->call->deadline_ns)) {
             if (status != STATUS_OK && err != NULL)
                 *err = why;
             return status;
         }
-        sleep_ms(SCAN_POLL_MS);
+        pause_ms = MIN(pause_ms, deadline_left_ms(until_ns) + 1);
+        sleep_ms(pause_ms);
     }
+}
+
+static enum status download(const struct scan *scan, const char *object, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *name = arena_printf(arena, "%s/%s", scan->request->store.items[2], object);
+    int64_t until_ns = deadline_in_ms(scan->request->wait_ms);
+    enum status status;
+
+    do {
+        error_clear(err);
+        status = ask_store(scan, "get", name, NULL, err);
+    } while (status == STATUS_FAILED && wait_more(until_ns, SCAN_POLL_MS));
+    return status;
+}
+
+static enum status read_object(struct scan *scan, const char *object, struct error *err)
+{
+    for (;;) {
+        if (scan->download != NULL)
+            TRY(download(scan, object, err));
+        OWNED_JSON json_t *line = scan_examine(scan, object);
+        if (!scan_await_writer(scan, line)) {
+            scan_put(scan, json_incref(line));
+            return STATUS_OK;
+        }
+    }
+}
+
+static int by_path(const void *left, const void *right)
+{
+    return strcmp(*(const char *const *) left, *(const char *const *) right);
+}
+
+static enum status read_listed(struct scan *scan, struct listing *listing, struct error *err)
+{
+    if (access(scan->request->folder, R_OK) != 0)
+        return error_system(err, "could not read directory %s", scan->request->folder);
+    if (listing->count > 1)
+        qsort(listing->items, listing->count, sizeof *listing->items, by_path);
+    work_begin("reading the archive", (int64_t) listing->count, "files");
+    EACH (object, *listing)
+        TRY(read_object(scan, *object, err));
+    return STATUS_OK;
 }
 
 static enum status read_folder(struct scan *scan, int64_t *ret_waited_ms, struct error *err)
 {
-    TRY(wait_for(scan, ret_waited_ms, err));
-    if (access(scan->request->folder, R_OK) != 0)
-        return error_system(err, "could not read directory %s", scan->request->folder);
-    walk(scan, "", 0, scan_object, scan);
-    return STATUS_OK;
+    struct listing listing = {.arena = arena_new()};
+
+    scan->download = scan->request->store.items != NULL ? "download" : NULL;
+    enum status status = wait_for(scan, &listing, ret_waited_ms, err);
+    if (status == STATUS_OK)
+        status = read_listed(scan, &listing, err);
+    arena_free(listing.arena);
+    return status;
 }
 
 /* --- all of it -------------------------------------------------------------------------------- */
@@ -187,8 +262,6 @@ static enum status check_request(const struct archive_scan_request *request, str
 {
     if (request->stranger != NULL)
         TRY(check_name(request->stranger, err));
-    EACH (name, request->names)
-        TRY(check_name(*name, err));
     if (strlen(request->first) != WAL_NAME_SIZE - 1 || request->segment_bytes < SCAN_HISTORY_MAX)
         return error_set(err, STATUS_INVALID, "archive.scan: \"%s\" is not a WAL segment name",
                          request->first);
@@ -198,14 +271,45 @@ static enum status check_request(const struct archive_scan_request *request, str
     return STATUS_OK;
 }
 
+/* Appends a name, or those of a range "FIRST-LAST" on one timeline. */
+static enum status add_names(struct listing *names, const char *text, uint64_t bytes,
+                             struct error *err)
+{
+    char name[WAL_NAME_SIZE];
+    uint32_t timeline, last_timeline;
+    uint64_t first, last;
+
+    snprintf(name, sizeof name, "%s", text);
+    if (!wal_name_parse(name, bytes, &timeline, &first) || text[WAL_NAME_SIZE - 1] != '-' ||
+        !wal_name_parse(text + WAL_NAME_SIZE, bytes, &last_timeline, &last)) {
+        ARRAY_APPEND(names->arena, names->items, names->count, text);
+        return check_name(text, err);
+    }
+    if (timeline != last_timeline || last < first ||
+        names->count + (last - first) / bytes > NAMES_MAX)
+        return error_set(err, STATUS_INVALID,
+                         "archive.scan: %s is not a valid range of WAL segments", text);
+    for (uint64_t i = 0; i <= (last - first) / bytes; i++) {
+        wal_name(timeline, first + i * bytes, bytes, name);
+        ARRAY_APPEND(names->arena, names->items, names->count, arena_strdup(names->arena, name));
+    }
+    return STATUS_OK;
+}
+
 enum status archive_scan(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     const struct archive_scan_request *request = call->request;
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct archive_scan_request expanded = *request;
+    struct listing names = {.arena = arena};
     struct scan scan = {
-        .call = call, .request = request, .segment_bytes = (size_t) request->segment_bytes};
+        .call = call, .request = &expanded, .segment_bytes = (size_t) request->segment_bytes};
     struct error removal = {0};
 
     TRY(check_request(request, err));
+    EACH (name, request->names)
+        TRY(add_names(&names, *name, scan.segment_bytes, err));
+    expanded.names = (struct texts){.items = names.items, .count = names.count};
     TRY(pg_version_check_format(call->session->database.version, "WAL", err));
     if (request->fetch == NULL && request->store.items == NULL)
         return scan_all(&scan, ret_result, err);

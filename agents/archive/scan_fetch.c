@@ -7,6 +7,7 @@
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/os/work.h"
 
 enum { FAILING_MS = 10000, COMPARISONS = 3 };
 enum { EXIT_CODE_MAX = 125 }; /* above it, the shell could not run the command or it was killed */
@@ -159,11 +160,13 @@ enum status scan_fetch_all(struct scan *scan, int64_t *ret_waited_ms, struct err
     size_t came = 0;
     enum status status = STATUS_OK;
 
+    work_begin("fetching archived WAL", (int64_t) names.count, "files");
     EACH (name, names) {
         status = read_one(&fetching, *name, err);
         if (status != STATUS_OK && status != STATUS_NOT_FOUND)
             return status;
         came += status == STATUS_OK;
+        work_reached(name - names.items + 1);
     }
     if (came == 0)
         return status;

@@ -11,6 +11,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/os/work.h"
 #include "lib/pg/pg.h"
 #include "lib/pg/unpack.h"
 
@@ -50,13 +51,22 @@ static bool is_wanted_segment(const struct scan *scan, const char *name)
            strcmp(name + TIMELINE_DIGITS, scan->request->first + TIMELINE_DIGITS) >= 0;
 }
 
+bool scan_wants(const struct scan *scan, const char *object)
+{
+    char name[NAME_SIZE];
+
+    scan_name_of(object, name, sizeof name);
+    return is_wanted_segment(scan, name) || is_history(name);
+}
+
 static enum status read_object(struct scan *scan, const char *object, size_t room,
                                size_t *ret_length, struct error *err)
 {
     char path[4096];
     struct stat info;
 
-    snprintf(path, sizeof path, "%s/%s", scan->request->folder, object);
+    snprintf(path, sizeof path, "%s/%s", scan->request->folder,
+             scan->download != NULL ? scan->download : object);
     OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0 || fstat(fd, &info) != 0)
         return error_system(err, "could not open %s", path);
@@ -218,6 +228,7 @@ void scan_put(struct scan *scan, json_t *line)
     scan->damaged += is_damaged(scan, line);
     note_intact(scan, line, name);
     json_decref(line);
+    work_reached(scan->segments + scan->histories);
 }
 
 int64_t scan_intact(const struct scan *scan)

@@ -13,6 +13,7 @@ enum { SCAN_HISTORY_MAX = 65536, SCAN_POLL_MS = 200 };
 struct scan {
     const struct method_call *call;
     const struct archive_scan_request *request;
+    const char *download; /* the file in the folder that has the current object of a store */
     size_t segment_bytes;
     unsigned char *content;
     FILE *file;
@@ -27,6 +28,8 @@ struct scan {
 
 /* The name of the segment or history file that an object holds. */
 void scan_name_of(const char *object, char *name, size_t size);
+/* A history file, or a segment from the first one's position on. */
+bool scan_wants(const struct scan *scan, const char *object);
 /* The line of archive.jsonl for a file below the folder; NULL if it is not one to be read. */
 json_t *scan_examine(struct scan *scan, const char *object);
 /* The line for an object that cannot be used. */

@@ -12,6 +12,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -112,9 +113,14 @@ static void walk(struct arena *arena, const struct store *store, const char *nam
     OWNED_DIR DIR *folder = opendir(path_of(arena, store, name));
 
     for (const struct dirent *entry; folder != NULL && (entry = readdir(folder)) != NULL;) {
-        const char *below = arena_printf(arena, "%s/%s", name, entry->d_name);
-        struct stat info;
-        if (entry->d_name[0] == '.' || lstat(path_of(arena, store, below), &info) != 0)
+        /* Only the files of a backup are chosen by size, and there may be a million others. */
+        bool needs_stat = entry->d_type != DT_REG || strcmp(newest->kind, "backup") == 0;
+        struct stat info = {.st_mode = S_IFREG};
+        char below[PATH_MAX];
+
+        if (entry->d_name[0] == '.' ||
+            snprintf(below, sizeof below, "%s/%s", name, entry->d_name) >= PATH_MAX ||
+            (needs_stat && fstatat(dirfd(folder), entry->d_name, &info, AT_SYMLINK_NOFOLLOW) != 0))
             continue;
         if (S_ISDIR(info.st_mode) && depth < DEPTH_MAX)
             walk(arena, store, below, depth + 1, newest);

@@ -9,7 +9,7 @@
 #include "lib/base/path.h"
 #include "lib/pg/unpack.h"
 
-enum { SEGMENT_NAME = 24, TIMELINE_DIGITS = 8 };
+enum { SEGMENT_NAME = 24, DIRECTORY_NAME = 16, TIMELINE_DIGITS = 8 };
 
 static const char digits[] = "0123456789ABCDEF";
 
@@ -53,6 +53,14 @@ static bool is_newer(const struct newest_object *newest, const char *name, int64
         return false;
     int order = first ? 1 : strncmp(below, newest->name + newest->below, strcspn(below, "/") + 1);
     return order > 0 || (order == 0 && bytes > newest->bytes);
+}
+
+bool object_precedes(const char *base, const char *first)
+{
+    size_t length = strspn(base, digits);
+
+    return (length == SEGMENT_NAME || (length == DIRECTORY_NAME && base[length] == '\0')) &&
+           strncmp(base + TIMELINE_DIGITS, first + TIMELINE_DIGITS, length - TIMELINE_DIGITS) < 0;
 }
 
 void newest_object_consider(struct newest_object *newest, const char *name, int64_t bytes)

@@ -7,6 +7,7 @@
 #ifndef ORDEAL_LIB_NEWEST_OBJECT_H
 #define ORDEAL_LIB_NEWEST_OBJECT_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -23,5 +24,10 @@ struct newest_object {
 };
 
 void newest_object_consider(struct newest_object *newest, const char *name, int64_t bytes);
+/*
+ * Is this the name of a WAL file, or of a directory of 4 GiB of them, that lies before the position
+ * of the segment `first` on any timeline?
+ */
+bool object_precedes(const char *base, const char *first);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "lib/base/units.h"
 #include "orchestrator/audit/audit.h"
+#include "orchestrator/audit/costs.h"
 #include "orchestrator/checks/check.h"
 #include "topologies/archive/archiver.h"
 
@@ -35,6 +36,16 @@ static void old_backup(const struct audit *audit)
         age_ms > limit_ms)
         audit_found(audit, "the newest base backup, %s, is %.1fh old, limit %s",
                     values_text(newest, "name"), (double) age_ms / MS_PER_HOUR, limit);
+}
+
+static void no_scratch(const struct audit *audit)
+{
+    struct opt_int spare = costs_spare_mib(audit->facts);
+
+    if (!spare.known)
+        audit_unchecked(audit, "the size of the data is unknown");
+    else if (spare.value < 0)
+        audit_found(audit, "%s", costs_scratch_text(audit->facts));
 }
 
 /* ---- the servers ---- */
@@ -114,6 +125,12 @@ const struct audit_rule archive_rules[] = {
      .why = "A restore replays all WAL since then, and the check `backup` fails by default.",
      .fix = "Take a base backup and check their schedule, or set max-age in that check.",
      .check = old_backup,
+     .applies = has_archive},
+    {.id = "scratch-space",
+     .source = FACT_SCRATCH,
+     .why = "Scenarios with the check `restore` are refused.",
+     .fix = COSTS_SCRATCH_HINT,
+     .check = no_scratch,
      .applies = has_archive},
     {.id = "archive-timeout",
      .source = FACT_SERVER,

@@ -254,6 +254,23 @@ void facts_ask_backups(struct facts *facts)
         no_session != NULL ? fact_not_asked(no_session) : ask_backups(facts, reader->name);
 }
 
+void facts_ask_scratch(struct facts *facts)
+{
+    const struct topology_node *reader = archiver_reader(facts->topology);
+    const struct archive_room_reply *reply = NULL;
+    struct error error = {0};
+
+    if (facts->topology->archive.tool == NULL || reader == NULL)
+        return;
+    const char *folder = archiver_use_aside(facts->arena, facts->topology, NULL).data;
+    enum status status = CLUSTER_CALL(facts->arena, facts->ha->cluster, reader->name, archive_room,
+                                      json_pack("{s:s}", "folder", folder), ASK_MS, &reply, &error);
+
+    facts->facts[FACT_SCRATCH] = fact_of_status(facts->arena, status, &error);
+    if (status == STATUS_OK)
+        facts->facts[FACT_SCRATCH].number = reply->free_bytes;
+}
+
 int64_t facts_archive_rpo_ms(const struct facts *facts)
 {
     const struct postgres_preflight_reply *server = facts_preflight(facts, facts->state.primary);

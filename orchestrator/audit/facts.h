@@ -16,6 +16,7 @@ enum fact_source {
     FACT_MEMBERS,          /* facts.state */
     FACT_PAUSE,            /* number: 1 if the topology's paused-script says so */
     FACT_BACKUPS,          /* json: of backup_list_read(); number: when, in seconds since 1970 */
+    FACT_SCRATCH,          /* number: free bytes for a test restore */
     FACT_CLOCKS,           /* node_facts.clock */
     /* Of each node: */
     FACT_FAULTS,   /* json: fault.list */
@@ -73,8 +74,9 @@ MUST_CHECK enum status facts_ask_members(struct facts *facts, struct error *err)
 void facts_ask_nodes(struct facts *facts, enum fact_source source, const char *method);
 /* After facts_ask_members(). */
 void facts_ask_servers(struct facts *facts);
-/* Does nothing if the topology has no archive. */
+/* These do nothing if the topology has no archive. */
 void facts_ask_backups(struct facts *facts);
+void facts_ask_scratch(struct facts *facts);
 /* Does the HA manager rewind a former primary, with logins that its agents can try? */
 bool facts_manager_rewinds(const struct facts *facts);
 /* The node's answer to postgres.preflight; NULL if it is unknown, or `node` is NULL. */

@@ -124,9 +124,10 @@ static void compare_token(struct restoring *all, const struct ledger_record *at)
     all->early += back && at->lsn > all->end_lsn; /* a commit lies behind what it has read */
     if (at->done_ns > all->last_ns)
         all->last_ns = at->done_ns;
-    if (back)
+    /* WAL that the restore waited for would have been lost in a disaster, too. */
+    if (back && !(all->event->late_lsn.known && at->lsn >= all->event->late_lsn.value))
         return;
-    if (bound_of(all, at->done_ns) <= all->due_lsn) {
+    if (!back && bound_of(all, at->done_ns) <= all->due_lsn) {
         if (all->missing++ == 0)
             snprintf(all->example, sizeof all->example, "client %" PRIu32 ", number %" PRIu64,
                      at->client, at->seq);
@@ -208,8 +209,11 @@ static uint64_t followed_lsn(const struct restoring *all)
 
 static uint64_t rpo_bytes(const struct restoring *all)
 {
-    return all->event->server_lsn <= followed_lsn(all) ? 0
-                                                       : all->event->server_lsn - followed_lsn(all);
+    uint64_t safe_lsn = followed_lsn(all);
+
+    if (all->event->late_lsn.known && all->event->late_lsn.value < safe_lsn)
+        safe_lsn = all->event->late_lsn.value;
+    return all->event->server_lsn <= safe_lsn ? 0 : all->event->server_lsn - safe_lsn;
 }
 
 static int64_t took_ms(const struct event_restore *event)
@@ -356,6 +360,9 @@ static void conclude_pass(const struct restoring *all, struct check_result *resu
                                                  (double) event->slowed_bytes.value / 0x1p20)
                                   : "");
 
+    if (event->late_ms.known)
+        back = arena_printf(all->arena, "%s, after waiting %.1f s for the archiver's backlog", back,
+                            (double) event->late_ms.value / 1000);
     if (all->missed_fork != NULL)
         check_warning(result,
                       "a restore at this moment follows the abandoned timeline %" PRId64

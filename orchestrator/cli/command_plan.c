@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "lib/base/owned.h"
+#include "orchestrator/audit/costs.h"
 #include "orchestrator/cli/access.h"
 #include "orchestrator/scenario/plan.h"
 #include "orchestrator/scenario/step_outlook.h"
@@ -26,11 +27,11 @@ static void print_cluster(const struct topology *topology, const struct ha_state
 }
 
 static enum status print_plan(struct arena *arena, const struct scenario *written,
-                              const struct ha *inspected, const struct ha_state *state,
-                              uint64_t seed, struct error *err)
+                              const struct facts *facts, uint64_t seed, struct error *err)
 {
     OWNED_BUFFER struct buffer text = BUFFER(1024 * 1024);
-    struct ha ha = *inspected;
+    const struct ha_state *state = &facts->state;
+    struct ha ha = *facts->ha;
     struct scenario *scenario = scenario_resolve(arena, written, ha.topology, &ha.settings);
 
     outlook_ask_hosts(arena, &ha, scenario);
@@ -39,6 +40,12 @@ static enum status print_plan(struct arena *arena, const struct scenario *writte
     ha.driver = ha_of(ha.topology, scenario->manager_must);
     if (status == STATUS_OK)
         plan_outlook(arena, scenario, &ha, state, seed, &text);
+    const char *costs = costs_text(facts, (struct values){scenario->checks});
+    if (status == STATUS_OK && costs != NULL)
+        buffer_printf(&text, "%s\n", costs);
+    if (values_has((struct values){scenario->checks}, "restore") &&
+        costs_spare_mib(facts).value < 0)
+        buffer_puts(&text, "The run would be refused. " COSTS_SCRATCH_HINT "\n");
     fputs(buffer_text(&text), stdout);
     return status;
 }
@@ -69,6 +76,12 @@ static enum status plan(struct arena *arena, const struct invocation *invocation
         status = ha_inspect(&ha, arena, err);
     if (status == STATUS_OK) /* with what the HA manager says of its members */
         status = ha.driver->state(&ha, arena, &state, err);
+    struct facts *facts = facts_new(arena, &ha);
+    facts->state = state;
+    if (status == STATUS_OK && topology->url == NULL) {
+        facts_ask_servers(facts);
+        facts_ask_scratch(facts);
+    }
     size_t count = file.profile != NULL ? file.profile->count : 1;
     for (size_t i = 0; status == STATUS_OK && i < count; i++) {
         const struct scenario *scenario =
@@ -76,7 +89,7 @@ static enum status plan(struct arena *arena, const struct invocation *invocation
 
         status = files_seed(invocation, scenario, &seed, err);
         if (status == STATUS_OK)
-            status = print_plan(arena, scenario, &ha, &state, seed, err);
+            status = print_plan(arena, scenario, facts, seed, err);
     }
     cluster_free(cluster);
     return status;

@@ -219,6 +219,7 @@ static void ask_in_sessions(struct facts *facts, struct diagnosis *diagnosis)
     if (facts_manager_rewinds(facts))
         facts_ask_nodes(facts, FACT_REWIND, "ha.rewind-logins");
     facts_ask_backups(facts);
+    facts_ask_scratch(facts);
     diagnosis_ask_faults(diagnosis);
     read_clocks(facts);
     purge_sessions(facts);

@@ -14,6 +14,13 @@
 
 struct result;
 
+/* A base backup that one run of a sequence leaves to the next. */
+struct shared_backup {
+    char name[128]; /* "": none */
+    uint64_t lsn;   /* of the primary before it was taken */
+    uint32_t timeline;
+};
+
 struct engine_options {
     const struct topology *topology;
     const struct scenario *scenario;
@@ -32,6 +39,7 @@ struct engine_options {
     bool verbose;           /* the whole event log goes to stderr */
     size_t position, count; /* among several runs, from 1; count 0: a single run */
     bool quiet;             /* no report on stdout: a run among several */
+    struct shared_backup *backup; /* read and updated by the run; may be NULL */
     /* Gets the result before the reports are written, and may overrule it. May be NULL. */
     void (*take_result)(void *argument, struct result *result);
     void *argument;

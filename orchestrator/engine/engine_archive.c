@@ -15,13 +15,14 @@
 #include "lib/pg/wal_segment.h"
 #include "orchestrator/engine/engine_archive_inside.h"
 #include "orchestrator/engine/engine_state.h"
+#include "orchestrator/scenario/step_outlook.h"
 #include "topologies/archive/backup_list.h"
 #include "topologies/archive/requests.h"
 
 enum { LIST_MS = 30000, BACKLOG_MS = 10000, CLEAN_MS = 20000 };
 enum { RESTORE_END_MS = 10000 /* to stop the restored server */ };
 enum { RESTORE_CHECKS = 4 /* write, amcheck, backup and checksums */ };
-enum { BACKUP_MS = 10 * 60000, RESTORE_MS = 30 * 60000 };
+enum { RESTORE_MS = 30 * 60000 };
 
 static struct values params_of(const struct engine *engine, const char *check)
 {
@@ -44,13 +45,6 @@ static bool restore_has(const struct engine *engine, const char *param, const ch
 static bool is_asked(const struct engine *engine)
 {
     return names(engine, "archive") || names(engine, "restore");
-}
-
-static int64_t backup_ms(const struct engine *engine)
-{
-    int64_t given_ms = engine->topology->archive.backup_ms;
-
-    return given_ms > 0 ? given_ms : engine_data_limit_ms(engine, BACKUP_MS);
 }
 
 int64_t archive_restore_ms(const struct engine *engine)
@@ -99,19 +93,28 @@ void archive_announce(struct engine *engine, const char *what, const char *node,
     char duration[32];
 
     progress_next_is(engine->progress, EVENT_MILESTONE);
-    journal_note(engine->journal, "%s %s, within %s", what, node,
-                 units_duration_text(within_ms, duration, sizeof duration));
+    if (within_ms == 0)
+        journal_note(engine->journal, "%s %s", what, node);
+    else
+        journal_note(engine->journal, "%s %s, within %s", what, node,
+                     units_duration_text(within_ms, duration, sizeof duration));
 }
 
 enum status archive_ask(struct engine *engine, struct arena *arena, const char *node, json_t *argv,
                         int64_t timeout_ms, const char **ret_text, struct error *err)
 {
-    const struct archive_ask_reply *reply = NULL;
-    json_t *params = json_pack("{s:s, s:I, s:o}", "run", engine->run, "timeout_ms",
-                               (json_int_t) timeout_ms, "argv", argv);
+    return archive_query(engine, arena, node, argv, timeout_ms, timeout_ms, ret_text, err);
+}
 
-    TRY(CLUSTER_CALL(arena, engine->cluster, node, archive_ask, params,
-                     timeout_ms + ARCHIVE_ANSWER_MS, &reply, err));
+enum status archive_query(struct engine *engine, struct arena *arena, const char *node,
+                          json_t *argv, int64_t stall_ms, int64_t user_limit_ms,
+                          const char **ret_text, struct error *err)
+{
+    const struct archive_ask_reply *reply = NULL;
+    json_t *params = json_pack("{s:s, s:o}", "run", engine->run, "argv", argv);
+    int64_t timeout_ms = engine_limit_job(engine, params, stall_ms, user_limit_ms);
+
+    TRY(CLUSTER_CALL(arena, engine->cluster, node, archive_ask, params, timeout_ms, &reply, err));
     *ret_text = reply->text;
     return STATUS_OK;
 }
@@ -135,11 +138,12 @@ static enum status ask_backups(struct engine *engine, const struct archiver *arc
     OWNED_ARENA struct arena *arena = arena_new();
     const struct archive_use use = archiver_use(engine->topology);
     const char *node = archive_reader(engine)->name, *text = NULL;
-    int64_t within_ms = MIN(backup_ms(engine), LIST_MS);
+    int64_t given_ms = engine->topology->archive.backup_ms;
+    int64_t within_ms = given_ms <= LIST_MS ? given_ms : 0;
 
     archive_announce(engine, "listing base backups on", node, within_ms);
-    TRY(archive_ask(engine, arena, node, archiver_argv(archiver->list, &use), within_ms, &text,
-                    err));
+    TRY(archive_query(engine, arena, node, archiver_argv(archiver->list, &use), LIST_MS, within_ms,
+                      &text, err));
     return backup_list_read(archiver, text, backups, err);
 }
 
@@ -238,29 +242,112 @@ static enum status keep_name(struct engine *engine, const struct archiver *archi
         return error_set(err, STATUS_FAILED,
                          "%s reported a successful base backup, but lists no new complete backup",
                          archiver->name);
-    snprintf(engine->archive.backup, sizeof engine->archive.backup, "%s", name);
+    snprintf(engine->archive.shared.name, sizeof engine->archive.shared.name, "%s", name);
     return STATUS_OK;
+}
+
+static enum status take_backup(struct engine *engine, const struct archiver *archiver,
+                               const struct ha_member *primary, const json_t *earlier,
+                               json_t **ret_result, struct error *err)
+{
+    const struct archive_use use = archiver_use(engine->topology);
+    const char *node = primary->node->name;
+    int64_t within_ms = engine->topology->archive.backup_ms;
+    json_t *params = json_pack("{s:s, s:i, s:o}", "run", engine->run, "busy", archiver->busy,
+                               "argv", archiver_argv(archiver->backup, &use));
+    int64_t timeout_ms = engine_limit_job(engine, params, ARCHIVE_STALL_MS, within_ms);
+    struct error unnamed = {0};
+
+    archive_announce(engine, "taking a base backup of", node, within_ms);
+    enum status status =
+        cluster_call(engine->cluster, node, "archive.backup", params, timeout_ms, ret_result, err);
+    if (status == STATUS_FAILED && archiver->advise != NULL)
+        archiver->advise(err);
+    if (status != STATUS_OK)
+        return status;
+    engine->archive.shared =
+        (struct shared_backup){.lsn = primary->lsn, .timeline = primary->timeline};
+    if (restore_has(engine, "from", "own"))
+        return keep_name(engine, archiver, earlier, err);
+    if (engine->options->backup != NULL &&
+        keep_name(engine, archiver, earlier, &unnamed) != STATUS_OK)
+        engine_routine_note(engine, "%s", unnamed.message);
+    return STATUS_OK;
+}
+
+/* More WAL than data takes longer to read than a new backup, and the restore may keep all of it. */
+static bool is_recent(const struct engine *engine, const struct ha_member *primary)
+{
+    enum { MIB = 1024 * 1024, WAL_MIB_MIN = 4096 };
+    const struct opt_int spare = engine->archive.spare_mib;
+    int64_t wal_mib = (int64_t) ((primary->lsn - engine->archive.shared.lsn) / MIB);
+
+    return wal_mib <= MAX(engine->data_mib, WAL_MIB_MIN) &&
+           (!spare.known || wal_mib <= spare.value / 2);
+}
+
+/*
+ * The name of a backup that makes a new one needless, or NULL. A scenario that erases data depends
+ * on a backup, and a limit on the time of a restore must not count the WAL of other runs.
+ */
+static const char *serving_backup(const struct engine *engine, const struct ha_member *primary,
+                                  const json_t *earlier)
+{
+    const char *newest = backup_text(earlier, 1, "name");
+
+    for (size_t i = 0; i < engine->scenario->step_count; i++)
+        if (outlook_erases(&engine->scenario->steps[i]))
+            return NULL;
+    if (newest == NULL || restore_has(engine, "from", "earlier"))
+        return newest;
+    bool serves = strcmp(newest, engine->archive.shared.name) == 0 && is_recent(engine, primary) &&
+                  !values_has(params_of(engine, "restore"), "max");
+    return serves ? newest : NULL;
+}
+
+/* The run's tables reach the archive first, as they would at the end of a backup. */
+static bool reuse_backup(struct engine *engine, const struct ha_member *primary, const char *name,
+                         char first[WAL_NAME_SIZE])
+{
+    struct engine_archive *archive = &engine->archive;
+    char last[WAL_NAME_SIZE];
+
+    if (!archive_switch_segment(engine, primary, last) ||
+        !archive_await(engine, primary, last).complete)
+        return false;
+    if (archive->oldest[0] == '\0') {
+        snprintf(archive->oldest, sizeof archive->oldest, "%s", name);
+        wal_name(archive->shared.timeline, archive->shared.lsn, archive_segment_bytes(primary),
+                 first);
+    }
+    progress_next_is(engine->progress, EVENT_MILESTONE);
+    journal_note(engine->journal, "using base backup %s", name);
+    return true;
+}
+
+void archive_share_backup(const struct engine *engine, bool passed)
+{
+    bool no_gap = passed && (names(engine, "archive") || restore_has(engine, "at", "end"));
+
+    if (engine->options->backup != NULL)
+        *engine->options->backup = no_gap ? engine->archive.shared : (struct shared_backup){0};
 }
 
 static enum status back_up(struct engine *engine, const struct archiver *archiver,
                            const struct ha_member *primary, const json_t *earlier,
-                           const char first[WAL_NAME_SIZE], struct error *err)
+                           char first[WAL_NAME_SIZE], struct error *err)
 {
-    const struct archive_use use = archiver_use(engine->topology);
-    const char *node = primary->node->name;
+    const char *node = primary->node->name, *serving = serving_backup(engine, primary, earlier);
     const char *timeout_s = primary->answer.settings.archive_timeout;
     json_t *result = NULL;
-    json_t *params = json_pack("{s:s, s:I, s:i, s:o}", "run", engine->run, "timeout_ms",
-                               (json_int_t) backup_ms(engine), "busy", archiver->busy, "argv",
-                               archiver_argv(archiver->backup, &use));
+    enum status status = STATUS_OK;
 
-    archive_announce(engine, "taking a base backup of", node, backup_ms(engine));
-    enum status status = cluster_call(engine->cluster, node, "archive.backup", params,
-                                      backup_ms(engine) + ARCHIVE_ANSWER_MS, &result, err);
-    if (status == STATUS_FAILED && archiver->advise != NULL)
-        archiver->advise(err);
-    if (status == STATUS_OK && restore_has(engine, "from", "own"))
-        status = keep_name(engine, archiver, earlier, err);
+    if (serving != NULL && reuse_backup(engine, primary, serving, first))
+        result = json_pack("{s:i, s:s}", "took_ms", 0, "reused", serving);
+    else
+        status = take_backup(engine, archiver, primary, earlier, &result, err);
+    if (restore_has(engine, "from", "own"))
+        memcpy(engine->archive.backup, engine->archive.shared.name, sizeof engine->archive.backup);
     if (status == STATUS_OK) { /* without a backup there is nothing to look at in the end */
         json_object_set_new(result, "first", json_string(first));
         memcpy(engine->archive.first, first, WAL_NAME_SIZE);
@@ -291,6 +378,8 @@ enum status archive_begin(struct engine *engine, struct error *err)
     if (primary == NULL)
         return error_set(err, STATUS_FAILED, "there is no single primary to back up");
     archive_name_at(primary, primary->lsn, first);
+    if (engine->options->backup != NULL)
+        engine->archive.shared = *engine->options->backup;
     if (take_earlier(engine, earlier, first, err) != STATUS_OK ||
         back_up(engine, archiver, primary, earlier, first, err) != STATUS_OK)
         return error_context(err, "no fault was injected");
@@ -359,7 +448,7 @@ static json_t *server_before(struct engine *engine, const struct ha_member *prim
     uint64_t bytes = archive_segment_bytes(primary);
     uint64_t archived = primary->lsn - primary->lsn % bytes, waiting;
     uint32_t timeline;
-    char lsn[PG_LSN_TEXT_SIZE], archived_lsn[PG_LSN_TEXT_SIZE];
+    char lsn[PG_LSN_TEXT_SIZE], archived_lsn[PG_LSN_TEXT_SIZE], late_lsn[PG_LSN_TEXT_SIZE];
     const struct archive_backlog_reply *backlog = NULL;
     enum status status =
         CLUSTER_CALL(engine->arena, engine->cluster, primary->node->name, archive_backlog,
@@ -371,7 +460,10 @@ static json_t *server_before(struct engine *engine, const struct ha_member *prim
         archived = waiting;
     pg_lsn_text(primary->lsn, lsn);
     pg_lsn_text(archived, archived_lsn);
-    return json_pack("{s:b, s:s, s:I, s:s*}", "switched",
+    pg_lsn_text(engine->archive.late_lsn, late_lsn);
+    bool late = engine->archive.late_lsn != 0;
+    return json_pack("{s:s*, s:o*, s:b, s:s, s:I, s:s*}", "late_lsn", late ? late_lsn : NULL,
+                     "late_ms", late ? json_integer(engine->archive.late_ms) : NULL, "switched",
                      engine->archive.traffic.next_switch_ns != 0, "server_lsn", lsn,
                      "segment_bytes", (json_int_t) bytes, "archived_lsn",
                      status == STATUS_OK ? archived_lsn : NULL);
@@ -495,9 +587,11 @@ void archive_collect(struct engine *engine, const struct ha_member *primary)
     if (has_expired(engine, archiver))
         return;
     bool to_a_point = names(engine, "restore") && !restore_has(engine, "at", "end");
-    /* To its end: as it is at that moment. What the archive lacks then is what a disaster costs. */
-    if (names(engine, "restore") && !to_a_point)
+    /* To its end, without a switch: what the archive lacks now is what a disaster costs. */
+    if (names(engine, "restore") && !to_a_point) {
+        archive_await_backlog(engine, primary);
         restore(engine, primary);
+    }
     if (names(engine, "archive") || to_a_point)
         archive_read(engine, archiver, primary);
     /* To a point: once all that was finished has had its time to come. */

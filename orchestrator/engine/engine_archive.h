@@ -5,6 +5,7 @@
 
 #include "lib/pg/pg.h"
 #include "lib/pg/wal_segment.h"
+#include "orchestrator/engine/engine.h"
 #include "topologies/ha/ha.h"
 
 struct engine;
@@ -24,8 +25,13 @@ struct engine_archive {
     uint64_t lsn;
     char time[40]; /* "": none was seen */
     uint32_t timeline;
-    char backup[128]; /* the one to restore; "": the latest */
-    char oldest[128]; /* of those from before the run that are wanted; "": none is */
+    char backup[128];            /* the one to restore; "": the latest */
+    char oldest[128];            /* of those from before the run that are wanted; "": none is */
+    struct shared_backup shared; /* that this run took, or got from the one before it */
+    uint64_t stalled_lsn; /* of the segment at which a wait for the archiver gave up; 0: none */
+    uint64_t late_lsn;    /* from where the restore waited for WAL; 0: it did not */
+    int64_t late_ms;
+    struct opt_int spare_mib; /* of the scratch space, after what a restore needs */
 };
 
 /*
@@ -37,5 +43,7 @@ MUST_CHECK enum status archive_begin(struct engine *engine, struct error *err);
 void archive_look(struct engine *engine, const struct ha_state *state, size_t faults);
 /* After the recovery: restored and looked at. */
 void archive_collect(struct engine *engine, const struct ha_member *primary);
+/* After the verdict: leaves the base backup to the next run, if this one found no gap after it. */
+void archive_share_backup(const struct engine *engine, bool passed);
 
 #endif

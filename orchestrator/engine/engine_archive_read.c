@@ -3,6 +3,7 @@
  * After the recovery: every segment since the base backup is looked at, and its archiver is asked
  * what it thinks of them.
  */
+#include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -27,32 +28,32 @@ struct range {
     const char *first;
     char last[WAL_NAME_SIZE];
     int64_t segment_bytes;
-    int64_t within_ms; /* for each look */
+    int64_t within_ms; /* the user's limit for each job, or 0 */
     int64_t drain_ns;  /* until then segments are waited for */
     int64_t waited_ms; /* for the server to archive them */
-    json_t *names;     /* of the segments and history files */
     json_t *sums;      /* of the server's copies, or NULL */
 };
 
-/*
- * The last segment that is finished: the one that is being written is, as it is, so that all of the
- * run is looked at. 0: the server was not there to do it.
- */
-static uint64_t finish_segment(struct engine *engine, const struct ha_member *primary)
+bool archive_switch_segment(struct engine *engine, const struct ha_member *primary,
+                            char last[WAL_NAME_SIZE])
 {
     const struct archive_switch_reply *reply = NULL;
-
-    if (CLUSTER_CALL(engine->arena, engine->cluster, primary->node->name, archive_switch,
+    bool switched =
+        CLUSTER_CALL(engine->arena, engine->cluster, primary->node->name, archive_switch,
                      json_pack("{s:s, s:i}", "run", engine->run, "timeout_ms", (int) SWITCH_MS),
-                     SWITCH_MS + ARCHIVE_ANSWER_MS, &reply, NULL) != STATUS_OK)
-        return 0;
-    return reply->lsn;
+                     SWITCH_MS + ARCHIVE_ANSWER_MS, &reply, NULL) == STATUS_OK;
+
+    archive_name_at(
+        primary, switched ? reply->lsn - 1 : primary->lsn - archive_segment_bytes(primary), last);
+    return switched;
 }
 
-/* What never comes must leave the time to read the others. */
-static int64_t drain_ms(const struct engine *engine)
+/* What never comes must leave half of the user's limit to read the others. */
+static int64_t patience_ns(const struct engine *engine, int64_t wanted_ms)
 {
-    return MIN(archive_restore_ms(engine) / 2, DRAIN_MS);
+    int64_t limit_ms = engine->topology->archive.restore_ms;
+
+    return deadline_in_ms(limit_ms > 0 ? MIN(limit_ms / 2, wanted_ms) : wanted_ms);
 }
 
 /* How many segments through `last` are not archived after a wait of up to `wait_ms`. */
@@ -75,34 +76,75 @@ static enum status backlog_after(struct engine *engine, const struct ha_member *
     return STATUS_OK;
 }
 
+/* The position of the oldest segment that waits, if so many through `last` do. */
+static uint64_t backlog_lsn(const struct ha_member *primary, const char *last, int64_t count)
+{
+    uint64_t bytes = archive_segment_bytes(primary), lsn = 0;
+    uint32_t timeline;
+
+    return wal_name_parse(last, bytes, &timeline, &lsn) ? lsn + bytes - (uint64_t) count * bytes
+                                                        : 0;
+}
+
+static void show_backlog(struct engine *engine, const struct ha_member *primary, int64_t left)
+{
+    char text[80];
+
+    snprintf(text, sizeof text, "waiting for the archiver; segments left: %lld", (long long) left);
+    progress_work(engine->progress, primary->node->name, text);
+}
+
+/* A long recovery timeout allows a slow archiver, too. One standstill is waited for only once. */
 struct archive_wait archive_await(struct engine *engine, const struct ha_member *primary,
                                   const char *last)
 {
     int64_t begun_ns = clock_boot_ns(), limit_ms = engine->topology->archive.restore_ms;
-    struct archive_wait wait = {.patience_ns = deadline_in_ms(drain_ms(engine))};
-    int64_t left = INT64_MAX;
+    int64_t stall_ms = MAX(DRAIN_MS, engine->scenario->recovery_ms / 2);
+    int64_t stalls_ns = patience_ns(engine, stall_ms), left = INT64_MAX;
+    struct archive_wait wait = {.patience_ns = patience_ns(engine, DRAIN_MS)};
     enum status status = backlog_after(engine, primary, last, 0, &left);
 
-    for (int64_t fewest = left; left > 0 && !deadline_passed(wait.patience_ns);) {
+    if (status == STATUS_OK && left > 0 &&
+        backlog_lsn(primary, last, left) == engine->archive.stalled_lsn)
+        return (struct archive_wait){.patience_ns = begun_ns};
+    for (int64_t fewest = left; left > 0 && !deadline_passed(stalls_ns);) {
         /* A poll that fails is no progress, and no end either. */
-        if (status != STATUS_OK && cluster_pause(engine->cluster, RETRY_MS, NULL) != STATUS_OK)
+        if (status == STATUS_OK)
+            show_backlog(engine, primary, left);
+        else if (cluster_pause(engine->cluster, RETRY_MS, NULL) != STATUS_OK)
             break;
         status = backlog_after(engine, primary, last,
-                               MIN(deadline_left_ms(wait.patience_ns), BACKLOG_POLL_MS), &left);
+                               MIN(deadline_left_ms(stalls_ns), BACKLOG_POLL_MS), &left);
         wait.ms = (clock_boot_ns() - begun_ns) / NS_PER_MS;
         if (left == 0 || left >= fewest)
             continue;
         fewest = left;
-        wait.patience_ns = deadline_in_ms(drain_ms(engine));
+        stalls_ns = patience_ns(engine, stall_ms);
+        wait.patience_ns = patience_ns(engine, DRAIN_MS);
         if (limit_ms > 0 && wait.ms >= limit_ms) {
             wait.late_segments = fewest;
-            break;
+            return wait;
         }
-        progress_next_is(engine->progress, EVENT_MILESTONE);
-        journal_note(engine->journal, "waiting for the archiver of %s; segments left: %d",
-                     primary->node->name, (int) fewest);
+    }
+    wait.complete = left == 0;
+    if (status == STATUS_OK && left > 0) {
+        engine->archive.stalled_lsn = backlog_lsn(primary, last, left);
+        journal_note(engine->journal, "the archiver of %s stands still; segments left: %lld",
+                     primary->node->name, (long long) left);
     }
     return wait;
+}
+
+void archive_await_backlog(struct engine *engine, const struct ha_member *primary)
+{
+    char last[WAL_NAME_SIZE];
+    int64_t count = 0;
+
+    archive_name_at(primary, primary->lsn - archive_segment_bytes(primary), last);
+    if (backlog_after(engine, primary, last, 0, &count) != STATUS_OK || count == 0)
+        return;
+    engine->archive.late_lsn = backlog_lsn(primary, last, count);
+    engine->archive.late_ms = archive_await(engine, primary, last).ms;
 }
 
 /* The server's own copies, as far as it still has them: NULL where it does not answer. */
@@ -110,12 +152,12 @@ static json_t *sums_of(struct engine *engine, const struct range *range)
 {
     const struct archive_wal_reply *reply = NULL;
     json_t *params =
-        json_pack("{s:s, s:I, s:I, s:s, s:s}", "run", engine->run, "timeout_ms",
-                  (json_int_t) range->within_ms, "segment_bytes", (json_int_t) range->segment_bytes,
-                  "first", range->first, "last", range->last);
+        json_pack("{s:s, s:I, s:s, s:s}", "run", engine->run, "segment_bytes",
+                  (json_int_t) range->segment_bytes, "first", range->first, "last", range->last);
+    int64_t timeout_ms = engine_limit_job(engine, params, ARCHIVE_STALL_MS, range->within_ms);
 
     if (CLUSTER_CALL(engine->arena, engine->cluster, range->primary->node->name, archive_wal,
-                     params, range->within_ms + ARCHIVE_ANSWER_MS, &reply, NULL) != STATUS_OK)
+                     params, timeout_ms, &reply, NULL) != STATUS_OK)
         return NULL;
     return values_json(reply->segments);
 }
@@ -131,7 +173,8 @@ static uint32_t timeline_at(const struct ha_member *primary, uint64_t end_lsn)
     return primary->timeline;
 }
 
-static json_t *names_of(const struct range *range)
+/* With `ranges`, the segments of each timeline are one item. `files` grows by their number. */
+static json_t *names_of(const struct range *range, bool ranges, int64_t *files)
 {
     const struct ha_member *primary = range->primary;
     const struct server_timeline *history = primary->server.history.items;
@@ -143,14 +186,22 @@ static json_t *names_of(const struct range *range)
         !wal_name_parse(range->last, bytes, &timeline, &last))
         return names;
     for (uint64_t lsn = first; lsn <= last; lsn += bytes) {
-        char name[WAL_NAME_SIZE];
-        wal_name(timeline_at(primary, lsn + bytes), lsn, bytes, name);
-        json_array_append_new(names, json_string(name));
+        char name[WAL_NAME_SIZE], end[WAL_NAME_SIZE];
+
+        timeline = timeline_at(primary, lsn + bytes);
+        wal_name(timeline, lsn, bytes, name);
+        for (++*files; ranges && lsn < last && timeline_at(primary, lsn + 2 * bytes) == timeline;
+             ++*files)
+            lsn += bytes;
+        wal_name(timeline, lsn, bytes, end);
+        json_array_append_new(names, ranges ? json_sprintf("%s-%s", name, end) : json_string(name));
     }
     for (size_t i = 0, count = primary->server.history.count; i < count; i++) {
         int64_t next = i + 1 < count ? history[i + 1].timeline : primary->timeline;
-        if (history[i].lsn >= first)
-            json_array_append_new(names, json_sprintf("%08X.history", (unsigned) next));
+        if (history[i].lsn < first)
+            continue;
+        ++*files;
+        json_array_append_new(names, json_sprintf("%08X.history", (unsigned) next));
     }
     return names;
 }
@@ -168,6 +219,7 @@ static json_t *through_archiver(const struct engine *engine, const struct range 
 /* One scan of the archive. */
 struct reading {
     const char *node;
+    int64_t files; /* that it had to find */
     enum status status;
     struct error error;
     struct archive_scan_reply found;   /* all zero unless the scan succeeded */
@@ -184,15 +236,15 @@ static struct reading scan(struct engine *engine, const char *node, const struct
     const struct values place = {params};
     const char *folder = arena_strdup(engine->arena, values_text(place, "folder"));
     bool copied = values_has(place, "store") || values_has(place, "fetch");
+    json_t *names = names_of(range, cluster_takes_ranges(engine->cluster, node), &reading.files);
+    int64_t timeout_ms = engine_limit_job(engine, params, ARCHIVE_STALL_MS, range->within_ms);
 
-    json_object_update_new(params,
-                           json_pack("{s:s, s:I, s:I, s:s, s:O, s:O*, s:I}", "run", engine->run,
-                                     "timeout_ms", (json_int_t) range->within_ms, "segment_bytes",
-                                     (json_int_t) range->segment_bytes, "first", range->first,
-                                     "names", range->names, "sums", range->sums, "wait_ms",
-                                     (json_int_t) MAX(left_ms, SETTLE_MS)));
+    json_object_update_new(
+        params, json_pack("{s:s, s:I, s:s, s:o, s:O*, s:I}", "run", engine->run, "segment_bytes",
+                          (json_int_t) range->segment_bytes, "first", range->first, "names", names,
+                          "sums", range->sums, "wait_ms", (json_int_t) MAX(left_ms, SETTLE_MS)));
     reading.status = CLUSTER_CALL(engine->arena, engine->cluster, node, archive_scan, params,
-                                  range->within_ms + ARCHIVE_ANSWER_MS, &reply, &reading.error);
+                                  timeout_ms, &reply, &reading.error);
     if (reading.status == STATUS_OK)
         reading.found = *reply;
     else if (copied)
@@ -208,10 +260,9 @@ static void collect(struct engine *engine, struct reading *reading)
             collect_file(engine, reading->node, reading->found.file, "ledger", &reading->error);
 }
 
-static bool is_complete(const struct reading *reading, const struct range *range)
+static bool is_complete(const struct reading *reading)
 {
-    return reading->status == STATUS_OK &&
-           reading->found.intact == (int64_t) json_array_size(range->names);
+    return reading->status == STATUS_OK && reading->found.intact == reading->files;
 }
 
 /* A place is known to be the archive only by holding some of this run's WAL. */
@@ -305,7 +356,7 @@ static void journal_archive(struct engine *engine, const struct archiver *archiv
         scan(engine, archive_reader(engine)->name, range, archiver_scan_files(engine->topology));
 
     collect(engine, &best);
-    if (!is_complete(&best, range) && !(is_trusted(&best) && best.found.damaged > 0))
+    if (!is_complete(&best) && !(is_trusted(&best) && best.found.damaged > 0))
         read_through(engine, archiver, range, &best);
     archive_journal(engine, EVENT_archive, best.node, best.status,
                     best.status == STATUS_OK ? describe(&best, range) : NULL, &best.error);
@@ -324,8 +375,8 @@ static void journal_verify(struct engine *engine, const struct archiver *archive
 
     archive_announce(engine, "running the archiver's verification on", node, range->within_ms);
     enum status status =
-        archive_ask(engine, engine->arena, node, archiver_argv(archiver->verify, &use),
-                    range->within_ms, &text, &error);
+        archive_query(engine, engine->arena, node, archiver_argv(archiver->verify, &use),
+                      ARCHIVE_STALL_MS, range->within_ms, &text, &error);
     if (status == STATUS_OK)
         status = archiver->read_verify(text, complaints, &error);
     archive_journal(engine, EVENT_verify, node, status,
@@ -338,17 +389,13 @@ void archive_read(struct engine *engine, const struct archiver *archiver,
 {
     struct range range = {.primary = primary,
                           .first = engine->archive.first,
-                          .within_ms = archive_restore_ms(engine),
+                          .within_ms = engine->topology->archive.restore_ms,
                           .segment_bytes = (int64_t) archive_segment_bytes(primary)};
-    uint64_t finished = finish_segment(engine, primary);
 
-    archive_name_at(primary,
-                    finished > 0 ? finished - 1 : primary->lsn - (uint64_t) range.segment_bytes,
-                    range.last);
+    archive_switch_segment(engine, primary, range.last);
     archive_announce(engine, "reading the archive on", archive_reader(engine)->name,
                      range.within_ms);
-    OWNED_JSON json_t *names = names_of(&range), *sums = sums_of(engine, &range);
-    range.names = names;
+    OWNED_JSON json_t *sums = sums_of(engine, &range);
     range.sums = sums;
     struct archive_wait wait = archive_await(engine, primary, range.last);
     if (wait.late_segments > 0) {
@@ -364,5 +411,6 @@ void archive_read(struct engine *engine, const struct archiver *archiver,
     range.drain_ns = wait.patience_ns;
     range.waited_ms = wait.ms;
     journal_archive(engine, archiver, &range);
-    journal_verify(engine, archiver, &range);
+    if (archiver->verify != NULL)
+        journal_verify(engine, archiver, &range);
 }

@@ -13,6 +13,7 @@
 #include "lib/base/utf8.h"
 #include "lib/data/json.h"
 #include "orchestrator/audit/audit.h"
+#include "orchestrator/audit/costs.h"
 #include "orchestrator/audit/rebuild.h"
 #include "orchestrator/base/hint.h"
 #include "orchestrator/checks/check.h"
@@ -362,6 +363,27 @@ static void look_at_rebuild(struct looking *looking)
         preflight_refuse(engine, found.id, found.node, found.hint, "%s", found.text);
 }
 
+/* ---- checks that read all data ---- */
+
+static void check_costs(struct looking *looking)
+{
+    enum { NOTABLE_MIB = 1024 };
+    struct engine *engine = looking->engine;
+    const struct values checks = {engine->scenario->checks};
+
+    if (values_has(checks, "restore"))
+        facts_ask_scratch(looking->facts);
+    const char *text = costs_text(looking->facts, checks);
+    engine->archive.spare_mib = costs_spare_mib(looking->facts);
+    if (engine->archive.spare_mib.value < 0) {
+        preflight_refuse(engine, "no-scratch", NULL, COSTS_SCRATCH_HINT, "%s",
+                         costs_scratch_text(looking->facts));
+    } else if (text != NULL && engine->data_mib >= NOTABLE_MIB) {
+        progress_next_is(engine->progress, EVENT_MILESTONE);
+        journal_note(engine->journal, "%s", text);
+    }
+}
+
 /* A node whose policy lacks an entry would refuse nearly every further question. */
 static enum status look_at_policies(const struct looking *looking, struct error *err)
 {
@@ -408,6 +430,7 @@ enum status preflight_run(struct engine *engine, struct error *err)
     look_at_rebuild(&looking);
     consumers_check(engine, looking.facts);
     engine->data_mib = rebuild_largest_mib(looking.facts);
+    check_costs(&looking);
     if (engine->refusals == 0)
         return journal_failure(engine->journal, err);
     engine->refused_lack = engine->refusals == looking.refusals_lack;

@@ -15,6 +15,7 @@
 #include "orchestrator/profile/part.h"
 
 struct sequence {
+    struct shared_backup backup;
     struct arena *arena;
     const char *name, *title, *folder;  /* title may be NULL */
     bool repeats;                       /* of one scenario; else it is a profile */

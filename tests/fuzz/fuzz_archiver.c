@@ -19,7 +19,7 @@ static void read_verify(const struct archiver *archiver, const char *text)
     OWNED_JSON json_t *complaints = json_array();
     struct error err = {0};
 
-    if (archiver->read_verify(text, complaints, &err) != STATUS_OK)
+    if (archiver->verify != NULL && archiver->read_verify(text, complaints, &err) != STATUS_OK)
         assert(err.message[0] != '\0');
 }
 

@@ -44,7 +44,7 @@ failover() { # TOOL PROGRAM NAME STEP...: the lab stays up
     run 0 "$3" "$work/topology.yaml"
     reported "$work/$3" "files since .* are archived and intact${unseen:+ .read through the archiver.}"
     reported "$work/$3" "^  archiver +$1 v?[0-9]"
-    reported "$work/$3" "; $1 agrees"
+    [ "$1" = pgbackrest ] || reported "$work/$3" "; $1 agrees"
     reported "$work/$3" '^  restore +pass +restored [0-9]+ of [0-9]+ acknowledged commits in'
     echo "table: $3: $(report_of "$work/$3" | sed -nE 's/ measured .*//; s/^  restore +pass +//p')"
 }

@@ -112,7 +112,8 @@ struct archiver {
     void (*read_list)(const json_t *answer, json_t *backups);
     /* An error if that answer is a report of one, and no list. NULL: its exit code says so. */
     enum status (*check_list)(const json_t *answer, struct error *err);
-    const char *const *verify; /* argv, on the primary: what it thinks of its own archive */
+    /* argv, on the primary: its own verification; NULL if that reads the whole repository. */
+    const char *const *verify;
     /*
      * Appends {"text", "first", "last"} for each complaint in what that prints; the last two are
      * the segments that it is about, where it names them.

@@ -53,6 +53,8 @@ static void advise(struct error *err)
         error_hint(err, "Ordeal takes backups on the primary, which with repo1-host needs "
                         "pgBackRest 2.55 or later. Upgrade, or name as archive.program a script "
                         "that runs the backup command on the repository host.");
+    if (strstr(err->message, "[082]") != NULL) /* ArchiveTimeoutError */
+        error_hint(err, "If archiving works but lags, raise pgBackRest's archive-timeout.");
 }
 
 static const char *const list[] = {CALL_WORDS, "--output=json", "info", NULL};
@@ -112,34 +114,6 @@ static enum status check_list(const json_t *answer, struct error *err)
     return check_status(stanza, err);
 }
 
-static const char *const verify[] = {CALL_WORDS, "--output=text", "verify", NULL};
-
-/*
- * Nothing at all when it is content. Else the lines below "status: error" say of what part and how
- * many. It looks at what is there, and does not miss what is not.
- */
-static enum status read_verify(const char *text, json_t *complaints, struct error *err)
-{
-    static const char begin[] = "status: error\n";
-    OWNED_BUFFER struct buffer words = BUFFER(4096);
-    const char *at = strstr(text, begin);
-
-    (void) err;
-    if (at == NULL)
-        return STATUS_OK;
-    for (at += strlen(begin); *at != '\0'; at += *at == '\n') {
-        at += strspn(at, " ");
-        size_t length = strcspn(at, "\n");
-        if (length > 0 && words.length > 0)
-            buffer_puts(&words, "; ");
-        buffer_append(&words, at, length);
-        at += length;
-    }
-    json_array_append_new(complaints,
-                          json_pack("{s:o}", "text", json_lossy_string(buffer_text(&words))));
-    return STATUS_OK;
-}
-
 static void write_bucket(const struct archive_bucket *bucket, struct buffer *text)
 {
     buffer_printf(text,
@@ -159,7 +133,7 @@ static void write_config(const struct archive_site *site, struct buffer *text)
     else
         write_bucket(site->bucket, text);
     buffer_printf(text,
-                  "compress-type=lz4\nstart-fast=y\nlog-level-file=off\n"
+                  "compress-type=lz4\nstart-fast=y\narchive-timeout=300\nlog-level-file=off\n"
                   "log-level-console=warn\n[%s]\npg1-path=%s\npg1-socket-path=%s\n"
                   "pg1-port=%d\npg1-user=%s\n",
                   site->stanza, site->data, site->socket, site->port, site->user);
@@ -189,8 +163,6 @@ const struct archiver archiver_pgbackrest = {
     .list = list,
     .read_list = read_list,
     .check_list = check_list,
-    .verify = verify,
-    .read_verify = read_verify,
     .s3 = {.bucket = "repo1-s3-bucket",
            .path = "repo1-path",
            .usual_path = "/var/lib/pgbackrest",

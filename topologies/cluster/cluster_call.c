@@ -137,6 +137,11 @@ void cluster_explain_version(const struct cluster *cluster, const char *node, st
     error_hint(err, "Run `ordeal deploy` to upgrade the agents.");
 }
 
+bool cluster_takes_ranges(const struct cluster *cluster, const char *node)
+{
+    return cluster_link(cluster, node)->reports_progress; /* both came with the same release */
+}
+
 /* Of a response, whose `data` has the error, or of job.done. */
 static struct error read_error(const struct link *link, const json_t *carrier)
 {

@@ -24,7 +24,8 @@ static void add_for_member(struct arena *arena, json_t *list, const struct topol
     const struct archive_use own = archiver_use(topology);
     const struct archive_use use = archiver_latest(own.archiver, own);
 
-    add_question(list, use.archiver->verify, &use);
+    if (use.archiver->verify != NULL)
+        add_question(list, use.archiver->verify, &use);
     add(list, "archive.scan", archiver_scan_fetched(topology));
     add(list, "postgres.restore",
         json_pack("{s:o, s:s}", "argv", archiver_argv(use.archiver->fetch, &use), "restore_command",

@@ -4,7 +4,7 @@
  *
  * What TOOL (wal-g, pgbackrest) keeps in a bucket, as its own configuration FILE says it:
  *
- *     copy BELOW FROM FOLDER    WAL from segment FROM on, and all histories, into a folder
+ *     wal BELOW PATH FROM       names of WAL from segment FROM on, and of histories, into a file
  *     newest BELOW KIND         name of the last segment, history or backup; or nothing
  *     list BEGIN                objects whose names begin so, a line each
  *     exists NAME               its name, or nothing
@@ -14,26 +14,25 @@
  *     remove NAME
  *     reach PORT                as JSON, the way to the store, and one through a proxy on that port
  *
- * BELOW is a part of the repository. What a folder has already stays: a second copy brings what is
- * new. A program of its own, so that nothing else is linked with an HTTP client.
+ * BELOW is a part of the repository. A program of its own, so that nothing else is linked with an
+ * HTTP client.
  *
  * Ends with 78 (EX_CONFIG) where FILE leads to no bucket, with 1 where the store failed.
  */
 #include <curl/curl.h>
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sysexits.h>
 #include <unistd.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/path.h"
 #include "lib/pg/newest_object.h"
 #include "lib/pg/wal_segment.h"
 #include "topologies/archive/s3/s3.h"
 
-enum { EXIT_USAGE = 64, TIMELINE_DIGITS = 8, HTTP = 80, HTTPS = 443 };
+enum { EXIT_USAGE = 64, TIMELINE_DIGITS = 8, KEY_SIZE = 2048, HTTP = 80, HTTPS = 443 };
 
 struct call {
     struct arena *arena;
@@ -42,106 +41,141 @@ struct call {
     char **arguments;
 };
 
-/* --- copy ------------------------------------------------------------------------------------- */
+/* --- listings --------------------------------------------------------------------------------- */
 
-/* Segments of earlier positions are the only names that can be told to be of no use. */
-static bool is_earlier(const char *name, const char *from)
+/*
+ * Keys sort by timeline and then by position. A listing that meets old segments therefore jumps
+ * ahead within their timeline, and costs about one request for each timeline.
+ */
+struct walk {
+    const char *begin;
+    const char *from; /* segments before the position of this one are left out; NULL: none */
+    bool tails;       /* only the last segments of each timeline are needed */
+    struct newest_object *newest; /* gets each object; or else its name is printed: */
+    FILE *file;
+    size_t omitted; /* characters at the start of each name */
+};
+
+static bool is_wal(const char *name)
 {
-    const char *slash = strrchr(name, '/'), *base = slash != NULL ? slash + 1 : name;
-
-    return strspn(base, "0123456789ABCDEF") >= WAL_NAME_SIZE - 1 &&
-           strncmp(base + TIMELINE_DIGITS, from + TIMELINE_DIGITS,
-                   WAL_NAME_SIZE - 1 - TIMELINE_DIGITS) < 0;
+    return strspn(path_base(name), "0123456789ABCDEF") == WAL_NAME_SIZE - 1;
 }
 
-/* The folders of a file, below one that is there. */
-static enum status make_folders(struct arena *arena, const char *folder, const char *name,
-                                struct error *err)
+/* Up to the timeline, which pgBackRest has in the name of the segment's directory, too. */
+static const char *timeline_prefix(struct arena *arena, const char *name)
 {
-    for (const char *slash = strchr(name, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
-        const char *path = arena_printf(arena, "%s/%.*s", folder, (int) (slash - name), name);
-        if (mkdir(path, 0700) != 0 && errno != EEXIST)
-            return error_system(err, "could not create %s", path);
+    enum { DIRECTORY = 2 * TIMELINE_DIGITS + 1 };
+    const char *base = path_base(name);
+
+    if (base - name >= DIRECTORY && strncmp(base - DIRECTORY, base, DIRECTORY - 1) == 0)
+        base -= DIRECTORY;
+    return arena_strndup(arena, name, (size_t) (base - name) + TIMELINE_DIGITS);
+}
+
+/* Bisects for the middle part of the names, which counts 4 GiB, near the end of a timeline. */
+static enum status find_tail(const struct call *call, const char *prefix, uint32_t *ret_part,
+                             struct error *err)
+{
+    uint32_t part = 0;
+
+    for (uint32_t bit = UINT32_C(1) << 31; bit != 0; bit >>= 1) {
+        OWNED_ARENA struct arena *arena = arena_new();
+        struct s3_page page = {0};
+
+        TRY(s3_list(arena, &call->place, prefix, arena_printf(arena, "%s%08X", prefix, part | bit),
+                    &page, err));
+        if (page.count > 0)
+            part |= bit;
     }
+    *ret_part = part - (part > 0); /* the last may have only a partial segment */
     return STATUS_OK;
 }
 
-static enum status get_into(const struct s3_place *place, const char *name, const char *path,
-                            struct error *err)
-{
-    FILE *file = fopen(path, "we");
-
-    if (file == NULL)
-        return error_system(err, "could not create %s", path);
-    enum status status = s3_get(place, name, file, err);
-    if (fclose(file) != 0 && status == STATUS_OK)
-        status = error_system(err, "could not write %s", path);
-    return status;
-}
-
-/* Under its name only when it is whole. */
-static enum status copy_one(const struct s3_place *place, const struct s3_object *object,
-                            const char *name, const char *folder, struct error *err)
+/* `after` is the last name of a page, and becomes the one after which the listing goes on. */
+static enum status jump(const struct call *call, const struct walk *walk, char after[KEY_SIZE],
+                        struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const char *path = arena_printf(arena, "%s/%s", folder, name);
-    const char *part = arena_printf(arena, "%s/.part", folder);
-    struct stat info;
+    const char *prefix = timeline_prefix(arena, after), *target = "";
+    uint32_t part = 0;
 
-    if (stat(path, &info) == 0 && info.st_size == object->bytes)
-        return STATUS_OK;
-    enum status status = make_folders(arena, folder, name, err);
-    if (status == STATUS_OK)
-        status = get_into(place, object->name, part, err);
-    if (status == STATUS_OK && rename(part, path) != 0)
-        status = error_system(err, "could not rename %s", part);
-    return status;
+    if (walk->tails) {
+        TRY(find_tail(call, prefix, &part, err));
+        target = arena_printf(arena, "%s%08X", prefix, part);
+    } else if (walk->from != NULL) {
+        target = arena_printf(arena, "%s%.8s", prefix, walk->from + TIMELINE_DIGITS);
+    }
+    if (strcmp(target, after) > 0)
+        snprintf(after, KEY_SIZE, "%s", target);
+    return STATUS_OK;
 }
 
-static enum status copy(struct call *call, struct error *err)
+static void visit(const struct walk *walk, const struct s3_object *object)
 {
-    const char *below = call->arguments[0], *from = call->arguments[1];
-    struct s3_object *objects = NULL;
-    size_t count = 0;
+    if (walk->from != NULL && object_precedes(path_base(object->name), walk->from))
+        return;
+    if (walk->newest != NULL)
+        newest_object_consider(walk->newest, object->name, object->bytes);
+    else if (strlen(object->name) > walk->omitted)
+        fprintf(walk->file, "%s\n", object->name + walk->omitted);
+}
+
+static enum status walk_store(const struct call *call, const struct walk *walk, struct error *err)
+{
+    char after[KEY_SIZE] = "";
+
+    for (;;) {
+        OWNED_ARENA struct arena *arena = arena_new();
+        struct s3_page page = {0};
+
+        TRY(s3_list(arena, &call->place, walk->begin, after, &page, err));
+        for (size_t i = 0; i < page.count; i++)
+            visit(walk, &page.items[i]);
+        if (!page.more)
+            return STATUS_OK;
+        snprintf(after, sizeof after, "%s", page.items[page.count - 1].name);
+        if (is_wal(after))
+            TRY(jump(call, walk, after, err));
+    }
+}
+
+static enum status list_wal(struct call *call, struct error *err)
+{
+    const char *begin = arena_printf(call->arena, "%s/", call->arguments[0]);
+    const char *path = call->arguments[1], *from = call->arguments[2];
 
     if (strlen(from) != WAL_NAME_SIZE - 1)
         return error_set(err, STATUS_INVALID, "%s is not a WAL segment name", from);
-    const char *begin = arena_printf(call->arena, "%s/", below);
-    enum status status = s3_list(call->arena, &call->place, begin, &objects, &count, err);
-    for (size_t i = 0; i < count && status == STATUS_OK; i++)
-        if (!is_earlier(objects[i].name, from))
-            status = copy_one(&call->place, &objects[i], objects[i].name + strlen(below) + 1,
-                              call->arguments[2], err);
-    return status;
+    OWNED_FILE FILE *file = fopen(path, "we");
+    if (file == NULL)
+        return error_system(err, "could not create %s", path);
+    const struct walk walk = {.begin = begin, .from = from, .file = file, .omitted = strlen(begin)};
+    TRY(walk_store(call, &walk, err));
+    return fflush(file) == 0 && !ferror(file) ? STATUS_OK
+                                              : error_system(err, "could not write %s", path);
 }
-
-/* --- one object ------------------------------------------------------------------------------- */
 
 static enum status list(struct call *call, struct error *err)
 {
-    struct s3_object *objects = NULL;
-    size_t count = 0;
-    enum status status =
-        s3_list(call->arena, &call->place, call->arguments[0], &objects, &count, err);
-
-    for (size_t i = 0; i < count; i++)
-        printf("%s\n", objects[i].name);
-    return status;
+    return walk_store(call, &(struct walk){.begin = call->arguments[0], .file = stdout}, err);
 }
 
 static enum status newest(struct call *call, struct error *err)
 {
     const char *begin = arena_printf(call->arena, "%s/", call->arguments[0]);
     struct newest_object found = {.kind = call->arguments[1], .below = strlen(begin)};
-    struct s3_object *objects = NULL;
-    size_t count = 0;
-    enum status status = s3_list(call->arena, &call->place, begin, &objects, &count, err);
+    const struct walk walk = {
+        .begin = begin,
+        .from = strcmp(found.kind, "history") == 0 ? "FFFFFFFFFFFFFFFFFFFFFFFF" : NULL,
+        .tails = strcmp(found.kind, "segment") == 0,
+        .newest = &found};
 
-    for (size_t i = 0; i < count; i++)
-        newest_object_consider(&found, objects[i].name, objects[i].bytes);
+    TRY(walk_store(call, &walk, err));
     printf("%s", found.name);
-    return status;
+    return STATUS_OK;
 }
+
+/* --- one object ------------------------------------------------------------------------------- */
 
 static enum status exists(struct call *call, struct error *err)
 {
@@ -154,7 +188,15 @@ static enum status exists(struct call *call, struct error *err)
 
 static enum status get(struct call *call, struct error *err)
 {
-    return get_into(&call->place, call->arguments[0], call->arguments[1], err);
+    const char *path = call->arguments[1];
+    FILE *file = fopen(path, "we");
+
+    if (file == NULL)
+        return error_system(err, "could not create %s", path);
+    enum status status = s3_get(&call->place, call->arguments[0], file, err);
+    if (fclose(file) != 0 && status == STATUS_OK)
+        status = error_system(err, "could not write %s", path);
+    return status;
 }
 
 static enum status put(struct call *call, struct error *err)
@@ -209,7 +251,7 @@ static const struct command {
     int arguments; /* behind TOOL and FILE */
     enum status (*run)(struct call *call, struct error *err);
 } commands[] = {
-    {"copy", 3, copy},           {"newest", 2, newest},    {"list", 1, list},
+    {"wal", 3, list_wal},        {"newest", 2, newest},    {"list", 1, list},
     {"exists", 1, exists},       {"get", 2, get},          {"put", 2, put},
     {"duplicate", 2, duplicate}, {"remove", 1, take_away}, {"reach", 1, reach},
 };
@@ -232,7 +274,7 @@ int main(int argc, char **argv)
     struct error err = {0};
 
     if (call.archiver == NULL) {
-        fputs("usage: ordeal-s3 copy|newest|list|exists|get|put|duplicate|remove|reach"
+        fputs("usage: ordeal-s3 wal|newest|list|exists|get|put|duplicate|remove|reach"
               " wal-g|pgbackrest FILE ARGUMENT...\n",
               stderr);
         return EXIT_USAGE;

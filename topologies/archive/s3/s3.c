@@ -229,28 +229,32 @@ static enum status take_page(struct listing *listing, const struct buffer *answe
 }
 
 enum status s3_list(struct arena *arena, const struct s3_place *place, const char *begin,
-                    struct s3_object **ret_objects, size_t *ret_count, struct error *err)
+                    const char *after, struct s3_page *ret_page, struct error *err)
 {
     struct listing listing = {.arena = arena, .place = place};
     OWNED_TEXT char *prefix =
         curl_easy_escape(NULL, arena_printf(arena, "%s%s", place->prefix, begin), 0);
+    OWNED_TEXT char *start =
+        curl_easy_escape(NULL, arena_printf(arena, "%s%s", place->prefix, after), 0);
+    const char *from = after[0] != '\0' ? arena_printf(arena, "&start-after=%s", start) : "";
     const char *next = NULL;
 
     do { /* the signature wants the parameters in the order of their names */
         OWNED_BUFFER struct buffer answer = BUFFER(ANSWER_MAX);
         OWNED_TEXT char *token = next != NULL ? curl_easy_escape(NULL, next, 0) : NULL;
         const char *url =
-            arena_printf(arena, "%s%s?%s%s%slist-type=2&prefix=%s", place->url,
+            arena_printf(arena, "%s%s?%s%s%slist-type=2&prefix=%s%s", place->url,
                          place->path_style ? "" : "/", token != NULL ? "continuation-token=" : "",
-                         token != NULL ? token : "", token != NULL ? "&" : "", prefix);
+                         token != NULL ? token : "", token != NULL ? "&" : "", prefix, from);
         enum status status = ask(place, &(struct request){.url = url, .answer = &answer}, err);
         if (status == STATUS_OK)
             status = take_page(&listing, &answer, &next, err);
         if (status != STATUS_OK)
             return status;
-    } while (next != NULL);
-    *ret_objects = listing.objects;
-    *ret_count = listing.count;
+    } while (next != NULL && listing.count == 0);
+    if (listing.count > 0 && strcmp(listing.objects[listing.count - 1].name, after) <= 0)
+        return error_set(err, STATUS_PROTOCOL, "%s ignores start-after in a listing", place->url);
+    *ret_page = (struct s3_page){listing.objects, listing.count, next != NULL};
     return STATUS_OK;
 }
 

@@ -43,10 +43,15 @@ struct s3_object {
     int64_t bytes;
 };
 
-/* All whose names begin so, in the order of their keys, in the arena. */
+struct s3_page {
+    struct s3_object *items; /* in the order of their keys */
+    size_t count;
+    bool more; /* then count is not 0 */
+};
+
+/* The first objects whose names start with `begin` and sort after `after`, which may be "". */
 MUST_CHECK enum status s3_list(struct arena *arena, const struct s3_place *place, const char *begin,
-                               struct s3_object **ret_objects, size_t *ret_count,
-                               struct error *err);
+                               const char *after, struct s3_page *ret_page, struct error *err);
 MUST_CHECK enum status s3_get(const struct s3_place *place, const char *name, FILE *file,
                               struct error *err);
 /* The file is at its begin. */

@@ -159,6 +159,22 @@ static void expect_counts(json_t *params, int64_t intact, int64_t damaged, int64
     ck_assert_int_eq(json_number(result, "intact", -1), intact);
 }
 
+START_TEST(a_range_stands_for_its_segments)
+{
+    OWNED_JSON json_t *params = params_for(FOLDER, 0);
+
+    json_object_set_new(params, "names", json_pack("[s]", "000000010000000000000001-" SECOND));
+    expect_counts(json_incref(params), 2, 0, 0);
+    ck_assert_int_ge(json_number(result, "waited_ms", -1), 0);
+    /* more than a request could name */
+    json_object_set_new(params, "names", json_pack("[s]", SECOND "-000000010000060000000000"));
+    expect_counts(json_incref(params), 1, 0, 0);
+    ck_assert_int_eq(json_number(result, "waited_ms", 0), -1);
+    json_object_set_new(params, "names", json_pack("[s]", SECOND "-00000001FFFFFFFF00000000"));
+    ck_assert_int_eq(ask(params, &(struct error){0}), STATUS_INVALID);
+}
+END_TEST
+
 START_TEST(a_file_that_is_being_written_is_read_again)
 {
     must_shell("cd " FOLDER "; mv " SECOND " ../whole; head -c 99999 ../whole >" SECOND ";"
@@ -311,6 +327,7 @@ int main(void)
     const TTest *const tests[] = {whole_files_are_whole,
                                   an_upload_that_goes_on_is_not_there_yet,
                                   damaged_ones_are_named,
+                                  a_range_stands_for_its_segments,
                                   a_file_that_is_being_written_is_read_again,
                                   encryption_without_a_magic_number_is_not_damage,
                                   a_segment_that_the_server_has_differently_is_not_intact,

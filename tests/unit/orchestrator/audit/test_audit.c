@@ -322,6 +322,7 @@ static void with_archive(void)
     topology.archive.tool = "wal-g";
     for (size_t i = 0; i < NODES; i++)
         answer(i, FACT_GREETING, "{'policy': {'allow': null}}");
+    facts->facts[FACT_SCRATCH].number = INT64_MAX;
     facts->facts[FACT_BACKUPS].json =
         parse("[{'name': 'new', 'ended_s': 100}, {'name': 'old', 'ended_s': 1}]");
 }
@@ -343,6 +344,13 @@ static void old_backup(bool bad)
 {
     with_archive();
     facts->facts[FACT_BACKUPS].number = 100 + 24 * 3600 + bad;
+}
+
+static void no_scratch(bool bad)
+{
+    with_archive();
+    answer(STANDBY, FACT_SERVER, "{'data_bytes': 1048576000}");
+    facts->facts[FACT_SCRATCH].number = INT64_C(1100) * 1048576 - bad;
 }
 
 static void archiver_fails(bool bad)
@@ -403,6 +411,7 @@ static const struct example {
     {"backup-list", "it went wrong", .change = no_listing},
     {"no-backup", "wal-g lists no base backup", .change = no_backup},
     {"old-backup", "new, is 24.0h old", .change = old_backup},
+    {"scratch-space", "needs at least 1100 MiB", .change = no_scratch},
     {"archiver", "fails on A1", .change = archiver_fails},
     {"archiver", "lags: 2 WAL files wait, the oldest for 61s", .change = archiver_lags},
     {"archiver", "archive_mode is off", .change = archiving_is_off},

@@ -88,6 +88,18 @@ START_TEST(all_up_to_the_end_came_back)
 }
 END_TEST
 
+START_TEST(wal_that_was_waited_for_counts_toward_the_rpo)
+{
+    char lsn[PG_LSN_TEXT_SIZE];
+
+    restored(END_MS);
+    pg_lsn_text(run_lsn(END_MS - 1000), lsn);
+    json_object_update_new(run_find_where(run, "restore", "node", "c1"),
+                           json_pack("{s:s, s:i}", "late_lsn", lsn, "late_ms", 60000));
+    expect(END_MS, 0, 0, VERDICT_PASS, "60.0 s for the archiver's backlog; the last 2.0 s (");
+}
+END_TEST
+
 /* One of the middle: nothing but the archive can have lost it. */
 START_TEST(a_commit_that_does_not_come_back)
 {
@@ -390,10 +402,10 @@ START_TEST(an_unknown_segment_size_proves_nothing)
 END_TEST
 
 TEST_MAIN("check restore", 20, setup, NULL, all_up_to_the_end_came_back,
-          a_commit_that_does_not_come_back, a_restore_that_opens_short,
-          one_that_ends_within_the_last_segment, one_that_opens_before_the_run_began,
-          a_last_record_may_go_on_behind_the_archive, nobody_knows_how_far_the_archive_should_go,
-          a_restore_that_follows_the_abandoned_timeline,
+          wal_that_was_waited_for_counts_toward_the_rpo, a_commit_that_does_not_come_back,
+          a_restore_that_opens_short, one_that_ends_within_the_last_segment,
+          one_that_opens_before_the_run_began, a_last_record_may_go_on_behind_the_archive,
+          nobody_knows_how_far_the_archive_should_go, a_restore_that_follows_the_abandoned_timeline,
           a_new_timeline_that_is_archived_must_be_followed, no_segment_was_completed_during_the_run,
           the_archiver_is_quoted, the_restoring_node_is_not_the_cluster, a_store_that_was_not_slow,
           a_restore_that_takes_too_long, half_a_transaction_that_comes_back,

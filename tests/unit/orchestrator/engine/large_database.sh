@@ -26,7 +26,8 @@ limit_is 0 '"budget_ms":300000' topology.yaml 'integrity: { verify: no, checksum
 # This archiver fails at once, after the limit was announced.
 touch wal-g.yaml
 { cat topology.yaml; echo "archive: { tool: wal-g, program: /bin/false, config: $work/wal-g.yaml }"; } >archive.yaml
-limit_is 3 'taking a base backup of db1, within 610m' archive.yaml 'restore: {}'
+limit_is 3 'taking a base backup of db1"' archive.yaml 'archive: {}'
+says 'at 100 MiB/s: base backup 61 min'
 sed -i 's/tool: wal-g/&, backup-within: 5m/' archive.yaml
-limit_is 3 'taking a base backup of db1, within 5m' archive.yaml 'restore: {}'
+limit_is 3 'taking a base backup of db1, within 5m' archive.yaml 'archive: {}'
 grep -q 'taking a base backup of db1, within 5m' out || { cat out; echo 'the output does not announce the wait'; exit 1; }

@@ -14,11 +14,11 @@ fail() {
 }
 read_s3() { # CODE CONFIG [TOOL BELOW]: what it says is in $work/out
     local code=0
-    "$build/ordeal-s3" copy "${3:-wal-g}" "$work/$2" "${4:-wal_005}" 000000010000000000000002 "$work/copy" >"$work/out" 2>&1 || code=$?
+    "$build/ordeal-s3" wal "${3:-wal-g}" "$work/$2" "${4:-wal_005}" "$work/names" 000000010000000000000002 >"$work/out" 2>&1 || code=$?
     [ "$code" -eq "$1" ] || fail "exit $code, not $1: $(cat "$work/out")"
 }
 says() { grep -qF "$1" "$work/out" || fail "not said: $1; but: $(cat "$work/out")"; }
-copied() { (cd "$work/copy" && find . -type f | sort | paste -sd ' '); }
+listed() { paste -sd ' ' "$work/names"; }
 config() { # PORT SECRET
     printf 'WALG_S3_PREFIX: "s3://wal/the cluster"\nAWS_ENDPOINT: "http://127.0.0.1:%s"\nAWS_REGION: eu-north-1\n' "$1"
     printf 'AWS_ACCESS_KEY_ID: access\nAWS_SECRET_ACCESS_KEY: %s\nAWS_S3_FORCE_PATH_STYLE: "true"\n' "$2"
@@ -33,13 +33,13 @@ wait_for() { # COMMAND...
 
 # ---- a repository: a segment before the first one that is wanted, two behind it, a history, a backup's label ----
 wal="$work/s3/wal/the cluster/wal_005"
-mkdir -p "$wal" "$work/copy"
+mkdir -p "$wal"
 for name in 000000010000000000000001.lz4 000000010000000000000002.lz4 000000020000000000000003.lz4 00000002.history.lz4 \
     000000010000000000000002.00000028.backup.lz4; do
     head -c 70000 /dev/urandom >"$wal/$name"
 done
-wanted="./000000010000000000000002.00000028.backup.lz4 ./000000010000000000000002.lz4 ./00000002.history.lz4"
-wanted+=" ./000000020000000000000003.lz4"
+wanted="000000010000000000000002.00000028.backup.lz4 000000010000000000000002.lz4 00000002.history.lz4"
+wanted+=" 000000020000000000000003.lz4"
 
 object() { "$build/ordeal-s3" "$1" wal-g "$work/wal-g.yaml" "${@:2}"; }
 sign_each_method() {
@@ -55,13 +55,8 @@ sign_each_method() {
 serve_it() { # PORT
     config "$1" secret >"$work/wal-g.yaml"
     config "$1" wrong >"$work/wrong.yaml"
-    rm -rf "$work/copy" && mkdir "$work/copy"
     read_s3 0 wal-g.yaml
-    [ "$(copied)" = "$wanted" ] || fail "copied: $(copied)"
-    cmp "$wal/00000002.history.lz4" "$work/copy/00000002.history.lz4"
-    rm "$work/copy/00000002.history.lz4"
-    read_s3 0 wal-g.yaml # what is missing, again
-    [ "$(copied)" = "$wanted" ] || fail "copied the second time: $(copied)"
+    [ "$(listed)" = "$wanted" ] || fail "listed: $(listed)"
     sign_each_method
     read_s3 1 wrong.yaml
     says 'returned HTTP status 403'
@@ -80,21 +75,40 @@ serve_it "$port"
 } >"$work/pgbackrest.conf"
 mkdir -p "$wal/../archive/main/15-1/0000000100000000"
 cp "$wal/000000010000000000000002.lz4" "$wal/../archive/main/15-1/0000000100000000/000000010000000000000002-0a1b.lz4"
-rm -rf "$work/copy" && mkdir "$work/copy"
 read_s3 0 pgbackrest.conf pgbackrest archive/main
-[ "$(copied)" = ./15-1/0000000100000000/000000010000000000000002-0a1b.lz4 ] || fail "of pgBackRest: $(copied)"
+[ "$(listed)" = 15-1/0000000100000000/000000010000000000000002-0a1b.lz4 ] || fail "of pgBackRest: $(listed)"
 printf '[main]\npg1-path=/data\n[other]\nrepo1-path=/elsewhere\n' >>"$work/pgbackrest.conf"
 read_s3 78 pgbackrest.conf pgbackrest archive/main # another cluster's place is not taken for ours
 says 'sets repo1-path per cluster'
 
+# ---- old segments are skipped in both layouts; listing all would take 150 requests ----
+at_most() { # REQUESTS
+    [ "$(wc -l <"$work/s3/listings")" -le "$1" ] || fail "$(wc -l <"$work/s3/listings") listings"
+    : >"$work/s3/listings"
+}
+mkdir -p "$wal"/../{flat,nested/00000001000000{10..40}}
+for part in 00000001000000{10..39}; do
+    touch "$wal"/../{flat,nested/"$part"}/"$part"0000000{0..9}
+done
+last=000000010000004000000000
+for name in flat/$last nested/${last::16}/$last; do
+    touch "$wal/../$name" "$wal/../${name%%/*}/00000002.history"
+    : >"$work/s3/listings"
+    object wal "${name%%/*}" "$work/names" $last
+    [ "$(listed)" = "${name#*/} 00000002.history" ] || fail "listed: $(listed)"
+    at_most 2
+done
+[ "$(object newest flat history)" = flat/00000002.history ] || fail "not the newest history file"
+at_most 2
+[ "$(object newest nested segment)" = "$name" ] || fail "not the newest segment"
+at_most 34
+
 # ---- it misbehaves ----
-rm -rf "$work/copy" && mkdir "$work/copy"
 echo 503 >"$work/s3/fault"
 read_s3 1 wal-g.yaml
 says 'returned HTTP status 503: Reduce your request rate'
 echo cut >"$work/s3/fault"
-read_s3 1 wal-g.yaml
-[ "$(copied)" = ./.part ] || fail "half an object has its name: $(copied)"
+! object get wal_005/00000002.history.lz4 "$work/cut" 2>/dev/null || fail "half an object was accepted"
 echo 'WALG_FILE_PREFIX: /backup' >"$work/files.yaml"
 read_s3 78 files.yaml
 says 'does not set WALG_S3_PREFIX'
@@ -108,7 +122,7 @@ command -v versitygw >/dev/null || {
     echo "not run: against versitygw: it is not installed"
     exit 0
 }
-rm -f "$work"/s3/{port,fault}
+rm -f "$work"/s3/{port,fault,listings}
 ROOT_ACCESS_KEY=access ROOT_SECRET_KEY=secret versitygw --region eu-north-1 --port "127.0.0.1:$port" posix "$work/s3" >"$work/log" 2>&1 &
 server=$!
 wait_for bash -c ": </dev/tcp/127.0.0.1/$port"

@@ -67,22 +67,6 @@ START_TEST(wal_g_is_content)
 }
 END_TEST
 
-START_TEST(pgbackrest_counts)
-{
-    read_one("pgbackrest", "", 0);
-    read_one("pgbackrest",
-             "stanza: main\nstatus: ok\n  archiveId: 15-1, total WAL checked: 5, total valid WAL: "
-             "5\n    missing: 0\n",
-             0);
-    const json_t *other = read_one("pgbackrest",
-                                   "stanza: main\nstatus: error\n  archiveId: 15-1, total WAL "
-                                   "checked: 4, total valid WAL: 3\n    other: 1\n",
-                                   1);
-    ck_assert_str_eq(json_text(other, "text", ""),
-                     "archiveId: 15-1, total WAL checked: 4, total valid WAL: 3; other: 1");
-}
-END_TEST
-
 static const char *fetches(const char *tool, const char *backup)
 {
     const struct archiver *archiver = archiver_find(tool);
@@ -117,4 +101,4 @@ START_TEST(the_last_backup_is_fetched)
 END_TEST
 
 TEST_MAIN("archivers", 5, setup, teardown, wal_g_names_what_is_lost, wal_g_is_content,
-          pgbackrest_counts, the_last_backup_is_fetched)
+          the_last_backup_is_fetched)
