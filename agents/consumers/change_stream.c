@@ -41,7 +41,8 @@ struct stream {
     struct pgoutput decoder;
     struct backlog queue;
     uint64_t processed_lsn;
-    int64_t silent_ns; /* an answer is overdue then; 0: none is awaited */
+    int64_t silent_ns;   /* an answer is overdue then; 0: none is awaited */
+    int64_t examined_ns; /* the last silent_ns whose cause was looked for */
 };
 
 static int64_t patience_ns(const struct stream *stream)
@@ -63,6 +64,74 @@ static bool is_over(struct stream *stream)
     else if (stream->outcome == 0 && deadline_passed(stream->stall_ns))
         stream->outcome = CONSUMER_STALLED;
     return order == CONSUMER_STOP || stream->outcome != 0;
+}
+
+/* ---- a silent server ---- */
+
+/* The timeline of a primary on which the condition holds; else 0, also without an answer. */
+static uint32_t timeline_if(struct pg_target target, const char *condition, int64_t deadline_ns)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_PG PGconn *connection = NULL;
+    struct error ignored = {0};
+    char timeline[16] = "";
+    const char *sql = arena_printf(arena,
+                                   "SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)"
+                                   " WHERE NOT pg_is_in_recovery() AND %s",
+                                   condition);
+
+    target.logical = false;
+    if (pg_connect(&target, deadline_ns, &connection, &ignored) != STATUS_OK ||
+        pg_query_text(connection, sql, deadline_ns, timeline, sizeof timeline, &ignored) !=
+            STATUS_OK)
+        return 0;
+    return (uint32_t) strtoul(timeline, NULL, 16);
+}
+
+static bool is_decoding(const struct stream *stream)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *busy = arena_printf(
+        arena,
+        "EXISTS (SELECT FROM pg_replication_slots JOIN pg_stat_activity ON pid = active_pid"
+        " WHERE slot_name = %s AND coalesce(wait_event_type, '') NOT IN ('Client', 'Activity'))",
+        quote_literal(arena, stream->consumer->request->slot));
+
+    return timeline_if(stream->target, busy, stream->silent_ns) == stream->server.timeline;
+}
+
+/* The members share the time that is left. */
+static bool is_replaced(const struct stream *stream)
+{
+    const struct session *session = stream->consumer->session;
+    struct pg_target target = stream->target;
+
+    target.port = session->database.port;
+    for (size_t left = session->endpoint_count; left > 0; left--) {
+        int64_t share_ms = deadline_left_ms(stream->silent_ns) / (int64_t) left;
+
+        target.host = session->endpoint[left - 1].address;
+        if (timeline_if(target, "true", deadline_in_ms(share_ms)) > stream->server.timeline)
+            return true;
+    }
+    return false;
+}
+
+/*
+ * A WAL sender does not answer while it spills a large transaction to disk, and only rarely while
+ * it filters out its rows. Other connections find that out in the second half of the time for an
+ * answer.
+ */
+static void examine_silence(struct stream *stream)
+{
+    if (stream->silent_ns == 0 || stream->examined_ns == stream->silent_ns ||
+        deadline_left_ms(stream->silent_ns) > stream->consumer->request->patience_ms / 2)
+        return;
+    int64_t next_ns = patience_ns(stream);
+
+    stream->examined_ns = stream->silent_ns;
+    if (is_decoding(stream) && !is_replaced(stream))
+        stream->silent_ns = next_ns;
 }
 
 /* ---- streaming ---- */
@@ -132,6 +201,7 @@ static enum status receive(struct stream *stream, struct error *err)
         return pg_stream_error(stream->connection, err);
     if (stream->silent_ns != 0 && deadline_passed(stream->silent_ns))
         return error_set(err, STATUS_TIMEOUT, "the server does not answer");
+    examine_silence(stream);
     return STATUS_OK;
 }
 
