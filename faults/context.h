@@ -70,6 +70,9 @@ struct fault_context {
      * it saw that. Or NULL.
      */
     int64_t *ret_onset_ns, *ret_effect_ns;
+    /* By which inject() tells the guardian that its preparation has advanced. Or NULL. */
+    enum status (*advanced)(const void *argument, struct error *err);
+    const void *advanced_argument;
     bool undone; /* undo() is over, and observe() is asked what is left of the effect */
     /*
      * Stops the PostgreSQL of this node in good order and starts it again; leaves one that is down

@@ -76,6 +76,8 @@ struct fault {
     bool reboots;
     /* The server works on until it needs what the fault has taken; a failover counts from then. */
     bool latent;
+    /* inject() may take as long as it reports progress: lib/os/work.h and context->advanced. */
+    bool reports_progress;
     bool reversible;      /* false: undo cannot bring back what was lost */
     const char *restores; /* what restores service when it is irreversible: "restart, rejoin" */
     const char *loses;    /* what can be lost, for `ordeal plan` */

@@ -230,6 +230,11 @@ static enum status tell_guardian(const struct fault_order *order, const char *ve
     return guardian_ask(order->guardian, request, NULL, order->call->deadline_ns, NULL, err);
 }
 
+static enum status tell_advanced(const void *order, struct error *err)
+{
+    return tell_guardian(order, "advanced", "", err);
+}
+
 /*
  * Several nodes begin at one time, however long each of them took to prepare. Waits for that time,
  * unless the power driver does so itself, and returns when the fault begins.
@@ -259,6 +264,8 @@ static enum status inject_and_observe(const struct fault_order *order, struct fa
     struct fault_context context = record->context;
     enum status status = STATUS_OK;
 
+    context.advanced = tell_advanced;
+    context.advanced_argument = order;
     context.ret_onset_ns = &timing->onset_ns;
     context.ret_effect_ns = &timing->effect_ns;
     context.ret_silenced_ns = &timing->silenced_ns;

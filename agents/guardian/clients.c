@@ -326,17 +326,39 @@ static void request_open(struct guardian *guardian, struct client *client,
     wait_for(client, WAIT_OPEN, request->words[1]);
 }
 
-static void request_injected(struct guardian *guardian, struct client *client,
+/* NULL, after an answer, unless this client is injecting that fault. */
+static struct record *armed_record(struct guardian *guardian, struct client *client,
+                                   const char *uid)
+{
+    struct record *record = named_record(guardian, client, uid);
+
+    if (record == NULL)
+        return NULL;
+    if (record->state != RECORD_ARMED || strcmp(client->injecting, record->uid) != 0) {
+        answer(client, "error fault %s is %s", record->uid, record_state_name(record->state));
+        return NULL;
+    }
+    return record;
+}
+
+static void request_advanced(struct guardian *guardian, struct client *client,
                              const struct request *request)
 {
-    struct record *record = named_record(guardian, client, request->words[1]);
+    struct record *record = armed_record(guardian, client, request->words[1]);
 
     if (record == NULL)
         return;
-    if (record->state != RECORD_ARMED || strcmp(client->injecting, record->uid) != 0) {
-        answer(client, "error fault %s is %s", record->uid, record_state_name(record->state));
+    record_allow_injection(record);
+    answer(client, "ok");
+}
+
+static void request_injected(struct guardian *guardian, struct client *client,
+                             const struct request *request)
+{
+    struct record *record = armed_record(guardian, client, request->words[1]);
+
+    if (record == NULL)
         return;
-    }
     client->injecting[0] = '\0';
     record_injected(guardian, record);
     answer(client, "ok");
@@ -451,7 +473,7 @@ static const struct {
     {"renew", 3, false, request_renew},       {"renew-all", 3, false, request_renew_all},
     {"close", 3, false, request_close},       {"undo", 2, false, request_undo},
     {"undo-all", 2, false, request_undo_all}, {"list", 1, false, request_list},
-    {"watch", 1, false, request_watch},
+    {"watch", 1, false, request_watch},       {"advanced", 2, false, request_advanced},
 };
 
 enum { REQUEST_COUNT = sizeof requests / sizeof requests[0] };

@@ -29,8 +29,8 @@ enum {
     WATCHES_MAX = 4 * RECORDS_MAX,
     NAME_SIZE = 80,
     REASON_SIZE = 200,
-    GRACE_MS = 2000,      /* a lease never reaches further past the end of the hold, */
-    INJECTION_MS = 60000, /* which begins when the fault was injected: that takes so long at most */
+    GRACE_MS = 2000,        /* a lease never reaches further past the end of the hold, */
+    INJECTION_MS = 60000,   /* which begins after the injection: that may stand still for so long */
     UNDO_TIMEOUT_MS = 60000 /* of one attempt */
 };
 

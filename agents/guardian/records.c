@@ -222,6 +222,12 @@ static enum status check_exclusion(const struct guardian *guardian, const char *
     return STATUS_OK;
 }
 
+void record_allow_injection(struct record *record)
+{
+    record->limit_ns =
+        record->hold_ms > 0 ? deadline_in_ms(INJECTION_MS + record->hold_ms + GRACE_MS) : INT64_MAX;
+}
+
 enum status records_open(struct guardian *guardian, const char *uid, int64_t lease_ms,
                          const char *text, int injector, struct error *err)
 {
@@ -237,8 +243,7 @@ enum status records_open(struct guardian *guardian, const char *uid, int64_t lea
     record->hold_ms = member_number(text, "hold_ms", 0);
     record->state = RECORD_OPENING;
     record->injector = injector;
-    record->limit_ns =
-        record->hold_ms > 0 ? deadline_in_ms(INJECTION_MS + record->hold_ms + GRACE_MS) : INT64_MAX;
+    record_allow_injection(record);
     set_lease(record, lease_ms);
     struct journal_line line = {.kind = JOURNAL_OPEN,
                                 .deadline_ns = record->deadline_ns,

@@ -39,5 +39,7 @@ size_t records_count(const struct guardian *guardian);
 
 void records_watch(struct guardian *guardian, struct watches *watches);
 void records_tick(struct guardian *guardian, int64_t now_ns);
+/* Gives the injection INJECTION_MS from now. The lease must still be renewed. */
+void record_allow_injection(struct record *record);
 
 #endif

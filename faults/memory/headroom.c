@@ -11,9 +11,11 @@
 #include "lib/data/json.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/cgroup_values.h"
+#include "lib/os/work.h"
 
 #define MIB (INT64_C(1024) * 1024)
 #define STEP_BYTES (256 * MIB)
+#define PROGRESS_BYTES (16 * MIB)
 #define DROPPED_BYTES_PER_SECOND (512 * MIB) /* by a slow host */
 
 enum { WRITEBACK_MS = 5 };
@@ -68,8 +70,24 @@ enum status headroom_record(const char *group, int64_t bytes, int64_t swap_bytes
     return STATUS_OK;
 }
 
-enum status headroom_step(const json_t *limits, int64_t deadline_ns, bool *ret_done,
-                          struct error *err)
+/* Only a new low counts, so that a cache that fills again cannot prolong the injection. */
+static enum status report(const struct fault_context *context, const struct cgroup_memory *now,
+                          struct headroom_progress *progress, struct error *err)
+{
+    if (progress->first_bytes == 0) {
+        progress->first_bytes = progress->least_bytes = now->usage_bytes;
+        work_begin("dropping the page cache", now->droppable_bytes, NULL);
+    }
+    if (now->usage_bytes > progress->least_bytes - PROGRESS_BYTES)
+        return STATUS_OK;
+    progress->least_bytes = now->usage_bytes;
+    work_reached(progress->first_bytes - now->usage_bytes);
+    return context->advanced != NULL ? context->advanced(context->advanced_argument, err)
+                                     : STATUS_OK;
+}
+
+enum status headroom_step(const struct fault_context *context, const json_t *limits,
+                          struct headroom_progress *progress, struct error *err)
 {
     const char *group = json_text(limits, "group", "");
     OWNED_JSON json_t *step = NULL;
@@ -77,20 +95,20 @@ enum status headroom_step(const json_t *limits, int64_t deadline_ns, bool *ret_d
     struct error cause = {0};
     enum status status = cgroup_memory(group, &now, err);
 
-    *ret_done = false;
     if (status != STATUS_OK)
         return status;
-    if (deadline_passed(deadline_ns))
+    if (deadline_passed(context->deadline_ns))
         return error_set(err, STATUS_TIMEOUT,
                          "cgroup %s did not drop its page cache in time: %" PRId64 " MiB are left",
                          group, now.droppable_bytes / MIB);
+    TRY(report(context, &now, progress, err));
     int64_t lowest = lowest_limit(&now, json_number(limits, "headroom_bytes", 0));
     int64_t next = whole_pages(now.usage_bytes - STEP_BYTES);
     status = settings_for(group, &now, MAX(next, lowest),
                           json_number(limits, "swap_headroom_bytes", 0), &step, &cause);
     if (status == STATUS_OK)
         status = group_settings_apply(step, &cause);
-    *ret_done = status == STATUS_OK && next <= lowest;
+    progress->done = status == STATUS_OK && next <= lowest;
     if (status != STATUS_OK && cause.errnum == EBUSY) { /* version 1 waits for no writeback */
         sleep_ms(WRITEBACK_MS);
         return STATUS_OK;
@@ -98,6 +116,22 @@ enum status headroom_step(const json_t *limits, int64_t deadline_ns, bool *ret_d
     if (status != STATUS_OK && err != NULL)
         *err = cause;
     return status;
+}
+
+enum status headroom_approach(const struct fault_context *context, const char *group,
+                              int64_t limit_bytes, struct error *err)
+{
+    OWNED_JSON json_t *limits = NULL;
+    struct cgroup_memory now = {0};
+
+    TRY(headroom_record(group, STEP_BYTES, HEADROOM_ANY_SWAP, &limits, err));
+    for (struct headroom_progress progress = {0}; !progress.done;) {
+        TRY(cgroup_memory(group, &now, err));
+        if (MIN(now.droppable_bytes, now.usage_bytes - limit_bytes) < 2 * STEP_BYTES)
+            break;
+        TRY(headroom_step(context, limits, &progress, err));
+    }
+    return STATUS_OK;
 }
 
 void headroom_forecast(const char *group, int64_t bytes, struct forecast *forecast)

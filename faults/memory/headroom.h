@@ -10,15 +10,24 @@
 
 enum { HEADROOM_ANY_SWAP = -1 };
 
+/* Starts zeroed. */
+struct headroom_progress {
+    int64_t first_bytes, least_bytes; /* that the cgroup has used */
+    bool done;
+};
+
 /* `swap_bytes`: how much more it may put in swap. Lower limits stay. Changes nothing. */
 MUST_CHECK enum status headroom_record(const char *group, int64_t bytes, int64_t swap_bytes,
                                        json_t **ret_limits, struct error *err);
 /*
  * Lowers the limits by one step, for which the kernel drops page cache. The caller repeats it until
- * `ret_done`. STATUS_TIMEOUT after the deadline.
+ * it is `done`. STATUS_TIMEOUT after the deadline.
  */
-MUST_CHECK enum status headroom_step(const json_t *limits, int64_t deadline_ns, bool *ret_done,
-                                     struct error *err);
+MUST_CHECK enum status headroom_step(const struct fault_context *context, const json_t *limits,
+                                     struct headroom_progress *progress, struct error *err);
+/* Takes such steps toward a limit, for as long as they only drop page cache. */
+MUST_CHECK enum status headroom_approach(const struct fault_context *context, const char *group,
+                                         int64_t limit_bytes, struct error *err);
 /* How much page cache that drops, and how long that may take. */
 void headroom_forecast(const char *group, int64_t bytes, struct forecast *forecast);
 

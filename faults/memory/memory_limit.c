@@ -16,6 +16,7 @@
 #include "faults/common/services.h"
 #include "faults/disk/disk_limits.h"
 #include "faults/fault.h"
+#include "faults/memory/headroom.h"
 #include "faults/memory/swap_reads.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -235,11 +236,15 @@ static enum status inject(const struct fault_context *context, const json_t *rec
                           struct error *err)
 {
     const json_t *reads = json_object_get(record, "reads");
+    const json_t *limits = json_object_get(record, "limits");
     struct error cause = {0};
+
+    TRY(headroom_approach(context, json_text(limits, "group", ""),
+                          json_number(record, "memory", INT64_MAX), err));
     enum status status = reads == NULL ? STATUS_OK : group_settings_apply(reads, &cause);
 
     if (status == STATUS_OK)
-        status = shrink(json_object_get(record, "limits"), context->deadline_ns, &cause);
+        status = shrink(limits, context->deadline_ns, &cause);
     if (status != STATUS_OK && cause.errnum == EBUSY) {
         error_set(err, STATUS_FAILED, "could not reduce PostgreSQL's memory to the limit: %s",
                   cause.message);
@@ -407,6 +412,7 @@ const struct fault fault_memory_limit = {
     .forecast = forecast,
     .prepare = prepare,
     .inject = inject,
+    .reports_progress = true,
     .observe = observe,
     .undo = undo,
     .causes = causes,

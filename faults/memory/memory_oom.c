@@ -323,13 +323,13 @@ static enum status start_hog(const struct fault_context *context, const json_t *
 static enum status exhaust_memory(const struct fault_context *context, const json_t *record,
                                   struct error *err)
 {
-    bool limited = false, started = false, ended = false;
+    struct headroom_progress progress = {0};
+    bool started = false, ended = false;
     enum status status = STATUS_OK;
 
     while (status == STATUS_OK && !ended && !was_somebody_killed(context, record)) {
-        if (!limited) {
-            status = headroom_step(json_object_get(record, "limits"), context->deadline_ns,
-                                   &limited, err);
+        if (!progress.done) {
+            status = headroom_step(context, json_object_get(record, "limits"), &progress, err);
         } else if (!started) {
             status = start_hog(context, record, err);
             started = true;
@@ -514,6 +514,7 @@ const struct fault fault_memory_oom = {
     .forecast = forecast,
     .prepare = prepare,
     .inject = inject,
+    .reports_progress = true,
     .observe = observe,
     .undo = undo,
     .witness = witness,

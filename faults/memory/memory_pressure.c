@@ -484,13 +484,13 @@ static int press(void *argument, struct burden_board *board)
 }
 
 /* What is dirty stays in memory, so the limit can end up above the one that was planned. */
-static enum status set_limit(const json_t *limits, int64_t deadline_ns, struct pressure_plan *plan,
-                             struct error *err)
+static enum status set_limit(const struct fault_context *context, const json_t *limits,
+                             struct pressure_plan *plan, struct error *err)
 {
     struct cgroup_memory now = {0};
 
-    for (bool done = false; !done;)
-        TRY(headroom_step(limits, deadline_ns, &done, err));
+    for (struct headroom_progress progress = {0}; !progress.done;)
+        TRY(headroom_step(context, limits, &progress, err));
     TRY(cgroup_memory(plan->group.memory, &now, err));
     plan->goal.room_bytes += now.limit_bytes - plan->goal.limit_bytes;
     plan->goal.most_bytes += now.limit_bytes - plan->goal.limit_bytes;
@@ -505,7 +505,7 @@ static enum status inject(const struct fault_context *context, const json_t *rec
 
     TRY(read_record(record, &pressure, err));
     if (pressure.limits != NULL)
-        TRY(set_limit(pressure.limits, context->deadline_ns, &pressure.plan, err));
+        TRY(set_limit(context, pressure.limits, &pressure.plan, err));
     return burden_start(pressure.burden, "memory.pressure", press, &pressure.plan,
                         context->deadline_ns, err);
 }
@@ -726,6 +726,7 @@ const struct fault fault_memory_pressure = {
     .forecast = forecast,
     .prepare = prepare,
     .inject = inject,
+    .reports_progress = true,
     .observe = observe,
     .undo = undo,
     .settles_ms = settles_ms,

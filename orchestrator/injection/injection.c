@@ -158,6 +158,8 @@ void injection_send(struct injection *injection, int64_t at_ns, int64_t preparat
 
     if (preparation_ms > 0)
         json_object_set_new(request, "timeout_ms", json_integer(INJECT_MS + preparation_ms));
+    if (injection->fault->reports_progress)
+        json_object_set_new(request, "stall_ms", json_integer(INJECT_MS));
     if (at_ns != 0 &&
         cluster_clock(cluster, injection->agent->name, &offset_ns, &error_ns, NULL) == STATUS_OK)
         json_object_set_new(request, "at_ns", json_integer(at_ns + offset_ns));

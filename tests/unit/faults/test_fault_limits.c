@@ -362,6 +362,33 @@ START_TEST(workers_that_ended_with_the_server_burnt_until_then)
 }
 END_TEST
 
+static int advances;
+
+static enum status count_advance(const void *argument, struct error *err)
+{
+    (void) argument;
+    (void) err;
+    advances++;
+    return STATUS_OK;
+}
+
+START_TEST(a_large_page_cache_is_dropped_in_steps)
+{
+    const struct fault *fault = fault_find("memory.limit");
+    struct cgroup_memory now = {0};
+
+    group = throwaway_own_group(&server, 1024);
+    context.advanced = count_advance;
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{'memory': 104857600}");
+    drive_inject(fault, &context, record);
+    ck_assert_int_gt(advances, 0);
+    ck_assert_int_eq(cgroup_memory(group, &now, NULL), STATUS_OK);
+    ck_assert_int_eq(now.limit_bytes, 100 * MIB);
+    drive_undo(fault, &context, record);
+    drive_expect(fault, &context, record, EFFECT_ABSENT);
+}
+END_TEST
+
 int main(void)
 {
     const char *why = throwaway_isolate();
@@ -369,6 +396,7 @@ int main(void)
                                   limits_go_back_to_what_they_were,
                                   a_server_above_high_was_slowed_down,
                                   a_controller_that_the_group_lacks_is_named,
+                                  a_large_page_cache_is_dropped_in_steps,
                                   swap_of_a_slow_disk,
                                   a_disk_with_a_rate,
                                   the_undo_of_a_disk_limit_does_not_need_the_old_number,

@@ -329,11 +329,36 @@ START_TEST(no_fault_begins_while_the_emergency_stop_cannot_be_watched)
 }
 END_TEST
 
+START_TEST(an_injection_that_advances_gets_more_time_but_no_longer_hold)
+{
+    OWNED_GUARDIAN struct guardian_connection connection = rig_dial();
+    struct guardian_record first, record;
+
+    ck_assert_str_eq(rig_open(&connection, "f-1", 100000, 500), "");
+    ck_assert(rig_listed("f-1", &first));
+    int64_t least_ns = deadline_in_ms(62500);
+    ASK(&connection, "", "advanced f-1");
+    ck_assert(rig_listed("f-1", &record));
+    ck_assert_int_eq(record.deadline_ns, first.deadline_ns);
+    ASK(&connection, "", "renew f-1 100000");
+    ck_assert(rig_listed("f-1", &record));
+    ck_assert_int_ge(record.deadline_ns, least_ns);
+    ck_assert_int_le(record.deadline_ns, deadline_in_ms(62500));
+
+    ASK(&connection, "", "injected f-1");
+    ck_assert_str_ne(rig_ask(&connection, "advanced f-1", NULL), "");
+    ASK(&connection, "", "renew f-1 100000");
+    ck_assert(rig_listed("f-1", &record));
+    ck_assert_int_le(record.deadline_ns, deadline_in_ms(2500));
+}
+END_TEST
+
 TEST_MAIN("guardian", 40, rig_setup, rig_teardown, a_record_is_on_disk_before_the_answer,
           an_undo_gets_the_record_and_is_answered, a_large_record_passes_whole,
           bad_requests_are_refused, what_excludes_each_other_is_open_one_at_a_time,
           garbage_does_no_harm, a_lapsed_lease_is_undone_within_a_second, a_renewed_lease_holds,
-          no_renewal_reaches_past_the_hold, a_dead_injector_is_undone,
+          no_renewal_reaches_past_the_hold,
+          an_injection_that_advances_gets_more_time_but_no_longer_hold, a_dead_injector_is_undone,
           an_injector_that_lost_its_connection_is_killed_first,
           an_injector_that_outlasts_its_lease_is_killed_first, an_injector_may_undo_its_own_fault,
           a_full_table_refuses_a_fault_and_forgets_none,

@@ -130,6 +130,16 @@ START_TEST(the_postmaster_dies_and_none_of_its_children_for_it)
 END_TEST
 
 /* The kernel drops it; the helper process does not have to replace it page by page. */
+static int advances;
+
+static enum status count_advance(const void *argument, struct error *err)
+{
+    (void) argument;
+    (void) err;
+    advances++;
+    return STATUS_OK;
+}
+
 START_TEST(a_full_page_cache_does_not_hold_the_kill_up)
 {
     int cache_mib =
@@ -141,7 +151,9 @@ START_TEST(a_full_page_cache_does_not_hold_the_kill_up)
     ck_assert_int_ge(now.usage_bytes, (int64_t) cache_mib * MIB / 2);
     context.deadline_ns = deadline_in_ms(10000);
     OWNED_JSON json_t *record = drive_prepare(fault, &context, "{'process': 'walwriter'}");
+    context.advanced = count_advance;
     drive_inject(fault, &context, record);
+    ck_assert_int_gt(advances, 0);
     printf("table: an OOM kill with %d MiB of page cache took %d ms\n",
            (int) (now.usage_bytes / MIB), 10000 - deadline_left_ms(context.deadline_ns));
     drive_expect(fault, &context, record, EFFECT_ACTIVE);
