@@ -5,14 +5,36 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/os/work.h"
 
-static void trim_tail(struct excerpt *excerpt, size_t kept)
+/* With its line end; 0 when it has none yet. */
+static size_t line_length(const char *text, size_t length)
 {
-    if (excerpt->tail.length <= kept)
-        return;
-    size_t excess = excerpt->tail.length - kept;
-    buffer_consume(&excerpt->tail, excess);
-    excerpt->cut_bytes += (int64_t) excess;
+    const char *end = memchr(text, '\n', length);
+
+    return end == NULL ? 0 : (size_t) (end - text) + 1;
+}
+
+/* Moves whole messages from the tail to the middle. The first may have begun in the head. */
+static void trim_tail(struct excerpt *excerpt)
+{
+    const char *text = buffer_text(&excerpt->tail);
+    size_t left = excerpt->tail.length;
+
+    while (left > EXCERPT_PART_BYTES ||
+           (left > 0 && excerpt->cut_bytes > 0 && (excerpt->mid_line || *text == '\t'))) {
+        size_t line = line_length(text, left), length = line > 0 ? line : left;
+        bool complete = line > 0 && !excerpt->mid_line && excerpt->cut_bytes > 0;
+
+        if (!complete || !log_middle_take(&excerpt->middle, text, length)) {
+            excerpt->cut_bytes += (int64_t) length;
+            excerpt->middle.keeping = false;
+        }
+        excerpt->mid_line = line == 0;
+        text += length;
+        left -= length;
+    }
+    buffer_consume(&excerpt->tail, excerpt->tail.length - left);
 }
 
 static void keep(struct excerpt *excerpt, const char *bytes, size_t length)
@@ -22,16 +44,8 @@ static void keep(struct excerpt *excerpt, const char *bytes, size_t length)
 
     buffer_append(&excerpt->head, bytes, first);
     buffer_append(&excerpt->tail, bytes + first, length - first);
-    if (excerpt->tail.length > EXCERPT_MAX_BYTES / 2)
-        trim_tail(excerpt, EXCERPT_PART_BYTES);
-}
-
-/* With its line end; 0 when it has none yet. */
-static size_t line_length(const char *text, size_t length)
-{
-    const char *end = memchr(text, '\n', length);
-
-    return end == NULL ? 0 : (size_t) (end - text) + 1;
+    if (excerpt->tail.length > 2 * (size_t) EXCERPT_PART_BYTES)
+        trim_tail(excerpt);
 }
 
 /*
@@ -70,13 +84,8 @@ void excerpt_add(struct excerpt *excerpt, const char *bytes, size_t length)
     struct buffer *pending = &excerpt->pending;
     size_t done = 0, taken;
 
-    if (excerpt->mid_line) {
-        size_t rest = line_length(bytes, length);
-
-        excerpt->mid_line = rest == 0;
-        bytes += rest;
-        length = rest == 0 ? 0 : length - rest;
-    }
+    excerpt->read_bytes += (int64_t) length;
+    work_reached(excerpt->read_bytes);
     buffer_append(pending, bytes, length);
     while ((taken = take_line(excerpt, buffer_text(pending) + done, pending->length - done)) > 0)
         done += taken;
@@ -101,13 +110,6 @@ void excerpt_note(struct excerpt *excerpt, const char *format, ...)
     keep(excerpt, buffer_text(&note), note.length);
 }
 
-void excerpt_skip(struct excerpt *excerpt, int64_t length)
-{
-    buffer_reset(&excerpt->pending);
-    excerpt_note(excerpt, "%lld bytes were not read here", (long long) length);
-    excerpt->mid_line = true;
-}
-
 /* Half a line could hold a secret without the key by which it is recognised. */
 void excerpt_finish(struct excerpt *excerpt, struct buffer *text)
 {
@@ -120,25 +122,29 @@ void excerpt_finish(struct excerpt *excerpt, struct buffer *text)
     const char *head = buffer_text(&excerpt->head);
     size_t length = excerpt->head.length;
 
-    trim_tail(excerpt, EXCERPT_PART_BYTES);
+    trim_tail(excerpt);
     if (excerpt->cut_bytes > 0) {
-        const char *tail = buffer_text(&excerpt->tail);
         const char *last = memrchr(head, '\n', length);
-        const char *first = memchr(tail, '\n', excerpt->tail.length);
         length = last != NULL ? (size_t) (last - head) + 1 : 0;
         excerpt->cut_bytes += (int64_t) (excerpt->head.length - length);
-        trim_tail(excerpt, first != NULL ? excerpt->tail.length - (size_t) (first - tail) - 1 : 0);
     }
     buffer_append(text, head, length);
     if (excerpt->cut_bytes > 0)
         buffer_printf(text, "[ordeal] %lld bytes omitted here: the log exceeds the size limit\n",
                       (long long) excerpt->cut_bytes);
+    if (excerpt->middle.text.length > 0) {
+        buffer_puts(text,
+                    "[ordeal] thinned: the first messages of each kind at each step follow\n");
+        buffer_append(text, buffer_text(&excerpt->middle.text), excerpt->middle.text.length);
+        buffer_puts(text, "[ordeal] end of the thinned part\n");
+    }
     buffer_append(text, buffer_text(&excerpt->tail), excerpt->tail.length);
 }
 
 void excerpt_done(struct excerpt *excerpt)
 {
     buffer_done(&excerpt->head);
+    buffer_done(&excerpt->middle.text);
     buffer_done(&excerpt->tail);
     buffer_done(&excerpt->pending);
 }

@@ -10,7 +10,8 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
-enum { FILES_MAX = 64, CHECKED_BYTES = 1024, CHUNK_BYTES = 64 * 1024 };
+enum { FILES_MAX = 900 }; /* all are open at once, within the usual limit of 1024 */
+enum { MARKED_FILES = 64, CHECKED_BYTES = 1024, CHUNK_BYTES = 64 * 1024 };
 
 struct log_file {
     const char *path;
@@ -20,7 +21,7 @@ struct log_file {
 
 /* The most recently modified files that may be read, oldest first. */
 struct log_files {
-    size_t count;
+    size_t count, most;
     struct log_file items[FILES_MAX + 1];
     struct error problem; /* why the last of the others may not */
 };
@@ -59,7 +60,7 @@ static void keep(struct log_files *files, struct log_file file)
     }
     files->items[files->count++] = file;
     qsort(files->items, files->count, sizeof file, by_age);
-    if (files->count > FILES_MAX) {
+    if (files->count > files->most) {
         close(files->items[0].fd);
         memmove(files->items, files->items + 1, --files->count * sizeof file);
     }
@@ -107,7 +108,7 @@ static int64_t checksum_before(const struct log_file *file, int64_t offset)
 
 json_t *log_files_mark(const struct log_access *access, json_t *patterns)
 {
-    OWNED_FILES struct log_files files = {0};
+    OWNED_FILES struct log_files files = {.most = MARKED_FILES};
     json_t *positions = json_array();
 
     open_files(access, patterns, &files);
@@ -179,9 +180,6 @@ static bool is_compressed(const char *path)
     return false;
 }
 
-/* Far more than is kept, since most lines of a standby are left out. */
-enum { READ_PART_BYTES = 128 * 1024 * 1024 };
-
 static void read_from(const struct log_file *file, int64_t start, struct excerpt *excerpt)
 {
     int64_t end = file->info.st_size;
@@ -193,11 +191,6 @@ static void read_from(const struct log_file *file, int64_t start, struct excerpt
         return;
     }
     excerpt_note(excerpt, "%s from byte %lld", file->path, (long long) start);
-    if (end - start > 2 * (int64_t) READ_PART_BYTES) {
-        copy(file, start, start + READ_PART_BYTES, excerpt);
-        excerpt_skip(excerpt, end - start - 2 * (int64_t) READ_PART_BYTES);
-        start = end - READ_PART_BYTES;
-    }
     copy(file, start, end, excerpt);
 }
 
@@ -219,11 +212,13 @@ enum status log_files_read(const struct log_access *access, json_t *patterns,
                            const json_t *positions, int64_t since_wall_ns, struct excerpt *excerpt,
                            struct error *err)
 {
-    OWNED_FILES struct log_files files = {0};
+    OWNED_FILES struct log_files files = {.most = FILES_MAX};
 
     open_files(access, patterns, &files);
     if (files.count == 0)
         return error_set(err, files.problem.code, "%s", files.problem.message);
+    if (files.count == FILES_MAX && modified_ns(&files.items[0]) >= since_wall_ns)
+        excerpt_note(excerpt, "only the newest %d files were read", FILES_MAX);
     note_loss(&files, positions, excerpt);
     for (size_t i = 0; i < files.count; i++) {
         const struct log_file *file = &files.items[i];

@@ -24,7 +24,8 @@ static int run_journalctl(void *argument)
 
     if (dup2(query->output, STDOUT_FILENO) >= 0)
         execlp("journalctl", "journalctl", "--no-pager", "--quiet", "--all", "--utc",
-               "--output=short-iso-precise", query->since, query->match, (char *) NULL);
+               "--output=short-iso-precise", query->since, "--until=now", query->match,
+               (char *) NULL);
     return CANNOT_EXECUTE;
 }
 

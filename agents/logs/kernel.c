@@ -65,6 +65,8 @@ static void copy_rest(int fd, int64_t deadline_ns, struct excerpt *excerpt)
         excerpt_add(excerpt, record.message, strlen(record.message));
         excerpt_add(excerpt, "\n", 1);
     }
+    if (deadline_passed(deadline_ns))
+        excerpt_note(excerpt, "reading /dev/kmsg timed out; later lines are missing");
 }
 
 enum status kernel_log_read(const json_t *mark, int64_t since_wall_ns, int64_t deadline_ns,

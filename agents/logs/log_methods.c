@@ -18,6 +18,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/redact.h"
 #include "lib/data/json.h"
+#include "lib/os/work.h"
 
 enum { MARK_MS = 3000, COLLECT_MS = 10000, WRITE_MS = 2000 };
 
@@ -139,6 +140,7 @@ static enum status logs_collect(const struct method_call *call, json_t **ret_res
         return STATUS_OK;
     if (json_read_file(log.mark_path, &mark, err) != STATUS_OK)
         return error_context(err, "the log position at the start of the run is not known");
+    work_begin(arena_printf(arena, "reading the %s log", log.name), 0, NULL);
     if (log.of_kernel) {
         TRY(kernel_log_read(json_object_get(mark, "record"), json_number(mark, "wall_ns", 0),
                             call->deadline_ns - WRITE_MS * NS_PER_MS, &excerpt, err));

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* Methods sample.start, .stop and .memory of the agent (lib/protocol/load.def). */
+/* Methods sample.start, .keep, .stop and .memory of the agent (lib/protocol/load.def). */
 #include "agents/sampler/sampler.h"
 
+#include "agents/core/step_times.h"
 #include "agents/sampler/nvme_health.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -85,6 +86,7 @@ static enum status start(const struct method_call *call, json_t **ret_result, st
         return error_set(err, STATUS_CONFLICT, "the sampler on %s is shutting down",
                          call->session->node);
     if (!already) {
+        step_times()->count = 0;
         order.nvme = has_nvme = call->session->url == NULL && nvme_health_has_drive(call->session);
         TRY(sampler_start(call->agent, &order, on_end, &current, err));
         logins_ms = order.logins_ms;
@@ -93,6 +95,20 @@ static enum status start(const struct method_call *call, json_t **ret_result, st
         agent_on_session_end(call->agent, on_session_end, NULL);
     in_session = true;
     *ret_result = json_pack("{s:o, s:b}", "files", files_of(call->session), "already", already);
+    return STATUS_OK;
+}
+
+static enum status keep(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    const struct sample_keep_request *request = call->request;
+    size_t count = MIN(request->times.count, (size_t) STEP_TIMES_MAX);
+    int64_t now_ms = clock_wall_ns() / NS_PER_MS;
+
+    (void) ret_result;
+    (void) err;
+    for (size_t i = 0; i < count; i++)
+        step_times()->wall_ms[i] = now_ms - request->times.items[i].ago_ms;
+    step_times()->count = count;
     return STATUS_OK;
 }
 
@@ -138,6 +154,7 @@ static enum status survey(const struct method_call *call, json_t **ret_result, s
 extern const struct method sample_methods[];
 const struct method sample_methods[] = {
     {.name = "sample.start", .call = start},
+    {.name = "sample.keep", .call = keep},
     {.name = "sample.stop", .call = stop},
     {.name = "sample.memory", .timeout_ms = SURVEY_MS, .call = survey},
     {0},

@@ -10,11 +10,13 @@
 #include <unistd.h>
 
 #include "agents/sampler/parse.h"
+#include "agents/sampler/thin.h"
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
 
 enum { FILE_MAX = 256 * 1024 * 1024, SCRATCH_SIZE = 2 * STREAM_INTRO_SIZE, LATE_PERIODS = 2 };
+enum { THIN_RETRY_MS = 600000 };
 
 static const char line_head[] = "{\"t\":";
 
@@ -85,6 +87,8 @@ enum status stream_open(const char *path, const char *intro, int64_t period_ms, 
     if (strlen(intro) >= sizeof stream.intro)
         return error_set(err, STATUS_INVALID, "the first line of %s is too long", path);
     snprintf(stream.intro, sizeof stream.intro, "%s", intro);
+    snprintf(stream.path, sizeof stream.path, "%s", path);
+    stream.most_bytes = FILE_MAX;
     stream.fd = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (stream.fd < 0)
         return error_system(err, "could not open %s", path);
@@ -202,12 +206,27 @@ void stream_put(struct stream *stream, int64_t t_ns, bool sample, struct line *l
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
+static bool make_room(struct stream *stream)
+{
+    if (!deadline_passed(stream->thin_ns))
+        return false;
+    int fd = thin_samples(stream->path, stream->most_bytes / 4 * 3, clock_wall_ns() / NS_PER_MS,
+                          &stream->size);
+    if (fd < 0) {
+        stream->thin_ns = deadline_in_ms(THIN_RETRY_MS);
+        return false;
+    }
+    close(stream->fd);
+    stream->fd = fd;
+    return true;
+}
+
 /* All of it or nothing: a part of a line would spoil the next one. */
 static bool store(struct stream *stream, const char *data, size_t length)
 {
     if (length == 0)
         return true;
-    if (stream->size + (int64_t) length > FILE_MAX)
+    if (stream->size + (int64_t) length > stream->most_bytes && !make_room(stream))
         return false;
     if (stream->torn && ftruncate(stream->fd, stream->size) != 0)
         return false;

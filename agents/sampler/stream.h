@@ -9,6 +9,7 @@
 #ifndef ORDEAL_AGENTS_SAMPLER_STREAM_H
 #define ORDEAL_AGENTS_SAMPLER_STREAM_H
 
+#include <limits.h>
 #include <pthread.h>
 
 #include "agents/sampler/line.h"
@@ -24,6 +25,9 @@ struct stream_half {
 
 struct stream {
     int fd;
+    char path[PATH_MAX];
+    int64_t most_bytes; /* at which the file is thinned */
+    int64_t thin_ns;    /* not before then, after a failure */
     int64_t period_ns;
     int64_t size;                  /* of the file: whole lines only */
     bool torn;                     /* behind them may be a part of a line */

@@ -54,15 +54,18 @@ static const struct part parts[] = {
      0},
     {"databases",
      "SELECT jsonb_object_agg(datname, to_jsonb(d) - '{datid,datname,stats_reset}'::text[])"
-     " FROM pg_stat_database d WHERE datname IS NOT NULL AND datname NOT LIKE 'template_'",
+     " FROM (SELECT * FROM pg_stat_database WHERE datname NOT LIKE 'template_'"
+     " ORDER BY numbackends DESC, datid LIMIT 4) d",
      0},
     {"slru",
      "SELECT jsonb_object_agg(name, to_jsonb(s) - '{name,stats_reset}'::text[])"
      " FROM pg_stat_slru s",
      0},
+    /* pg_ls_archive_statusdir() would call stat() for each segment in pg_wal */
     {"archiver",
      "SELECT to_jsonb(a) - 'stats_reset' || jsonb_build_object('waiting', (SELECT count(*) FROM"
-     " pg_ls_archive_statusdir() WHERE name LIKE '%.ready')) FROM pg_stat_archiver a",
+     " pg_ls_dir('pg_wal/archive_status', true, false) name WHERE name LIKE '%.ready'))"
+     " FROM pg_stat_archiver a",
      0},
     {"wal", "SELECT to_jsonb(w) - 'stats_reset' FROM pg_stat_wal w", PG_14},
     {"io",

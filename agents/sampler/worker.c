@@ -152,9 +152,10 @@ static enum status open_stream(struct worker *worker, enum sampler_stream which,
     const char *intro = arena_printf(
         worker->arena,
         "\"samples\":1,\"stream\":\"%s\",\"node\":\"%s\",\"run\":\"%s\",\"boot_id\":\"%s\","
-        "\"period_ms\":%lld,\"page_bytes\":%ld,\"cgroup_version\":%d",
+        "\"period_ms\":%lld,\"page_bytes\":%ld,\"cgroup_version\":%d,\"boot_wall_ms\":%lld",
         stream_names[which], session->node, session->run, boot_id, (long long) period_ms,
-        sysconf(_SC_PAGESIZE), (int) cgroup_version());
+        sysconf(_SC_PAGESIZE), (int) cgroup_version(),
+        (long long) ((clock_wall_ns() - clock_boot_ns()) / NS_PER_MS));
     return stream_open(path, intro, period_ms, half_sizes[which], &worker->streams[which], err);
 }
 

@@ -16,7 +16,7 @@
 #include "orchestrator/engine/engine_collect.h"
 #include "orchestrator/engine/engine_state.h"
 
-enum { MARK_MS = 4000, COLLECT_MS = 12000, FETCH_MS = 30000, OUTPUT_BYTES = 16 * 1024 * 1024 };
+enum { MARK_MS = 4000, COLLECT_MS = 12000, STALL_MS = 10000, OUTPUT_BYTES = 16 * 1024 * 1024 };
 enum { SOURCES = MANAGER_COUNT + 2 };
 
 /* Of every HA manager, since one may run that the topology does not name. */
@@ -36,9 +36,9 @@ static void journal_missing(struct engine *engine, const char *node, const char 
                   json_pack("{s:s, s:s, s:s}", "node", node, "source", source, "text", text));
 }
 
-/* For each source of each connected node, all at once. */
+/* For each source of each connected node, all at once. `stall_ms` may be 0. */
 static struct cluster_request *call_all(struct engine *engine, const char *method,
-                                        int64_t timeout_ms, size_t *ret_count)
+                                        int64_t timeout_ms, int64_t stall_ms, size_t *ret_count)
 {
     size_t nodes = engine->topology->node_count, count = 0;
     struct cluster_request *requests =
@@ -54,7 +54,8 @@ static struct cluster_request *call_all(struct engine *engine, const char *metho
             requests[count++] = (struct cluster_request){
                 .node = node,
                 .method = method,
-                .params = json_pack("{s:s, s:s}", "run", engine->run, "source", source_of(j)),
+                .params = json_pack("{s:s, s:s, s:o*}", "run", engine->run, "source", source_of(j),
+                                    "stall_ms", stall_ms > 0 ? json_integer(stall_ms) : NULL),
                 .timeout_ms = timeout_ms};
     }
     cluster_call_all(engine->cluster, requests, count);
@@ -68,7 +69,7 @@ static struct cluster_request *call_all(struct engine *engine, const char *metho
 void logs_begin(struct engine *engine)
 {
     size_t count = 0;
-    struct cluster_request *requests = call_all(engine, "logs.mark", MARK_MS, &count);
+    struct cluster_request *requests = call_all(engine, "logs.mark", MARK_MS, 0, &count);
 
     for (size_t i = 0; i < count; i++)
         json_decref(requests[i].result);
@@ -108,24 +109,31 @@ static enum status collect_log(struct engine *engine, const char *node, const ch
 
 /* The name is built here: an agent does not choose what is written into the run directory. */
 static enum status fetch(struct engine *engine, const char *node, const char *source,
-                         int64_t deadline_ns, struct error *err)
+                         struct error *err)
 {
     const char *folder = arena_printf(engine->arena, "%s/logs", engine->options->folder);
 
-    if (engine_hurried(engine) || deadline_passed(deadline_ns))
-        return error_set(err, STATUS_TIMEOUT,
-                         "fetching logs was interrupted or took more than %d s", FETCH_MS / 1000);
+    if (engine_hurried(engine))
+        return error_set(err, STATUS_TIMEOUT, "fetching logs was interrupted");
     if (mkdir(folder, 0755) != 0 && errno != EEXIST)
         return error_system(err, "could not create %s", folder);
     const char *name = arena_printf(engine->arena, "%s-%s.log", node, source);
     return collect_log(engine, node, name, arena_printf(engine->arena, "%s/%s", folder, name), err);
 }
 
+static void warn_of_cut(struct engine *engine, const char *node, const char *source, int64_t bytes)
+{
+    json_t *text = json_sprintf("logs/%s-%s.log exceeds its size limit: %.1f MiB were omitted",
+                                node, source, (double) bytes / 0x1p20);
+
+    journal_event(engine->journal, EVENT_warning, json_pack("{s:o}", "text", text));
+}
+
 void logs_fetch(struct engine *engine)
 {
     size_t count = 0;
-    struct cluster_request *requests = call_all(engine, "logs.collect", COLLECT_MS, &count);
-    int64_t deadline_ns = deadline_in_ms(FETCH_MS);
+    struct cluster_request *requests =
+        call_all(engine, "logs.collect", COLLECT_MS, STALL_MS, &count);
 
     for (size_t i = 0; i < count; i++) {
         OWNED_JSON json_t *result = requests[i].result;
@@ -134,14 +142,16 @@ void logs_fetch(struct engine *engine)
         struct error error = {0};
 
         if (reply != NULL && reply->file != NULL &&
-            fetch(engine, node, source, deadline_ns, &error) != STATUS_OK)
+            fetch(engine, node, source, &error) != STATUS_OK)
             journal_missing(engine, node, source, error.message);
+        else if (reply != NULL && reply->cut_bytes.value > 0)
+            warn_of_cut(engine, node, source, reply->cut_bytes.value);
     }
     for (const struct user_load_run *load = engine->user_loads; load != NULL; load = load->next) {
         const char *source = arena_printf(engine->arena, "load-%s", load->name);
         struct error error = {0};
 
-        if (load->started && fetch(engine, load->node, source, deadline_ns, &error) != STATUS_OK)
+        if (load->started && fetch(engine, load->node, source, &error) != STATUS_OK)
             journal_missing(engine, load->node, source, error.message);
     }
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/data/array.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/engine/engine_logs.h"
 #include "orchestrator/engine/engine_state.h"
@@ -79,6 +80,30 @@ void samples_begin(struct engine *engine)
     journal_event(engine->journal, EVENT_samples_start, json_pack("{s:o}", "nodes", nodes));
 }
 
+/* Agents up to 1.0 refuse it. What they cut instead is reported when the run is evaluated. */
+static void send_step_times(struct engine *engine, const char *node)
+{
+    if (engine->step_time_count == 0 || !cluster_connected(engine->cluster, node))
+        return;
+    json_t *times = json_array();
+    for (size_t i = 0; i < engine->step_time_count; i++) {
+        json_int_t ago_ns = clock_boot_ns() - engine->step_times_ns[i];
+
+        json_array_append_new(times, json_pack("{s:I}", "ago_ms", ago_ns / NS_PER_MS));
+    }
+    cluster_post(engine->cluster, node, "sample.keep",
+                 json_pack("{s:s, s:o}", "run", engine->run, "times", times), START_MS, NULL, NULL);
+}
+
+void samples_keep_now(struct engine *engine)
+{
+    if (!engine->sampling)
+        return;
+    ARRAY_APPEND(engine->arena, engine->step_times_ns, engine->step_time_count, clock_boot_ns());
+    for (size_t i = 0; i < engine->topology->node_count; i++)
+        send_step_times(engine, engine->topology->nodes[i].name);
+}
+
 /* --- a node that comes back ------------------------------------------------------------------- */
 
 struct again {
@@ -106,6 +131,7 @@ void samples_connected(struct engine *engine, const struct topology_node *node)
     *again = (struct again){.engine = engine, .node = node->name};
     cluster_post(engine->cluster, node->name, "sample.start", start_params(engine, node), START_MS,
                  on_started, again);
+    send_step_times(engine, node->name);
 }
 
 /* --- end -------------------------------------------------------------------------------------- */

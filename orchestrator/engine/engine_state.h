@@ -52,6 +52,8 @@ struct engine {
     bool stopping;   /* the workload has been told to stop */
     bool sampling;   /* samplers are wanted on every node */
     bool ha_begun, surveying;
+    int64_t *step_times_ns; /* for sample.keep */
+    size_t step_time_count;
 
     struct user_load_run *user_loads;
     struct {
@@ -119,8 +121,7 @@ void engine_outcome(struct engine *engine, enum run_outcome outcome, const struc
 /* From a callback: ends the run as aborted. The first reason counts. */
 void engine_abort(struct engine *engine, const struct error *reason);
 bool engine_aborted(const struct engine *engine);
-/* It ended so only because this cluster cannot do what the scenario asks for: no power driver, or
- * no step that a node supports. */
+/* It ended so only for lack of a power driver, or of a step that a node supports. */
 bool engine_unsupported(const struct engine *engine, int exit_code);
 void engine_phase(struct engine *engine, const char *phase);
 /* A note that reports no problem, so that only --verbose shows it. */
@@ -137,8 +138,7 @@ int64_t engine_limit_job(const struct engine *engine, json_t *params, int64_t st
 json_t *engine_params(const struct engine *engine);
 bool engine_hurried(const struct engine *engine);   /* by a second signal: undo, and nothing else */
 bool engine_completed(const struct engine *engine); /* neither refused nor aborted so far */
-/* Enters or leaves STAGE_OPTIONAL_CLEANUP. */
-void engine_leavable(struct engine *engine, bool yes);
+void engine_leavable(struct engine *engine, bool yes); /* enters or leaves STAGE_OPTIONAL_CLEANUP */
 /* A step or a full disk ends the method; the first reason counts. */
 void engine_fail(struct engine *engine, const struct error *reason);
 /* Asked fresh, journaled as `member` events. */
@@ -178,6 +178,7 @@ void recovery_reach_nodes(struct engine *engine);  /* powered on where they are 
 /* ---- engine_samples.c ---- */
 void samples_begin(struct engine *engine);
 void samples_connected(struct engine *engine, const struct topology_node *node);
+void samples_keep_now(struct engine *engine); /* a step begins or ends */
 void samples_end(struct engine *engine);
 void samples_fetch(struct engine *engine); /* once they have ended */
 

@@ -170,6 +170,7 @@ static void journal_begin(struct step_run *run, const struct target_nodes *nodes
             event, "expect",
             json_pack("{s:s}", "writes", expect_writes_words[expected_writes(run, nodes, state)]));
     journal_event(run->engine->journal, EVENT_step_start, event);
+    samples_keep_now(run->engine);
 }
 
 void step_ended(struct step_run *run)
@@ -180,6 +181,7 @@ void step_ended(struct step_run *run)
     run->ended_ns = clock_boot_ns();
     journal_event(run->engine->journal, EVENT_step_end,
                   json_pack("{s:s}", "step", run->step->name));
+    samples_keep_now(run->engine);
     if (run->engine->failed.code == STATUS_OK) /* else nothing more is begun */
         steps_advance(run->engine);
 }

@@ -31,8 +31,9 @@ struct indexer {
     struct record_stream *stream;
     struct sample_line line; /* the current one */
     size_t gap_room;
-    int64_t last_ns;   /* of the previous sample, node's clock */
-    int64_t marked_ns; /* end of the last marked gap */
+    uint32_t header_number; /* of the line with the last header */
+    int64_t last_ns;        /* of the previous sample, node's clock */
+    int64_t marked_ns;      /* end of the last marked gap */
 };
 
 static void add_gap(struct indexer *indexer, struct stream_gap gap)
@@ -45,6 +46,7 @@ static void add_gap(struct indexer *indexer, struct stream_gap gap)
                                         indexer->gap_room, sizeof gap);
     }
     stream->gaps.items[stream->gaps.count++] = gap;
+    stream->thinned |= strcmp(gap.why, "thinned") == 0;
 }
 
 /* Not in the arena, which would keep every smaller copy of the index. */
@@ -133,12 +135,17 @@ static const char *take_line(struct indexer *indexer, const char *text, size_t l
     int64_t t_ns = strtoll(text + strlen(LINE_START), &rest, 10);
     if (rest == text + strlen(LINE_START) || *rest != ',' || t_ns < 0 || t_ns > SCHEMA_MOST_NS)
         return "invalid timestamp";
-    indexer->stream->cut_off = !starts_with(rest, ",\"end\"");
-    if (starts_with(rest, ",\"samples\""))
+    bool end = starts_with(rest, ",\"end\"");
+    /* a sampler that has lost samples repeats its header, also if only its end follows */
+    indexer->stream->cut_off =
+        !end || (indexer->header_number > 1 && indexer->header_number + 1 == indexer->line.number);
+    if (starts_with(rest, ",\"samples\"")) {
+        indexer->header_number = indexer->line.number;
         return take_header(indexer, text);
+    }
     if (starts_with(rest, ",\"gap\""))
         return take_gap(indexer, text);
-    if (!indexer->stream->cut_off)
+    if (end)
         return take_end(indexer->stream, text);
     if (starts_with(rest, ",\"down\""))
         return NULL;

@@ -135,6 +135,11 @@ static bool is_selected(const struct sample_cursor *cursor, size_t index)
         return false;
     if (index + 1 == cursor->end)
         return true;
+    if (cursor->stream->thinned && cursor->stride > 1 && index != cursor->first) {
+        int64_t step_ns = (int64_t) cursor->stride * cursor->stream->period_ns;
+
+        return line->ns / step_ns != line[-1].ns / step_ns; /* its lines are not evenly spaced */
+    }
     return index == cursor->first || index % cursor->stride == 0;
 }
 

@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "orchestrator/analysis/samples/samples.h"
 #include "orchestrator/result/result_parts.h"
 
 /* Such a manager demotes a primary that has lost the leader lock, so that no fencing is needed. */
@@ -64,6 +65,20 @@ static void add_user_load(struct result *result, const struct user_load *load)
                   load->name);
 }
 
+static void add_incomplete_samples(struct result *result)
+{
+    struct record_samples streams = samples_cache_of(result->analysis)->streams;
+
+    EACH (stream, streams) {
+        if (stream->thinned)
+            texts_add(result->arena, &result->warnings,
+                      "%s reached its size limit and was thinned between the steps", stream->path);
+        if (stream->problem == NULL && stream->cut_off)
+            texts_add(result->arena, &result->warnings, "%s is cut off before the end of the load",
+                      stream->path);
+    }
+}
+
 void result_find_warnings(struct result *result)
 {
     RECORD_EACH (result->analysis->record, warning, warning)
@@ -72,6 +87,7 @@ void result_find_warnings(struct result *result)
     add_failovers(result, result->analysis->record);
     RECORD_EACH (result->analysis->record, load_reduced, reduced)
         texts_add(result->arena, &result->warnings, "%s", reduced->text);
+    add_incomplete_samples(result);
     EACH (load, result->loads)
         add_user_load(result, load);
     EACH (slot, result->checks) {

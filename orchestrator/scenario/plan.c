@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
@@ -472,6 +473,34 @@ static enum status refuse_overlap(const struct writing *writing, struct error *e
     return STATUS_OK;
 }
 
+/* A database node fills its file of kernel samples in 3 to 5 hours. */
+static void write_length(const struct writing *writing)
+{
+    enum { HOUR_MS = 3600000, THINNED_MS = 3 * HOUR_MS, MANY_COMMITS = 10000000 };
+    enum { COMMIT_BYTES = 90, ASSUMED_RATE = 10000 };
+    const struct scenario *scenario = writing->scenario;
+    double rate = json_number_value(json_object_get(scenario->workload, "rate"));
+    int64_t ms = scenario->baseline_ms;
+
+    for (size_t i = 0; i < scenario->step_count; i++)
+        ms = MAX(ms, scenario->baseline_ms + writing->spans[i].end_ms);
+    rate = rate > 0 ? rate : ASSUMED_RATE;
+    double commits = rate * (double) ms / 1000;
+    if (ms >= THINNED_MS)
+        buffer_printf(
+            writing->text,
+            "warning: in a run of %.1f hours, samples and logs may be thinned between the steps\n",
+            (double) ms / HOUR_MS);
+    if (commits >= MANY_COMMITS)
+        buffer_printf(
+            writing->text,
+            "warning: at %.0f/s the ledger holds %.0f million commits, about %.1f GB to evaluate\n",
+            rate, commits / 1e6, commits * COMMIT_BYTES / 1e9);
+    if (ms >= THINNED_MS || commits >= MANY_COMMITS)
+        buffer_puts(writing->text,
+                    "hint: Use shorter runs, with `ordeal run --repeat N` or `ordeal explore`.\n");
+}
+
 enum status plan_text(struct arena *arena, const struct scenario *scenario,
                       const struct topology *topology, const struct ha_state *state, uint64_t seed,
                       struct buffer *text, struct error *err)
@@ -506,6 +535,7 @@ enum status plan_text(struct arena *arena, const struct scenario *scenario,
     write_stops(scenario, text);
     for (size_t i = 0; i < scenario->step_count; i++)
         write_step(&writing, i);
+    write_length(&writing);
     return refuse_overlap(&writing, err);
 }
 

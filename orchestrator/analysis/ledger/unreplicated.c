@@ -119,6 +119,8 @@ static const char *samples_problem(struct analysis *analysis, const char *node)
         samples_in(stream, (struct sample_range){.from_ns = INT64_MIN, .to_ns = INT64_MAX});
     while (samples_next(&at))
         continue;
+    if (stream->thinned)
+        return "its samples were thinned";
     return at.problem == NULL && stream->cut_off ? "its samples are cut off" : at.problem;
 }
 

@@ -7,7 +7,7 @@
 #include "lib/base/owned.h"
 
 enum {
-    MOST_ENTRIES = 500 * 1000, /* the agent copies 4 MiB of a log */
+    MOST_ENTRIES = 500 * 1000, /* the agent copies 12 MiB of a log */
     MESSAGE_SLOTS = 1 << 14,
     BURST_LINES = 3,       /* further ones count as repeated */
     BURST_PAUSE_MS = 5000, /* ends a burst */

@@ -5,8 +5,8 @@
 
 #include <stdio.h>
 
+#include "lib/data/log_time.h"
 #include "orchestrator/analysis/logs/log_lines.h"
-#include "orchestrator/analysis/logs/log_time.h"
 #include "orchestrator/analysis/room.h"
 
 struct log_entry {

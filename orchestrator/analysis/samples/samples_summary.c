@@ -64,21 +64,28 @@ static const char *highest_cost_text(struct arena *arena, struct record_samples 
     return text;
 }
 
+static const char *count_text(struct arena *arena, size_t count, const char *state)
+{
+    return count == 0 ? "" : arena_printf(arena, " (%zu %s)", count, state);
+}
+
 const char *samples_summary(struct analysis *analysis)
 {
     struct record_samples streams = samples_cache_of(analysis)->streams;
     struct arena *arena = analysis->arena;
-    size_t gaps = 0, unreadable = 0;
+    size_t gaps = 0, unreadable = 0, cut_off = 0, thinned = 0;
 
     if (streams.count == 0)
         return NULL;
     EACH (stream, streams) {
         gaps += stream->gaps.count;
         unreadable += stream->problem != NULL;
+        cut_off += stream->problem == NULL && stream->cut_off;
+        thinned += stream->thinned;
     }
-    return arena_printf(arena, "%zu file%s%s, %zu gap%s%s%s", streams.count,
-                        streams.count == 1 ? "" : "s",
-                        unreadable == 0 ? "" : arena_printf(arena, " (%zu unreadable)", unreadable),
-                        gaps, gaps == 1 ? "" : "s", longest_gap_text(analysis, streams),
-                        highest_cost_text(arena, streams));
+    return arena_printf(arena, "%zu file%s%s%s%s, %zu gap%s%s%s", streams.count,
+                        streams.count == 1 ? "" : "s", count_text(arena, unreadable, "unreadable"),
+                        count_text(arena, cut_off, "cut off"),
+                        count_text(arena, thinned, "thinned"), gaps, gaps == 1 ? "" : "s",
+                        longest_gap_text(analysis, streams), highest_cost_text(arena, streams));
 }

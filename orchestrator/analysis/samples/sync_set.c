@@ -64,7 +64,7 @@ static void read_stream(struct sync_set *set, struct record_stream *stream)
         take(&reading, at.ns, &at.postgres->views.server);
     if (at.problem != NULL)
         set->count = count; /* an open gap would seem to last forever */
-    else if (reading.seen_primary && !stream->cut_off)
+    else if (reading.seen_primary && !stream->cut_off && !stream->thinned)
         set->sampled[set->sampled_count++] = stream->node;
 }
 

@@ -371,6 +371,23 @@ START_TEST(a_unit_is_read_from_journald)
 }
 END_TEST
 
+START_TEST(each_failover_in_a_large_log_is_kept)
+{
+    shell(": >" LOG);
+    begin("postgresql", LOG);
+    shell("for ago in 3 2 1; do t=$(date -u -d \"-$ago hours\" '+%F %T UTC'); "
+          "seq -f \"$t LOG:  statement: ALTER ROLE r%.0f PASSWORD\n\t'hunter2'\" 50000; "
+          "seq -f \"$t LOG:  selected new timeline ID: $ago.%.0f\" 20; done >" LOG);
+    json_decref(agent_call(peer, "sample.keep",
+                           json_pack("{s:s, s:[{s:i}, {s:i}]}", "run", "run-1", "times", "ago_ms",
+                                     3 * 3600000, "ago_ms", 2 * 3600000)));
+    const char *text = collect("postgresql");
+    expect(text, "timeline ID: 3.1\n", "timeline ID: 3.11\n");
+    expect(text, "timeline ID: 2.1\n", "timeline ID: 2.11\n");
+    expect(text, "[ordeal] thinned", "hunter2");
+}
+END_TEST
+
 int main(void)
 {
     const TTest *const tests[] = {secrets_are_removed,
@@ -380,6 +397,7 @@ int main(void)
                                   positions_survive_a_restart_and_copytruncate,
                                   a_large_log_keeps_its_start_and_end,
                                   rejected_probes_do_not_crowd_out_other_lines,
+                                  each_failover_in_a_large_log_is_kept,
                                   only_logs_can_be_read,
                                   kernel_messages_of_the_run,
                                   a_unit_is_read_from_journald};

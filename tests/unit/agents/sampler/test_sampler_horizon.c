@@ -91,10 +91,25 @@ START_TEST(autovacuum_needs_the_counts)
 }
 END_TEST
 
+START_TEST(a_sample_does_not_grow_with_the_databases)
+{
+    OWNED_BUFFER struct buffer query = BUFFER(65536);
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    for (int i = 0; i < 5; i++)
+        postgres_fixture_query(fixture, 0, arena_printf(arena, "CREATE DATABASE d%d", i));
+    views_query(fixture->version * 10000, &query);
+    OWNED_JSON json_t *views =
+        json_loads(postgres_fixture_query(fixture, 0, buffer_text(&query)), 0, NULL);
+    ck_assert_uint_eq(json_object_size(json_object_get(views, "databases")), 4);
+}
+END_TEST
+
 int main(void)
 {
-    const TTest *const tests[] = {a_prepared_transaction_among_bystanders,
-                                  a_session_among_bystanders, autovacuum_needs_the_counts};
+    const TTest *const tests[] = {
+        a_prepared_transaction_among_bystanders, a_session_among_bystanders,
+        a_sample_does_not_grow_with_the_databases, autovacuum_needs_the_counts};
     const char *why = NULL;
 
     postgres_fixture_reap();

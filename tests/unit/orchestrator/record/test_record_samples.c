@@ -439,7 +439,33 @@ START_TEST(charts_of_the_drives)
 }
 END_TEST
 
-TEST_MAIN("samples of a run", 20, setup, teardown, no_gap, a_marked_gap, an_unmarked_gap, a_restart,
+START_TEST(a_file_that_ends_early_is_cut_off)
+{
+    put_start(0);
+    put_samples(0, 1000);
+    put_start(10050); /* a full file still had room for these two lines */
+    put_line(10050, "\"end\":1");
+    load();
+    ck_assert_str_eq(samples_summary(analysis), "1 file (1 cut off), 0 gaps");
+}
+END_TEST
+
+START_TEST(a_thinned_file_is_named_and_read_evenly)
+{
+    put_start(0);
+    put_samples(0, 1000);
+    put_gap(1000, 5000, "thinned");
+    put_samples(5000, 5000);
+    put_gap(5000, 9000, "thinned");
+    put_samples(9000, 10000);
+    load();
+    ck_assert_ptr_nonnull(strstr(samples_summary(analysis), "(1 thinned)"));
+    ck_assert_ptr_nonnull(strstr(selected(0, 10000, 4), " 5000 "));
+}
+END_TEST
+
+TEST_MAIN("samples of a run", 20, setup, teardown, a_file_that_ends_early_is_cut_off,
+          a_thinned_file_is_named_and_read_evenly, no_gap, a_marked_gap, an_unmarked_gap, a_restart,
           what_sampling_cost, ranges, more_samples_than_are_kept,
           other_members_are_skipped_and_absent_ones_are_unknown, a_damaged_line_is_named,
           a_damaged_item_of_a_list_is_named, samples_without_a_head_are_no_evidence,

@@ -246,7 +246,25 @@ START_TEST(danger_to_application_data_is_named)
 }
 END_TEST
 
-TEST_MAIN("plan", 10, setup, teardown, danger_to_application_data_is_named, offsets,
-          text_says_what_happens, overlap_is_refused_when_targets_meet, empty_target_is_named,
+START_TEST(a_long_run_gets_a_warning)
+{
+    OWNED_BUFFER struct buffer brief = BUFFER(65536), text = BUFFER(65536);
+    const struct scenario *day = load("  - { " KILL ", at: 24h }\nworkload: { rate: 300/s }\n");
+
+    ck_assert_int_eq(plan_text(arena, day, &topology, &state, 1, &text, NULL), STATUS_OK);
+    ck_assert_ptr_nonnull(
+        strstr(buffer_text(&text), "24.0 hours, samples and logs may be thinned"));
+    ck_assert_ptr_nonnull(strstr(buffer_text(&text), "26 million commits, about 2.3 GB"));
+    ck_assert_ptr_nonnull(strstr(buffer_text(&text), "--repeat"));
+    ck_assert_int_eq(
+        plan_text(arena, load("  - { " KILL " }\n"), &topology, &state, 1, &brief, NULL),
+        STATUS_OK);
+    ck_assert_ptr_null(strstr(buffer_text(&brief), "warning"));
+}
+END_TEST
+
+TEST_MAIN("plan", 10, setup, teardown, danger_to_application_data_is_named,
+          a_long_run_gets_a_warning, offsets, text_says_what_happens,
+          overlap_is_refused_when_targets_meet, empty_target_is_named,
           the_cluster_and_whose_work_it_is, a_step_that_cannot_be_done_says_so, journal_lines,
           a_run_directory_is_never_overwritten)

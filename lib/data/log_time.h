@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The timestamps of log lines, as PostgreSQL, Patroni, journald and the agent write them. */
-#ifndef ORDEAL_ORCHESTRATOR_ANALYSIS_LOGS_LOG_TIME_H
-#define ORDEAL_ORCHESTRATOR_ANALYSIS_LOGS_LOG_TIME_H
+#ifndef ORDEAL_LIB_DATA_LOG_TIME_H
+#define ORDEAL_LIB_DATA_LOG_TIME_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/analysis/logs/log_time.h"
+#include "lib/data/log_time.h"
 
 #include <ctype.h>
 #include <string.h>
