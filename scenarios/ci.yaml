@@ -13,3 +13,5 @@ scenarios:
   - standby-loss
   - both-standbys-loss
   - backend-kill
+checks:
+  integrity: { own-tables: yes } # so that its time does not grow with the cluster's data

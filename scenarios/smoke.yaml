@@ -17,3 +17,5 @@ scenarios:
   - archive-and-primary-kill
 # These need a power driver and an archive, which not every cluster has.
 optional: [primary-crash, archive-and-primary-kill]
+checks:
+  integrity: { own-tables: yes } # so that its time does not grow with the cluster's data

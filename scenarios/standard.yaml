@@ -20,4 +20,4 @@ optional: [standbys-cut-and-primary-kill, archive-and-primary-kill, power-loss-p
            connect-storm-fixed-rate]
 checks:
   backup: { max-age: 192h } # allows weekly base backups
-  integrity: {} # reads all data
+  integrity: {} # every page of every member, once: in primary-oom, the last of the crashes

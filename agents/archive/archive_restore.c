@@ -7,7 +7,9 @@
  */
 #include <fcntl.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/param.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -27,6 +29,7 @@
 #include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "lib/os/program_output.h"
+#include "lib/os/work.h"
 
 enum { TEXT_MAX = 16384, POLL_MS = 50, CLEAN_MS = 20000, STOP_MS = 5000 };
 enum { LEAST_ROOM = 32 * 1024 * 1024 }; /* two segments of WAL */
@@ -74,6 +77,24 @@ static void put_target(struct buffer *text, const struct restore_target *target)
     put_setting(text, "recovery_target_action", "promote");
 }
 
+/*
+ * The archive of a busy cluster may grow faster than it is replayed. So it ends for this server
+ * after `last_segment`, on any timeline, unless the backup itself needs more.
+ */
+static const char *restore_command(const struct restore *restore)
+{
+    enum { NAME_DIGITS = 24, TIMELINE_DIGITS = 8 };
+    const struct archive_restore_request *request = restore->request;
+    const char *last = request->last_segment;
+
+    if (request->target != NULL || last == NULL || strspn(last, "0123456789ABCDEF") != NAME_DIGITS)
+        return request->restore_command;
+    return arena_printf(restore->arena,
+                        "f=%%f; [ ${#f} = 24 ] && [ $((0x${f#????????} > 0x%.16s)) = 1 ] &&"
+                        " grep -q 'LOG:  consistent recovery state' restore.log && exit 1; %s",
+                        last + TIMELINE_DIGITS, request->restore_command);
+}
+
 static enum status put_file(const struct restore *restore, const char *name, const char *text,
                             struct error *err)
 {
@@ -84,7 +105,8 @@ static enum status put_file(const struct restore *restore, const char *name, con
 
 /*
  * What a backup brings along of its server's settings holds there, not here. A subscription of this
- * copy would take changes from the publisher that are meant for the cluster.
+ * copy would take changes from the publisher that are meant for the cluster. The check `restore`
+ * states fsync and shared_buffers beside the time.
  */
 static enum status configure(const struct restore *restore, struct error *err)
 {
@@ -102,7 +124,7 @@ static enum status configure(const struct restore *restore, struct error *err)
     put_setting(&text, "hba_file", arena_printf(arena, "%s/restore_hba.conf", data));
     restored_server_settings(&text, session, restore->request->libraries, restore->deadline_ns);
     unlink(arena_printf(arena, "%s/standby.signal", data)); /* of a backup taken on a standby */
-    put_setting(&text, "restore_command", restore->request->restore_command);
+    put_setting(&text, "restore_command", restore_command(restore));
     put_target(&text, restore->request->target);
     TRY(put_file(restore, "restore.conf", buffer_text(&text), err));
     TRY(put_file(restore, "restore_hba.conf", let_in, err));
@@ -110,15 +132,70 @@ static enum status configure(const struct restore *restore, struct error *err)
     return put_file(restore, "recovery.signal", "", err);
 }
 
+static bool volume_is_full(const struct session *session)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct statvfs info;
+
+    return statvfs(postgres_parent(arena, session), &info) == 0 &&
+           ((info.f_blocks > 0 && (int64_t) info.f_bavail * (int64_t) info.f_frsize < LEAST_ROOM) ||
+            (info.f_files > 0 && info.f_favail == 0));
+}
+
+/* Not STATUS_FAILED: it says nothing about the archive. */
+static enum status refuse_full_volume(const struct session *session, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    error_set(err, STATUS_REFUSED, "not enough free space in %s for a restore",
+              postgres_parent(arena, session));
+    error_hint(err, "Set \"archive: scratch\" to a volume with room for all data.");
+    return STATUS_REFUSED;
+}
+
+struct volume_watch {
+    const struct restore *restore;
+    int filled; /* an eventfd, which is set before the archiver is killed */
+};
+
+/* An archiver may sleep and retry on a full volume. */
+static int watch_volume(void *argument)
+{
+    const struct volume_watch *watch = argument;
+
+    while (!volume_is_full(watch->restore->session))
+        sleep_ms(POLL_MS);
+    while (eventfd_write(watch->filled, 1) == 0) /* the archiver may not have started yet */
+        scratch_kill_programs(watch->restore->request->data, deadline_in_ms(STOP_MS));
+    return 1;
+}
+
+static enum status run_archiver(const struct restore *restore, struct error *err)
+{
+    const struct archive_restore_request *request = restore->request;
+    OWNED_FD int filled = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    struct process watcher = {.pidfd = -1};
+    eventfd_t count;
+
+    if (filled < 0)
+        return error_system(err, "could not create an eventfd");
+    TRY(process_fork(watch_volume, &(struct volume_watch){restore, filled}, &watcher, err));
+    enum status status = private_places_run(restore->session, request->places, request->argv.items,
+                                            restore->deadline_ns, err);
+    process_kill(&watcher);
+    return eventfd_read(filled, &count) == 0 ? refuse_full_volume(restore->session, err) : status;
+}
+
 /* The directory must be empty, or an earlier restore would be taken for this one. */
 static enum status fetch(const struct restore *restore, struct error *err)
 {
     const struct archive_restore_request *request = restore->request;
 
+    work_begin("fetching the base backup", 0, NULL);
+    work_follow(getpid());
     TRY(scratch_create(restore->session, request->data, restore->deadline_ns, err));
     TRY(postgres_files_create(restore->session, scratch_annex(restore->arena, request->data), err));
-    return private_places_run(restore->session, request->places, request->argv.items,
-                              restore->deadline_ns, err);
+    return run_archiver(restore, err);
 }
 
 /* WAL-G leaves these out of a backup if they are symbolic links, and the server needs them. */
@@ -187,13 +264,36 @@ static bool is_ready(const struct session *session)
            strncmp(word, "ready", 5) == 0;
 }
 
+/* How many files the log reports as restored since the last call. */
+static int64_t newly_restored(FILE *log)
+{
+    char line[1024];
+    int64_t count = 0;
+
+    clearerr(log);
+    while (fgets(line, sizeof line, log) != NULL)
+        count += strstr(line, "LOG:  restored log file") != NULL;
+    return count;
+}
+
 /* Until it has read the archive to its end and takes writes on a timeline of its own. */
 static enum status await(const struct session *session, struct process *server, int64_t deadline_ns,
                          struct error *err)
 {
-    for (;;) {
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *path = arena_printf(arena, "%s/restore.log", session->database.data);
+    OWNED_FILE FILE *log = fopen(path, "re");
+
+    if (log == NULL)
+        return error_system(err, "could not open %s", path);
+    work_begin("replaying the archive", 0, "WAL files");
+    for (int64_t restored = 0;; restored += newly_restored(log)) {
         OWNED_PG PGconn *connection = NULL;
         int ended = 0;
+
+        work_reached(restored);
+        if (volume_is_full(session))
+            return refuse_full_volume(session, err);
         if (is_ready(session)) /* a refusal now will last, such as for a locale that is missing */
             return postgres_connect(session, NULL, NULL, deadline_ns, &connection, err);
         if (process_reap(server, clock_boot_ns(), &ended, NULL) == STATUS_OK)
@@ -319,23 +419,36 @@ static void check_new_backup(const struct restore *restore)
     add_result(restore, "backup", backup->examined, backup->problems);
 }
 
+static struct amcheck_scope scope_of(const struct restore *restore)
+{
+    const char *given = restore->request->scope;
+    bool all = given != NULL && strcmp(given, "all") == 0;
+    const char *database =
+        given != NULL && !all ? given : restore->session->database.workload_database;
+
+    return (struct amcheck_scope){.database = database != NULL ? database : "postgres",
+                                  .all_databases = all,
+                                  .restored = true};
+}
+
 static enum status check_running(const struct restore *restore, struct error *err)
 {
-    const char *database = restore->session->database.workload_database;
     OWNED_JSON json_t *json = NULL;
     struct error error = {0};
 
     TRY(write_once(restore, err));
     json_object_set_new(restore->reply, "examined", json_array());
     add_result(restore, "write", 1, (struct texts){0, (const char *const[]){NULL}});
-    if (postgres_check_relations(restore->session, database != NULL ? database : "postgres", true,
-                                 restore->deadline_ns, &json, &error) != STATUS_OK) {
+    if (postgres_check_relations(restore->session, scope_of(restore), restore->deadline_ns, &json,
+                                 &error) != STATUS_OK) {
         add_error(restore, "amcheck", &error);
         check_new_backup(restore);
         return STATUS_OK;
     }
     const struct postgres_amcheck_reply *amcheck = REPLY_OF(restore->arena, postgres_amcheck, json);
     add_result(restore, "amcheck", amcheck->relations, amcheck->problems);
+    json_object_set_new(restore->reply, "unchecked_databases",
+                        values_member_json(amcheck->source, "unchecked_databases"));
     check_new_backup(restore);
     EACH (omitted, amcheck->omitted) {
         error_set(&error, STATUS_UNSUPPORTED, "%s", *omitted);
@@ -411,17 +524,15 @@ static enum status run_slowly(const struct restore *restore, struct error *err)
     return status;
 }
 
-/* Programs say that in many words; a volume without room decides nothing about an archive. */
-static enum status judge_room(const struct session *session, enum status status, struct error *err)
+/* After a stall the job's deadline has passed; what remains then is left to archive.clean. */
+static enum status remove_copy(const struct session *session, int64_t deadline_ns,
+                               struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    const char *parent = postgres_parent(arena, session);
-    struct statvfs info;
-
-    if (status != STATUS_FAILED || statvfs(parent, &info) != 0 ||
-        (int64_t) info.f_bavail * (int64_t) info.f_frsize >= LEAST_ROOM)
-        return status;
-    return error_set(err, STATUS_REFUSED, "not enough free space in %s for a restore", parent);
+    work_begin("removing the restored copy", 0, NULL);
+    work_follow(getpid());
+    return scratch_remove(session, session->database.data,
+                          deadline_passed(deadline_ns) ? deadline_in_ms(STOP_MS) : deadline_ns,
+                          err);
 }
 
 /* The copy of all data goes whatever happens, in what is left of the time after `within_ms`. */
@@ -430,13 +541,16 @@ enum status archive_restore(const struct method_call *call, json_t **ret_result,
     OWNED_ARENA struct arena *arena = arena_new();
     const struct archive_restore_request *request = call->request;
     const struct session session = on_the_side(call, request->data);
-    const struct restore restore = {arena, request, &session, deadline_in_ms(request->within_ms),
+    int64_t deadline_ns =
+        request->stall_ms.value > 0 ? call->deadline_ns : deadline_in_ms(request->within_ms);
+    const struct restore restore = {arena, request, &session, deadline_ns,
                                     json_own(arena, json_object())};
     struct error removal = {0};
     enum status status = request->rate.value > 0 ? run_slowly(&restore, err) : run(&restore, err);
 
-    status = judge_room(&session, status, err);
-    if (scratch_remove(&session, request->data, call->deadline_ns, &removal) != STATUS_OK) {
+    if (status == STATUS_FAILED && volume_is_full(&session))
+        status = refuse_full_volume(&session, err);
+    if (remove_copy(&session, call->deadline_ns, &removal) != STATUS_OK) {
         log_error(&removal);
         if (status == STATUS_OK) {
             *err = removal;

@@ -26,7 +26,7 @@ static const char *identity(struct arena *arena, const char *path)
 }
 
 /* Two searches in a row must find none: a process shows no environment during execve(). */
-static void end_users(const char *path, int64_t deadline_ns)
+void scratch_kill_programs(const char *path, int64_t deadline_ns)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *mark = arena_printf(arena, VARIABLE "=%s", identity(arena, path));
@@ -48,7 +48,7 @@ enum status scratch_remove(const struct session *session, const char *path, int6
     OWNED_ARENA struct arena *arena = arena_new();
 
     unsetenv(VARIABLE);
-    end_users(path, deadline_ns);
+    scratch_kill_programs(path, deadline_ns);
     enum status status =
         postgres_files_remove(session, scratch_annex(arena, path), deadline_ns, err);
     return status == STATUS_OK ? postgres_files_remove(session, path, deadline_ns, err) : status;

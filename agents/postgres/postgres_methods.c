@@ -31,9 +31,11 @@ static enum status postgres_amcheck(const struct method_call *call, json_t **ret
                                     struct error *err)
 {
     const struct postgres_amcheck_request *request = call->request;
+    const struct amcheck_scope scope = {.database = request->database,
+                                        .all_databases = request->all_databases,
+                                        .own_tables = request->own_tables};
 
-    return postgres_check_relations(call->session, request->database, false, call->deadline_ns,
-                                    ret_result, err);
+    return postgres_check_relations(call->session, scope, call->deadline_ns, ret_result, err);
 }
 
 const struct method postgres_methods[] = {

@@ -45,9 +45,16 @@ MUST_CHECK enum status postgres_read_tokens(const struct session *session, bool 
 MUST_CHECK enum status postgres_check_pages(const struct session *session, const char *scope,
                                             int64_t deadline_ns, json_t **ret_result,
                                             struct error *err);
-/* postgres.amcheck: `restored` data was written on another host, whose collations may differ. */
-MUST_CHECK enum status postgres_check_relations(const struct session *session, const char *database,
-                                                bool restored, int64_t deadline_ns,
+
+struct amcheck_scope {
+    const char *database;
+    bool all_databases, own_tables; /* as in the request */
+    bool restored; /* the data was written on another host, whose collations may differ */
+};
+
+/* postgres.amcheck */
+MUST_CHECK enum status postgres_check_relations(const struct session *session,
+                                                struct amcheck_scope scope, int64_t deadline_ns,
                                                 json_t **ret_result, struct error *err);
 
 /* In the agent, before each postgres.state: keeps a session on a server that was slow. */

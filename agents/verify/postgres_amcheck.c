@@ -1,19 +1,24 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * postgres.amcheck: the heaps and B-tree indexes of a database, by the extension amcheck. Its
+ * postgres.amcheck: the heaps and B-tree indexes of databases, by the extension amcheck. Its
  * functions are called from here, since pg_amcheck is missing in PostgreSQL 13 and reports any
  * error, also a cancellation, as corruption without its SQLSTATE.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
+#include "agents/postgres/postgres_schema.h"
 #include "agents/verify/postgres_checks.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/os/work.h"
 
 enum { CLEAN_UP_MS = 60 * 1000, PG_15 = 150000 };
+enum { LARGE_PAGES = 8192, MS_PER_PAGE = 2 }; /* a large relation has its own stage of progress */
+enum { SESSION_RELATIONS = 2000 }; /* a backend caches every relation that it has opened */
 
 /* --- the extension ---------------------------------------------------------------------------- */
 
@@ -79,10 +84,12 @@ static enum status drop_extension(PGconn *connection, struct error *err)
 /* --- relations -------------------------------------------------------------------------------- */
 
 struct amcheck {
+    const struct session *session;
+    struct amcheck_scope scope;
+    const char *database; /* the current one */
     PGconn *connection;
     struct arena *arena;
     int64_t deadline_ns;
-    bool restored;      /* the data was written on another host, whose collations may differ */
     const char *schema; /* of the extension, quoted */
     bool has_heap_check;
     json_int_t relations;
@@ -93,17 +100,26 @@ struct amcheck {
 struct relation {
     const char *oid, *name;
     bool is_index;
+    int64_t pages; /* estimated; of an index, with its table */
 };
 
-/* What pg_amcheck selects. A standby has no unlogged relations. */
+/* What pg_amcheck selects. A standby has no unlogged relations. $1: a schema, or NULL. */
 static const char relations_query[] =
     "SELECT c.oid, format('%s \"%s.%s.%s\"', CASE relkind WHEN 'i' THEN 'btree index' ELSE"
-    " 'heap table' END, current_database(), nspname, relname), relkind = 'i'"
+    " 'heap table' END, current_database(), nspname, relname), relkind = 'i',"
+    " relpages::bigint + coalesce((SELECT relpages FROM pg_class WHERE oid = indrelid), 0)"
     " FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace"
     " JOIN pg_am AS a ON a.oid = relam LEFT JOIN pg_index ON indexrelid = c.oid"
     " WHERE (relpersistence = 'p' OR relpersistence = 'u' AND NOT pg_is_in_recovery())"
     " AND (amname = 'heap' AND relkind IN ('r', 'm', 't')"
     " OR amname = 'btree' AND relkind = 'i' AND indisvalid AND indisready AND indislive)"
+    /* through pg_depend, since pg_class has no index by schema */
+    " AND ($1::regnamespace IS NULL OR c.oid = ANY (ARRAY(WITH heaps AS ("
+    " SELECT unnest(ARRAY[t.oid, t.reltoastrelid]) AS heap FROM pg_class AS t"
+    " WHERE t.oid = ANY (ARRAY(SELECT objid FROM pg_depend WHERE classid = 'pg_class'::regclass"
+    " AND refclassid = 'pg_namespace'::regclass AND refobjid = $1::regnamespace)))"
+    " TABLE heaps UNION ALL"
+    " SELECT indexrelid FROM pg_index WHERE indrelid = ANY (ARRAY(TABLE heaps)))))"
     " ORDER BY c.oid";
 
 #define OTHER_COLLATION(default_differs)                                                           \
@@ -154,15 +170,22 @@ static void note(const struct amcheck *check, json_t *list, const struct relatio
             list, json_lossy_string(arena_printf(check->arena, "%s: %s", relation->name, text)));
 }
 
+static void keep_unfinished(struct amcheck *check, struct error *error)
+{
+    error_context(error, "could not run amcheck in database %s on %s", check->database,
+                  check->session->node);
+    if (check->unfinished.code == STATUS_OK)
+        check->unfinished = *error;
+}
+
 static void take_error(struct amcheck *check, const struct relation *relation, struct error *error)
 {
     if (error->code == STATUS_DATABASE && was_dropped(check, relation))
         return;
     if (!is_damage(error)) {
         error_context(error, "%s", relation->name);
-        if (check->unfinished.code == STATUS_OK)
-            check->unfinished = *error;
-    } else if (check->restored && strstr(error->message, "invariant violated") != NULL &&
+        keep_unfinished(check, error);
+    } else if (check->scope.restored && strstr(error->message, "invariant violated") != NULL &&
                may_sort_differently(check, relation)) {
         note(check, check->omitted, relation,
              "its order cannot be checked with this node's version of its collation");
@@ -219,71 +242,142 @@ static enum status find_functions(struct amcheck *check, struct error *err)
     check->has_heap_check = PQgetvalue(row, 0, 2)[0] == 't';
     if (!check->has_heap_check)
         json_array_append_new(
-            check->omitted, json_sprintf("the structure of tables: amcheck %s checks only indexes",
-                                         PQgetvalue(row, 0, 1)));
+            check->omitted,
+            json_lossy_string(arena_printf(
+                check->arena,
+                "the structure of tables: amcheck %s checks only indexes in database %s",
+                PQgetvalue(row, 0, 1), check->database)));
     return STATUS_OK;
 }
 
-/* Damage that was found stands, even if other relations could not be checked. */
-static enum status check_database(struct amcheck *check, struct error *err)
+static enum status reconnect(struct amcheck *check, int64_t deadline_ns, struct error *err)
+{
+    PQfinish(check->connection);
+    check->connection = NULL;
+    return postgres_connect(check->session, NULL, check->database, deadline_ns, &check->connection,
+                            err);
+}
+
+static enum status list_relations(const struct amcheck *check, PGresult **ret_list,
+                                  struct error *err)
+{
+    char own[POSTGRES_SCHEMA_SIZE] = "";
+    const char *schema = check->scope.own_tables ? own : NULL;
+
+    if (schema != NULL)
+        TRY(postgres_schema_of(check->connection, check->session->run, check->deadline_ns, own,
+                               err));
+    return pg_query_params(check->connection, relations_query, 1, &schema, check->deadline_ns,
+                           ret_list, err);
+}
+
+static void begin_stage(const struct amcheck *check, const struct relation *relation, int count)
+{
+    pid_t backend = PQbackendPID(check->connection);
+
+    if (relation->pages >= LARGE_PAGES)
+        postgres_work_of(arena_printf(check->arena, "amcheck of %s", relation->name), backend,
+                         relation->pages * MS_PER_PAGE);
+    else
+        work_begin(arena_printf(check->arena, "amcheck in database %s", check->database), count,
+                   "relations");
+    work_follow(backend);
+}
+
+static enum status check_relations(struct amcheck *check, struct error *err)
 {
     OWNED_PG_RESULT PGresult *list = NULL;
-    enum status status = find_functions(check, err);
+    bool after_large = false;
 
-    if (status == STATUS_OK)
-        status = pg_query(check->connection, relations_query, check->deadline_ns, &list, err);
-    for (int i = 0; status == STATUS_OK && i < PQntuples(list); i++) {
+    TRY(find_functions(check, err));
+    TRY(list_relations(check, &list, err));
+    for (int i = 0; i < PQntuples(list); i++) {
         const struct relation relation = {.oid = PQgetvalue(list, i, 0),
                                           .name = PQgetvalue(list, i, 1),
-                                          .is_index = PQgetvalue(list, i, 2)[0] == 't'};
+                                          .is_index = PQgetvalue(list, i, 2)[0] == 't',
+                                          .pages = strtoll(PQgetvalue(list, i, 3), NULL, 10)};
+        bool new_session = i % SESSION_RELATIONS == 0, large = relation.pages >= LARGE_PAGES;
+
+        if (new_session && i > 0)
+            TRY(reconnect(check, check->deadline_ns, err));
+        if (new_session || large || after_large)
+            begin_stage(check, &relation, PQntuples(list));
         if ((relation.is_index || check->has_heap_check) && !check_relation(check, &relation))
             break;
+        if (!large)
+            work_reached(i + 1);
+        after_large = large;
     }
-    if (check->unfinished.code == STATUS_OK || json_array_size(check->problems) > 0)
-        return status;
-    if (err != NULL)
-        *err = check->unfinished;
-    return check->unfinished.code;
+    return STATUS_OK;
 }
 
-/* --- the method ------------------------------------------------------------------------------- */
+/* --- databases -------------------------------------------------------------------------------- */
 
-/* In a new session, since that of the checks may have been ended. */
-static enum status clean_up(const struct session *session, const char *database, struct error *err)
+static void check_database(struct amcheck *check, const char *database)
 {
-    OWNED_PG PGconn *connection = NULL;
+    struct error error = {0};
+    bool ours = false;
 
-    TRY(postgres_connect(session, NULL, database, deadline_in_ms(CLEAN_UP_MS), &connection, err));
-    return drop_extension(connection, err);
+    check->database = database;
+    if (reconnect(check, check->deadline_ns, &error) != STATUS_OK ||
+        ensure_extension(check->connection, check->deadline_ns, &ours, &error) != STATUS_OK ||
+        check_relations(check, &error) != STATUS_OK)
+        keep_unfinished(check, &error);
+    /* in a new session, since that of the checks may have been ended */
+    if (ours && (reconnect(check, deadline_in_ms(CLEAN_UP_MS), &error) != STATUS_OK ||
+                 drop_extension(check->connection, &error) != STATUS_OK))
+        keep_unfinished(check, &error);
 }
 
-enum status postgres_check_relations(const struct session *session, const char *database,
-                                     bool restored, int64_t deadline_ns, json_t **ret_result,
-                                     struct error *err)
+/* A limit of -2 marks a database whose DROP was interrupted. */
+static const char other_databases_query[] =
+    "SELECT datname, datallowconn AND datconnlimit <> -2 FROM pg_database"
+    " WHERE datname NOT IN (current_database(), 'template0') ORDER BY datistemplate, datname";
+
+static void check_databases(struct amcheck *check, json_t *unchecked)
+{
+    OWNED_PG_RESULT PGresult *others = NULL;
+    struct error error = {0};
+
+    if (reconnect(check, check->deadline_ns, &error) != STATUS_OK ||
+        pg_query(check->connection, other_databases_query, check->deadline_ns, &others, &error) !=
+            STATUS_OK) {
+        keep_unfinished(check, &error);
+        return;
+    }
+    check_database(check, check->scope.database);
+    for (int i = 0; i < PQntuples(others); i++)
+        if (check->scope.all_databases && PQgetvalue(others, i, 1)[0] == 't')
+            check_database(check, PQgetvalue(others, i, 0));
+        else
+            json_array_append_new(unchecked, json_lossy_string(PQgetvalue(others, i, 0)));
+}
+
+/* Damage that was found stands, even if other relations could not be checked. */
+enum status postgres_check_relations(const struct session *session, struct amcheck_scope scope,
+                                     int64_t deadline_ns, json_t **ret_result, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_PG PGconn *connection = NULL;
-    bool ours = false;
-    enum status status = postgres_connect(session, NULL, database, deadline_ns, &connection, err);
-    struct amcheck check = {.connection = connection,
+    OWNED_JSON json_t *unchecked = json_array();
+    struct amcheck check = {.session = session,
+                            .scope = scope,
+                            .database = scope.database,
                             .arena = arena,
                             .deadline_ns = deadline_ns,
-                            .restored = restored,
                             .problems = json_own(arena, json_array()),
                             .omitted = json_own(arena, json_array())};
 
-    if (status == STATUS_OK)
-        status = ensure_extension(connection, deadline_ns, &ours, err);
-    if (status == STATUS_OK)
-        status = check_database(&check, err);
-    if (ours) {
-        enum status removed = clean_up(session, database, status == STATUS_OK ? err : NULL);
-        status = status == STATUS_OK ? removed : status;
+    check_databases(&check, unchecked);
+    PQfinish(check.connection);
+    if (check.unfinished.code != STATUS_OK && json_array_size(check.problems) == 0) {
+        if (err != NULL)
+            *err = check.unfinished;
+        return check.unfinished.code;
     }
-    if (status != STATUS_OK)
-        return error_context(err, "could not run amcheck in database %s on %s", database,
-                             session->node);
-    *ret_result = json_pack("{s:I, s:O, s:O}", "relations", check.relations, "problems",
-                            check.problems, "omitted", check.omitted);
+    if (check.unfinished.code != STATUS_OK)
+        json_array_append_new(check.omitted, json_lossy_string(check.unfinished.message));
+    *ret_result =
+        json_pack("{s:I, s:O, s:O, s:O}", "relations", check.relations, "problems", check.problems,
+                  "omitted", check.omitted, "unchecked_databases", unchecked);
     return STATUS_OK;
 }

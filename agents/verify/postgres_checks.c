@@ -9,15 +9,19 @@
 
 #include <endian.h>
 #include <string.h>
+#include <time.h>
 
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
+#include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/os/work.h"
+#include "lib/pg/pg_processes.h"
 
 #define DATA_CORRUPTED "XX001"
 
-enum { BLOCK_BYTES = 8192 };
+enum { BLOCK_BYTES = 8192, CHECKPOINT_MAX_MS = 3600 * 1000 };
 
 void postgres_problem_lines(json_t *problems, const char *text, const char *word)
 {
@@ -33,8 +37,47 @@ void postgres_problem_lines(json_t *problems, const char *text, const char *word
     }
 }
 
+struct cpu_watch {
+    clockid_t clock;
+    int64_t until_ns;
+};
+
+static int64_t cpu_ms(void *argument)
+{
+    const struct cpu_watch *watch = argument;
+    struct timespec used;
+
+    if (deadline_passed(watch->until_ns) || clock_gettime(watch->clock, &used) != 0)
+        return 0;
+    return used.tv_sec * 1000 + used.tv_nsec / NS_PER_MS;
+}
+
+void postgres_work_of(const char *what, pid_t pid, int64_t at_most_ms)
+{
+    static struct cpu_watch watch; /* lasts as long as the stage */
+
+    watch.until_ns = deadline_in_ms(at_most_ms);
+    work_begin(what, 0, "ms of CPU time");
+    if (pid > 0 && clock_getcpuclockid(pid, &watch.clock) == 0)
+        work_poll(cpu_ms, &watch);
+}
+
+/* 0 if there is none. */
+static pid_t checkpointer(const struct session *session)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct pg_processes processes = {0};
+
+    if (pg_processes_list(arena, session->database.data, &processes, NULL) != STATUS_OK)
+        return 0;
+    EACH (process, processes)
+        if (process->class == PG_CHECKPOINTER)
+            return process->id.pid;
+    return 0;
+}
+
 struct backup {
-    bool server_discards;
+    bool server_discards, reading;
     uint64_t bytes;
 };
 
@@ -45,12 +88,16 @@ static enum status count_bytes(void *argument, const char *data, size_t length, 
     uint64_t total;
 
     (void) err;
+    if (!backup->reading)
+        work_begin("verifying page checksums", 0, NULL);
+    backup->reading = true;
     if (!backup->server_discards) {
         backup->bytes += length;
     } else if (length == 1 + sizeof total && data[0] == 'p') {
         memcpy(&total, data + 1, sizeof total);
         backup->bytes = be64toh(total);
     }
+    work_reached((int64_t) backup->bytes);
     return STATUS_OK;
 }
 
@@ -75,6 +122,7 @@ static enum status take_backup(const struct method_call *call, struct backup *ba
 
     TRY(postgres_connect_replication(call->session, call->session->address, "ordeal-verify",
                                      call->deadline_ns, &connection, err));
+    postgres_work_of("waiting for a checkpoint", checkpointer(call->session), CHECKPOINT_MAX_MS);
     PQsetNoticeReceiver(connection, keep_warning, problems);
     backup->server_discards = PQserverVersion(connection) >= 150000;
     const char *command = backup->server_discards

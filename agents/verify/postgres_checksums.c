@@ -20,6 +20,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/os/work.h"
 #include "lib/pg/pg_version.h"
 
 enum {
@@ -270,6 +271,8 @@ enum status postgres_check_pages(const struct session *session, const char *scop
     struct scan scan = {.problems = problems, .deadline_ns = deadline_ns};
     enum status status = require_clean(session, deadline_ns, err);
 
+    work_begin("verifying page checksums of the stopped server", 0, NULL);
+    work_follow(getpid());
     if (status == STATUS_OK)
         status = strcmp(scope, "all") == 0 ? check_all(session, &scan, err)
                                            : check_database(session, scope, &scan, err);

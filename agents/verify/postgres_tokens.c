@@ -12,6 +12,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "agents/postgres/postgres_local.h"
@@ -21,8 +22,9 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/os/work.h"
 
-enum { ATTEMPTS = 5, COLUMNS = 6 };
+enum { ATTEMPTS = 5, COLUMNS = 6, STATE_MS = 60000 };
 
 static inline void owned_fold(struct present_fold **fold)
 {
@@ -37,6 +39,7 @@ static inline void owned_fold(struct present_fold **fold)
 struct reader {
     struct present_fold *fold;
     bool header_seen, ended;
+    int64_t rows;
     const char *at, *end;
 };
 
@@ -153,6 +156,7 @@ static enum status take_message(void *argument, const char *data, size_t length,
             return error_set(err, STATUS_FAILED,
                              "the rows of ordeal.journal arrived out of order, or could not be "
                              "written to the file");
+        work_reached(++reader->rows);
     }
     return STATUS_OK;
 }
@@ -272,15 +276,21 @@ struct reading {
     bool agree;
 };
 
-static enum status read_heap(PGconn *connection, FILE *file, int64_t deadline_ns,
+static enum status read_heap(PGconn *connection, const struct reading *reading, FILE *file,
                              struct present_fold **ret_fold, struct error *err)
 {
+    int64_t deadline_ns = reading->deadline_ns;
+
+    work_begin("reading the workload's table", 0, "rows");
     *ret_fold = present_fold_new_unsorted(write_text, file);
     TRY(copy_rows(connection, AS_THEY_LIE, deadline_ns, *ret_fold, err));
     if (!present_fold_gave_up(*ret_fold))
         return STATUS_OK;
     present_fold_free(*ret_fold);
     *ret_fold = present_fold_new(write_text, file);
+    work_begin("sorting the workload's table", 0, "rows");
+    if (reading->session->url == NULL) /* no row arrives until all are sorted */
+        work_follow(PQbackendPID(connection));
     return run_scan(connection, &sorted, deadline_ns, *ret_fold, err);
 }
 
@@ -301,9 +311,11 @@ static enum status read_both(PGconn *connection, struct reading *reading, FILE *
     reading->agree = status == STATUS_NOT_FOUND && reading->session->url != NULL;
     if (status != STATUS_OK)
         return reading->agree ? STATUS_OK : status;
-    TRY(read_heap(connection, file, deadline_ns, &heap, err));
-    if (reading->compare_index)
+    TRY(read_heap(connection, reading, file, &heap, err));
+    if (reading->compare_index) {
+        work_begin("reading the workload's index", (int64_t) present_fold_rows(heap), "rows");
         TRY(run_scan(connection, &by_index, deadline_ns, index, err));
+    }
     reading->tokens = present_fold_tokens(heap);
     reading->rows = present_fold_rows(heap);
     reading->odd = present_fold_odd(heap);
@@ -319,7 +331,8 @@ static enum status write_present(struct reading *reading, const char *path, stru
     OWNED_JSON json_t *state = NULL;
     OWNED_PG PGconn *connection = NULL;
 
-    TRY(postgres_describe(session, deadline_left_ms(deadline_ns) / 2, deadline_ns, &state, err));
+    TRY(postgres_describe(session, MIN(deadline_left_ms(deadline_ns) / 2, STATE_MS), deadline_ns,
+                          &state, err));
     if (!json_flag(state, "accepting", false))
         return error_set(err, STATUS_UNREACHABLE, "PostgreSQL is not responding: %s",
                          json_text(state, "error", "the server is down"));

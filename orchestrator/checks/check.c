@@ -119,6 +119,29 @@ void check_unjudged(struct check_result *result, const char *format, ...)
     va_end(args);
 }
 
+const char *check_unchecked_databases(struct check_result *result, struct arena *arena,
+                                      struct texts names)
+{
+    enum { PER_LINE = 6 };
+    const char *first = NULL, *plural = names.count == 1 ? "" : "s";
+
+    if (names.items == NULL) /* agents up to 1.0 do not name them */
+        check_unjudged(result, "amcheck in all databases but one");
+    for (size_t i = 0; names.items != NULL && i < names.count;) {
+        const char *line = names.items[i++];
+
+        for (; i < names.count && i % PER_LINE != 0; i++)
+            line = arena_printf(arena, "%s, %s", line, names.items[i]);
+        check_unjudged(result, "amcheck in database%s %s", plural, line);
+        first = first != NULL ? first : line;
+    }
+    if (first == NULL)
+        return "";
+    return arena_printf(
+        arena, "; amcheck left out database%s %s%s", plural, first,
+        names.count > PER_LINE ? arena_printf(arena, " and %zu more", names.count - PER_LINE) : "");
+}
+
 void check_warning(struct check_result *result, const char *format, ...)
 {
     va_list args;

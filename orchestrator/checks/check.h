@@ -79,6 +79,10 @@ void check_conclude(struct check_result *result, enum verdict verdict, const cha
 void check_conclude_from(struct check_result *result, const struct reasons *failures,
                          const struct reasons *doubts, const char *figures);
 void check_unjudged(struct check_result *result, const char *format, ...) PRINTF_LIKE(2, 3);
+/* Lists the databases that amcheck left out as not evaluated. Returns "; ..." for the text, or "".
+ */
+const char *check_unchecked_databases(struct check_result *result, struct arena *arena,
+                                      struct texts names);
 /* Reports show a warning; the verdict stays as it is. */
 void check_warning(struct check_result *result, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Sets a member of the details; takes the value. */

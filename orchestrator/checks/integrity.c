@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Pages, backups and indexes are sound: pg_checksums on every stopped standby, a verified base
- * backup of the primary, amcheck on the declared scope. The run did the work within its budget;
- * this judges what it recorded, and misses what it did not.
+ * Pages and indexes are sound: a verified base backup of every member, and amcheck on the declared
+ * scope. The run did the work; this evaluates what it recorded, and names what it left out.
  *
  * A step that is missing, ends with an error, exceeds the budget or examines nothing is
  * inconclusive. An error of amcheck is a finding only if its SQLSTATE is of class XX or says that a
@@ -18,7 +17,25 @@ struct integrity {
     struct reasons bad, doubtful, skipped;
     int64_t examined, problems;
     size_t done;
+    const char *extent; /* of amcheck, for the end of the text */
 };
+
+static const char *extent_of(const struct event_integrity *amcheck, struct arena *arena,
+                             struct check_result *result)
+{
+    const char *left_out = check_unchecked_databases(result, arena, amcheck->unchecked_databases);
+
+    if (!amcheck->own_tables)
+        return left_out;
+    check_unjudged(result, "amcheck of the other tables in database %s", amcheck->scope);
+    return "; only Ordeal's own tables were read";
+}
+
+/* `step` is verify or checksums. */
+static bool reads_pages(struct values params, const char *step)
+{
+    return values_is_true(params, step) && !values_is_true(params, "own-tables");
+}
 
 static void take(struct integrity *all, const struct event_integrity *event,
                  struct check_result *result)
@@ -28,6 +45,8 @@ static void take(struct integrity *all, const struct event_integrity *event,
 
     EACH (omitted, event->omitted)
         check_unjudged(result, "%s on %s: %s", method, node, *omitted);
+    if (event->method == INTEGRITY_AMCHECK && event->skipped == NULL && event->error == NULL)
+        all->extent = extent_of(event, all->bad.arena, result);
     if (event->skipped != NULL) {
         check_unjudged(result, "%s on %s: %s", method, node, event->skipped);
         reasons_add(&all->skipped, "%s on %s", method, node);
@@ -59,19 +78,19 @@ static bool happened(const struct record *record, enum integrity_method method, 
 static void require(struct integrity *all, struct values params, const char *primary,
                     const char *const *nodes)
 {
-    if (values_is_true(params, "verify") && !happened(all->record, INTEGRITY_VERIFY, primary))
+    if (reads_pages(params, "verify") && !happened(all->record, INTEGRITY_VERIFY, primary))
         reasons_add(&all->doubtful, "no base backup of %s was verified", primary);
     if (values_is_true(params, "amcheck") && !happened(all->record, INTEGRITY_AMCHECK, NULL))
         reasons_add(&all->doubtful, "amcheck did not run");
-    for (; values_is_true(params, "checksums") && *nodes != NULL; nodes++)
+    for (; reads_pages(params, "checksums") && *nodes != NULL; nodes++)
         if (strcmp(*nodes, primary) != 0 && !happened(all->record, INTEGRITY_CHECKSUMS, *nodes))
             reasons_add(&all->doubtful, "the pages of %s were not checked", *nodes);
 }
 
 static bool nothing_required(struct values params)
 {
-    return !values_is_true(params, "verify") && !values_is_true(params, "amcheck") &&
-           !values_is_true(params, "checksums");
+    return !reads_pages(params, "verify") && !values_is_true(params, "amcheck") &&
+           !reads_pages(params, "checksums");
 }
 
 static void conclude(struct integrity *all, struct check_result *result)
@@ -83,11 +102,12 @@ static void conclude(struct integrity *all, struct check_result *result)
     else if (all->done == 0)
         check_conclude(result, VERDICT_INCONCLUSIVE, "nothing was examined");
     else
-        check_conclude(
-            result, VERDICT_PASS,
-            "no corruption found by %zu check%s of %" PRId64 " blocks, files and relations%s%s",
-            all->done, all->done == 1 ? "" : "s", all->examined,
-            all->skipped.count > 0 ? "; not checked: " : "", reasons_text(&all->skipped));
+        check_conclude(result, VERDICT_PASS,
+                       "no corruption found by %zu check%s of %" PRId64
+                       " blocks, files and relations%s%s%s",
+                       all->done, all->done == 1 ? "" : "s", all->examined,
+                       all->skipped.count > 0 ? "; not checked: " : "", reasons_text(&all->skipped),
+                       all->extent);
 }
 
 static enum status evaluate(struct analysis *analysis, struct values params,
@@ -95,8 +115,11 @@ static enum status evaluate(struct analysis *analysis, struct values params,
 {
     const struct record *record = analysis->record;
     struct arena *arena = analysis->arena;
-    struct integrity all = {
-        .record = record, .bad.arena = arena, .doubtful.arena = arena, .skipped.arena = arena};
+    struct integrity all = {.record = record,
+                            .bad.arena = arena,
+                            .doubtful.arena = arena,
+                            .skipped.arena = arena,
+                            .extent = ""};
     const struct event_timeline *timeline = RECORD_LAST(record, timeline);
     const char *const *nodes = database_nodes(record, arena);
 
@@ -115,7 +138,10 @@ static enum status evaluate(struct analysis *analysis, struct values params,
     else
         require(&all, params, timeline->node, nodes);
     result->value = json_integer(all.problems);
-    check_unjudged(result, "lost or stale pages, which checksums cannot detect");
+    if (values_is_true(params, "own-tables"))
+        check_unjudged(result, "page checksums, since own-tables is set");
+    else
+        check_unjudged(result, "lost or stale pages, which checksums cannot detect");
     conclude(&all, result);
     return STATUS_OK;
 }
@@ -124,7 +150,7 @@ static const struct param params[] = {
     {.name = "checksums",
      .type = PARAM_BOOLEAN,
      .fallback = "yes",
-     .help = "run pg_checksums on every standby, stopping one at a time"},
+     .help = "verify each standby's page checksums by a base backup that is discarded"},
     {.name = "verify",
      .type = PARAM_BOOLEAN,
      .fallback = "yes",
@@ -135,12 +161,16 @@ static const struct param params[] = {
      .help = "run amcheck on the primary, comparing tables with their indexes"},
     {.name = "scope",
      .type = PARAM_STRING,
-     .help = "database for amcheck; by default that of the workload"},
+     .help = "database for amcheck, or all; by default that of the workload"},
+    {.name = "own-tables",
+     .type = PARAM_BOOLEAN,
+     .fallback = "no",
+     .help = "read only Ordeal's own tables, with amcheck; overrides checksums, verify and scope"},
     {.name = "budget",
      .type = PARAM_DURATION,
      .minimum = 1000,
      .maximum = INT64_C(604800000),
-     .help = "time limit for each integrity check, by default 120s plus 100s for each GiB of data; "
+     .help = "time limit for each step, which by default runs while it makes progress; "
              "exceeding it is inconclusive"},
     {.name = NULL},
 };
@@ -148,13 +178,14 @@ static const struct param params[] = {
 const struct check check_integrity = {
     .name = "integrity",
     .summary = "no node has corrupt pages, files or indexes",
-    .method = "pg_checksums runs on each standby, a base backup of the primary is verified, and "
+    .method = "Every member verifies its page checksums in a base backup that is discarded, and "
               "amcheck runs on the tables and indexes in scope.",
     .negative_control = "tests/calibration/test_calibration_state.c: a block with a wrong checksum",
     .params = params,
     .guards_data = true,
     .limitation = "Lost or stale pages are not seen, nor are rows missing from both heap and "
-                  "index; the check durability finds those in the workload.",
+                  "index; the check durability finds those in the workload. A base backup skips "
+                  "pages whose LSN is later than its start, even if damage made it so.",
     .example = "amcheck=no",
     .needs = CHECK_NEEDS_INTEGRITY,
     .needs_agents = true,

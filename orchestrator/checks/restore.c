@@ -24,6 +24,9 @@
 #include "orchestrator/analysis/ledger/present_sets.h"
 #include "orchestrator/checks/check.h"
 
+/* How agents of every release configure the restored server. */
+#define CONDITIONS "fsync off and 32 MB of shared buffers"
+
 enum { BUCKET_MS = 10, BUCKETS_MAX = 100000000 };
 
 struct restoring {
@@ -311,7 +314,8 @@ static const char *time_failure(const struct restoring *all)
     struct interval took = interval_around((double) took_ms(event), 0); /* on one node's clock */
 
     if (all->most_ms > 0 && interval_at_most(took, (double) all->most_ms) == LIMIT_EXCEEDED)
-        return arena_printf(all->arena, "the restore took %.1f s, limit %.1f s",
+        return arena_printf(all->arena,
+                            "the restore took %.1f s, limit %.1f s (with " CONDITIONS ")",
                             (double) took_ms(event) / 1000, (double) all->most_ms / 1000);
     return NULL;
 }
@@ -350,6 +354,20 @@ static const char *doubt_of(const struct restoring *all, const struct tokens *to
     return NULL;
 }
 
+/* What limits a pass, for the end of its text. */
+static const char *conditions_of(const struct restoring *all, struct check_result *result)
+{
+    const char *left_out = "; not checked with amcheck";
+
+    EACH (one, all->event->examined)
+        if (one->error == NULL && strcmp(one->method, "amcheck") == 0)
+            left_out =
+                check_unchecked_databases(result, all->arena, all->event->unchecked_databases);
+    check_unjudged(
+        result, "the restore time with the cluster's settings; it was measured with " CONDITIONS);
+    return arena_printf(all->arena, "; timed with " CONDITIONS "%s", left_out);
+}
+
 static void conclude_pass(const struct restoring *all, struct check_result *result)
 {
     const struct event_restore *event = all->event;
@@ -370,17 +388,19 @@ static void conclude_pass(const struct restoring *all, struct check_result *resu
                       all->missed_fork->timeline, lsn_text(all, all->missed_fork->lsn));
     if (all->back == 0)
         check_unjudged(result, "the replay of the workload: none of its WAL was archived yet");
+    const char *conditions = conditions_of(all, result);
     if (event->target != NULL)
-        check_conclude(result, VERDICT_PASS, "%s: all up to %s and no later ones (target %s)", back,
-                       lsn_text(all, all->end_lsn), lsn_text(all, event->target->at));
+        check_conclude(result, VERDICT_PASS, "%s: all up to %s and no later ones (target %s)%s",
+                       back, lsn_text(all, all->end_lsn), lsn_text(all, event->target->at),
+                       conditions);
     else if (all->beyond > 0)
         check_conclude(result, VERDICT_PASS,
-                       "%s; the last %.1f s (%.1f MiB) were not archived yet%s%s", back,
+                       "%s; the last %.1f s (%.1f MiB) were not archived yet%s%s%s", back,
                        in_ms(rpo_ns(all)) / 1000, (double) rpo_bytes(all) / 0x1p20,
                        event->switched ? ", although Ordeal had switched segments for a fault" : "",
-                       cause_of_unarchived(all->record, all->arena));
+                       cause_of_unarchived(all->record, all->arena), conditions);
     else
-        check_conclude(result, VERDICT_PASS, "%s", back);
+        check_conclude(result, VERDICT_PASS, "%s%s", back, conditions);
 }
 
 static json_t *examination_json(const struct run_restore_check *one)
@@ -566,6 +586,9 @@ static const struct param params[] = {
      .type = PARAM_BOOLEAN,
      .fallback = "yes",
      .help = "check the restored server with amcheck, a new base backup and page checksums"},
+    {.name = "scope",
+     .type = PARAM_STRING,
+     .help = "database for amcheck, or all; by default that of the workload"},
     {.name = NULL}};
 
 const struct check check_restore = {

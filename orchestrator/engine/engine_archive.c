@@ -21,6 +21,7 @@
 
 enum { LIST_MS = 30000, BACKLOG_MS = 10000, CLEAN_MS = 20000 };
 enum { RESTORE_END_MS = 10000 /* to stop the restored server */ };
+enum { RESTORE_STALL_MS = 10 * 60000 /* archivers pause for minutes between retries */ };
 enum { RESTORE_CHECKS = 4 /* write, amcheck, backup and checksums */ };
 enum { RESTORE_MS = 30 * 60000 };
 
@@ -499,14 +500,31 @@ enum status archive_check_restored(const struct archive_restore_reply *reply, bo
     return STATUS_OK;
 }
 
-static enum status ask_restore(struct engine *engine, const struct archive_use *use, json_t *target,
+/* One segment more than the primary has begun, since a record may continue there. */
+static void limit_replay(const struct ha_member *primary, json_t *params)
+{
+    char last[WAL_NAME_SIZE];
+
+    archive_name_at(primary, primary->lsn + archive_segment_bytes(primary), last);
+    json_object_set_new(params, "last_segment", json_string(last));
+}
+
+static enum status ask_restore(struct engine *engine, const struct ha_member *primary,
+                               const struct archive_use *use, json_t *target,
                                const struct archive_restore_reply **ret_reply, struct error *err)
 {
     int64_t timeout_ms = archive_restore_ms(engine) + RESTORE_END_MS + removal_ms(engine);
     bool examine = values_is_true(params_of(engine, "restore"), "examine");
     struct opt_int rate = values_int(params_of(engine, "restore"), "rate");
     OWNED_JSON json_t *params = archiver_restore(engine->topology, use);
+    const char *scope = values_text(params_of(engine, "restore"), "scope");
 
+    if (scope != NULL)
+        json_object_set_new(params, "scope", json_string(scope));
+    if (cluster_reports_progress(engine->cluster, archive_reader(engine)->name))
+        limit_replay(primary, params);
+    engine_limit_job(engine, params, RESTORE_STALL_MS, engine->topology->archive.restore_ms);
+    /* where a fixed limit applies, the removal of the copy comes on top of it */
     json_object_update_new(params, json_pack("{s:s, s:I, s:I, s:b, s:O*, s:o*}", "run", engine->run,
                                              "within_ms", (json_int_t) archive_restore_ms(engine),
                                              "timeout_ms", (json_int_t) timeout_ms, "examine",
@@ -529,9 +547,9 @@ static bool try_restore(struct engine *engine, const struct ha_member *primary, 
         archiver_use_aside(engine->arena, engine->topology, engine->archive.backup);
     enum status status = find_target(engine, primary, &target, &error);
 
-    archive_announce(engine, "restoring a backup on", node, archive_restore_ms(engine));
+    archive_announce(engine, "restoring a backup on", node, engine->topology->archive.restore_ms);
     if (status == STATUS_OK)
-        status = ask_restore(engine, &use, target, &reply, &error);
+        status = ask_restore(engine, primary, &use, target, &reply, &error);
     if (status != STATUS_OK)
         archive_clean(engine, node, use.data);
     if (may_repeat && met_partial_file(status, &error))

@@ -236,7 +236,7 @@ static struct reading scan(struct engine *engine, const char *node, const struct
     const struct values place = {params};
     const char *folder = arena_strdup(engine->arena, values_text(place, "folder"));
     bool copied = values_has(place, "store") || values_has(place, "fetch");
-    json_t *names = names_of(range, cluster_takes_ranges(engine->cluster, node), &reading.files);
+    json_t *names = names_of(range, cluster_reports_progress(engine->cluster, node), &reading.files);
     int64_t timeout_ms = engine_limit_job(engine, params, ARCHIVE_STALL_MS, range->within_ms);
 
     json_object_update_new(

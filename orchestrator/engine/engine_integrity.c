@@ -1,183 +1,125 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Examinations of the data itself: standbys stopped in turn for pg_checksums, the primary through
- * the verification of a base backup, amcheck on the declared scope. Each has the check's time
- * budget; what does not finish in it is recorded as such.
+ * Examines the data itself: amcheck on the primary, and page checksums on every member by a base
+ * backup that is discarded. No server is stopped. Each step runs while it makes progress, or for
+ * the check's budget; one that does not finish is recorded as such.
  */
-#include <inttypes.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/engine/engine_state.h"
 
-enum { BUDGET_MS = 120000, SERVICE_MS = 60000, MARGIN_MS = 5000, STREAM_MS = 60000, LOOK_MS = 200 };
+/* A standby refuses a base backup with this SQLSTATE if full_page_writes was off. */
+#define NOT_IN_PREREQUISITE_STATE "55000"
+
+enum { STALL_MS = 120000 };
 
 struct examination {
     struct engine *engine;
     struct values params; /* of the check */
-    int64_t budget_ms;
-    const char *scope;
+    int64_t budget_ms;    /* 0: none */
+    bool own_tables;
 };
 
-/* What one examination found. */
+/* One step on one node. */
 struct finding {
-    int64_t began_ns, examined;
+    json_t *request, *event; /* the call and the journal take them */
+    int64_t began_ns, timeout_ms, examined;
     json_t *problems; /* NULL if it ended with `error` */
-    struct values omitted;
     struct error error;
 };
 
-static void journal_finding(struct examination *all, const char *node, const char *method,
-                            const struct finding *found)
+static struct finding begin(const struct examination *all, const char *node, const char *method,
+                            const char *scope)
+{
+    struct finding found = {.request = engine_params(all->engine), .began_ns = clock_boot_ns()};
+
+    found.timeout_ms = engine_limit_job(all->engine, found.request, STALL_MS, all->budget_ms);
+    found.event =
+        json_pack("{s:s, s:s, s:s, s:o}", "node", node, "method", method, "scope", scope,
+                  "budget_ms", values_member_json((struct values){found.request}, "timeout_ms"));
+    if (all->budget_ms == 0 && cluster_reports_progress(all->engine->cluster, node))
+        json_object_set_new(found.event, "stall_ms", json_integer(STALL_MS));
+    return found;
+}
+
+static void journal_finding(const struct examination *all, const struct finding *found)
 {
     bool ended = found->problems != NULL;
-    json_t *event = json_pack("{s:s, s:s, s:b, s:I, s:o, s:s, s:I, s:I}", "node", node, "method",
-                              method, "ok", ended && json_array_size(found->problems) == 0,
-                              "examined", (json_int_t) found->examined, "problems",
-                              ended ? found->problems : json_array(), "scope", all->scope, "ms",
-                              (json_int_t) ((clock_boot_ns() - found->began_ns) / NS_PER_MS),
-                              "budget_ms", (json_int_t) all->budget_ms);
 
-    if (values_count(found->omitted) > 0)
-        json_object_set_new(event, "omitted", values_json(found->omitted));
-    if (!ended)
-        json_object_set_new(event, "error", json_from_error(&found->error));
-    journal_event(all->engine->journal, EVENT_integrity, event);
+    json_object_update_new(found->event,
+                           json_pack("{s:b, s:I, s:o, s:I, s:o*}", "ok",
+                                     ended && json_array_size(found->problems) == 0, "examined",
+                                     (json_int_t) found->examined, "problems",
+                                     ended ? found->problems : json_array(), "ms",
+                                     (json_int_t) ((clock_boot_ns() - found->began_ns) / NS_PER_MS),
+                                     "error", ended ? NULL : json_from_error(&found->error)));
+    journal_event(all->engine->journal, EVENT_integrity, found->event);
 }
 
-/* With one more member, unless `value` is NULL. */
-static json_t *request(const struct examination *all, const char *key, const char *value)
+/* Agents up to 1.0 refuse `all_databases`, and check a whole database instead of `own_tables`. */
+static void amcheck(const struct examination *all, const char *node)
 {
-    return json_pack("{s:s, s:I, s:s*}", "run", all->engine->run, "timeout_ms",
-                     (json_int_t) all->budget_ms, key, value);
-}
-
-/* ---- standbys ---- */
-
-/* A clean shutdown writes all dirty shared buffers. */
-static enum status service(struct examination *all, const char *node, bool start, struct error *err)
-{
-    int64_t limit_ms = engine_data_limit_ms(all->engine, SERVICE_MS);
-    json_t *params =
-        json_pack("{s:s, s:I}", "run", all->engine->run, "timeout_ms", (json_int_t) limit_ms);
-
-    if (!start)
-        json_object_set_new(params, "mode", json_string("fast"));
-    return cluster_call(all->engine->cluster, node, start ? "postgres.start" : "postgres.stop",
-                        params, limit_ms + MARGIN_MS, NULL, err);
-}
-
-static bool streams(const struct ha_state *state, const char *node)
-{
-    for (size_t i = 0; i < state->count; i++)
-        if (strcmp(state->members[i].node->name, node) == 0)
-            return state->members[i].streaming;
-    return false;
-}
-
-/* The next standby is stopped only when this one counts again. */
-static enum status wait_streaming(struct engine *engine, const char *node, struct error *err)
-{
-    int64_t deadline_ns = deadline_in_ms(STREAM_MS);
-
-    for (;;) {
-        OWNED_ARENA struct arena *arena = arena_new();
-        struct ha_state state;
-        enum status status = engine->ha.driver->state(&engine->ha, arena, &state, err);
-
-        if (status == STATUS_OK && streams(&state, node))
-            return STATUS_OK;
-        if (status == STATUS_OK && deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "%s is not streaming %d s after it was started",
-                             node, STREAM_MS / 1000);
-        if (status == STATUS_OK)
-            status = cluster_pause(engine->cluster, LOOK_MS, err);
-        if (status != STATUS_OK)
-            return status;
-    }
-}
-
-static void checksums(struct examination *all, const char *node)
-{
-    struct finding found = {.began_ns = clock_boot_ns()};
-    const struct postgres_checksums_reply *reply = NULL;
-    struct error restart = {0};
-
-    if (service(all, node, false, &found.error) == STATUS_OK &&
-        CLUSTER_CALL(all->engine->arena, all->engine->cluster, node, postgres_checksums,
-                     request(all, "scope", all->scope), all->budget_ms + MARGIN_MS, &reply,
-                     &found.error) == STATUS_OK) {
-        found.examined = reply->blocks;
-        found.problems =
-            reply->bad == 0
-                ? json_array()
-                : json_pack("[o]", json_sprintf("%" PRId64 " blocks with an invalid checksum",
-                                                reply->bad));
-    }
-    journal_finding(all, node, "checksums", &found);
-    if (service(all, node, true, &restart) != STATUS_OK ||
-        wait_streaming(all->engine, node, &restart) != STATUS_OK) {
-        all->engine->clean = false;
-        journal_note(all->engine->journal, "could not restart %s after the integrity check: %s",
-                     node, restart.message);
-    }
-}
-
-/* ---- the primary ---- */
-
-static void verify(struct examination *all, const char *node)
-{
-    struct finding found = {.began_ns = clock_boot_ns()};
-    const struct postgres_verify_reply *reply = NULL;
-
-    if (CLUSTER_CALL(all->engine->arena, all->engine->cluster, node, postgres_verify,
-                     request(all, "", NULL), all->budget_ms + MARGIN_MS, &reply,
-                     &found.error) == STATUS_OK) {
-        const char *text = reply->text != NULL ? reply->text : "backup verification failed";
-
-        found.examined = reply->examined;
-        found.problems = reply->ok ? json_array() : json_pack("[s]", text);
-    }
-    journal_finding(all, node, "verify", &found);
-}
-
-static void amcheck(struct examination *all, const char *node)
-{
-    const char *database = values_has(all->params, "scope")
-                               ? all->scope
-                               : all->engine->topology->database.workload.database;
-    json_t *params = request(all, "database", database != NULL ? database : "postgres");
-    struct finding found = {.began_ns = clock_boot_ns()};
+    struct engine *engine = all->engine;
+    const char *scope = all->own_tables ? NULL : values_text(all->params, "scope");
+    const char *workload = engine->topology->database.workload.database;
+    bool everywhere = scope != NULL && strcmp(scope, "all") == 0;
+    const char *database = scope != NULL && !everywhere ? scope
+                           : workload != NULL           ? workload
+                                                        : "postgres";
+    struct finding found = begin(all, node, "amcheck", everywhere ? scope : database);
     const struct postgres_amcheck_reply *reply = NULL;
 
-    if (CLUSTER_CALL(all->engine->arena, all->engine->cluster, node, postgres_amcheck, params,
-                     all->budget_ms + MARGIN_MS, &reply, &found.error) == STATUS_OK) {
+    json_object_set_new(found.request, "database", json_string(database));
+    if (everywhere)
+        json_object_set_new(found.request, "all_databases", json_true());
+    if (all->own_tables && cluster_reports_progress(engine->cluster, node)) {
+        json_object_set_new(found.request, "own_tables", json_true());
+        json_object_set_new(found.event, "own_tables", json_true());
+    }
+    if (CLUSTER_CALL(engine->arena, engine->cluster, node, postgres_amcheck, found.request,
+                     found.timeout_ms, &reply, &found.error) == STATUS_OK) {
         found.examined = reply->relations;
         found.problems = values_member_json(reply->source, "problems");
-        found.omitted = values_in(reply->source, "omitted");
+        if (reply->omitted.count > 0)
+            json_object_set_new(found.event, "omitted",
+                                values_member_json(reply->source, "omitted"));
+        if (values_has(reply->source, "unchecked_databases"))
+            json_object_set_new(found.event, "unchecked_databases",
+                                values_member_json(reply->source, "unchecked_databases"));
     }
-    journal_finding(all, node, "amcheck", &found);
+    journal_finding(all, &found);
 }
 
-static void skip_checksums(struct examination *all, const char *node, const char *reason)
+static void skip_checksums(const struct examination *all, const char *node, const char *reason)
 {
     journal_event(
         all->engine->journal, EVENT_integrity,
         json_pack("{s:s, s:s, s:s}", "node", node, "method", "checksums", "skipped", reason));
 }
 
-/* False also when the server does not answer: pg_checksums then gives its own error. */
-static bool checksums_disabled(const struct ha_member *member)
+static void verify(const struct examination *all, const char *node, bool standby)
 {
-    return member->running && strcmp(member->answer.settings.data_checksums, "off") == 0;
+    struct finding found = begin(all, node, standby ? "checksums" : "verify", "all");
+    const struct postgres_verify_reply *reply = NULL;
+
+    if (CLUSTER_CALL(all->engine->arena, all->engine->cluster, node, postgres_verify, found.request,
+                     found.timeout_ms, &reply, &found.error) == STATUS_OK) {
+        const char *text = reply->text != NULL ? reply->text : "backup verification failed";
+
+        found.examined = reply->examined;
+        found.problems = reply->ok ? json_array() : json_pack("[s]", text);
+    } else if (standby && strcmp(found.error.detail, NOT_IN_PREREQUISITE_STATE) == 0) {
+        json_decref(found.event);
+        skip_checksums(all, node, found.error.message);
+        return;
+    }
+    journal_finding(all, &found);
 }
 
-/*
- * The base backup has verified the primary's checksums, if it has any. A cluster's own manager
- * would take a standby that we stop for one that failed.
- */
-static void check_pages(struct examination *all, const char *primary)
+/* A base backup succeeds without checksums too, so the server must say that it has them. */
+static void check_standbys(const struct examination *all, const char *primary)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct engine *engine = all->engine;
@@ -189,20 +131,24 @@ static void check_pages(struct examination *all, const char *primary)
         return;
     }
     for (size_t i = 0; i < state.count && engine_completed(engine); i++) {
-        const char *node = state.members[i].node->name;
+        const struct ha_member *member = &state.members[i];
+        const char *node = member->node->name;
 
-        if (checksums_disabled(&state.members[i]))
+        if (!member->running && member->delayed)
+            skip_checksums(all, node, "the delayed standby does not accept connections");
+        else if (!member->running)
+            journal_note(engine->journal, "could not verify the pages of %s: it does not answer",
+                         node);
+        else if (strcmp(member->answer.settings.data_checksums, "off") == 0)
             skip_checksums(all, node, "data_checksums is off, so damaged pages cannot be detected");
         else if (strcmp(node, primary) == 0)
             continue;
-        else if (state.members[i].delayed)
-            skip_checksums(all, node, "a delayed standby would not stream again after a restart");
-        else if (ha_may(engine->ha.driver, HA_STOP_SERVER))
-            checksums(all, node);
-        else
+        else if (!cluster_reports_progress(engine->cluster, node))
             skip_checksums(
                 all, node,
-                "the server must be stopped for this check, and only its HA manager may stop it");
+                "an agent up to 1.0 would copy all data; upgrade it with `ordeal deploy`");
+        else
+            verify(all, node, true);
     }
 }
 
@@ -215,17 +161,18 @@ void integrity_run(struct engine *engine, const char *primary)
 {
     const struct values params = values_in((struct values){engine->scenario->checks}, "integrity");
     const struct opt_int budget = values_int(params, "budget");
-    const char *scope = values_text(params, "scope");
-    struct examination all = {.engine = engine,
-                              .params = params,
-                              .budget_ms = budget.known ? budget.value
-                                                        : engine_data_limit_ms(engine, BUDGET_MS),
-                              .scope = scope != NULL ? scope : "all"};
+    const struct examination all = {.engine = engine,
+                                    .params = params,
+                                    .budget_ms = budget.known ? budget.value : 0,
+                                    .own_tables = values_is_true(params, "own-tables")};
 
     if (is_wanted(&all, "amcheck"))
         amcheck(&all, primary);
+    if (all.own_tables)
+        return;
+    /* The primary goes first: a standby verifies only pages from before the last checkpoint. */
     if (is_wanted(&all, "verify") && engine_completed(engine))
-        verify(&all, primary);
+        verify(&all, primary, false);
     if (is_wanted(&all, "checksums") && engine_completed(engine))
-        check_pages(&all, primary);
+        check_standbys(&all, primary);
 }

@@ -212,7 +212,7 @@ has "\"event\":\"ha.promote\".*\"node\":\"$second\".*\"timeline\":2"
 has '"event":"ha.route"'
 has "\"event\":\"ha.rejoin\".*\"node\":\"$first\""
 lacks '"event":"ha.(fence|elect|refuse)"'
-reported "$run" 'checksums on n[123]: the server must be stopped'
+has '"event":"integrity".*"method":"checksums".*"ok":true'
 left_behind ''
 
 # ---- observe: promoted, but the old primary never comes back ----

@@ -6,7 +6,7 @@
 #
 # The script runs again with its own network, /etc/hosts, /tmp and process IDs, so nothing leaves it and everything
 # ends with it. The hosts are db1.test, db2.test and app.test; $primary, $standby and $client may name their nodes.
-# Afterward the working directory is /tmp, which has topology.yaml.
+# Afterward the working directory is /tmp, which has topology.yaml. With $checksums set, pages have checksums.
 set -euo pipefail
 programs=$(realpath "$1")
 bin=$(pg_config --bindir)
@@ -76,6 +76,7 @@ start_server() { # HOST ADDRESS
 start_servers() {
     local options=()
     if "$bin/initdb" --help | grep -q no-data-checksums; then options=(--no-data-checksums); fi
+    [ -z "${checksums:-}" ] || options=(--data-checksums)
     "${as_postgres[@]}" "$bin/initdb" -N -A trust "${options[@]}" -D volume/db1/data >/dev/null
     printf '%s\n' 'host all all 127.0.0.0/8 trust' 'host replication all 127.0.0.0/8 trust' \
         >volume/db1/data/pg_hba.conf

@@ -137,11 +137,6 @@ void cluster_explain_version(const struct cluster *cluster, const char *node, st
     error_hint(err, "Run `ordeal deploy` to upgrade the agents.");
 }
 
-bool cluster_takes_ranges(const struct cluster *cluster, const char *node)
-{
-    return cluster_link(cluster, node)->reports_progress; /* both came with the same release */
-}
-
 /* Of a response, whose `data` has the error, or of job.done. */
 static struct error read_error(const struct link *link, const json_t *carrier)
 {
@@ -194,6 +189,11 @@ static void answer(struct pending *pending, const json_t *outcome)
     } else {
         finish(pending, STATUS_OK, result, NULL);
     }
+}
+
+bool cluster_reports_progress(const struct cluster *cluster, const char *node)
+{
+    return cluster_link(cluster, node)->reports_progress;
 }
 
 static void restart_deadline(struct pending *pending)

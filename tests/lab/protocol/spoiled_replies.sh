@@ -34,7 +34,7 @@ run() {
 lab_up -t topologies/lab-archive.yaml
 expect 0 run
 sed -n 's/^required //p' "$work/err" | sort -u >"$work/members"
-for method in fault.inject load.ended postgres.{state,tokens,checksums,amcheck} archive.{scan,restore}; do
+for method in fault.inject load.ended postgres.{state,tokens,verify,amcheck} archive.{scan,restore}; do
     grep -q "^$method " "$work/members" || fail "the run did not ask for $method"
 done
 awk '!seen[$1]++ { print (count++ % 2 ? "retype" : "remove"), $0 }' "$work/members" >"$work/orders"

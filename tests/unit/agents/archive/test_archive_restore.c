@@ -5,6 +5,7 @@
  * WAL-G: to the end, to a point, and each way in which an archive leads less far than it should.
  */
 #include <check.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,6 +15,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/os/work.h"
 #include "lib/pg/pg.h"
 #include "lib/pg/pg_processes.h"
 #include "tests/support/agents/direct_call.h"
@@ -32,6 +34,7 @@ static char folder[80], point[PG_LSN_TEXT_SIZE], last[PG_LSN_TEXT_SIZE];
 static struct session session;
 static struct error problem;
 static const char *library; /* for the restored server to preload */
+static json_t *changes;     /* to the next request, which takes them */
 
 static void say(const char *sql)
 {
@@ -109,6 +112,8 @@ static enum status restore(const char *target, json_t **ret_result)
         json_object_set_new(params, "target", json_pack("{s:s}", "lsn", target));
     if (library != NULL)
         json_object_set_new(params, "libraries", json_pack("[s]", library));
+    json_object_update_new(params, changes);
+    changes = NULL;
     memset(&problem, 0, sizeof problem);
     enum status status = direct_call(method_find("archive.restore"), call, ret_result, &problem);
     json_decref(params);
@@ -141,6 +146,72 @@ START_TEST(to_the_end_and_used)
         ck_assert_msg(json_flag(one, "ok", false), "%s: %s", methods[i],
                       json_text(error, "message", "?"));
     }
+}
+END_TEST
+
+START_TEST(other_databases_are_named_or_checked)
+{
+    OWNED_JSON json_t *one = NULL, *all = NULL, *names = json_pack("[s]", "template1");
+
+    ck_assert_int_eq(restore(NULL, &one), STATUS_OK);
+    ck_assert(json_equal(json_object_get(one, "unchecked_databases"), names));
+    changes = json_pack("{s:s}", "scope", "all");
+    ck_assert_int_eq(restore(NULL, &all), STATUS_OK);
+    json_array_clear(names);
+    ck_assert(json_equal(json_object_get(all, "unchecked_databases"), names));
+}
+END_TEST
+
+START_TEST(progress_replaces_the_fixed_limit)
+{
+    OWNED_JSON json_t *result = NULL;
+    OWNED_FD int reports = open("/tmp/reports", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+
+    changes = json_pack("{s:i, s:i, s:s}", "within_ms", 1, "stall_ms", 60000, "restore_command",
+                        "sleep 0.3; " CALL "wal-fetch %f %p");
+    work_report_to(reports);
+    ck_assert_msg(restore(NULL, &result) == STATUS_OK, "%s", problem.message);
+    work_report_to(-1);
+    must_shell(
+        "for text in fetching 'archive, [2-9] WAL files' amcheck checkpoint verifying removing;"
+        " do grep -q \"$text\" /tmp/reports || exit; done");
+}
+END_TEST
+
+START_TEST(replay_does_not_chase_a_growing_archive)
+{
+    OWNED_JSON json_t *result = NULL, *consistent = NULL;
+
+    for (int segment = 6; segment <= 7; segment++) { /* more than recovery reads ahead */
+        say("INSERT INTO t SELECT generate_series(1, 30000)");
+        say("SELECT pg_switch_wal()");
+    }
+    must_shell("until ls %s/pg_wal/archive_status | grep -q 07.done; do sleep 0.05; done",
+               server.data);
+    changes = json_pack("{s:s, s:b}", "last_segment", "000000020000000000000006", "examine", 0);
+    ck_assert_msg(restore(NULL, &result) == STATUS_OK, "%s", problem.message);
+    ck_assert_uint_eq(end_of(result), pg_lsn_parse("0/7000000"));
+    /* from before the backup */
+    changes = json_pack("{s:s, s:b}", "last_segment", "000000010000000000000001", "examine", 0);
+    ck_assert_msg(restore(NULL, &consistent) == STATUS_OK, "%s", problem.message);
+}
+END_TEST
+
+/* As WAL-G does, this archiver waits for room: first in the fetch, then in the replay. */
+START_TEST(a_volume_that_fills_ends_it)
+{
+    static const char fill[] = "cat /dev/zero >/tmp/small/restored/filler; sleep 1000";
+    OWNED_JSON json_t *result = NULL;
+
+    must_shell("mkdir /tmp/small && mount -t tmpfs -o size=100m tmpfs /tmp/small");
+    snprintf(folder, sizeof folder, "/tmp/small/restored");
+    changes = json_pack("{s:[s, s, s]}", "argv", "sh", "-c", fill);
+    ck_assert_int_eq(restore(NULL, &result), STATUS_REFUSED);
+    ck_assert_ptr_nonnull(strstr(problem.message, "backup: not enough free space in /tmp/small"));
+    changes = json_pack("{s:s}", "restore_command", fill);
+    ck_assert_int_eq(restore(NULL, &result), STATUS_REFUSED);
+    ck_assert_ptr_nonnull(strstr(problem.message, "c1: not enough free space in /tmp/small"));
+    must_shell("umount -l /tmp/small");
 }
 END_TEST
 
@@ -319,6 +390,10 @@ END_TEST
 int main(void)
 {
     const TTest *const tests[] = {to_the_end_and_used,
+                                  other_databases_are_named_or_checked,
+                                  progress_replaces_the_fixed_limit,
+                                  replay_does_not_chase_a_growing_archive,
+                                  a_volume_that_fills_ends_it,
                                   to_a_point,
                                   a_backup_of_a_server_with_linked_directories,
                                   a_point_that_the_archive_does_not_reach,

@@ -51,8 +51,10 @@ static json_t *call(size_t server, const char *method, json_t *params)
 
 static enum status amcheck(bool restored, json_t **ret_result, struct error *err)
 {
-    return postgres_check_relations(postgres_fixture_session(fixture, 0), "ordeal", restored,
-                                    deadline_in_ms(60000), ret_result, err);
+    return postgres_check_relations(
+        postgres_fixture_session(fixture, 0),
+        (struct amcheck_scope){.database = "ordeal", .restored = restored}, deadline_in_ms(60000),
+        ret_result, err);
 }
 
 static size_t count(const json_t *result, const char *list)

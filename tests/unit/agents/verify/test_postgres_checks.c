@@ -11,6 +11,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/os/work.h"
 #include "lib/pg/pg_version.h"
 #include "tests/support/commands.h"
 #include "tests/support/postgres/postgres_fixture.h"
@@ -242,6 +243,33 @@ START_TEST(test_amcheck_of_an_index_that_misses_rows)
 }
 END_TEST
 
+/* The index seems large, and its expression keeps the backend busy for 4 s without any I/O. */
+START_TEST(test_amcheck_reports_progress_within_an_index)
+{
+    OWNED_FILE FILE *reports = tmpfile();
+    OWNED_JSON json_t *result = NULL;
+    struct error err = {0};
+    int count = 0;
+
+    query(0,
+          "CREATE FUNCTION public.slow(n int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN"
+          " IF current_query() ~ ''^SELECT'' THEN PERFORM pg_sleep(0.004); END IF; RETURN n; END';"
+          "CREATE INDEX things_slow ON public.things(public.slow(n));"
+          "UPDATE pg_class SET relpages = 100000 WHERE relname = 'things_slow'");
+    work_report_to(fileno(reports));
+    ck_assert_int_eq(postgres_check_relations(postgres_fixture_session(fixture, 0),
+                                              (struct amcheck_scope){.database = "ordeal"},
+                                              deadline_in_ms(50000), &result, &err),
+                     STATUS_OK);
+    work_report_to(-1);
+    query(0, "DROP FUNCTION public.slow CASCADE");
+    rewind(reports);
+    for (char line[WORK_TEXT_SIZE]; fgets(line, sizeof line, reports) != NULL;)
+        count += strstr(line, "things_slow") != NULL && strstr(line, "CPU time") != NULL;
+    ck_assert_int_ge(count, 2);
+}
+END_TEST
+
 START_TEST(test_verify_of_sound_data)
 {
     for (size_t server = 0; server < 2; server++) {
@@ -379,6 +407,7 @@ int main(void)
     tcase_add_test(servers, test_preflight_when_the_workload_cannot_log_in);
     tcase_add_test(servers, test_amcheck_of_sound_data);
     tcase_add_test(servers, test_amcheck_of_an_index_that_misses_rows);
+    tcase_add_test(servers, test_amcheck_reports_progress_within_an_index);
     tcase_add_test(servers, test_verify_of_sound_data);
     tcase_add_test(servers, test_verify_gives_up_on_a_stuck_server);
     tcase_add_test(servers, test_state_has_what_a_checkpoint_wrote);

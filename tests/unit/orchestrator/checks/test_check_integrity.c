@@ -132,6 +132,17 @@ START_TEST(what_amcheck_cannot_examine_is_not_evaluated)
 }
 END_TEST
 
+START_TEST(many_databases_were_left_out)
+{
+    struct run_builder *run = standard();
+
+    json_object_set_new(run_find_where(run, "integrity", "method", "amcheck"),
+                        "unchecked_databases",
+                        json_pack("[ssssssss]", "a", "b", "c", "d", "e", "f", "g", "h"));
+    expect(run, VERDICT_PASS, "amcheck left out databases a, b, c, d, e, f and 2 more");
+}
+END_TEST
+
 START_TEST(nothing_but_what_was_left_out)
 {
     struct run_builder *run = standard();
@@ -165,5 +176,5 @@ END_TEST
 TEST_MAIN("check integrity", 30, NULL, NULL, sound, a_bad_block, a_problem_contradicts_its_ok,
           budget_exceeded, a_standby_is_missing, nothing_examined, nothing_recorded,
           one_method_is_waived, everything_is_waived, what_observe_leaves_out_is_told,
-          what_amcheck_cannot_examine_is_not_evaluated, nothing_but_what_was_left_out,
-          not_ok_without_a_problem)
+          what_amcheck_cannot_examine_is_not_evaluated, many_databases_were_left_out,
+          nothing_but_what_was_left_out, not_ok_without_a_problem)

@@ -239,7 +239,7 @@ END_TEST
 START_TEST(a_last_record_may_go_on_behind_the_archive)
 {
     with_all_archived(40);
-    expect(END_MS, 0, 0, VERDICT_PASS, "acknowledged commits in");
+    expect(END_MS, 0, 0, VERDICT_PASS, "; timed with fsync off and 32 MB of shared buffers");
 }
 END_TEST
 
