@@ -7,7 +7,7 @@
 #define ORDEAL_AGENTS_ARCHIVE_RESTORED_TABLESPACES_H
 
 #include "agents/core/session.h"
-#include "lib/os/process_filter.h"
+#include "lib/os/process.h"
 
 /*
  * After a fetch: makes each tablespace a link into the scratch directories, and removes

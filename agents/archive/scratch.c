@@ -9,7 +9,7 @@
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
-#include "lib/os/process_mark.h"
+#include "lib/os/process.h"
 
 #define VARIABLE "ORDEAL_SCRATCH"
 

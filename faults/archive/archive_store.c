@@ -17,7 +17,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "lib/os/process_mark.h"
+#include "lib/os/process.h"
 
 enum { SETTLE_MS = 5000, PACE_MS = 5 };
 

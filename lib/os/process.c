@@ -20,7 +20,7 @@
 #include "lib/base/owned.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/own_process.h"
-#include "lib/os/process_filter.h"
+#include "lib/os/process.h"
 #include "lib/os/program_output.h"
 
 enum { MIB = 1024 * 1024, OUTPUT_MAX = 16 * MIB, ERRORS_MAX = MIB };

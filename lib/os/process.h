@@ -15,6 +15,7 @@
 #ifndef ORDEAL_LIB_PROCESS_H
 #define ORDEAL_LIB_PROCESS_H
 
+#include <linux/filter.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -66,6 +67,10 @@ MUST_CHECK enum status process_start(const struct process_spec *spec, struct pro
 /* The same, with these descriptors as its stdin, stdout and stderr. The caller keeps them. */
 MUST_CHECK enum status process_start_on(const struct process_spec *spec, const int fds[3],
                                         struct process *ret_process, struct error *err);
+/* The same with a seccomp(2) filter. Without CAP_SYS_ADMIN, the child cannot gain privileges. */
+MUST_CHECK enum status process_start_filtered(const struct process_spec *spec, const int fds[3],
+                                              const struct sock_fprog *filter,
+                                              struct process *ret_process, struct error *err);
 /*
  * Fork a child of this program that runs `run(argument)` and exits with its value; it dies with
  * its parent and has a process group of its own. Descriptors are inherited.
@@ -112,5 +117,11 @@ MUST_CHECK enum status process_signal(struct process_id id, int signal, struct e
 /* Wait until that very process has ended. */
 MUST_CHECK enum status process_wait_gone(struct process_id id, int64_t deadline_ns,
                                          struct error *err);
+/*
+ * Sends SIGKILL to each process that was started with `mark`, "NAME=value", in its environment.
+ * That finds descendants that have left their process group or outlived their parent. Returns how
+ * many.
+ */
+size_t process_kill_marked(const char *mark);
 
 #endif

@@ -13,7 +13,6 @@
 #include "lib/base/owned.h"
 #include "lib/kernel/proc.h"
 #include "lib/os/process.h"
-#include "lib/os/process_mark.h"
 
 static bool is_dead(char state)
 {

@@ -60,6 +60,8 @@ static int integrity_passes(const struct facts *facts, struct values check)
 {
     int standbys = (int) facts->state.count - 1;
 
+    if (values_is_true(check, "own-tables"))
+        return 0;
     return values_is_true(check, "verify") + (values_is_true(check, "checksums") ? standbys : 0) +
            (values_is_true(check, "amcheck") && values_has(check, "scope"));
 }

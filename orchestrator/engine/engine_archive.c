@@ -256,7 +256,9 @@ static enum status take_backup(struct engine *engine, const struct archiver *arc
     int64_t within_ms = engine->topology->archive.backup_ms;
     json_t *params = json_pack("{s:s, s:i, s:o}", "run", engine->run, "busy", archiver->busy,
                                "argv", archiver_argv(archiver->backup, &use));
-    int64_t timeout_ms = engine_limit_job(engine, params, ARCHIVE_STALL_MS, within_ms);
+    /* The program may be a wrapper that runs the backup on another host, and shows no progress. */
+    int64_t timeout_ms =
+        engine_limit_job(engine, params, engine_data_limit_ms(engine, ARCHIVE_STALL_MS), within_ms);
     struct error unnamed = {0};
 
     archive_announce(engine, "taking a base backup of", node, within_ms);

@@ -49,11 +49,11 @@ bool archive_switch_segment(struct engine *engine, const struct ha_member *prima
 }
 
 /* What never comes must leave half of the user's limit to read the others. */
-static int64_t patience_ns(const struct engine *engine, int64_t wanted_ms)
+static int64_t patience_ns(const struct engine *engine)
 {
     int64_t limit_ms = engine->topology->archive.restore_ms;
 
-    return deadline_in_ms(limit_ms > 0 ? MIN(limit_ms / 2, wanted_ms) : wanted_ms);
+    return deadline_in_ms(limit_ms > 0 ? MIN(limit_ms / 2, DRAIN_MS) : DRAIN_MS);
 }
 
 /* How many segments through `last` are not archived after a wait of up to `wait_ms`. */
@@ -94,33 +94,31 @@ static void show_backlog(struct engine *engine, const struct ha_member *primary,
     progress_work(engine->progress, primary->node->name, text);
 }
 
-/* A long recovery timeout allows a slow archiver, too. One standstill is waited for only once. */
+/* One standstill is waited for only once. */
 struct archive_wait archive_await(struct engine *engine, const struct ha_member *primary,
                                   const char *last)
 {
     int64_t begun_ns = clock_boot_ns(), limit_ms = engine->topology->archive.restore_ms;
-    int64_t stall_ms = MAX(DRAIN_MS, engine->scenario->recovery_ms / 2);
-    int64_t stalls_ns = patience_ns(engine, stall_ms), left = INT64_MAX;
-    struct archive_wait wait = {.patience_ns = patience_ns(engine, DRAIN_MS)};
+    int64_t left = INT64_MAX;
+    struct archive_wait wait = {.patience_ns = patience_ns(engine)};
     enum status status = backlog_after(engine, primary, last, 0, &left);
 
     if (status == STATUS_OK && left > 0 &&
         backlog_lsn(primary, last, left) == engine->archive.stalled_lsn)
         return (struct archive_wait){.patience_ns = begun_ns};
-    for (int64_t fewest = left; left > 0 && !deadline_passed(stalls_ns);) {
+    for (int64_t fewest = left; left > 0 && !deadline_passed(wait.patience_ns);) {
         /* A poll that fails is no progress, and no end either. */
         if (status == STATUS_OK)
             show_backlog(engine, primary, left);
         else if (cluster_pause(engine->cluster, RETRY_MS, NULL) != STATUS_OK)
             break;
         status = backlog_after(engine, primary, last,
-                               MIN(deadline_left_ms(stalls_ns), BACKLOG_POLL_MS), &left);
+                               MIN(deadline_left_ms(wait.patience_ns), BACKLOG_POLL_MS), &left);
         wait.ms = (clock_boot_ns() - begun_ns) / NS_PER_MS;
         if (left == 0 || left >= fewest)
             continue;
         fewest = left;
-        stalls_ns = patience_ns(engine, stall_ms);
-        wait.patience_ns = patience_ns(engine, DRAIN_MS);
+        wait.patience_ns = patience_ns(engine);
         if (limit_ms > 0 && wait.ms >= limit_ms) {
             wait.late_segments = fewest;
             return wait;
@@ -236,7 +234,8 @@ static struct reading scan(struct engine *engine, const char *node, const struct
     const struct values place = {params};
     const char *folder = arena_strdup(engine->arena, values_text(place, "folder"));
     bool copied = values_has(place, "store") || values_has(place, "fetch");
-    json_t *names = names_of(range, cluster_reports_progress(engine->cluster, node), &reading.files);
+    json_t *names =
+        names_of(range, cluster_reports_progress(engine->cluster, node), &reading.files);
     int64_t timeout_ms = engine_limit_job(engine, params, ARCHIVE_STALL_MS, range->within_ms);
 
     json_object_update_new(

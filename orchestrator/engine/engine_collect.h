@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* The evidence at the end of a run: engine_collect.c and engine_integrity.c. */
+/* The evidence of a run. */
 #ifndef ORDEAL_ORCHESTRATOR_ENGINE_COLLECT_H
 #define ORDEAL_ORCHESTRATOR_ENGINE_COLLECT_H
 
 #include "lib/base/error.h"
 
 struct engine;
+struct topology_node;
 
+/* ---- engine_collect.c and engine_integrity.c ---- */
 /* Copies a file of a node's spool into an open file, which errors call `path`. */
 MUST_CHECK enum status collect_into(struct engine *engine, const char *node, const char *name,
                                     int fd, const char *path, struct error *err);
@@ -19,5 +21,16 @@ MUST_CHECK enum status collect_slots(struct engine *engine, struct error *err);
 void collect_run(struct engine *engine);
 void collect_integrity(struct engine *engine);
 void integrity_run(struct engine *engine, const char *primary);
+
+/* ---- engine_samples.c ---- */
+void samples_begin(struct engine *engine);
+void samples_connected(struct engine *engine, const struct topology_node *node);
+void samples_keep_now(struct engine *engine); /* a step begins or ends */
+void samples_end(struct engine *engine);
+void samples_fetch(struct engine *engine); /* once they have ended */
+
+/* ---- engine_residue.c ---- */
+MUST_CHECK enum status residue_before(struct engine *engine, struct error *err);
+void residue_after(struct engine *engine);
 
 #endif

@@ -175,17 +175,6 @@ const struct injector *engine_injector(struct engine *engine);
 void recovery_undo_unknown(struct engine *engine); /* all that the agents still have of this run */
 void recovery_reach_nodes(struct engine *engine);  /* powered on where they are silent */
 
-/* ---- engine_samples.c ---- */
-void samples_begin(struct engine *engine);
-void samples_connected(struct engine *engine, const struct topology_node *node);
-void samples_keep_now(struct engine *engine); /* a step begins or ends */
-void samples_end(struct engine *engine);
-void samples_fetch(struct engine *engine); /* once they have ended */
-
-/* ---- engine_residue.c ---- */
-MUST_CHECK enum status residue_before(struct engine *engine, struct error *err);
-void residue_after(struct engine *engine);
-
 /* ---- preflight.c ---- */
 MUST_CHECK enum status preflight_run(struct engine *engine, struct error *err);
 /* Findings for the journal. `node` and `hint` may be NULL. */

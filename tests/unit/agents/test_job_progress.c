@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: full */
 /* A job with stall_ms in a real agent. A shell script stands in for an archiver that hangs. */
+#include <pwd.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
+#include "lib/os/process.h"
 #include "tests/support/agents/agent_fixture.h"
 #include "tests/support/suite.h"
 
@@ -14,14 +18,17 @@
 #define RETRY_FOR_EVER "while sleep 0.5; do echo 'ERROR: no route to the store' >&2; done"
 
 static struct agent_peer *peer;
+static char parent[] = "/tmp/ordeal-job-XXXXXX";
 
 static void setup(void)
 {
+    const struct passwd *owner = getpwnam("postgres");
     char data[256];
 
     agent_fixture_start();
-    snprintf(data, sizeof data, "%s/data", agent_fixture_state());
-    ck_assert_int_eq(mkdir(data, 0700), 0);
+    ck_assert(owner != NULL && mkdtemp(parent) != NULL && chown(parent, owner->pw_uid, 0) == 0);
+    snprintf(data, sizeof data, "%s/data", parent);
+    ck_assert(mkdir(data, 0700) == 0 && chown(data, owner->pw_uid, 0) == 0);
     peer = agent_peer_new("control");
     json_decref(agent_call(peer, "session.open", agent_session("run-1", 1000, data)));
 }
@@ -30,6 +37,8 @@ static void teardown(void)
 {
     agent_peer_free(peer);
     agent_fixture_stop();
+    const char *const argv[] = {"rm", "-rf", parent, NULL};
+    ck_assert_int_eq(process_run(&(struct process_spec){.argv = argv}, NULL, NULL), STATUS_OK);
 }
 
 static void restore_ends(const char *script, const char *limit, int from_s, const char *words)
