@@ -509,6 +509,9 @@ static enum status run(const struct restore *restore, struct error *err)
         stop(&server);
     if (status == STATUS_OK && restore->request->examine)
         check_stopped(restore);
+    if (status == STATUS_OK && restore->request->stall_ms.known &&
+        deadline_passed(restore->deadline_ns))
+        return error_set(err, STATUS_TIMEOUT, "the restored server could not be examined");
     return status;
 }
 

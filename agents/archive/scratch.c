@@ -30,8 +30,10 @@ void scratch_kill_programs(const char *path, int64_t deadline_ns)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *mark = arena_printf(arena, VARIABLE "=%s", identity(arena, path));
+    enum { KILL_MS = 20000 }; /* this search would count as the progress of a job */
     int empty = 0;
 
+    deadline_ns = postgres_deadline(deadline_ns, KILL_MS);
     do
         empty = process_kill_marked(mark) == 0 ? empty + 1 : 0;
     while (empty < 2 && postgres_wait_turn(deadline_ns));

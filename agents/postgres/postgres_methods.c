@@ -57,6 +57,7 @@ const struct method postgres_methods[] = {
     {.name = "postgres.preflight", .timeout_ms = 2 * MINUTE, .call = postgres_preflight},
     {.name = "postgres.tokens", .timeout_ms = 10 * MINUTE, .call = postgres_tokens},
     {.name = "postgres.checksums", .timeout_ms = HOUR, .call = postgres_checksums},
+    {.name = "postgres.checkpoint", .timeout_ms = HOUR, .call = postgres_checkpoint},
     {.name = "postgres.verify", .timeout_ms = HOUR, .call = postgres_verify},
     {.name = "postgres.amcheck", .timeout_ms = HOUR, .call = postgres_amcheck},
     {.name = "load.prepare", .timeout_ms = MINUTE, .call = postgres_prepare},

@@ -27,6 +27,7 @@ POSTGRES_METHOD(postgres_slots);
 POSTGRES_METHOD(postgres_preflight);
 POSTGRES_METHOD(postgres_record_layout); /* the member `layout` of the preflight's answer */
 POSTGRES_METHOD(postgres_quorum_wait);
+POSTGRES_METHOD(postgres_checkpoint);
 POSTGRES_METHOD(postgres_verify);
 POSTGRES_METHOD(postgres_prepare);
 

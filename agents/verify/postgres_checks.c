@@ -153,3 +153,16 @@ enum status postgres_verify(const struct method_call *call, json_t **ret_result,
                   first == NULL, "text", first, "problems", problems);
     return STATUS_OK;
 }
+
+enum status postgres_checkpoint(const struct method_call *call, json_t **ret_result,
+                                struct error *err)
+{
+    OWNED_PG PGconn *connection = NULL;
+
+    TRY(postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err));
+    postgres_work_of("waiting for a checkpoint", checkpointer(call->session), CHECKPOINT_MAX_MS);
+    TRY(pg_query(connection, "CHECKPOINT", call->deadline_ns, NULL, err));
+    return postgres_query_json(connection,
+                               "SELECT json_build_object('lsn', pg_current_wal_flush_lsn())",
+                               call->deadline_ns, ret_result, err);
+}

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -21,7 +22,7 @@ static int64_t number_after(const char *text, const char *label, int base)
 }
 
 /* Unlike stat(), fdinfo does not ask the file system, which may hang. */
-static bool reads_directory(pid_t pid)
+bool proc_reads_directory(pid_t pid)
 {
     char path[NAME_MAX + 16], text[256];
 
@@ -36,13 +37,19 @@ static bool reads_directory(pid_t pid)
     return false;
 }
 
-int64_t proc_sync_cpu_ns(pid_t pid)
+bool proc_waits_for_fsync(pid_t pid)
+{
+    char text[32];
+
+    return proc_read(pid, "syscall", text, sizeof text) > 0 && strtol(text, NULL, 10) == SYS_fsync;
+}
+
+int64_t proc_cpu_ns(pid_t pid)
 {
     struct timespec used;
     clockid_t clock;
 
-    if (!reads_directory(pid) || clock_getcpuclockid(pid, &clock) != 0 ||
-        clock_gettime(clock, &used) != 0)
+    if (clock_getcpuclockid(pid, &clock) != 0 || clock_gettime(clock, &used) != 0)
         return 0;
     return used.tv_sec * NS_PER_SECOND + used.tv_nsec;
 }
@@ -75,7 +82,9 @@ struct proc_work proc_work_of_tree(pid_t root)
 
         proc_read(tree[i].pid, "io", text, sizeof text);
         work.bytes += number_after(text, "rchar:", 10) + number_after(text, "wchar:", 10);
-        work.sync_cpu_ns += proc_sync_cpu_ns(tree[i].pid);
+        if (proc_reads_directory(tree[i].pid) ||
+            (strcmp(tree[i].name, "postgres") == 0 && proc_waits_for_fsync(tree[i].pid)))
+            work.sync_cpu_ns += proc_cpu_ns(tree[i].pid);
         for (size_t k = 0; k < other_count; k++)
             if (others[k].parent == tree[i].pid && !streams_wal(&tree[i], &others[k]))
                 ARRAY_APPEND(arena, tree, tree_count, others[k]);

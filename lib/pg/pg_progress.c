@@ -22,19 +22,24 @@ static int64_t written_bytes(pid_t pid)
 struct pg_start_progress pg_start_progress(const struct pg_processes *processes)
 {
     struct pg_start_progress progress = {0};
+    int64_t cpu_ns = 0;
+    bool starts = false, syncs = false;
 
     for (size_t i = 0; i < processes->count; i++) {
         const struct pg_process *process = &processes->items[i];
         const char *segment = strstr(process->title, "recovering ");
 
-        if (process->class == PG_STARTUP || process->class == PG_CHECKPOINTER)
-            progress.written_bytes += written_bytes(process->id.pid);
-        if (process->class != PG_STARTUP)
+        if (process->class != PG_STARTUP && process->class != PG_CHECKPOINTER)
             continue;
-        progress.syncing_cpu_ns = proc_sync_cpu_ns(process->id.pid);
-        if (segment != NULL)
+        progress.written_bytes += written_bytes(process->id.pid);
+        cpu_ns += proc_cpu_ns(process->id.pid);
+        starts |= process->class == PG_STARTUP;
+        syncs |= process->class == PG_STARTUP ? proc_reads_directory(process->id.pid)
+                                              : proc_waits_for_fsync(process->id.pid);
+        if (segment != NULL && strstr(segment, ".history") == NULL)
             sscanf(segment, "recovering %24[0-9A-F]", progress.recovering);
     }
+    progress.syncing_cpu_ns = starts && syncs ? cpu_ns : 0;
     return progress;
 }
 

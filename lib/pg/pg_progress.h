@@ -7,9 +7,9 @@
 #include "lib/pg/pg_processes.h"
 
 struct pg_start_progress {
-    int64_t syncing_cpu_ns; /* of the startup process while it syncs every file after a crash */
-    char recovering[25];    /* the WAL segment in its title, or "" */
-    int64_t written_bytes;  /* by it and the checkpointer, as at the end of crash recovery */
+    int64_t syncing_cpu_ns; /* of startup process and checkpointer while one syncs files */
+    char recovering[25];    /* the WAL segment in the title of the former, or "" */
+    int64_t written_bytes;  /* by both, as at the end of crash recovery */
 };
 
 struct pg_start_progress pg_start_progress(const struct pg_processes *processes);

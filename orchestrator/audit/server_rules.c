@@ -212,7 +212,8 @@ static void full_volume(const struct audit *audit)
 static void no_room_to_rebuild(const struct audit *audit)
 {
     EACH (volume, audit->server->volumes)
-        if (!is_nearly_full(volume) && volume->free_bytes < audit->server->data_bytes)
+        if (volume == audit->server->volumes.items /* that of the data */ &&
+            !is_nearly_full(volume) && volume->free_bytes < audit->server->data_bytes)
             audit_found(audit, "the volume has less free space than the size of the data, so a "
                                "rebuild cannot keep the old copy");
 }

@@ -289,17 +289,22 @@ static bool is_recent(const struct engine *engine, const struct ha_member *prima
            (!spare.known || wal_mib <= spare.value / 2);
 }
 
-/*
- * The name of a backup that makes a new one needless, or NULL. A scenario that erases data depends
- * on a backup, and a limit on the time of a restore must not count the WAL of other runs.
- */
+/* It depends on a backup, or may damage the newest one. */
+static bool needs_own_backup(const struct step *step)
+{
+    return outlook_erases(step) ||
+           (step->kind == STEP_FAULT && step->fault->application_data != NULL &&
+            (step->fault->needs & NEEDS_ARCHIVE) != 0);
+}
+
+/* A backup that makes a new one needless, or NULL. A timed restore must not replay other runs. */
 static const char *serving_backup(const struct engine *engine, const struct ha_member *primary,
                                   const json_t *earlier)
 {
     const char *newest = backup_text(earlier, 1, "name");
 
     for (size_t i = 0; i < engine->scenario->step_count; i++)
-        if (outlook_erases(&engine->scenario->steps[i]))
+        if (needs_own_backup(&engine->scenario->steps[i]))
             return NULL;
     if (newest == NULL || restore_has(engine, "from", "earlier"))
         return newest;

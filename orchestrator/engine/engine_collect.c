@@ -175,7 +175,7 @@ static bool all_replayed(const struct ha_state *state, uint64_t lsn)
 }
 
 /* Absence on a standby means something only once it has replayed what the primary had. */
-static enum status wait_replayed(struct engine *engine, uint64_t lsn, struct error *err)
+enum status collect_await_replay(struct engine *engine, uint64_t lsn, struct error *err)
 {
     OWNED_WAIT struct ha_wait *wait = ha_wait_begin(&engine->ha, HA_STALL_MS);
     int64_t deadline_ns = deadline_in_ms(HA_STALL_MS);
@@ -346,7 +346,7 @@ static void collect_database(struct engine *engine)
     uint64_t reached = primary->lsn;
     journal_timeline(engine, primary);
     journal_quorum_wait(engine, primary->node->name);
-    if (wait_replayed(engine, reached, &error) != STATUS_OK)
+    if (collect_await_replay(engine, reached, &error) != STATUS_OK)
         journal_note(engine->journal, "%s", error.message);
     if (ha_await(&engine->ha, arena, &state, &error) != STATUS_OK ||
         (primary = ha_primary(&state)) == NULL) {

@@ -3,6 +3,8 @@
 #ifndef ORDEAL_ORCHESTRATOR_ENGINE_COLLECT_H
 #define ORDEAL_ORCHESTRATOR_ENGINE_COLLECT_H
 
+#include <stdint.h>
+
 #include "lib/base/error.h"
 
 struct engine;
@@ -18,6 +20,7 @@ MUST_CHECK enum status collect_file(struct engine *engine, const char *node, con
                                     const char *folder, struct error *err);
 /* Before the run, so that the checks can tell which slots it left behind. */
 MUST_CHECK enum status collect_slots(struct engine *engine, struct error *err);
+MUST_CHECK enum status collect_await_replay(struct engine *engine, uint64_t lsn, struct error *err);
 void collect_run(struct engine *engine);
 void collect_integrity(struct engine *engine);
 void integrity_run(struct engine *engine, const char *primary);

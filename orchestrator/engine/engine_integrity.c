@@ -118,6 +118,22 @@ static void verify(const struct examination *all, const char *node, bool standby
     journal_finding(all, &found);
 }
 
+/* A standby's backup verifies only pages from before the last checkpoint that it has replayed. */
+static enum status replay_checkpoint(const struct examination *all, const char *primary,
+                                     struct error *err)
+{
+    struct engine *engine = all->engine;
+    const struct postgres_checkpoint_reply *reply = NULL;
+
+    if (!cluster_reports_progress(engine->cluster, primary))
+        return STATUS_OK;
+    json_t *params = engine_params(engine);
+    int64_t timeout_ms = engine_limit_job(engine, params, STALL_MS, all->budget_ms);
+    TRY(CLUSTER_CALL(engine->arena, engine->cluster, primary, postgres_checkpoint, params,
+                     timeout_ms, &reply, err));
+    return collect_await_replay(engine, reply->lsn, err);
+}
+
 /* A base backup succeeds without checksums too, so the server must say that it has them. */
 static void check_standbys(const struct examination *all, const char *primary)
 {
@@ -126,8 +142,10 @@ static void check_standbys(const struct examination *all, const char *primary)
     struct ha_state state;
     struct error error = {0};
 
-    if (ha_await(&engine->ha, arena, &state, &error) != STATUS_OK) {
-        journal_note(engine->journal, "could not get the state of the members: %s", error.message);
+    if (replay_checkpoint(all, primary, &error) != STATUS_OK ||
+        ha_await(&engine->ha, arena, &state, &error) != STATUS_OK) {
+        journal_note(engine->journal, "could not verify the pages of the standbys: %s",
+                     error.message);
         return;
     }
     for (size_t i = 0; i < state.count && engine_completed(engine); i++) {
@@ -143,7 +161,8 @@ static void check_standbys(const struct examination *all, const char *primary)
             skip_checksums(all, node, "data_checksums is off, so damaged pages cannot be detected");
         else if (strcmp(node, primary) == 0)
             continue;
-        else if (!cluster_reports_progress(engine->cluster, node))
+        else if (!cluster_reports_progress(engine->cluster, node) ||
+                 !cluster_reports_progress(engine->cluster, primary))
             skip_checksums(
                 all, node,
                 "an agent up to 1.0 would copy all data; upgrade it with `ordeal deploy`");
@@ -170,7 +189,6 @@ void integrity_run(struct engine *engine, const char *primary)
         amcheck(&all, primary);
     if (all.own_tables)
         return;
-    /* The primary goes first: a standby verifies only pages from before the last checkpoint. */
     if (is_wanted(&all, "verify") && engine_completed(engine))
         verify(&all, primary, false);
     if (is_wanted(&all, "checksums") && engine_completed(engine))

@@ -384,6 +384,25 @@ static void check_costs(struct looking *looking)
     }
 }
 
+/* An older agent would refuse the request only at the end of the run. */
+static void check_scopes(struct engine *engine)
+{
+    const struct values checks = {engine->scenario->checks};
+    const char *scope = values_text(checks, "integrity.scope");
+
+    if (!values_has(checks, "restore.scope") && (scope == NULL || strcmp(scope, "all") != 0))
+        return;
+    for (size_t i = 0; i < engine->topology->node_count; i++) {
+        const char *node = engine->topology->nodes[i].name;
+
+        if (cluster_connected(engine->cluster, node) &&
+            !cluster_reports_progress(engine->cluster, node))
+            preflight_refuse(
+                engine, "old-agent", node, "Run `ordeal deploy` to upgrade the agents.",
+                "the scope of the check restore or integrity needs an agent after 1.0");
+    }
+}
+
 /* A node whose policy lacks an entry would refuse nearly every further question. */
 static enum status look_at_policies(const struct looking *looking, struct error *err)
 {
@@ -431,6 +450,7 @@ enum status preflight_run(struct engine *engine, struct error *err)
     consumers_check(engine, looking.facts);
     engine->data_mib = rebuild_largest_mib(looking.facts);
     check_costs(&looking);
+    check_scopes(engine);
     if (engine->refusals == 0)
         return journal_failure(engine->journal, err);
     engine->refused_lack = engine->refusals == looking.refusals_lack;

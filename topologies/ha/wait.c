@@ -39,6 +39,7 @@ struct measure {
     const char *amount; /* for the status line, or NULL */
     bool of_process;    /* begins at 0 with each start */
     bool of_repair;     /* by the HA manager, while the server is down */
+    bool steps_back;    /* once: recovery reads the checkpoint record before its redo point */
     bool endless;       /* grows for as long as the primary writes */
 };
 
@@ -85,7 +86,8 @@ static void measure_start(struct arena *arena, const struct postgres_state_reply
                               .of_process = true,
                               .endless = standby || has_control_state(server, "in production")});
     if (titled)
-        add(all, (struct measure){"recovering", lsn, server->recovering, .endless = standby});
+        add(all, (struct measure){"recovering", lsn, server->recovering, .steps_back = true,
+                                  .endless = standby});
 }
 
 static void measure_repair(struct arena *arena, const struct postgres_state_reply *server,
@@ -140,6 +142,17 @@ static struct ha_mark *find_mark(struct ha_marks *marks, const char *name, bool 
     return mark;
 }
 
+static bool move_mark(struct ha_mark *mark, const struct measure *measure)
+{
+    bool may_fall = measure->steps_back && !mark->changed;
+
+    if (measure->value == mark->value || (measure->value < mark->value && !may_fall))
+        return false;
+    mark->changed = mark->value != 0;
+    mark->value = measure->value;
+    return true;
+}
+
 bool ha_member_works(struct ha_marks *marks, const struct ha_member *member)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -149,8 +162,9 @@ bool ha_member_works(struct ha_marks *marks, const struct ha_member *member)
     EACH (measure, all) {
         struct ha_mark *mark = find_mark(marks, measure->name, &is_new);
 
-        works = works || measure->value > mark->value;
-        mark->value = measure->of_process ? measure->value : MAX(mark->value, measure->value);
+        works = move_mark(mark, measure) || works;
+        if (measure->of_process)
+            mark->value = measure->value;
     }
     return works;
 }
@@ -227,10 +241,7 @@ static void observe_member(struct ha *ha, const struct ha_state *state,
         struct ha_mark *mark = find_mark(measure->of_repair ? &tracked->repairs : &tracked->server,
                                          measure->name, &is_new);
 
-        if (measure->value <= mark->value)
-            continue;
-        mark->value = measure->value;
-        if (is_new || (measure->endless && !behind))
+        if (!move_mark(mark, measure) || is_new || (measure->endless && !behind))
             continue;
         ha->wait->progress_ns = clock_boot_ns();
         if (measure->of_repair)

@@ -36,6 +36,7 @@ struct ha_marks {
     struct ha_mark {
         char name[48];
         uint64_t value;
+        bool changed; /* since it was first seen */
     } items[16];
 };
 

@@ -62,7 +62,8 @@ static enum status pg_ctl(struct arena *arena, const struct session *session, co
 }
 
 /* Its I/O is no measure: a standby that lacks WAL may restore the same segment again and again. */
-static bool has_advanced(const struct session *session, struct pg_start_progress *last)
+static bool has_advanced(const struct session *session, struct pg_start_progress *last,
+                         int *segments)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct pg_processes processes = {0};
@@ -70,10 +71,12 @@ static bool has_advanced(const struct session *session, struct pg_start_progress
     if (pg_processes_list(arena, session->database.data, &processes, NULL) != STATUS_OK)
         return false;
     const struct pg_start_progress now = pg_start_progress(&processes);
-    bool replays = strcmp(now.recovering, last->recovering) > 0;
+    int order = now.recovering[0] != '\0' ? strcmp(now.recovering, last->recovering) : 0;
+    bool replays = order > 0 || (order < 0 && *segments == 1); /* from checkpoint to redo point */
     bool works = now.syncing_cpu_ns > last->syncing_cpu_ns ||
                  now.written_bytes / MIB > last->written_bytes / MIB;
 
+    *segments += replays;
     if (replays)
         *last = now;
     last->syncing_cpu_ns = now.syncing_cpu_ns;
@@ -91,12 +94,13 @@ static enum status await_consistent(struct arena *arena, const struct session *s
     int64_t stalled_ns = deadline_within_ms(deadline_ns, stall_ms - LAUNCH_MS);
     struct pg_start_progress last = {0};
     char line[16];
+    int segments = 0;
 
-    has_advanced(session, &last);
+    has_advanced(session, &last, &segments);
     while (pg_postmaster(session->database.data) != 0 && wait_more(stalled_ns, POLL_MS)) {
         if (postgres_file_line(path, 8, line, sizeof line) && strncmp(line, "ready", 5) == 0)
             return STATUS_OK;
-        if (has_advanced(session, &last))
+        if (has_advanced(session, &last, &segments))
             stalled_ns = deadline_within_ms(deadline_ns, stall_ms);
     }
     return error_set(err, STATUS_FAILED, "the standby did not reach a consistent state");

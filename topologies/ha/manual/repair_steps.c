@@ -39,7 +39,7 @@ enum status repair_call_copy(const struct repair_step *step, const char *method,
     await_progress(step, params, MAX(left_ms(step), HA_STALL_MS));
     enum status status = call(step, method, params, INT64_MAX, ret_reply, err);
     if (status != STATUS_TIMEOUT && status != STATUS_EXISTS)
-        ha_wait_step(step->runbook->ha, step->node, name);
+        ha_wait_step(step->runbook->ha, step->node, status == STATUS_OK ? name : "a failed copy");
     return status;
 }
 

@@ -55,6 +55,7 @@ struct runbook {
     int64_t accepted_ns;                /* last look at which the primary accepted */
     int64_t starting_ns;                /* since when its server is up without accepting; 0: not */
     int64_t io_error_ns;                /* since when logins fail with an I/O error; 0: not */
+    int64_t start_stall_ms;             /* a server that starts may stand still for so long */
     bool alarmed;                       /* this outage has been told */
     size_t said_count;
     struct said *said; /* of this outage */

@@ -10,7 +10,7 @@
 #include "lib/base/owned.h"
 #include "topologies/ha/manual/repair_steps.h"
 
-enum { PASS_MS = 200, COMMIT_TIMEOUT_MS = 5000 };
+enum { PASS_MS = 200, COMMIT_TIMEOUT_MS = 5000, STALE_MS = 2000, START_STALL_MAX_MS = 120000 };
 
 /* ---- one member ---- */
 
@@ -82,7 +82,10 @@ static enum repair choose_repair(struct runbook *runbook, const struct ha_state 
 
     runbook_place_patient(runbook, state, member, primary);
     note_movement(care, member);
-    enum repair repair = repair_next(&care->patient, member, primary, has_power, REPAIR_STALL_MS);
+    /* Only whole WAL segments show then, and a large or busy server needs long for one. */
+    bool coarse = ha_starting(member) || member->server.restoring_ms.known;
+    enum repair repair = repair_next(&care->patient, member, primary, has_power,
+                                     coarse ? runbook->start_stall_ms : REPAIR_STALL_MS);
     if (repair == REPAIR_NOTHING && member != primary)
         note_follows(runbook, care);
     return repair;
@@ -189,13 +192,15 @@ static enum status open_on_primary(struct runbook *runbook, struct error *err)
 
 /*
  * All decisions come first: the time of one member's copy must not count as another's standstill.
- * Copies come last, since writes may wait for a standby that only needs to be started.
+ * Copies come last, since writes may wait for a standby that only needs to be started, and none
+ * begins on a stale decision.
  */
 static enum status treat_all(struct runbook *runbook, const struct ha_state *state,
                              int64_t deadline_ns, struct error *err)
 {
     const struct ha_member *primary = ha_member_of(state, runbook->memory.primary);
     enum repair *repairs = arena_array(state->arena, state->count, sizeof *repairs);
+    int64_t stale_ns = deadline_in_ms(STALE_MS);
 
     primary = primary->primary ? primary : NULL;
     for (size_t i = 0; i < state->count; i++)
@@ -205,7 +210,7 @@ static enum status treat_all(struct runbook *runbook, const struct ha_state *sta
             const struct ha_member *member = &state->members[i];
             const struct repair_step step = {runbook, member->node, member, primary, deadline_ns};
 
-            if ((repairs[i] >= REPAIR_REWIND) == copies)
+            if ((repairs[i] >= REPAIR_REWIND) == copies && !(copies && deadline_passed(stale_ns)))
                 TRY(treat(&step, repairs[i], err));
         }
     return STATUS_OK;
@@ -263,8 +268,10 @@ static enum status give_up(struct runbook *runbook, const struct error *why, str
 
 enum status runbook_recover(struct runbook *runbook, int64_t deadline_ns, struct error *err)
 {
+    int64_t sixth_ms = deadline_left_ms(deadline_ns) / 6;
     bool whole = false;
 
+    runbook->start_stall_ms = MIN(MAX(sixth_ms, REPAIR_STALL_MS), START_STALL_MAX_MS);
     for (size_t i = 0; i < runbook->care_count; i++)
         runbook->cares[i].moved_ns = clock_boot_ns();
     for (;;) {

@@ -87,7 +87,7 @@ static void recover_segment(struct ha_member *member, const char *state, uint64_
 
 static void recovers_for_300_s(struct ha_member *member, unsigned s)
 {
-    recover_segment(member, "in crash recovery", MIN(s, 300));
+    recover_segment(member, "in crash recovery", s < 3 ? 290 /* the checkpoint */ : MIN(s, 300));
 }
 
 static void crashes_every_20_s(struct ha_member *member, unsigned s)
