@@ -21,6 +21,8 @@ ANY = object()
 # goes by its name, as in "oom.checks.failover-time.value". Each entry must match a difference.
 CHANGED = {
     "*.ledger.aborted": ANY,  # docs/run-directory.md gives the reason
+    "oom.limitations.5": ANY,  # that of integrity has one more sentence
+    "too-slow.limitations.6": ANY,
     # An error covers the whole interval, and the time at which the fault took effect.
     "*.details.time_error_ms": ANY,
     "*.new_connections.resolution_ms": ANY,
