@@ -14,7 +14,9 @@ enum { WIDTH = 100, INDENT = 4 };
 
 const char *part_seconds(struct arena *arena, struct figure figure)
 {
-    return figure.known ? arena_printf(arena, "%.3f s", figure.ms / 1000) : "-";
+    return figure.known
+               ? arena_printf(arena, "%.*f s", figure.ms < 100000 ? 3 : 1, figure.ms / 1000)
+               : "-";
 }
 
 static void put_row(const struct part *part, struct buffer *text)
