@@ -1,0 +1,35 @@
+# SPDX-License-Identifier: MIT
+# shellcheck shell=bash disable=SC2154
+# For labs that hold data; sourced after lab.sh.
+. tests/support/consumers.sh
+
+# A shipped lab on disk, with an archive, a generous promise and room for a restore.
+large_lab_up() { # NAME DATA-VOLUME
+    sed -e '/^archive:/d; s/^promise:.*/promise: { durability: quorum, failover: 5m }\nstorage: disk\narchive: { tool: auto }/' \
+        -e "s/data: 2GiB/data: $2/; /name: c1/s/system: 1GiB/system: $2/" \
+        -e 's/max_slot_wal_keep_size: .*/max_slot_wal_keep_size: 1GB/' "topologies/lab-$1.yaml" >"$work/lab.yaml"
+    lab_up -t "$work/lab.yaml"
+    sed -i 's/^ha: {/& rebuild-time: 10m,/' "$topology"
+}
+
+primary() {
+    local node
+    for node in n1 n2 n3; do [ "$(sql $node 'SELECT pg_is_in_recovery()')" = t ] || echo $node; done
+}
+
+# Each step of SCALE is 133 MiB. The pages are mostly empty, so that this writes little WAL.
+add_data() { # DATABASE SCALE
+    on "$(primary)" "$pg_bin/pgbench" -U ordeal_admin -q -i -I dtgvp -F 10 -s "$2" "$1" >"$work/pgbench" 2>&1 || fail "$(cat "$work/pgbench")"
+}
+
+add_tables() { # DATABASE FIRST LAST
+    on "$(primary)" psql -Xq -v ON_ERROR_STOP=1 -U ordeal_admin "$1" -c "DO \$\$ BEGIN FOR i IN $2..$3 LOOP
+        EXECUTE format('CREATE TABLE public.t%s (id int)', i); IF i % 500 = 0 THEN COMMIT; END IF; END LOOP; END \$\$"
+}
+
+checkpoint_everywhere() {
+    local node
+    sql "$(primary)" CHECKPOINT
+    until_ok 300 all_have "$(primary)" 2
+    for node in n1 n2 n3; do sql $node CHECKPOINT; done
+}
