@@ -21,6 +21,15 @@ static int64_t number_after(const char *text, const char *label, int base)
     return at != NULL ? strtoll(at + strlen(label), NULL, base) : 0;
 }
 
+/* A standby's startup process reads pg_tblspc once, and never closes it. */
+static bool is_leaked(pid_t pid, const char *fd)
+{
+    char link[NAME_MAX + 16], target[PATH_MAX];
+
+    snprintf(link, sizeof link, "fd/%s", fd);
+    return proc_link(pid, link, target) && strcmp(basename(target), "pg_tblspc") == 0;
+}
+
 /* Unlike stat(), fdinfo does not ask the file system, which may hang. */
 bool proc_reads_directory(pid_t pid)
 {
@@ -31,7 +40,7 @@ bool proc_reads_directory(pid_t pid)
     for (const struct dirent *fd; descriptors != NULL && (fd = readdir(descriptors)) != NULL;) {
         snprintf(path, sizeof path, "fdinfo/%s", fd->d_name);
         if (proc_read(pid, path, text, sizeof text) > 0 && number_after(text, "pos:", 10) != 0 &&
-            (number_after(text, "flags:", 8) & O_DIRECTORY) != 0)
+            (number_after(text, "flags:", 8) & O_DIRECTORY) != 0 && !is_leaked(pid, fd->d_name))
             return true;
     }
     return false;

@@ -191,6 +191,8 @@ START_TEST(test_a_standby_without_hot_standby_is_recognized)
     restart_with_hot_standby("on");
     ck_assert(!json_flag(state, "accepting", true));
     ck_assert(json_flag(state, "warm_standby", false));
+    OWNED_JSON json_t *idle = call(1, "postgres.state", NULL);
+    ck_assert_int_eq(json_number(idle, "syncing_cpu_ns", -1), 0);
 }
 END_TEST
 
