@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/cli/command.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -266,12 +267,12 @@ static int unknown_command(const char *group, const char *word)
     return command_fail(&err);
 }
 
-/* What was printed is part of the result: a full disk behind stdout is an error. */
+/* A full disk behind stdout is an error. A reader that has seen enough, like `head`, is none. */
 static int finish(int code)
 {
     struct error err;
 
-    if (fflush(stdout) == 0 || code != EXIT_PASS)
+    if (fflush(stdout) == 0 || errno == EPIPE || code != EXIT_PASS)
         return code;
     error_system(&err, "could not write to stdout");
     return command_fail(&err);

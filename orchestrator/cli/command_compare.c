@@ -320,7 +320,6 @@ static enum status compare(struct comparing *comparing, struct error *err)
     status = run_rounds(comparing, err);
     /* what the rounds before found is told, whatever ended the last one */
     enum status reported = report(comparing, status == STATUS_OK ? err : NULL);
-    fprintf(stderr, "run directory %s\n", comparing->folder);
     return status == STATUS_OK ? reported : status;
 }
 

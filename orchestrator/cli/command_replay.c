@@ -111,7 +111,6 @@ static enum status run_pinned(struct replaying *replaying, int *ret_exit_code, s
     enum status status = engine_run(&options, &result, err);
     if (status == STATUS_OK)
         *ret_exit_code = result.exit_code;
-    fprintf(stderr, "run directory %s\n", replaying->folder);
     return status;
 }
 

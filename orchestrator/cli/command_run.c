@@ -49,7 +49,6 @@ static enum status run_single(struct running *running, const struct scenario *sc
     enum status status = engine_run(&options, &result, err);
     if (status == STATUS_OK)
         *ret_exit_code = result.exit_code;
-    fprintf(stderr, "run directory %s\n", options.folder);
     return status;
 }
 
@@ -76,7 +75,6 @@ static enum status run_several(struct running *running, const struct scenario_fi
     if (profile != NULL && sequence.count < sequence.wanted)
         fprintf(stderr, "%zu of %zu scenarios did not run\n", sequence.wanted - sequence.count,
                 sequence.wanted);
-    fprintf(stderr, "run directory %s\n", folder);
     return status != STATUS_OK ? status : printed;
 }
 

@@ -108,8 +108,10 @@ static enum status begin_all(struct single_fault *single, struct error *err)
             await_reboot(single, injection);
         if (injection->result != NULL) {
             const struct fault_effect *effect = &injection->result->effect;
+            bool starting = fault_builds_up(single->fault) && strcmp(effect->state, "partial") == 0;
 
-            print_effect(injection, single->fault->name, effect->state, effect->text);
+            print_effect(injection, single->fault->name, starting ? "starting" : effect->state,
+                         effect->text);
             on->took_effect = strcmp(effect->state, "active") == 0;
         } else if (first == STATUS_OK) {
             *err = injection->error;

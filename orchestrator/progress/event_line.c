@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "faults/fault.h"
 #include "lib/base/owned.h"
 #include "orchestrator/residue/residue.h"
 
@@ -29,7 +30,10 @@ static enum event_level write_effect(const struct event *event, const char *faul
                                      const struct run_effect *effect, struct buffer *line)
 {
     bool again = event->kind == EVENT_fault_observed;
+    const struct fault *kind = fault_find(fault);
 
+    if (!again && effect->state == STATE_PARTIAL && kind != NULL && fault_builds_up(kind))
+        return LINE(EVENT_MILESTONE, "%s on %s: starting", fault, event->node);
     return LINE(again ? EVENT_DETAIL : EVENT_MILESTONE, "%s on %s%s: %s, %s", fault, event->node,
                 again ? ", observed again" : "", effect_state_words[effect->state], effect->text);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/reports/report.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -50,7 +51,7 @@ static enum status write_all(const struct result *result, struct error *err)
 
 enum status report_print(const struct buffer *text, struct error *err)
 {
-    if (fputs(buffer_text(text), stdout) == EOF || fflush(stdout) != 0)
+    if ((fputs(buffer_text(text), stdout) == EOF || fflush(stdout) != 0) && errno != EPIPE)
         return error_system(err, "could not write the report to standard output");
     return STATUS_OK;
 }

@@ -252,6 +252,9 @@ const char *residue_describe(struct arena *arena, const char *change, const char
                                  : "new since the start of the run, origin unknown");
     if (strcmp(change, "removed") == 0)
         return arena_printf(arena, "%s: removed (was %s)", what, before == NULL ? "?" : before);
+    /* a longer state may have been cut before its difference */
+    if (before != NULL && after != NULL && strcmp(before, after) == 0 && strlen(after) < TEXT_MAX)
+        return arena_printf(arena, "%s: its value is still %s", what, after);
     return arena_printf(arena, "%s: changed from %s to %s", what, before == NULL ? "?" : before,
                         after == NULL ? "?" : after);
 }

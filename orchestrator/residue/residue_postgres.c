@@ -115,6 +115,10 @@ static const char *setting_name(struct arena *arena, const char *name)
 
 static const char *file_setting_what(const struct residue_item *item)
 {
+    if (item->change == RESIDUE_CHANGED &&
+        strcmp(residue_old(item, "value"), residue_member(item, "value")) == 0)
+        return arena_printf(item->arena, "setting %s moved from %s to %s", item->key,
+                            residue_old(item, "file"), residue_member(item, "file"));
     return arena_printf(item->arena, "setting %s in %s", item->key, residue_member(item, "file"));
 }
 

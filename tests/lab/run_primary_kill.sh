@@ -17,7 +17,7 @@ junit_agrees "$run" 0
 
 # the directory is named first and last
 [ "$(head -n 1 "$work/err")" = "run directory $run" ] || fail "first line: $(head -n 1 "$work/err")"
-[ "$(tail -n 1 "$work/err")" = "run directory $run" ] || fail "last line: $(tail -n 1 "$work/err")"
+[ "$(grep -c '^run directory' "$work/err")" = 1 ] || fail "the run directory is printed more than once"
 for file in journal.ndjson schedule.txt result.json summary.txt report.txt nodes/n1-before.json nodes/n1-after.json \
     ledger/present-n1.tokens ledger/present-n2.tokens ledger/c1-worker-1.ledger; do
     [ -s "$run/$file" ] || fail "no $file"

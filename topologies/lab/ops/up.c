@@ -188,23 +188,24 @@ static enum status announce(struct up *up, struct error *err)
 static const struct {
     const char *done;
     enum status (*run)(struct up *up, struct error *err);
+    bool needs_archive;
 } steps[] = {
-    {"certificates issued", up_make_certificates},
-    {"passwords generated", up_make_secrets},
-    {"archive prepared", up_make_archive},
-    {"swap prepared", up_make_swap},
-    {"cgroups created", up_make_groups},
-    {"network switch up", up_start_switch},
-    {"volumes created", up_make_volumes},
-    {"nodes booted", up_boot_nodes},
-    {"files written", up_furnish},
-    {"agents started", up_start_agents},
-    {"PostgreSQL initialized", up_create_primary},
-    {"standbys copied, volumes synced", up_make_standbys},
-    {"servers started", up_start_servers},
-    {"agents responding, standbys streaming, test commit acknowledged", await_all},
-    {"archive initialized, first backup taken", up_open_archive},
-    {"topology written", announce},
+    {"certificates issued", up_make_certificates, false},
+    {"passwords generated", up_make_secrets, false},
+    {"archive prepared", up_make_archive, true},
+    {"swap prepared", up_make_swap, false},
+    {"cgroups created", up_make_groups, false},
+    {"network switch up", up_start_switch, false},
+    {"volumes created", up_make_volumes, false},
+    {"nodes booted", up_boot_nodes, false},
+    {"files written", up_furnish, false},
+    {"agents started", up_start_agents, false},
+    {"PostgreSQL initialized", up_create_primary, false},
+    {"standbys copied, volumes synced", up_make_standbys, false},
+    {"servers started", up_start_servers, false},
+    {"agents responding, standbys streaming, test commit acknowledged", await_all, false},
+    {"archive initialized, first backup taken", up_open_archive, true},
+    {"topology written", announce, false},
 };
 
 static enum status build(void *argument, struct error *err)
@@ -213,6 +214,8 @@ static enum status build(void *argument, struct error *err)
     int64_t last_ns = up->started_ns;
 
     for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
+        if (steps[i].needs_archive && up->spec->archive.archiver == NULL)
+            continue;
         TRY(steps[i].run(up, err));
         int64_t now_ns = clock_boot_ns();
         fprintf(stderr, "%6.3f s  %s (%.0f ms)\n", (double) (now_ns - up->started_ns) / 1e9,

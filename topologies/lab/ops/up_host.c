@@ -67,7 +67,7 @@ enum status up_make_archive(struct up *up, struct error *err)
     struct file_owner postgres;
     enum status status = files_owner("postgres", &postgres, err);
 
-    if (status != STATUS_OK || up->spec->archive.archiver == NULL || up->spec->archive.s3)
+    if (status != STATUS_OK || up->spec->archive.s3)
         return status;
     return files_folder(lab_path(up->arena, up->spec->name, "archive"), 0700, postgres, err);
 }

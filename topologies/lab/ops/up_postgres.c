@@ -122,8 +122,7 @@ enum status up_open_archive(struct up *up, struct error *err)
         .run = open_archive,
         .argument = &at};
 
-    return up->spec->archive.archiver == NULL ? STATUS_OK
-                                              : tasks_run(&task, 1, NULL, up->deadline_ns, err);
+    return tasks_run(&task, 1, NULL, up->deadline_ns, err);
 }
 
 enum status up_make_standbys(struct up *up, struct error *err)

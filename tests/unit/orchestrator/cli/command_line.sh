@@ -57,6 +57,9 @@ expect 0 '.TH ORDEAL 1' --manual
 expect 0 'complete -F _ordeal ordeal' --completion
 bash -n <("$ordeal" --completion) || failed=1
 "$ordeal" --help >/dev/full 2>/dev/null && { echo 'a full stdout goes unnoticed'; failed=1; }
+exec {closed}> >(:)
+wait $!
+"$ordeal" lab power --help >&"$closed" || { echo 'a closed pipe is an error'; failed=1; }
 "$ordeal" --help | grep -E '.{101}' && { echo 'the overview is too wide'; failed=1; }
 for name in run replay compare-servers recover; do
     expect 0 '-v, --verbose' "$name" --help

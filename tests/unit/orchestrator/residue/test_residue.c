@@ -513,6 +513,19 @@ START_TEST(patroni_may_respell_a_setting_but_not_change_it)
 }
 END_TEST
 
+START_TEST(a_setting_that_only_moved)
+{
+    put(before, "file_settings", "work_mem",
+        "{\"value\": \"8MB\", \"file\": \"/c/postgresql.conf\"}");
+    put(after, "file_settings", "work_mem",
+        "{\"value\": \"8MB\", \"file\": \"/c/postgresql.auto.conf\"}");
+    expect_one("setting work_mem moved from /c/postgresql.conf to /c/postgresql.auto.conf: its "
+               "value is still 8MB",
+               "psql -X -p 5432 -U admin -d postgres -c 'ALTER SYSTEM RESET work_mem' -c 'SELECT "
+               "pg_reload_conf()'");
+}
+END_TEST
+
 START_TEST(another_manager_keeps_the_sync_set)
 {
     put(before, "file_settings", "synchronous_standby_names",
@@ -609,9 +622,9 @@ TEST_MAIN("residue", 20, setup, teardown, members_for_the_remedy_are_not_compare
           what_a_boot_changes_is_no_leftover, leftovers_are_found_after_a_boot,
           slots_of_members_move_with_the_primary,
           a_logical_slot_that_is_gone_is_made_again_in_its_database,
-          patroni_may_respell_a_setting_but_not_change_it, another_manager_keeps_the_sync_set,
-          a_setting_that_needs_a_restart, names_and_texts_are_quoted,
-          what_applications_end_is_natural, what_patroni_rewrites_is_natural,
-          only_a_default_recovery_target_is_natural,
+          patroni_may_respell_a_setting_but_not_change_it, a_setting_that_only_moved,
+          another_manager_keeps_the_sync_set, a_setting_that_needs_a_restart,
+          names_and_texts_are_quoted, what_applications_end_is_natural,
+          what_patroni_rewrites_is_natural, only_a_default_recovery_target_is_natural,
           a_configuration_that_was_not_read_is_never_clean, what_was_put_aside_was_there_before,
           a_standby_that_follows_nobody_any_more)
