@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
@@ -19,6 +20,8 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/cgroup_values.h"
 
 #define OWN_SETTINGS "'client_min_messages', 'default_transaction_read_only', 'synchronous_commit'"
 
@@ -46,9 +49,13 @@ static const char server_query[] =
     "'databases', (SELECT json_object_agg(datname, oid::bigint) FROM pg_database),"
     "'data_bytes', CASE WHEN $1 THEN (SELECT sum(pg_database_size(oid)) FROM pg_database)"
     " ELSE 0 END,"
+    "'wal_segment_bytes', pg_size_bytes(current_setting('wal_segment_size')),"
     "'sessions', (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'"
     " AND pid <> pg_backend_pid()))"
     " FROM pg_settings WHERE name IN ('archive_command', 'archive_mode', 'autovacuum',"
+    " 'archive_timeout', 'checkpoint_completion_target', 'checkpoint_timeout', 'huge_pages',"
+    " 'maintenance_io_concurrency', 'max_standby_archive_delay', 'max_standby_streaming_delay',"
+    " 'max_wal_size', 'recovery_init_sync_method', 'recovery_prefetch', 'wal_compression',"
     " 'data_checksums', 'data_sync_retry', 'fsync', 'full_page_writes', 'hot_standby',"
     " 'max_connections', 'max_prepared_transactions', 'max_replication_slots',"
     " 'max_slot_wal_keep_size', 'max_wal_senders', 'primary_slot_name',"
@@ -112,6 +119,27 @@ static void add_alter_system(const struct method_call *call, PGconn *connection,
         json_object_set_new(facts, "alter_system_error", json_from_error(&why));
 }
 
+/* The lowest memory limit of the backend's cgroup and those above it applies. */
+static void add_capacity(PGconn *connection, json_t *facts)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct cgroup_memory memory;
+    int64_t limit = INT64_MAX;
+    const char *group;
+
+    json_object_set_new(facts, "cores", json_integer(sysconf(_SC_NPROCESSORS_ONLN)));
+    if (cgroup_of_in(arena, "memory", PQbackendPID(connection), &group, NULL) != STATUS_OK)
+        return;
+    char *path = arena_strdup(arena, group);
+    for (char *end = path + strlen(path); end != NULL; end = strrchr(path, '/')) {
+        *end = '\0';
+        if (cgroup_memory(path, &memory, NULL) == STATUS_OK && memory.limit_bytes < limit)
+            limit = memory.limit_bytes;
+    }
+    if (limit < INT64_MAX)
+        json_object_set_new(facts, "memory_limit_bytes", json_integer(limit));
+}
+
 /* An ordinary role may not measure all databases. */
 static enum status ask_settings(const struct method_call *call, PGconn *connection,
                                 json_t **ret_facts, struct error *err)
@@ -133,6 +161,7 @@ static enum status ask_server(const struct method_call *call, json_t **ret_facts
     TRY(ask_settings(call, connection, ret_facts, err));
     add_alter_system(call, connection, *ret_facts);
     add_archiver(call, connection, *ret_facts);
+    add_capacity(connection, *ret_facts);
     if (json_flag(*ret_facts, "in_recovery", false))
         TRY(pg_query_text(connection,
                           PQserverVersion(connection) >= 140000

@@ -189,3 +189,21 @@ struct audit_findings audit_preflight(const struct facts *facts, enum fact_sourc
                     apply(facts, rule, subject(facts, source, i), false, &findings);
     return findings;
 }
+
+const char *audit_joint_text(struct arena *arena, const struct audit_findings *findings,
+                             const struct audit_finding *finding)
+{
+    const char *nodes = finding->node;
+
+    if (nodes == NULL)
+        return finding->text;
+    EACH (other, *findings) {
+        if (other == finding || other->rule != finding->rule || other->node == NULL ||
+            other->lines != NULL || strcmp(other->text, finding->text) != 0)
+            continue;
+        if (other < finding)
+            return NULL;
+        nodes = arena_printf(arena, "%s, %s", nodes, other->node);
+    }
+    return arena_printf(arena, "%s: %s", nodes, finding->text);
+}

@@ -65,6 +65,10 @@ const struct audit_rule *audit_rule_find(const char *id);
 struct audit_findings audit_all(const struct facts *facts);
 /* The preflight's rules of one source, node by node. A fact that is not known gives nothing. */
 struct audit_findings audit_preflight(const struct facts *facts, enum fact_source source);
+/* "n1, n2: text" for the first of the findings that differ only in their node; NULL for the rest.
+ */
+const char *audit_joint_text(struct arena *arena, const struct audit_findings *findings,
+                             const struct audit_finding *finding);
 /* Does it keep a run from starting? `asynchronous`: the run is to show what that replication loses.
  */
 bool audit_refuses(const struct audit_finding *finding, bool asynchronous);

@@ -55,6 +55,18 @@ static json_t *runs_json(const struct state *state, const struct entries *entrie
                      state->unfinished, "files");
 }
 
+/* A stress that caused no outage says nothing about the RTO under load. */
+static bool was_nearly_idle(const struct certificate *certificate)
+{
+    const struct certified_scenario *longest = certificate_longest(certificate);
+
+    EACH (scenario, certificate->scenarios)
+        if (scenario->rto != NULL && scenario->rto->outage &&
+            certified_load(scenario) == LEVEL_LOADED)
+            return false;
+    return longest != NULL && certified_load(longest) == LEVEL_NEARLY_IDLE;
+}
+
 enum status certificate_create(const struct state *state, const struct profile *profile,
                                const struct entries *entries, const struct signer *signer,
                                struct certificate *ret_certificate, struct error *err)
@@ -75,7 +87,10 @@ enum status certificate_create(const struct state *state, const struct profile *
 
     json_object_update_new(json, verdict_json(arena, entries));
     json_object_update_new(json, runs_json(state, entries));
-    return certificate_load(arena, json, ret_certificate, err);
+    TRY(certificate_load(arena, json, ret_certificate, err));
+    ret_certificate->nearly_idle = was_nearly_idle(ret_certificate);
+    json_object_set_new(json, "nearly_idle", json_boolean(ret_certificate->nearly_idle));
+    return STATUS_OK;
 }
 
 /* ---- its files ---- */

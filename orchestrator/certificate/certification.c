@@ -8,6 +8,7 @@
 #include "lib/base/path.h"
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/certificate/certificate.h"
+#include "orchestrator/certificate/render.h"
 
 enum { SECONDS_PER_DAY = 86400 };
 
@@ -245,6 +246,9 @@ static enum status write_reports(struct certification *self, const struct certif
     TRY(sequence_write_reports(sequence, err));
     const struct junit_suite verdict =
         junit_of_exit_code(self->arena, "certificate", sequence->exit_code, sequence->reason);
+    OWNED_BUFFER struct buffer text = BUFFER(REPORT_BYTES);
+    certificate_text(certificate, &text);
+    verdict.items[0].detail = buffer_text(&text);
     return junit_write(self->state.directory, "certificate", &verdict, 1, err);
 }
 

@@ -6,6 +6,7 @@
 
 #include "lib/data/json.h"
 #include "lib/protocol/protocol.h"
+#include "orchestrator/audit/rebuild.h"
 #include "orchestrator/record/topology_json.h"
 #include "topologies/ha/quorum.h"
 
@@ -61,6 +62,26 @@ static bool nodes_keep_sync_sets(const struct facts *facts)
     return ha_may(facts->ha->driver, HA_REPOINT);
 }
 
+/* A setting that this version of PostgreSQL or of the agent does not report is left out. */
+static void add_recovery_settings(json_t *server, struct values settings)
+{
+    static const char *const names[] = {"archive_timeout",
+                                        "checkpoint_completion_target",
+                                        "checkpoint_timeout",
+                                        "huge_pages",
+                                        "maintenance_io_concurrency",
+                                        "max_standby_archive_delay",
+                                        "max_standby_streaming_delay",
+                                        "max_wal_size",
+                                        "recovery_init_sync_method",
+                                        "recovery_prefetch",
+                                        "wal_compression"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (values_has(settings, names[i]))
+            json_object_set_new(server, names[i], values_member_json(settings, names[i]));
+}
+
 /* Not the commands for the archive, which may hold passwords, and no setting of a standby. */
 static json_t *server_json(const struct facts *facts, const struct fact *fact)
 {
@@ -90,6 +111,7 @@ static json_t *server_json(const struct facts *facts, const struct fact *fact)
     json_t *server = json_pack("{s:o}", "version", values_member_json(reply, "version"));
     for (size_t i = 0; i < count; i++)
         json_object_set_new(server, names[i], values_member_json(settings, names[i]));
+    add_recovery_settings(server, settings);
     return server;
 }
 
@@ -166,10 +188,10 @@ json_t *description_of(const struct facts *facts)
     const struct values recorded = {
         json_own(facts->arena, topology_json(topology, facts->ha->driver))};
 
-    return json_pack("{s:s, s:o, s:o, s:o, s:o, s:s, s:o}", "name", topology->name, "promise",
+    return json_pack("{s:s, s:o, s:o, s:o, s:o, s:s, s:o, s:I}", "name", topology->name, "promise",
                      values_member_json(recorded, "promise"), "endpoint",
                      values_member_json(recorded, "endpoint"), "ha", ha_json(facts), "replication",
                      replication_json(facts), "archiver",
                      topology->archive.tool != NULL ? topology->archive.tool : "none", "nodes",
-                     nodes_json(facts));
+                     nodes_json(facts), "data_mib", (json_int_t) rebuild_largest_mib(facts));
 }

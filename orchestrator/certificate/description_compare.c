@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* How two descriptions of a cluster differ. */
 #include <fnmatch.h>
+#include <inttypes.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -103,6 +104,19 @@ static void compare_nodes(struct arena *arena, struct values these, struct value
     }
 }
 
+/* Data always changes. It counts once it has doubled, by more than Ordeal's own tables explain. */
+static void compare_data(struct values before, struct values now, json_t *changed, json_t *skipped)
+{
+    enum { LEAST_GROWTH_MIB = 64 };
+    struct opt_int was = values_int(before, "data_mib"), is = values_int(now, "data_mib");
+
+    json_object_set_new(skipped, "data_mib", json_true());
+    if (was.known && is.value / 2 >= was.value && is.value - was.value >= LEAST_GROWTH_MIB)
+        json_array_append_new(changed, json_sprintf("the data has at least doubled: %" PRId64
+                                                    " MiB -> %" PRId64 " MiB",
+                                                    was.value, is.value));
+}
+
 struct description_changes description_compare(struct arena *arena, struct values before,
                                                struct values now)
 {
@@ -113,6 +127,7 @@ struct description_changes description_compare(struct arena *arena, struct value
 
     compare_nodes(arena, now, before, "added", changed, skipped);
     compare_nodes(arena, before, now, "removed", changed, skipped);
+    compare_data(before, now, changed, skipped);
     EACH_KEY (path, new) {
         if (!json_equal(json_own(arena, values_member_json(new, path)), json_null()) ||
             !is_recorded(old, path))

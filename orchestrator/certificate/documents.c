@@ -66,6 +66,21 @@ enum status saved_state_load(struct arena *arena, const json_t *json, struct sav
                       err);
 }
 
+const struct certified_scenario *certificate_longest(const struct certificate *certificate)
+{
+    const struct certified_scenario *longest = NULL;
+
+    EACH (scenario, certificate->scenarios)
+        if (scenario->rto != NULL && scenario->rto->ms > (longest != NULL ? longest->rto->ms : 0))
+            longest = scenario;
+    return longest;
+}
+
+enum load_level certified_load(const struct certified_scenario *scenario)
+{
+    return scenario->conditions != NULL ? scenario->conditions->load : load_level_is_absent;
+}
+
 int certificate_exit_code(const struct certificate *certificate)
 {
     if (certificate->verdict == CERTIFIED_PASS)

@@ -3,6 +3,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_DOCUMENTS_H
 #define ORDEAL_ORCHESTRATOR_CERTIFICATE_DOCUMENTS_H
 
+#include "orchestrator/analysis/samples/conditions.h"
 #include "orchestrator/record/events.h"
 
 #define CERTIFICATE_SCHEMA "ordeal/certificate-1"
@@ -25,6 +26,9 @@ MUST_CHECK enum status certificate_load(struct arena *arena, json_t *json,
                                         struct certificate *ret_certificate, struct error *err);
 MUST_CHECK enum status saved_state_load(struct arena *arena, const json_t *json,
                                         struct saved_state *ret_state, struct error *err);
+/* The scenario with the longest RTO, or NULL. */
+const struct certified_scenario *certificate_longest(const struct certificate *certificate);
+enum load_level certified_load(const struct certified_scenario *scenario);
 int certificate_exit_code(const struct certificate *certificate);
 
 #endif

@@ -4,6 +4,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/certificate/documents.h"
 #include "orchestrator/profile/part.h"
+#include "orchestrator/reports/conditions_report.h"
 
 struct entry entry_of_scenario(const struct scenario *scenario)
 {
@@ -88,12 +89,13 @@ static json_t *measured_json(const struct result *result)
 {
     const struct figures *figures = &result->figures;
 
-    return json_pack("{s:s, s:s, s:o, s:o, s:o?, s:I, s:o, s:o, s:o}", "run", result->run->run,
+    return json_pack("{s:s, s:s, s:o, s:o, s:o?, s:I, s:o, s:o, s:o, s:o}", "run", result->run->run,
                      "started", result->run->wall, "faults", faults_json(result), "rto",
                      rto_json(result), "rpo", lost_amount_json(&figures->commits.rpo),
                      "acknowledged", (json_int_t) figures->commits.acked, "restore",
                      restore_json(&figures->restore), "not_evaluated", omissions_json(result),
-                     "warnings", texts_json(result->warnings));
+                     "warnings", texts_json(result->warnings), "conditions",
+                     conditions_json(&result->conditions));
 }
 
 /* ---- its state ---- */

@@ -5,9 +5,11 @@
 
 #include "orchestrator/certificate/documents.h"
 
+#define NEARLY_IDLE_TEXT "the cluster was nearly idle, and an outage under load can be much longer"
+
 /* The verdict, a table of the scenarios, and what was not tested. */
 void certificate_text(const struct certificate *certificate, struct buffer *out);
-/* Only the verdict and what was not tested. */
+/* Only the verdict, the longest RTO with its conditions, and what was not tested. */
 void certificate_brief(const struct certificate *certificate, struct buffer *out);
 void certificate_html(const struct certificate *certificate, struct buffer *out);
 

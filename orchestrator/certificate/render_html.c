@@ -7,6 +7,7 @@
 #include "lib/base/owned.h"
 #include "orchestrator/certificate/description.h"
 #include "orchestrator/certificate/render.h"
+#include "orchestrator/reports/conditions_report.h"
 #include "orchestrator/reports/html/page.h"
 
 EMBED_TEXT(certificate_css, "orchestrator/certificate/certificate.css");
@@ -42,21 +43,20 @@ static void put_figure(struct buffer *out, const char *name, const char *value, 
 
 static void put_outage_and_loss(const struct sheet *sheet)
 {
-    const struct certified_rto *longest = NULL;
-    const char *longest_in = "not measured";
+    const struct certified_scenario *longest = certificate_longest(sheet->certificate);
     int64_t lost = 0, acknowledged = 0;
 
     EACH (scenario, sheet->certificate->scenarios) {
-        if (scenario->rto != NULL && scenario->rto->ms > (longest != NULL ? longest->ms : 0)) {
-            longest = scenario->rto;
-            longest_in = scenario->name;
-        }
         if (scenario->rpo != NULL) {
             lost += scenario->rpo->transactions;
             acknowledged += scenario->acknowledged.value;
         }
     }
-    put_figure(sheet->out, "Longest outage (RTO)", rto_text(sheet->arena, longest), longest_in);
+    put_figure(sheet->out, "Longest outage (RTO)",
+               rto_text(sheet->arena, longest != NULL ? longest->rto : NULL),
+               longest != NULL ? arena_printf(sheet->arena, "%s, %s", longest->name,
+                                              load_level_text(certified_load(longest)))
+                               : "not measured");
     put_figure(sheet->out, "Lost commits (RPO)",
                acknowledged == 0 ? "-" : arena_printf(sheet->arena, "%" PRId64, lost),
                arena_printf(sheet->arena, "of %" PRId64 " acknowledged", acknowledged));
@@ -78,6 +78,20 @@ static void put_figures(const struct sheet *sheet)
     put_figure(sheet->out, "Expires", arena_printf(sheet->arena, "%.10s", certificate->expires),
                arena_printf(sheet->arena, "tested %.10s", certificate->started));
     page_printf(sheet->out, "</dl>\n");
+}
+
+static void put_conditions(const struct sheet *sheet)
+{
+    const struct certified_scenario *longest = certificate_longest(sheet->certificate);
+
+    if (longest == NULL || longest->conditions == NULL)
+        return;
+    page_printf(sheet->out, "<dl class=\"facts\" id=\"conditions\"><dt>Conditions of that RTO");
+    if (sheet->certificate->nearly_idle)
+        page_printf(sheet->out, "<dd><strong>%s</strong>", NEARLY_IDLE_TEXT);
+    page_printf(sheet->out, "<dd>%s<dd>%s</dl>\n",
+                conditions_size_text(sheet->arena, longest->conditions),
+                conditions_main_text(sheet->arena, longest->conditions));
 }
 
 /* ---- what was tested, and what was not ---- */
@@ -141,6 +155,9 @@ static void put_scenario(const struct sheet *sheet, const struct certified_scena
     EACH (fault, scenario->faults)
         page_printf(out, "<p>%s on %s%s: %s</p>", fault->fault, fault->node,
                     fault->took_effect ? "" : " did not take effect", fault->text);
+    if (scenario->conditions != NULL)
+        EACH (at, scenario->conditions->faults)
+            page_printf(out, "<p>Conditions %s</p>", conditions_fault_text(sheet->arena, at));
     if (restore != NULL)
         page_printf(out, "<p>Restore from the archive: %.1f s; not archived yet: %s</p>",
                     (double) restore->took_ms / 1000, loss_text(sheet->arena, restore->unarchived));
@@ -297,6 +314,7 @@ void certificate_html(const struct certificate *certificate, struct buffer *out)
     page_verdict(out, tone_of(verdict), verdict, arena_printf(arena, "Cluster %s", name),
                  certificate->reason);
     put_figures(&sheet);
+    put_conditions(&sheet);
     put_parts(&sheet);
     put_gaps(&sheet);
     put_scenarios(&sheet);

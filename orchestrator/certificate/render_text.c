@@ -5,6 +5,7 @@
 #include "lib/data/wrap.h"
 #include "orchestrator/base/terminal.h"
 #include "orchestrator/certificate/render.h"
+#include "orchestrator/reports/conditions_report.h"
 
 enum { WIDTH = 100, LABEL = 12, INDENT = 4 };
 
@@ -35,6 +36,26 @@ static void put_indented(struct buffer *out, int indent, const char *label, cons
     wrap_text(out, terminal_plain(arena_strdup(arena, text)), (size_t) indent, WIDTH);
 }
 
+static void put_longest(struct arena *arena, const struct certificate *certificate,
+                        struct buffer *out)
+{
+    const struct certified_scenario *longest = certificate_longest(certificate);
+
+    if (longest == NULL)
+        return;
+    put_indented(out, LABEL, "longest RTO",
+                 arena_printf(arena, "%s in %s%s", rto_text(arena, longest->rto), longest->name,
+                              certificate->nearly_idle ? "; " NEARLY_IDLE_TEXT : ""));
+    if (longest->conditions == NULL) {
+        put_indented(out, LABEL, "conditions", "unknown");
+        return;
+    }
+    put_indented(out, LABEL, "conditions", conditions_size_text(arena, longest->conditions));
+    const char *at_fault = conditions_main_text(arena, longest->conditions);
+    if (at_fault != NULL)
+        put_indented(out, LABEL, "", at_fault);
+}
+
 static void put_summary(const struct certificate *certificate, bool scenarios, struct buffer *out)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -46,17 +67,20 @@ static void put_summary(const struct certificate *certificate, bool scenarios, s
                               certificate->started, certificate->expires));
     put_indented(out, LABEL, "version", arena_printf(arena, "Ordeal %s", certificate->ordeal));
     if (scenarios) {
-        buffer_printf(out, "\n%-32s %-13s %14s  %s\n", "scenario", "verdict", "RTO", "RPO");
+        buffer_printf(out, "\n%-32s %-13s %14s  %-24s %s\n", "scenario", "verdict", "RTO", "RPO",
+                      "measured");
         EACH (scenario, certificate->scenarios) {
-            buffer_printf(out, "%-32s %-13s %14s  %s\n",
+            buffer_printf(out, "%-32s %-13s %14s  %-24s %s\n",
                           terminal_plain(arena_strdup(arena, scenario->name)),
                           test_verdict_words[scenario->verdict], rto_text(arena, scenario->rto),
-                          loss_text(arena, scenario->rpo));
+                          loss_text(arena, scenario->rpo),
+                          scenario->rto != NULL ? load_level_text(certified_load(scenario)) : "-");
             if (scenario->verdict == TEST_FAIL)
                 put_indented(out, INDENT, "", scenario->reason);
         }
         buffer_puts(out, "\n");
     }
+    put_longest(arena, certificate, out);
     EACH (gap, certificate->not_tested)
         put_indented(out, LABEL, "not tested",
                      arena_printf(arena, "%s %s (%s)", gap->kind, gap->name, gap->reason));

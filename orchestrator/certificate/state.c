@@ -197,10 +197,13 @@ static json_t *warnings_json(const struct diagnosis *diagnosis)
 {
     json_t *list = json_array();
 
-    EACH (finding, diagnosis->findings)
-        if (finding->checked && !finding->rule->preflight) /* the runs report the others */
-            json_array_append_new(
-                list, json_lossy_string(finding_text(diagnosis->facts->arena, finding)));
+    EACH (finding, diagnosis->findings) {
+        const char *text = audit_joint_text(diagnosis->facts->arena, &diagnosis->findings, finding);
+
+        /* the runs report those of the preflight */
+        if (text != NULL && finding->checked && !finding->rule->preflight)
+            json_array_append_new(list, json_lossy_string(text));
+    }
     return list;
 }
 

@@ -87,6 +87,19 @@ struct looking {
     size_t refusals_lack;
 };
 
+/* The journal has an event for each node, and the user sees one line for all. */
+static void warn_once(const struct looking *looking, const struct audit_findings *findings,
+                      const struct audit_finding *found)
+{
+    struct engine *engine = looking->engine;
+    const char *text = audit_joint_text(looking->arena, findings, found);
+
+    progress_next_is(engine->progress, EVENT_HIDDEN);
+    preflight_warn(engine, found->rule->id, found->node, found->text, NULL);
+    if (text != NULL)
+        progress_say(engine->progress, arena_printf(looking->arena, "warning: %s", text));
+}
+
 static void apply_rules(const struct looking *looking, enum fact_source source)
 {
     const struct audit_findings findings = audit_preflight(looking->facts, source);
@@ -98,7 +111,7 @@ static void apply_rules(const struct looking *looking, enum fact_source source)
             preflight_refuse(looking->engine, found->rule->id, found->node, found->fix, "%s",
                              found->text);
         else
-            preflight_warn(looking->engine, found->rule->id, found->node, found->text, NULL);
+            warn_once(looking, &findings, found);
         if (found->lines != NULL)
             progress_quote(looking->engine->progress, found->lines);
     }
@@ -264,6 +277,27 @@ static enum status look_at_cluster(struct looking *looking, struct error *err)
     if (state->primary != NULL)
         snprintf(engine->first_writer, sizeof engine->first_writer, "%s", state->primary->name);
     return STATUS_OK;
+}
+
+static json_t *size_json(int64_t size)
+{
+    return size > 0 ? json_integer(size) : NULL;
+}
+
+static void journal_sizes(const struct looking *looking)
+{
+    for (size_t i = 0; i < looking->facts->topology->node_count; i++) {
+        const struct topology_node *node = looking->facts->nodes[i].node;
+        const struct postgres_preflight_reply *server = facts_preflight(looking->facts, node);
+
+        if (server != NULL)
+            journal_event(
+                looking->engine->journal, EVENT_server_size,
+                json_pack("{s:s, s:o*, s:o*, s:o*, s:o*}", "node", node->name, "data_bytes",
+                          size_json(server->data_bytes), "cores", size_json(server->cores.value),
+                          "memory_limit_bytes", size_json(server->memory_limit_bytes.value),
+                          "wal_segment_bytes", size_json(server->wal_segment_bytes.value)));
+    }
 }
 
 /* Under the real promise, the built-in failover would wait forever for a synchronous commit. */
@@ -441,6 +475,7 @@ enum status preflight_run(struct engine *engine, struct error *err)
     look_at_plan(&looking);
     look_at_failover(&looking);
     facts_ask_servers(looking.facts);
+    journal_sizes(&looking);
     look_at_replication(&looking);
     apply_rules(&looking, FACT_SERVER);
     if (engine->topology->url != NULL)

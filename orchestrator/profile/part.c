@@ -2,8 +2,10 @@
 #include "orchestrator/profile/part.h"
 
 #include "lib/base/clock.h"
+#include "lib/data/json.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/base/exit_code.h"
+#include "orchestrator/reports/conditions_report.h"
 #include "orchestrator/reports/text.h"
 
 int part_rank(int exit_code)
@@ -96,6 +98,11 @@ static void take_context(struct arena *arena, struct part *part, const struct re
     part->warnings = (struct texts){result->warnings.count, warnings};
     EACH (warning, result->warnings)
         *warnings++ = arena_strdup(arena, *warning);
+    if (result->verdict == RUN_REFUSED)
+        return;
+    part->conditions.json = json_own(arena, conditions_json(&result->conditions));
+    part->conditions.size = conditions_size_text(arena, &result->conditions);
+    part->conditions.at_fault = conditions_main_text(arena, &result->conditions);
 }
 
 void part_take(struct arena *arena, struct part *part, const struct result *result)

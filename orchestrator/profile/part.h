@@ -62,6 +62,10 @@ struct part {
         size_t count;
         struct part_check *items;
     } checks;
+    struct {
+        json_t *json; /* all are NULL unless it ran; `at_fault` also without a fault */
+        const char *size, *at_fault;
+    } conditions;
     struct texts warnings;
     struct measures measures;
     struct junit_suite junit;
@@ -97,6 +101,8 @@ void part_take(struct arena *arena, struct part *part, const struct result *resu
 void part_skip(struct arena *arena, struct part *part, const char *reason, bool strict);
 /* "2.013 s" or "-" */
 const char *part_seconds(struct arena *arena, struct figure figure);
+/* The conditions of the run with the longest outage; NULL if no run measured one. */
+const char *part_conditions(struct arena *arena, const struct part *parts, size_t count);
 /* At most 100 columns wide. */
 void part_table(const struct part *parts, size_t count, struct buffer *text);
 /* A list of objects, a part each; the caller owns it. */

@@ -70,6 +70,20 @@ static void put_restores(const struct part *parts, size_t count, struct buffer *
                           "would have cost.\n");
 }
 
+const char *part_conditions(struct arena *arena, const struct part *parts, size_t count)
+{
+    const struct part *longest = NULL;
+
+    for (size_t i = 0; i < count; i++)
+        if (parts[i].outage.known && parts[i].conditions.at_fault != NULL &&
+            (longest == NULL || parts[i].outage.ms > longest->outage.ms))
+            longest = &parts[i];
+    if (longest == NULL)
+        return NULL;
+    return arena_printf(arena, "%s; in %s, %s", longest->conditions.size, longest->name,
+                        longest->conditions.at_fault);
+}
+
 void part_table(const struct part *parts, size_t count, struct buffer *text)
 {
     buffer_printf(text, "%-32s %-13s %8s %10s %8s %8s %5s %7s\n", "scenario", "verdict", "outage",
@@ -138,6 +152,8 @@ json_t *part_json(const struct part *parts, size_t count)
 
         if (part->recorded_verdict != NULL)
             json_object_set_new(object, "recorded_verdict", json_string(part->recorded_verdict));
+        if (part->conditions.json != NULL)
+            json_object_set(object, "conditions", part->conditions.json);
         if (part->restore.took_ms.known)
             json_object_set_new(object, "restore", restore_json(&part->restore));
         if (part->skipped != NULL)

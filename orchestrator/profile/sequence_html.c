@@ -148,6 +148,10 @@ static void put_facts(struct arena *arena, const struct part *part, struct buffe
                                part->faults[i].text));
     if (part->fault_count > MOST_FAULTS)
         page_fact(out, "", arena_printf(arena, "and %zu more", part->fault_count - MOST_FAULTS));
+    if (part->conditions.size != NULL)
+        page_fact(out, "conditions", part->conditions.size);
+    if (part->conditions.at_fault != NULL)
+        page_fact(out, "", part->conditions.at_fault);
     EACH (check, part->checks) {
         page_printf(out, "<dt>%s</dt><dd>", check->name);
         page_badge(out, tone_of_check(check->verdict), verdict_name(check->verdict));

@@ -50,6 +50,9 @@ static void render(const struct sequence *sequence, struct buffer *out)
         markdown_row(
             out, CELLS(path_base(sequence->parts[i].folder), "not run", "-", "-", "-", "-", ""));
     buffer_puts(out, "\n");
+    const char *conditions = part_conditions(sequence->arena, sequence->parts, sequence->count);
+    if (conditions != NULL)
+        markdown_item(out, "conditions", conditions);
     markdown_item(out, "version",
                   arena_printf(sequence->arena, "Ordeal %s", sequence_version(sequence)));
     if (sequence->repeats)

@@ -52,6 +52,11 @@ static void render_text(const struct sequence *sequence, struct buffer *out)
     part_table(sequence->parts, sequence->count, out);
     if (sequence->repeats)
         spread_text(sequence->arena, sequence->parts, sequence->count, out);
+    const char *conditions = part_conditions(sequence->arena, sequence->parts, sequence->count);
+    if (conditions != NULL) {
+        buffer_puts(out, "\nconditions: ");
+        wrap_text(out, terminal_plain(arena_strdup(sequence->arena, conditions)), 2, TEXT_WIDTH);
+    }
     buffer_printf(out, "\nversion: Ordeal %s\n",
                   terminal_plain(arena_strdup(sequence->arena, sequence_version(sequence))));
     if (sequence->recorded_verdict != NULL)

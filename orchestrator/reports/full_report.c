@@ -5,6 +5,7 @@
 
 #include "lib/base/owned.h"
 #include "orchestrator/reports/baseline_report.h"
+#include "orchestrator/reports/conditions_report.h"
 #include "orchestrator/reports/text.h"
 
 const char *cluster_text(struct arena *arena, const struct result *result)
@@ -157,6 +158,7 @@ static void put_body(const struct text *text)
     text_list(text, "skipped", result->skipped_steps, TEXT_UNLIMITED);
     text_figures(text);
     put_availability(text);
+    text_conditions(text, TEXT_UNLIMITED);
     text_responses(text, TEXT_UNLIMITED);
     text_gameday_log(text);
     EACH (load, result->loads)

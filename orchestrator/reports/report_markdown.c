@@ -2,6 +2,7 @@
 /* report.md of a run, for a job's summary or a comment on a merge request. */
 #include "lib/base/owned.h"
 #include "orchestrator/reports/baseline_report.h"
+#include "orchestrator/reports/conditions_report.h"
 #include "orchestrator/reports/markdown.h"
 #include "orchestrator/reports/text.h"
 
@@ -15,6 +16,7 @@ static void put_outcome(const struct text *text)
     text_faults(text, MOST_ITEMS);
     text_list(text, "skipped", result->skipped_steps, MOST_ITEMS);
     text_figures(text);
+    text_conditions(text, MOST_ITEMS);
     text_responses(text, MOST_ITEMS);
     text_gameday_log(text);
     EACH (load, result->loads)

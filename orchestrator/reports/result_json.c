@@ -7,6 +7,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/analysis/ledger/token_counts.h"
 #include "orchestrator/reports/baseline_report.h"
+#include "orchestrator/reports/conditions_report.h"
 #include "orchestrator/reports/report.h"
 
 static json_t *copy_of(const json_t *value)
@@ -383,6 +384,7 @@ json_t *result_json(const struct result *result)
         {"limitations", texts_json(result->limitations)},
         {"checks", checks_json(result)},
         {"faults", faults_json(result)},
+        {"conditions", conditions_json(&result->conditions)},
         {"ledger", ledger_json(result)},
         {"loads", loads_json(result)},
         {"gameday", gameday_json(result)},

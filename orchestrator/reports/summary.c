@@ -4,6 +4,7 @@
 
 #include "lib/base/owned.h"
 #include "orchestrator/reports/baseline_report.h"
+#include "orchestrator/reports/conditions_report.h"
 #include "orchestrator/reports/text.h"
 
 enum { SCREEN_LINES = 24 };
@@ -73,6 +74,7 @@ static void put_body(const struct text *text, const struct brevity *brevity)
     text_faults(text, brevity->items);
     text_list(text, "skipped", result->skipped_steps, brevity->items);
     text_figures(text);
+    text_conditions(text, 0);
     text_responses(text, brevity->items);
     EACH (load, result->loads)
         text_load(text, load);

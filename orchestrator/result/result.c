@@ -219,6 +219,16 @@ static const char *probes_cost(const struct result *result, struct period load)
                         attempts_per_second(record, LEDGER_DIRECT, load));
 }
 
+static void find_conditions(struct result *result)
+{
+    struct outage_span longest = {0};
+
+    EACH (span, result->figures.availability.outages)
+        if (span->end_ns - span->begin_ns > longest.end_ns - longest.begin_ns)
+            longest = *span;
+    result->conditions = conditions_find(result->analysis, longest.end_ns);
+}
+
 static void chart(struct result *result)
 {
     struct period load;
@@ -300,6 +310,7 @@ enum status result_evaluate(struct arena *arena, const char *folder, struct resu
     list_omissions(result);
     result_list_events(result);
     result_find_gameday(result);
+    find_conditions(result);
     chart(result);
     result->plots = plots_of(result);
     result->logs = logs_read(result->analysis, result->duration_ns);

@@ -11,6 +11,7 @@
 #include "faults/fault.h"
 #include "orchestrator/analysis/logs/log_lines.h"
 #include "orchestrator/analysis/outage/primaries.h"
+#include "orchestrator/analysis/samples/conditions.h"
 #include "orchestrator/analysis/time_series.h"
 #include "orchestrator/analysis/user_loads.h"
 #include "orchestrator/checks/check.h"
@@ -97,6 +98,7 @@ struct result {
     } checks;
     struct figures figures;
     struct injections faults;
+    struct conditions conditions;
     struct user_loads loads;
     struct gameday gameday;
     struct {

@@ -14,14 +14,26 @@ static bool demotes_itself(const struct record *record)
     return record->topology->ha.uses_dcs;
 }
 
+/* "n1, n2: text", with every node that has this warning. */
+static const char *joint_text(const struct record *record, const char *text)
+{
+    struct texts nodes = {0};
+
+    RECORD_EACH (record, preflight, finding)
+        if (finding->node != NULL && strcmp(finding->text, text) == 0)
+            texts_add(record->arena, &nodes, "%s", finding->node);
+    for (size_t i = nodes.count; i > 0; i--)
+        text = arena_printf(record->arena, "%s%s %s", nodes.items[i - 1],
+                            i == nodes.count ? ":" : ",", text);
+    return text;
+}
+
 static void add_preflight(struct result *result, const struct record *record)
 {
     RECORD_EACH (record, preflight, finding)
         if (finding->level == FINDING_WARN &&
             !(strcmp(finding->finding, "no-fence") == 0 && demotes_itself(record)))
-            texts_add(result->arena, &result->warnings, "%s%s%s",
-                      finding->node == NULL ? "" : finding->node, finding->node == NULL ? "" : ": ",
-                      finding->text);
+            texts_add(result->arena, &result->warnings, "%s", joint_text(record, finding->text));
 }
 
 static bool fenced_then_or_later(const struct event_ha_fence *attempt, const char *node)

@@ -2,6 +2,7 @@
 /* The few figures below the verdict. */
 #include <inttypes.h>
 
+#include "orchestrator/reports/conditions_report.h"
 #include "orchestrator/reports/html/sections.h"
 
 /* A figure has a color only if its check counts and failed. */
@@ -104,5 +105,7 @@ void html_figures(const struct text *text)
         put_commits(text, &figures->commits);
     put_recovery(text);
     put_checks(text);
+    buffer_puts(text->out, "</dl>\n<dl class=\"facts\">");
+    text_conditions(text, 0);
     buffer_puts(text->out, "</dl>\n");
 }

@@ -4,6 +4,7 @@
 
 #include "lib/base/embed.h"
 #include "lib/base/owned.h"
+#include "orchestrator/reports/conditions_report.h"
 #include "orchestrator/reports/html/sections.h"
 
 #ifndef DYGRAPHS /* the Makefile sets it */
@@ -84,6 +85,7 @@ static void put_outcome(const struct text *text)
         text_fault(text, &result->faults.items[i]);
     text_figures(text);
     text_availability(text);
+    text_conditions(text, HTML_MOST_FAULTS);
     EACH (load, result->loads)
         text_load_details(text, load);
     if (result->probes != NULL)

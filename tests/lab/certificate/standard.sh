@@ -19,6 +19,8 @@ for manager in ${2-manual patroni}; do
     [ $((SECONDS - began)) -le 1200 ] || fail "$manager: more than 20 minutes"
     states 'c["not_tested"] == [] and c["archiver"].startswith("wal-g ")'
     states 'all(one["rto"]["resumed"] and one["rpo"]["transactions"] == 0 for one in s.values())'
+    states 'c["nearly_idle"] and all(one["conditions"]["load"] == "nearly-idle" for one in s.values())'
+    states 'all(n["data_bytes"] and n["cores"] for n in s["primary-oom"]["conditions"]["servers"])'
     verify 0 -t "$topology"
     says 'the cluster is unchanged'
     ! grep -rqF -e "$(on n1 sh -c 'awk 1 /var/lib/ordeal/secrets/*')" -e 'PRIVATE KEY' "$certificate" ||

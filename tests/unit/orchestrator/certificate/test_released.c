@@ -68,6 +68,7 @@ START_TEST(its_figures_are_shown)
 
     certificate_text(&certificate, &text);
     expect_words(buffer_text(&text), "2.641 s  0 commits");
+    expect_words(buffer_text(&text), "conditions unknown");
     certificate_html(&certificate, &text);
     expect_words(buffer_text(&text), "<dd>0<dd>of 1157 acknowledged");
     ck_assert_int_eq(certificate_exit_code(&certificate), 2);
@@ -139,6 +140,44 @@ START_TEST(its_state_and_its_run_give_a_certificate_again)
 }
 END_TEST
 
+/* Of a certificate with the recorded run, and a second one with a shorter gap in writes. */
+static bool is_nearly_idle(enum load_level first, enum load_level second, bool second_has_outage)
+{
+    struct state state = {.arena = arena,
+                          .topology_sha256 = "",
+                          .profile_sha256 = "",
+                          .unfinished = json_own(arena, json_object())};
+    struct entry items[] = {{.name = "a", .title = "A"}, {.name = "b", .title = "B"}};
+    struct result *result = NULL;
+    struct certificate made;
+
+    ck_assert_int_eq(saved_state_load(arena, saved_state(), &state.saved, &err), STATUS_OK);
+    ck_assert_int_eq(
+        result_evaluate(arena, inside("certificate/runs/01-primary-kill"), &result, &err),
+        STATUS_OK);
+    result->conditions.load = first;
+    entry_take(arena, &items[0], result);
+    result->conditions.load = second;
+    result->figures.availability.outage_ns /= 2;
+    result->figures.availability.interrupted = second_has_outage;
+    entry_take(arena, &items[1], result);
+    ck_assert_int_eq(certificate_create(&state, &(struct profile){.name = "p", .title = "P"},
+                                        &(struct entries){.count = 2, .items = items},
+                                        &(struct signer){.name = "s", .ca_sha256 = ""}, &made,
+                                        &err),
+                     STATUS_OK);
+    return made.nearly_idle;
+}
+
+START_TEST(only_an_outage_under_load_counts_as_load)
+{
+    ck_assert(is_nearly_idle(LEVEL_NEARLY_IDLE, LEVEL_LOADED, false));
+    ck_assert(!is_nearly_idle(LEVEL_NEARLY_IDLE, LEVEL_LOADED, true));
+    ck_assert(!is_nearly_idle(LEVEL_LOADED, LEVEL_NEARLY_IDLE, true));
+    ck_assert(!is_nearly_idle(load_level_is_absent, LEVEL_NEARLY_IDLE, true));
+}
+END_TEST
+
 /* Merges `update`, JSON with single quotes, into the recorded cluster, and compares the two. */
 static void expect_changes(const char *update, const char *changed, const char *unknown)
 {
@@ -161,6 +200,16 @@ START_TEST(what_a_later_release_adds_is_no_change)
     expect_changes("{'pooler': {'mode': 'session'}, 'promise': {'read_ms': 1}}", "none", "none");
     expect_changes("{'nodes': {'n1': {'postgresql': {'io_method': 'sync'}}}}", "none", "none");
     expect_changes("{'arch': null, 'nodes': {'c1': {'host': null}}}", "none", "none");
+}
+END_TEST
+
+START_TEST(data_counts_once_it_has_doubled)
+{
+    expect_changes("{'data_mib': 2000}", "none", "none");
+    certificate.description.json = json_own(arena, json_pack("{s:i}", "data_mib", 1000));
+    expect_changes("{'data_mib': 1999}", "none", "none");
+    expect_changes("{'data_mib': 2000}", "the data has at least doubled: 1000 MiB -> 2000 MiB",
+                   "none");
 }
 END_TEST
 
@@ -199,5 +248,6 @@ END_TEST
 
 TEST_MAIN("released certificate", 120, setup, teardown, it_is_valid_until_it_expires,
           its_figures_are_shown, its_state_loads_only_with_every_field,
-          its_state_and_its_run_give_a_certificate_again, what_a_later_release_adds_is_no_change,
+          its_state_and_its_run_give_a_certificate_again, only_an_outage_under_load_counts_as_load,
+          what_a_later_release_adds_is_no_change, data_counts_once_it_has_doubled,
           a_change_of_the_cluster_still_counts, its_topology_is_described_as_before)

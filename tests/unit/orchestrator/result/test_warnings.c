@@ -45,6 +45,19 @@ START_TEST(a_warning_of_the_preflight)
 }
 END_TEST
 
+START_TEST(one_warning_for_several_nodes)
+{
+    struct run_builder *run = standard();
+
+    for (int i = 1; i <= 3; i++)
+        run_event_in_time(run, 100, "preflight",
+                          json_pack("{s:s, s:s, s:o, s:s}", "level", "warn", "finding", "setting",
+                                    "node", json_sprintf("n%d", i), "text",
+                                    "full_page_writes is off"));
+    expect(run, RUN_PASS, "n1, n2, n3: full_page_writes is off");
+}
+END_TEST
+
 START_TEST(a_primary_that_nobody_fenced)
 {
     struct run_builder *run = standard();
@@ -126,5 +139,5 @@ END_TEST
 
 TEST_MAIN("warnings", 30, NULL, NULL, none, a_load_that_was_reduced_or_stopped,
           only_a_recovery_that_came_after_the_stop_is_excused, a_warning_of_the_preflight,
-          a_primary_that_nobody_fenced, fenced_at_the_second_try,
+          one_warning_for_several_nodes, a_primary_that_nobody_fenced, fenced_at_the_second_try,
           a_promotion_that_might_lose_commits, a_declared_steady_state_counts)

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/reports/conditions_report.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "lib/data/json.h"
+
+/* --- words ------------------------------------------------------------------------------------ */
+
+static const char *bytes_text(struct arena *arena, struct opt_int bytes)
+{
+    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
+    double value = (double) bytes.value;
+    size_t unit = 0;
+
+    if (!bytes.known)
+        return "unknown";
+    for (; value >= 1024 && unit + 1 < sizeof units / sizeof units[0]; unit++)
+        value /= 1024;
+    return arena_printf(arena, "%.*f %s", unit > 0 && value < 10, value, units[unit]);
+}
+
+static const char *count_text(struct arena *arena, struct opt_int count, const char *noun,
+                              const char *unknown)
+{
+    if (!count.known)
+        return unknown;
+    return arena_printf(arena, "%" PRId64 " %s%s", count.value, noun, count.value == 1 ? "" : "s");
+}
+
+static const struct fault_conditions *main_fault(const struct conditions *conditions)
+{
+    EACH (at, conditions->faults)
+        if (at->main)
+            return at;
+    return NULL;
+}
+
+const char *conditions_size_text(struct arena *arena, const struct conditions *conditions)
+{
+    const struct fault_conditions *at = main_fault(conditions);
+    struct server_size size = {0};
+
+    EACH (server, conditions->servers)
+        if (size.node == NULL ||
+            (at != NULL && at->primary != NULL && strcmp(server->node, at->primary) == 0))
+            size = *server;
+    bool limited = size.memory_limit_bytes.known;
+    return arena_printf(arena, "data %s, %s, memory %s%s%s", bytes_text(arena, size.data_bytes),
+                        count_text(arena, size.cores, "core", "cores unknown"),
+                        bytes_text(arena, size.memory_bytes), limited ? ", cgroup limit " : "",
+                        limited ? bytes_text(arena, size.memory_limit_bytes) : "");
+}
+
+const char *load_level_text(enum load_level level)
+{
+    if (level == LEVEL_NEARLY_IDLE)
+        return "nearly idle";
+    return level == LEVEL_LOADED ? "under load" : "load unknown";
+}
+
+const char *conditions_fault_text(struct arena *arena, const struct fault_conditions *at)
+{
+    const char *replay = "";
+
+    if (at->primary == NULL)
+        return arena_printf(arena, "at %s: unknown, no primary was sampled", at->fault);
+    EACH (backlog, at->replay_backlog)
+        replay =
+            arena_printf(arena, "%s%s %s %s", replay, replay[0] == '\0' ? "; replay backlog" : ",",
+                         backlog->standby, bytes_text(arena, backlog->bytes));
+    return arena_printf(
+        arena, "at %s: %s%s%s, WAL %s%s, since the redo point %s%s; archive backlog %s", at->fault,
+        at->load == LEVEL_NEARLY_IDLE ? "nearly idle, " : "",
+        count_text(arena, at->commits_per_second, "commit", "commit rate unknown"),
+        at->commits_per_second.known ? "/s" : "", bytes_text(arena, at->wal_bytes_per_second),
+        at->wal_bytes_per_second.known ? "/s" : "", bytes_text(arena, at->wal_since_redo_bytes),
+        replay, count_text(arena, at->archive_backlog_files, "file", "unknown"));
+}
+
+const char *conditions_main_text(struct arena *arena, const struct conditions *conditions)
+{
+    const struct fault_conditions *at = main_fault(conditions);
+
+    return at != NULL ? conditions_fault_text(arena, at) : NULL;
+}
+
+void text_conditions(const struct text *text, size_t most)
+{
+    const struct conditions *conditions = &text->result->conditions;
+    size_t count = 0;
+
+    if (text->result->running)
+        return;
+    text_entry(text, "conditions", "%s", conditions_size_text(text->arena, conditions));
+    EACH (at, conditions->faults)
+        if (count++ < most || at->main)
+            text_entry(text, "", "%s", conditions_fault_text(text->arena, at));
+}
+
+/* --- JSON ------------------------------------------------------------------------------------- */
+
+static json_t *number_json(struct opt_int number)
+{
+    return number.known ? json_integer(number.value) : json_null();
+}
+
+static json_t *level_json(enum load_level level)
+{
+    return level == load_level_is_absent ? json_null() : json_string(load_level_words[level]);
+}
+
+static json_t *at_fault_json(const struct fault_conditions *at)
+{
+    json_t *replay = json_array();
+
+    EACH (backlog, at->replay_backlog)
+        json_array_append_new(replay, json_pack("{s:o, s:o}", "standby",
+                                                json_lossy_string(backlog->standby), "bytes",
+                                                number_json(backlog->bytes)));
+    return json_pack("{s:s, s:s, s:b, s:s?, s:o, s:o, s:o, s:o, s:o, s:o}", "step", at->step,
+                     "fault", at->fault, "main", at->main, "primary", at->primary, "load",
+                     level_json(at->load), "commits_per_second",
+                     number_json(at->commits_per_second), "wal_bytes_per_second",
+                     number_json(at->wal_bytes_per_second), "wal_since_redo_bytes",
+                     number_json(at->wal_since_redo_bytes), "replay_backlog", replay,
+                     "archive_backlog_files", number_json(at->archive_backlog_files));
+}
+
+json_t *conditions_json(const struct conditions *conditions)
+{
+    json_t *servers = json_array(), *faults = json_array();
+
+    EACH (size, conditions->servers)
+        json_array_append_new(
+            servers, json_pack("{s:s, s:o, s:o, s:o, s:o}", "node", size->node, "data_bytes",
+                               number_json(size->data_bytes), "cores", number_json(size->cores),
+                               "memory_bytes", number_json(size->memory_bytes),
+                               "memory_limit_bytes", number_json(size->memory_limit_bytes)));
+    EACH (at, conditions->faults)
+        json_array_append_new(faults, at_fault_json(at));
+    return json_pack("{s:o, s:o, s:o}", "load", level_json(conditions->load), "servers", servers,
+                     "faults", faults);
+}

@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# tier: full
+# alone: its agents would report the loop devices of a lab as leftovers
+# A certificate states the conditions of real servers, and `verify -t` notices what changes their recovery time.
+. tests/support/loopback_cluster.sh "$@"
+
+cat >stress.yaml <<YAML
+schema: ordeal/scenario-1
+title: Write WAL
+workload: { kind: ledger, clients: 2, rate: 50/s }
+baseline: { for: 4s }
+method: [{ name: write, fault: postgres.wal, target: { role: client }, with: { rate: 4MB/s }, for: 5s }]
+checks: { durability: {} }
+YAML
+printf 'schema: ordeal/profile-1\ntitle: Stress\nscenarios: [./stress.yaml]\n' >profile.yaml
+sql "ALTER SYSTEM SET archive_timeout = '3s'" 'SELECT pg_reload_conf()'
+
+expect 2 'the cluster was nearly idle' certify --profile profile.yaml -t topology.yaml -o certificate
+says "MiB, $(getconf _NPROCESSORS_ONLN) core"
+says 'replay backlog db2'
+says 'postgres.wal on app: starting'
+says 'warning: db1, db2: '
+grep -q 'nearly idle' certificate/certificate.html
+grep -q 'nearly idle' certificate/junit.xml
+expect 2 'the cluster is unchanged' verify certificate -t topology.yaml
+
+sql "ALTER SYSTEM SET max_wal_size = '128MB'" 'SELECT pg_reload_conf()'
+"${as_postgres[@]}" truncate -s 100M volume/db1/data/base/1/999999
+expect 2 'nodes.db1.postgresql.max_wal_size: 1024 -> 128' verify certificate -t topology.yaml
+says 'the data has at least doubled'

@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: unit */
+/* Size, load and backlogs at the kill of the standard run, which comes at 5 s. */
+#include <check.h>
+
+#include "orchestrator/reports/conditions_report.h"
+#include "tests/support/runs/run_more.h"
+#include "tests/support/runs/run_result.h"
+#include "tests/support/suite.h"
+
+enum { KIB = 1024, MIB = 1024 * KIB, SEGMENT = 16 * MIB };
+
+static struct arena *arena;
+static struct run_builder *run;
+
+static void setup(void)
+{
+    arena = arena_new();
+    run = run_standard(&(struct run_plan){0});
+}
+
+static void teardown(void)
+{
+    arena_free(arena);
+    run_free(run);
+}
+
+static void sample(const char *node, int second, const char *views)
+{
+    if (second == 0)
+        run_sample(
+            run, node, "postgres", 0,
+            arena_printf(arena,
+                         "\"samples\":1,\"stream\":\"postgres\",\"node\":\"%s\",\"period_ms\":1000",
+                         node));
+    run_sample(run, node, "postgres", second * 1000 + 500,
+               arena_printf(arena, "\"took_us\":0,\"views\":{\"standbys\":null,%s}", views));
+}
+
+struct writes {
+    int commits, bytes; /* a second */
+    int switch_every;   /* seconds */
+    bool uncounted;     /* by pg_stat_wal, as during one long statement */
+};
+
+static void sample_primary(struct writes writes)
+{
+    int lsn = SEGMENT + KIB;
+
+    for (int second = 0; second < 5; second++, lsn += writes.bytes) {
+        if (writes.switch_every != 0 && (second + 1) % writes.switch_every == 0)
+            lsn += SEGMENT - lsn % SEGMENT + writes.bytes / 2;
+        sample(
+            "n1", second,
+            arena_printf(arena,
+                         "\"server\":{\"recovery\":false,\"lsn\":\"0/%X\"},"
+                         "\"checkpoint\":{\"redo_lsn\":\"0/1000000\"},\"wal\":{\"wal_bytes\":%d},"
+                         "\"archiver\":{\"waiting\":%d},\"databases\":{\"a\":{\"xact_commit\":%d}}",
+                         (unsigned) lsn, writes.uncounted ? 0 : second * writes.bytes, second,
+                         second * writes.commits));
+    }
+}
+
+static void expect_load(struct writes writes, enum load_level level)
+{
+    teardown();
+    setup();
+    sample_primary(writes);
+    const struct conditions found = run_result(arena, run)->conditions;
+    ck_assert_int_eq(found.load, level);
+    ck_assert_int_eq(found.faults.items[0].commits_per_second.value, writes.commits);
+    ck_assert_double_eq_tol((double) found.faults.items[0].wal_bytes_per_second.value, writes.bytes,
+                            0.15 * writes.bytes);
+}
+
+START_TEST(a_segment_switch_is_no_load)
+{
+    expect_load((struct writes){350, 160 * KIB, 3, false}, LEVEL_NEARLY_IDLE);
+    expect_load((struct writes){350, 160 * KIB, 3, true}, LEVEL_NEARLY_IDLE);
+    expect_load((struct writes){350, 160 * KIB, 1, false}, LEVEL_NEARLY_IDLE);
+}
+END_TEST
+
+START_TEST(commits_or_wal_are_load)
+{
+    expect_load((struct writes){5000, 160 * KIB, 0, false}, LEVEL_LOADED);
+    expect_load((struct writes){350, 2 * MIB, 3, false}, LEVEL_LOADED);
+    expect_load((struct writes){350, SEGMENT, 0, false}, LEVEL_LOADED);
+    expect_load((struct writes){350, 10 * MIB, 0, true}, LEVEL_LOADED);
+    expect_load((struct writes){350, 200 * MIB, 0, true}, LEVEL_LOADED);
+}
+END_TEST
+
+START_TEST(the_reports_have_them)
+{
+    const struct report_format *formats[] = {&report_summary, &report_full, &report_junit,
+                                             &report_markdown, &report_html};
+
+    sample_primary((struct writes){.commits = 350, .bytes = 20 * MIB});
+    for (int second = 0; second < 5; second++)
+        sample("n2", second,
+               "\"server\":{\"recovery\":true,\"lsn\":\"0/0\",\"receive_lsn\":\"0/300000\"}");
+    run_event_in_time(run, 100, "server.size",
+                      json_pack("{s:s, s:I, s:i}", "node", "n1", "data_bytes", (json_int_t) 1 << 41,
+                                "cores", 96));
+    const struct result *result = run_result(arena, run);
+    for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++) {
+        const char *text = run_report(result, formats[i]);
+
+        expect_words(text, "data 2.0 TiB, 96 cores, memory unknown");
+        expect_words(text, "350 commits/s, WAL 20 MiB/s, since the redo point 80 MiB; replay "
+                           "backlog n2 3.0 MiB, n3 unknown; archive backlog 4 files");
+    }
+}
+END_TEST
+
+START_TEST(unknown_is_not_idle)
+{
+    expect_words(run_report(run_result(arena, run), &report_summary), "at process.kill: unknown");
+    for (int second = 0; second < 5; second++)
+        sample("n1", second,
+               "\"server\":{\"recovery\":false},\"databases\":{\"a\":{\"xact_commit\":7}}");
+    const struct conditions found = run_result(arena, run)->conditions;
+    ck_assert_int_eq(found.load, load_level_is_absent);
+    ck_assert_str_eq(conditions_main_text(arena, &found),
+                     "at process.kill: 0 commits/s, WAL unknown, since the redo point unknown; "
+                     "replay backlog n2 unknown, n3 unknown; archive backlog unknown");
+}
+END_TEST
+
+TEST_MAIN("conditions", 30, setup, teardown, a_segment_switch_is_no_load, commits_or_wal_are_load,
+          the_reports_have_them, unknown_is_not_idle)
