@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-# The default profile of `ordeal certify`. It covers every part of a certificate on a cluster with
+# The default profile of `ordeal certify`. It covers every required part on a cluster with
 # swap, a memory cgroup and an archive, such as topologies/lab-archive.yaml.
 schema: ordeal/profile-1
 title: Standard certification

@@ -78,6 +78,13 @@ struct topology {
         int64_t failover_ms;    /* 0: no promise */
     } promise;
     struct consumer_promise consumers;
+    struct { /* that the promise holds for */
+        bool stated, running;
+        int64_t wal_rate, replay_delay_ms; /* bytes a second; either is 0 if it is not stated */
+        int64_t table_bytes;
+        const char *wal_rate_text;
+        const struct yaml_node *programs; /* as a scenario's `loads`, and read with them; or NULL */
+    } load;
     struct {
         const char *manager, *fence; /* control | power | script | none */
         bool management_network;     /* the control connection is one */

@@ -14,6 +14,7 @@ extern const struct method postgres_methods[];
     MUST_CHECK enum status name(const struct method_call *call, json_t **ret_result,               \
                                 struct error *err)
 
+POSTGRES_METHOD(postgres_backlog);
 POSTGRES_METHOD(postgres_start);
 POSTGRES_METHOD(postgres_stop);
 POSTGRES_METHOD(postgres_fence);

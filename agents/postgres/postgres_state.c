@@ -78,7 +78,7 @@ static const char state_query[] =
     " 'restart_lsn', restart_lsn::text) ORDER BY slot_name), '[]') FROM pg_replication_slots),"
     "'settings', (SELECT json_object_agg(name, reset_val) FROM pg_settings WHERE name IN"
     " ('archive_mode', 'data_checksums', 'fsync', 'full_page_writes', 'hot_standby',"
-    " 'archive_timeout', 'cluster_name', 'max_connections',"
+    " 'archive_timeout', 'cluster_name', 'max_connections', 'max_wal_size',"
     " 'primary_slot_name', 'recovery_min_apply_delay', 'server_version', 'wal_level',"
     " 'wal_log_hints', 'wal_receiver_timeout', 'wal_sender_timeout')))"
     " FROM (SELECT pg_is_in_recovery() AS r) AS recovery";

@@ -15,6 +15,8 @@ static const struct certificate_part parts[] = {
      "took the primary's node away and checked failover-time"},
     {"archive", "Archive and restore", TESTS_ARCHIVE | TESTS_RESTORE,
      "had the checks archive and restore"},
+    {"worst-moment", "Failure at the worst moment under load", TESTS_WORST_MOMENT,
+     "waited for a backlog of WAL under load, as those of the profile full do"},
     {0},
 };
 
@@ -76,6 +78,8 @@ unsigned parts_aimed_at(const struct scenario *scenario)
     unsigned conditions = (values_has(checks, "archive") ? TESTS_ARCHIVE : 0) |
                           (values_has(checks, "restore") ? TESTS_RESTORE : 0);
 
+    if (scenario->needs_load && scenario_waits_for(scenario, BACKLOG_REDO | BACKLOG_REPLAY))
+        conditions |= TESTS_WORST_MOMENT;
     for (size_t i = 0; i < scenario->step_count; i++)
         if (scenario->steps[i].kind == STEP_FAULT)
             conditions |= conditions_of(scenario->steps[i].fault, scenario->steps[i].params, NULL);
@@ -122,12 +126,28 @@ static unsigned tested_by_fault(const struct result *result, const struct inject
                : conditions & ~(unsigned) TESTS_NODE_LOSS;
 }
 
+static bool met_backlog(const struct result *result)
+{
+    const struct record *record = result->analysis->record;
+
+    RECORD_EACH (record, step_waited, wait) {
+        const struct probe *probe = probe_find(wait->probe);
+
+        if (wait->ok && probe != NULL && probe->backlog != 0)
+            return record->scenario->needs_load && has_decided(result, "failover-time");
+    }
+    return false;
+}
+
 unsigned parts_tested_by(const struct result *result)
 {
     unsigned conditions = (has_decided(result, "archive") ? TESTS_ARCHIVE : 0) |
                           (has_decided(result, "restore") ? TESTS_RESTORE : 0);
 
-    EACH (fault, result->faults)
+    EACH (fault, result->faults) {
         conditions |= tested_by_fault(result, fault);
+        if (fault->effective && hit_primary(result, fault) && met_backlog(result))
+            conditions |= TESTS_WORST_MOMENT;
+    }
     return conditions;
 }

@@ -11,6 +11,8 @@ enum {
     TESTS_NODE_LOSS = 1 << 16,
     TESTS_ARCHIVE = 1 << 17,
     TESTS_RESTORE = 1 << 18,
+    TESTS_WORST_MOMENT = 1 << 19,
+    TESTS_ON_REQUEST = TESTS_WORST_MOMENT, /* required only by a profile that aims at them */
 };
 
 struct certificate_part {

@@ -62,7 +62,11 @@ static json_t *testers_json(const struct entries *entries, const struct certific
 
 static bool is_waived(const struct entries *entries, const struct certificate_part *part)
 {
-    return (entries->without & part->conditions) != 0;
+    unsigned unasked = TESTS_ON_REQUEST;
+
+    EACH (entry, *entries)
+        unasked &= ~entry->aims;
+    return ((entries->without | unasked) & part->conditions) != 0;
 }
 
 static const char *title_of(const struct entries *entries, const struct certificate_part *part)

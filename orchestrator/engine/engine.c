@@ -486,6 +486,7 @@ static enum status work(struct engine *engine, struct error *err)
     TRY(consumers_begin(engine, err));
     TRY(load_begin(engine, engine->first_writer, err));
     TRY(user_loads_begin(engine, err));
+    TRY(stated_load_begin(engine, err));
     TRY(load_baseline(engine, err));
     TRY(user_loads_working(engine, err));
     return method_run(engine, err);

@@ -122,6 +122,20 @@ MUST_CHECK enum status consumer_slot_await_copies(struct engine *engine, const c
                                                   struct error *err);
 void consumer_slot_remove(struct engine *engine);
 
+/* ---- control/stated_load.c: the topology's `load`, in the order of the calls ---- */
+
+struct step_run;
+
+void stated_load_check(struct engine *engine);
+MUST_CHECK enum status stated_load_begin(struct engine *engine, struct error *err);
+/* Skips all steps if the load is not reached. */
+MUST_CHECK enum status stated_load_await(struct engine *engine, struct error *err);
+/* Whether the step holds up replay under the guard; and whether it must let go now. */
+bool guard_watches(const struct step_run *run);
+bool guard_releases(const struct step_run *run);
+void stated_load_stop(struct engine *engine); /* does not block */
+void stated_load_end(struct engine *engine);
+
 /* ---- control/url_run.c: a run through a connection string ---- */
 
 struct url_run {

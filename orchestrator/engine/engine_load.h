@@ -73,6 +73,7 @@ struct user_load_run {
     const struct user_load_check_reply *ready;
     bool started, running;
     int64_t at_ns, transactions, failed_exits; /* of its last status */
+    struct load_mark counted_from;             /* for the rate of a stated load */
     char last_error[512];
 };
 

@@ -13,6 +13,7 @@
 #include "orchestrator/scenario/plan.h"
 
 enum { ATTEND_MS = 50, SURVEY_EVERY_MS = 1000, SURVEY_MS = 2000, UNDER_WAY_MS = 1000 };
+enum { USUAL_WAIT_MS = 120000 }; /* a `wait-for` rarely lasts until its time limit */
 
 /* ---- scheduling ---- */
 
@@ -115,6 +116,7 @@ static void on_survey(void *argument, const struct ha_state *state)
     json_decref(engine->standbys);
     engine->standbys = step_standbys_json(state);
     engine_journal_members(engine, state, false);
+    waits_poll(engine, state);
     archive_traffic_poll(engine, state);
     archive_look(engine, state, engine->faults_before_survey);
 }
@@ -124,6 +126,7 @@ static void survey_again(void *argument)
     struct engine *engine = argument;
 
     connections_refresh(engine);
+    waits_poll(engine, NULL);
     if (engine->surveying || engine->topology->url != NULL)
         return;
     engine->surveying = true;
@@ -273,6 +276,10 @@ int64_t method_planned_ms(const struct scenario *scenario)
     for (size_t i = 0; i < scenario->step_count; i++)
         if (spans[i].end_ms > end_ms && scenario->steps[i].until == NULL)
             end_ms = spans[i].end_ms;
+    for (size_t i = 0; i < scenario->step_count; i++)
+        if (scenario->steps[i].wait.probe != NULL && scenario->steps[i].pause_ms > USUAL_WAIT_MS &&
+            end_ms >= scenario->steps[i].pause_ms)
+            end_ms -= scenario->steps[i].pause_ms - USUAL_WAIT_MS;
     return end_ms + scenario->settle_ms;
 }
 
@@ -314,6 +321,7 @@ static enum status run_steps(struct engine *engine, struct error *err)
 {
     struct ha_state *state = arena_alloc(engine->arena, sizeof *state);
 
+    TRY(stated_load_await(engine, err));
     if (engine->exercise != NULL)
         TRY(await_operator(engine, err));
     if (!engine->options->watching)
@@ -337,5 +345,6 @@ enum status method_run(struct engine *engine, struct error *err)
     connections_begin(engine);
     enum status status = run_steps(engine, err);
     unwatch(engine);
+    waits_poll(engine, NULL); /* journals those that have ended */
     return status;
 }

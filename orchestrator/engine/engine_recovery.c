@@ -188,6 +188,7 @@ static bool relieve_late_members(void *argument, const struct ha_state *state)
                             json_sprintf("Ordeal stopped its load early: %s did not answer in time "
                                          "during the recovery, and the load may be too much for it",
                                          late->node->name)));
+    stated_load_stop(engine);
     user_loads_end(engine);
     if (load_end(engine, &error) != STATUS_OK)
         journal_note(engine->journal, "%s", error.message);
@@ -315,7 +316,7 @@ static int64_t undo_everything(struct engine *engine)
     if (booting && all_connected(engine))
         began_ns = clock_boot_ns();
     settings_end(engine);
-    if (engine->consumers.slots == NULL) /* it would undo those, too */
+    if (engine->consumers.slots == NULL && engine->stated == NULL) /* it would undo those, too */
         recovery_undo_unknown(engine);
     return began_ns;
 }
@@ -360,6 +361,8 @@ enum status recovery_run(struct engine *engine, struct error *err)
     struct error error = {0};
 
     engine_phase(engine, "recovery");
+    if (engine_aborted(engine))
+        stated_load_stop(engine);
     actions_undo(engine); /* first: the undo of a fault may need the server */
     int64_t began_ns = undo_everything(engine);
     if (engine_aborted(engine)) /* nothing more is measured, and they may slow the recovery */
@@ -370,6 +373,7 @@ enum status recovery_run(struct engine *engine, struct error *err)
     user_loads_end(engine);
     if (load_end(engine, &error) != STATUS_OK)
         journal_note(engine->journal, "%s", error.message);
+    stated_load_end(engine);
     consumers_end(engine, status == STATUS_OK);
     return status;
 }

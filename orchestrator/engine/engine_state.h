@@ -56,6 +56,7 @@ struct engine {
     size_t step_time_count;
 
     struct user_load_run *user_loads;
+    struct stated_load *stated; /* NULL: the run does not measure its WAL */
     struct {
         int64_t polled_ns, deadline_ns;
         int64_t late_ns;           /* how long late answers have held it up */

@@ -447,6 +447,21 @@ static enum status look_at_policies(const struct looking *looking, struct error 
     return looking->engine->refusals > before ? preflight_outcome(looking->engine, err) : STATUS_OK;
 }
 
+static void check_remote_apply(struct looking *looking)
+{
+    const struct postgres_preflight_reply *server =
+        facts_preflight(looking->facts, looking->facts->state.primary);
+
+    if (!scenario_waits_for(looking->engine->scenario, BACKLOG_REPLAY) || server == NULL ||
+        server->workload == NULL ||
+        strcmp(server->workload->synchronous_commit, "remote_apply") != 0)
+        return;
+    looking->refusals_lack++;
+    preflight_refuse(looking->engine, "remote-apply", NULL, NULL,
+                     "the scenario does not apply: with synchronous_commit = remote_apply, "
+                     "replay cannot fall behind the commits");
+}
+
 enum status preflight_run(struct engine *engine, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -483,6 +498,8 @@ enum status preflight_run(struct engine *engine, struct error *err)
                                        looking.facts->nodes[0].facts[FACT_SERVER].json));
     look_at_rebuild(&looking);
     consumers_check(engine, looking.facts);
+    check_remote_apply(&looking);
+    stated_load_check(engine);
     engine->data_mib = rebuild_largest_mib(looking.facts);
     check_costs(&looking);
     check_scopes(engine);

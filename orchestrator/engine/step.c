@@ -31,8 +31,8 @@ static bool is_relative(const struct step_run *run)
     if (other == NULL)
         return false;
     bool open_ended = other->step->until_failover || other->step->until_healthy ||
-                      other->step->until != NULL || other->step->kind == STEP_SWITCHOVER ||
-                      other->step->kind == STEP_ACTION;
+                      other->step->wait.probe != NULL || other->step->until != NULL ||
+                      other->step->kind == STEP_SWITCHOVER || other->step->kind == STEP_ACTION;
     return (open_ended && run->step->timing != STEP_AT_STEP) || is_relative(other);
 }
 
@@ -499,7 +499,9 @@ void step_begin(void *argument)
 
         journal_begin(run, NULL, NULL, NULL);
         schedule(run, "-", params);
-        if (!run->step->until_healthy) /* healthy_attend() ends that */
+        if (run->step->wait.probe != NULL)
+            wait_begin(run);
+        else if (!run->step->until_healthy) /* healthy_attend() ends that */
             run->timer = loop_at(cluster_loop(engine->cluster), deadline_in_ms(run->step->pause_ms),
                                  on_pause_over, run);
     } else if (lack != NULL) {

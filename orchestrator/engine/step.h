@@ -36,6 +36,7 @@ struct step_run {
     const char *unused;   /* why its faults reach no user, or NULL */
     struct writer writer; /* at its start */
     struct switchover *switchover; /* that it has requested, or NULL */
+    struct wait *wait;             /* of a `wait-for` that has begun, or NULL */
 
     /* On a game day: */
     bool withheld, declined;   /* it waits for the operator; who said skip */
@@ -69,6 +70,11 @@ MUST_CHECK enum status action_start(struct step_run *run, const char *node, cons
                                     const struct ha_state *state, struct error *err);
 /* Blocks: ends the commands that still run, and runs the undo commands, newest first. */
 void actions_undo(struct engine *engine);
+
+/* ---- control/wait_for.c ---- */
+
+void wait_begin(struct step_run *run);
+void waits_poll(struct engine *engine, const struct ha_state *state); /* `state` may be NULL */
 
 /* ---- control/until_healthy.c ---- */
 

@@ -132,6 +132,8 @@ static bool may_end_early(const struct step_run *run)
 {
     const struct engine *engine = run->engine;
 
+    if (guard_releases(run))
+        return true;
     for (size_t i = 0; run->step->until != NULL && i < engine->scenario->step_count; i++)
         if (strcmp(engine->steps[i].step->name, run->step->until) == 0)
             return engine->steps[i].state == STEP_ENDED;
@@ -160,7 +162,8 @@ void hold_begin(struct injection *injection)
 {
     injection->since_ns = clock_boot_ns();
     injection->timer =
-        injection->run->step->until_failover || injection->run->step->until != NULL
+        injection->run->step->until_failover || injection->run->step->until != NULL ||
+                guard_watches(injection->run)
             ? later(injection, POLL_MS, poll_end)
             : later(injection, injection->hold_ms - lead_ms(injection), observe_last);
 }

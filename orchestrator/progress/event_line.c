@@ -104,6 +104,10 @@ static enum event_level write_method(const struct event *event, struct buffer *l
                     "%s: %s", AS(action)->fault, AS(action)->effect.text);
     case EVENT_step_healthy:
         return LINE(AS(step_healthy)->ok ? EVENT_MILESTONE : EVENT_PROBLEM, "%s", event->text);
+    case EVENT_load_rate:
+    case EVENT_step_waited:
+        return LINE(EVENT_MILESTONE, "%s", event->text);
+    case EVENT_load_guard:
     case EVENT_slot_unusable:
         return LINE(EVENT_PROBLEM, "%s", event->text);
     case EVENT_slot_end:

@@ -56,6 +56,8 @@ static void check_step(struct record *record, const struct run_step *step)
         record_defect(record, "journal.ndjson does not say what step %s expected of writes",
                       step->name);
     record->faults_unknown |= !resolved;
+    if (step->wait_for.json != NULL)
+        require(record, EVENT_step_waited, "step", step->name);
     if (step->until_healthy)
         require(record, EVENT_step_healthy, "step", step->name);
     if (step->action != NULL)
@@ -97,6 +99,9 @@ static void check_members(struct record *record)
 
 static void check_user_loads(struct record *record)
 {
+    if ((record->topology->promise.load != NULL || record->scenario->needs_load) &&
+        RECORD_LAST(record, load_rate) == NULL)
+        record_defect(record, "journal.ndjson does not say whether the load was reached");
     EACH (load, record->scenario->loads) {
         require(record, EVENT_user_load_start, "load", load->name);
         require(record, EVENT_user_load_end, "load", load->name);

@@ -54,17 +54,33 @@ static json_t *connection_json(const struct topology_url *url)
                                    topology_member_labels(url));
 }
 
+static json_t *load_json(const struct topology *topology)
+{
+    const struct yaml_node *programs = topology->load.programs;
+
+    if (!topology->load.stated)
+        return NULL;
+    json_t *names = json_array();
+    for (size_t i = 0; programs != NULL && i < programs->count; i++)
+        if (yaml_get(programs->items[i], "name") != NULL)
+            json_array_append_new(names, json_string(yaml_get(programs->items[i], "name")->text));
+    return json_pack("{s:I, s:b, s:o}", "wal_bytes_per_second",
+                     (json_int_t) topology->load.wal_rate, "running", topology->load.running,
+                     "programs", names);
+}
+
 /* A promise that says nothing about consumers is described as in earlier releases. */
 static json_t *promise_json(const struct topology *topology)
 {
     const struct consumer_promise *more = &topology->consumers;
 
     return json_pack(
-        "{s:s, s:I, s:s*, s:o*, s:o*, s:o*}", "durability", topology->promise.durability,
+        "{s:s, s:I, s:s*, s:o*, s:o*, s:o*, s:o*}", "durability", topology->promise.durability,
         "failover_ms", (json_int_t) topology->promise.failover_ms, "slots", more->slots,
         "allow_phantoms", more->slots != NULL ? json_boolean(more->phantoms) : NULL,
         "stream_delay_ms", more->stream_delay_ms > 0 ? json_integer(more->stream_delay_ms) : NULL,
-        "staleness_ms", more->has_staleness ? json_integer(more->staleness_ms) : NULL);
+        "staleness_ms", more->has_staleness ? json_integer(more->staleness_ms) : NULL, "load",
+        load_json(topology));
 }
 
 json_t *topology_json(const struct topology *topology, const struct ha_driver *driver)

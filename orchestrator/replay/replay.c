@@ -99,6 +99,9 @@ static void compare_surroundings(struct replay *replay)
                  now->promise.durability);
     compare_text(replay, "the HA manager", then->ha.manager, now->ha.manager);
     compare_text(replay, "the fencing method", then->ha.fence, now->ha.fence);
+    if ((then->promise.load != NULL ? then->promise.load->wal_bytes_per_second : 0) !=
+        now->load.wal_rate)
+        differ(replay, "the topology now states another WAL rate");
     if (then->database.version != now->database.version)
         differ(replay, "PostgreSQL was version %lld and is now %lld",
                (long long) then->database.version, (long long) now->database.version);
@@ -307,7 +310,9 @@ static json_t *action_file(const struct replay *replay, const struct run_step *s
     if (step->until_healthy)
         return json_pack("{s:s}", "pause", "until-healthy");
     if (step->pause.known)
-        return json_pack("{s:o}", "pause", scenario_duration(step->pause.value));
+        return json_pack("{s:o, s:o*}", "pause", scenario_duration(step->pause.value), "wait-for",
+                         step->wait_for.json != NULL ? scenario_use_file(step->wait_for.json)
+                                                     : NULL);
     if (step->action != NULL)
         return json_pack("{s:s, s:o*}", "action", step->action, "target",
                          event->targets.count > 0

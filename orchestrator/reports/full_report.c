@@ -161,6 +161,7 @@ static void put_body(const struct text *text)
     text_conditions(text, TEXT_UNLIMITED);
     text_responses(text, TEXT_UNLIMITED);
     text_gameday_log(text);
+    text_stated_load(text, result);
     EACH (load, result->loads)
         text_load_details(text, load);
     if (result->probes != NULL)

@@ -42,6 +42,14 @@ void text_load(const struct text *text, const struct user_load *load)
                count_text(text, load->restarts, 1, "restart"));
 }
 
+void text_stated_load(const struct text *text, const struct result *result)
+{
+    if (result->stated_load != NULL)
+        text_entry(text, "load", "%s", result->stated_load->text);
+    EACH (wait, result->waits)
+        text_entry(text, "waited", "%s", *wait);
+}
+
 static void put_phases(const struct text *text, const struct user_load *load)
 {
     const char *list = NULL;

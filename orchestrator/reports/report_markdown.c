@@ -19,6 +19,7 @@ static void put_outcome(const struct text *text)
     text_conditions(text, MOST_ITEMS);
     text_responses(text, MOST_ITEMS);
     text_gameday_log(text);
+    text_stated_load(text, result);
     EACH (load, result->loads)
         text_load(text, load);
     text_leftovers(text, MOST_ITEMS);

@@ -76,6 +76,7 @@ static void put_body(const struct text *text, const struct brevity *brevity)
     text_figures(text);
     text_conditions(text, 0);
     text_responses(text, brevity->items);
+    text_stated_load(text, result);
     EACH (load, result->loads)
         text_load(text, load);
     buffer_puts(text->out, "\n");

@@ -52,6 +52,7 @@ const char *figure_text(struct arena *arena, struct opt_real number, const char 
 /* "2.013 s" */
 const char *text_seconds(const struct text *text, int64_t ns);
 /* A user load's throughput and errors, in one entry; and all that is known of it. */
+void text_stated_load(const struct text *text, const struct result *result); /* and the waits */
 void text_load(const struct text *text, const struct user_load *load);
 void text_load_details(const struct text *text, const struct user_load *load);
 /* Of a game day: time to detect and to recover for each step; and its decisions and notes. */

@@ -302,6 +302,9 @@ enum status result_evaluate(struct arena *arena, const char *folder, struct resu
         record->defect_count < RECORD_DEFECTS_KEPT ? record->defect_count : RECORD_DEFECTS_KEPT,
         record->defects};
     result->loads = user_loads_of(record, arena);
+    result->stated_load = RECORD_LAST(record, load_rate);
+    RECORD_EACH (record, step_waited, wait)
+        texts_add(arena, &result->waits, "%s", wait->text);
     evaluate_checks(result);
     list_nodes(result);
     result_decide(result);

@@ -100,6 +100,8 @@ struct result {
     struct injections faults;
     struct conditions conditions;
     struct user_loads loads;
+    const struct event_load_rate *stated_load; /* or NULL */
+    struct texts waits;                        /* the outcome of each `wait-for` */
     struct gameday gameday;
     struct {
         size_t count;

@@ -282,6 +282,12 @@ static void check_conduct(struct result *result)
     const struct record *record = result->analysis->record;
     struct reasons *reasons = &result->reasons;
 
+    RECORD_EACH (record, load_rate, rate)
+        if (rate->problem != NULL)
+            reasons_add(reasons, "the load was not reached: %s; %s", rate->text, rate->problem);
+    RECORD_EACH (record, step_waited, wait)
+        if (!wait->ok)
+            reasons_add(reasons, "step %s missed its condition: %s", wait->step, wait->text);
     if (result_load_stop(result) != NULL)
         reasons_add(reasons, "%s", result_load_stop(result));
     EACH (fault, result->faults) {

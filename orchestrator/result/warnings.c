@@ -99,6 +99,11 @@ void result_find_warnings(struct result *result)
     add_failovers(result, result->analysis->record);
     RECORD_EACH (result->analysis->record, load_reduced, reduced)
         texts_add(result->arena, &result->warnings, "%s", reduced->text);
+    RECORD_EACH (result->analysis->record, load_guard, guard)
+        texts_add(result->arena, &result->warnings, "%s", guard->text);
+    RECORD_EACH (result->analysis->record, step_waited, wait)
+        if (wait->ok && !wait->met)
+            texts_add(result->arena, &result->warnings, "%s", wait->text);
     add_incomplete_samples(result);
     EACH (load, result->loads)
         add_user_load(result, load);

@@ -335,7 +335,11 @@ static void write_action(struct writing *writing, const struct step *step,
 
     if (step->kind == STEP_PAUSE) {
         buffer_printf(writing->text, "  pause    %s%s\n",
-                      step->until_healthy ? "until the cluster is healthy, at most " : "",
+                      step->until_healthy ? "until the cluster is healthy, at most "
+                      : step->wait.probe != NULL
+                          ? arena_printf(writing->arena, "until %s is within its limits, at most ",
+                                         step->wait.probe->name)
+                          : "",
                       units_duration_text(step->pause_ms, words, sizeof words));
     } else if (step->kind == STEP_POWER) {
         buffer_puts(writing->text, "  power    on, ");
@@ -528,6 +532,7 @@ enum status plan_text(struct arena *arena, const struct scenario *scenario,
                   units_duration_text(scenario->baseline_ms, baseline, sizeof baseline),
                   units_duration_text(scenario->recovery_ms, recovery, sizeof recovery));
     scenario_loads_text(scenario, topology, text);
+    scenario_wal_text(scenario, topology, state, text);
     if (check_needing(scenario->checks, CHECK_NEEDS_CONSUMER) != NULL)
         buffer_printf(
             text, "consumer with the fault postgres.consumer-slot on every member%s\n",

@@ -84,6 +84,16 @@ static double lag_bytes(const struct probe_view *view)
     return widest >= 0 ? (double) widest : not_known;
 }
 
+static double redo_percent(const struct probe_view *view)
+{
+    return view->redo_percent;
+}
+
+static double replay_percent(const struct probe_view *view)
+{
+    return view->replay_percent;
+}
+
 static const struct probe writes_available_probe = {
     .name = "writes.available",
     .summary = "a write through the endpoint was acknowledged within the last second",
@@ -148,9 +158,35 @@ static const struct probe lag_probe = {
     .value = lag_bytes,
 };
 
+static const struct probe redo_probe = {
+    .name = "backlog.redo",
+    .summary = "WAL that the primary would replay after a crash, as a share of the worst case",
+    .unit = "%",
+    .bound = PARAM_PERCENTAGE,
+    .backlog = BACKLOG_REDO,
+    .value = redo_percent,
+};
+
+static const struct probe replay_probe = {
+    .name = "backlog.replay",
+    .summary = "time for which no standby has replayed WAL, as a share of the worst case",
+    .unit = "%",
+    .bound = PARAM_PERCENTAGE,
+    .backlog = BACKLOG_REPLAY,
+    .value = replay_percent,
+};
+
 static const struct probe *const probes[] = {
-    &writes_available_probe, &writes_rate_probe, &writes_p99_probe, &sync_copies_probe,
-    &streaming_probe,        &as_promised_probe, &lag_probe,        NULL,
+    &writes_available_probe,
+    &writes_rate_probe,
+    &writes_p99_probe,
+    &sync_copies_probe,
+    &streaming_probe,
+    &as_promised_probe,
+    &lag_probe,
+    &redo_probe,
+    &replay_probe,
+    NULL,
 };
 
 const struct probe *const *probe_list(void)

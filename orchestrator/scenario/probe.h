@@ -21,13 +21,18 @@ struct probe_view {
     /* Of all client nodes; -1: one has not told of late, or has nothing to tell of. */
     double rate; /* acknowledged writes per second */
     int64_t p99_us;
+    double redo_percent, replay_percent; /* of the worst case; only for `wait-for` */
 };
+
+enum probe_backlog { BACKLOG_REDO = 1, BACKLOG_REPLAY = 2 };
+enum { REPLAY_DELAY_MAX_MS = 60000 }; /* unless the topology states load.replay-delay */
 
 struct probe {
     const char *name, *summary;
     const char *unit;      /* of the value; "" for yes or no */
     enum param_type bound; /* of at-least and at-most; PARAM_BOOLEAN: takes none */
     bool needs_state;      /* cannot be a stop condition, which looks every 200 ms */
+    unsigned backlog;      /* enum probe_backlog, or 0 */
     double least;          /* at-least when none is given; 0 with `most` 0: one is needed */
     double (*value)(const struct probe_view *view); /* NAN: not known */
 };

@@ -40,6 +40,7 @@ json_t *scenario_own(struct arena *arena, json_t *json)
 struct sections {
     const char *schema, *title, *description;
     int64_t seed, minimum_exposure;
+    bool needs_load;
     const struct yaml_node *repeat, *workload, *probes, *steady, *baseline, *method, *recovery,
         *stops, *ha, *checks, *loads;
 };
@@ -57,6 +58,7 @@ const struct yaml_field scenario_file_fields[] = {
     SECTION("repeat", YAML_NODE, repeat, .schema = scenario_schema_repeat),
     SECTION("workload", YAML_NODE, workload, .schema = scenario_schema_workload),
     SECTION("loads", YAML_NODE, loads, .fields = scenario_load_fields, .list = true),
+    SECTION("needs-load", YAML_BOOLEAN, needs_load),
     SECTION("probes", YAML_NODE, probes, .schema = scenario_schema_probes),
     SECTION("steady-state", YAML_NODE, steady, .fields = scenario_steady_fields, .list = true),
     SECTION("baseline", YAML_NODE, baseline, .fields = scenario_baseline_fields),
@@ -361,8 +363,8 @@ static bool read_bound(struct scenario_reading *reading, const struct yaml_node 
     return true;
 }
 
-static void read_use(struct scenario_reading *reading, const struct yaml_node *node, bool stop,
-                     struct probe_use *use)
+void scenario_read_use(struct scenario_reading *reading, const struct yaml_node *node, bool stop,
+                       struct probe_use *use)
 {
     static const struct limit_field false_for = {"false-for", 200, HOUR_MS};
     struct use_fields fields = {0};
@@ -429,9 +431,15 @@ static struct probe_use *read_uses(struct scenario_reading *reading, const struc
         return NULL;
     }
     struct probe_use *uses = arena_array(reading->arena, list->count + 1, sizeof *uses);
-    for (size_t i = 0; i < list->count; i++)
-        if (!stop || !read_query(reading, list->items[i]))
-            read_use(reading, list->items[i], stop, &uses[(*ret_count)++]);
+    for (size_t i = 0; i < list->count; i++) {
+        if (stop && read_query(reading, list->items[i]))
+            continue;
+        struct probe_use *use = &uses[(*ret_count)++];
+        scenario_read_use(reading, list->items[i], stop, use);
+        if (use->probe != NULL && use->probe->backlog != 0)
+            yaml_complain(reading->errors, list->items[i], "probe %s is only for wait-for",
+                          use->probe->name);
+    }
     return uses;
 }
 
@@ -470,6 +478,7 @@ static void read_sections(struct scenario_reading *reading, const struct yaml_no
     scenario->seed = sections.seed;
     scenario->has_minimum_exposure = sections.minimum_exposure >= 0;
     scenario->minimum_exposure = sections.minimum_exposure;
+    scenario->needs_load = sections.needs_load;
     read_repeat(reading, sections.repeat);
     read_workload(reading, sections.workload, root);
     scenario_read_loads(reading, sections.loads);

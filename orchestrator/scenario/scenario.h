@@ -53,6 +53,7 @@ struct step {
     struct limit_use length; /* of either */
     bool until_failover;     /* hold_ms is the longest hold */
     bool until_healthy;      /* pause_ms is the longest pause */
+    struct probe_use wait;   /* with a probe: likewise */
     bool rolling;            /* scenario_resolve() makes it one step for each standby */
     const char *until;       /* the step with whose end the hold ends early, or NULL */
     int64_t settle_ms;       /* that its fault needs to take effect */
@@ -76,7 +77,9 @@ struct scenario {
     int64_t repeat, spread_ms;
     json_t *workload, *probes; /* as load.start takes them */
     json_t *loads;             /* the user's own, as the journal records them; NULL: none */
-    const char *rate_text;     /* as written */
+    size_t stated_loads;       /* so many of them, at the start, are the topology's */
+    bool needs_load;
+    const char *rate_text; /* as written */
     int64_t baseline_ms, settle_ms, recovery_ms;
     struct limit_use recovery, check_max[LIMITED_CHECKS];
     bool manager_must; /* ha: { acts: no } */
@@ -143,6 +146,8 @@ json_t *scenario_json(const struct scenario *scenario);
 json_t *scenario_file_json(const json_t *recorded);
 /* A duration as a scenario file has it. New reference. */
 json_t *scenario_duration(int64_t ms);
+/* A recorded use of a probe as a scenario file has it. New reference. */
+json_t *scenario_use_file(const json_t *use);
 /* A recorded rate as a scenario file has it. New reference. */
 json_t *scenario_rate(const json_t *rate);
 /* Recorded `loads` as a scenario file has them, with their scripts inline. New reference. */
@@ -150,6 +155,11 @@ json_t *scenario_loads_file(const json_t *loads);
 /* A line for each load, for the plan. */
 void scenario_loads_text(const struct scenario *scenario, const struct topology *topology,
                          struct buffer *text);
+/* load/wal_plan.c. `state` may be NULL; `backlogs` are of enum probe_backlog. */
+void scenario_wal_text(const struct scenario *scenario, const struct topology *topology,
+                       const struct ha_state *state, struct buffer *text);
+bool scenario_generates_wal(const struct scenario *scenario, const struct topology *topology);
+bool scenario_waits_for(const struct scenario *scenario, unsigned backlogs);
 /* The node that runs a load; NULL if the topology has no such client node. */
 const struct topology_node *scenario_load_node(const json_t *load, const struct topology *topology);
 /* What a workload takes; its rate is a text in a file and a number when it is recorded. */
@@ -168,6 +178,8 @@ struct scenario_reading {
 void scenario_read_steps(struct scenario_reading *reading, const struct yaml_node *method);
 void scenario_read_checks(struct scenario_reading *reading, const struct yaml_node *checks);
 void scenario_read_loads(struct scenario_reading *reading, const struct yaml_node *loads);
+void scenario_read_use(struct scenario_reading *reading, const struct yaml_node *node, bool stop,
+                       struct probe_use *use);
 /* "500/s", or "max", which is 0. New reference; NULL after a complaint. */
 json_t *scenario_read_rate(struct scenario_reading *reading, const struct yaml_node *at,
                            const char *text);

@@ -78,7 +78,7 @@ static void add_bound(json_t *file, const json_t *use, const char *key)
     json_object_set_new(file, key, text_of(&param, real ? value : whole));
 }
 
-static json_t *use_file(const json_t *use)
+json_t *scenario_use_file(const json_t *use)
 {
     const json_t *query = json_object_get(use, PROMETHEUS_KEY);
 
@@ -97,7 +97,7 @@ static json_t *uses_file(const json_t *uses)
     json_t *list = json_array();
 
     for (size_t i = 0; i < json_array_size(uses); i++)
-        json_array_append_new(list, use_file(json_array_get(uses, i)));
+        json_array_append_new(list, scenario_use_file(json_array_get(uses, i)));
     return list;
 }
 
@@ -129,6 +129,8 @@ static void add_lists(json_t *file, const json_t *recorded)
         json_object_set(file, "minimum-exposure", json_object_get(recorded, "minimum-exposure"));
     if (json_object_get(recorded, "loads") != NULL)
         json_object_set_new(file, "loads", scenario_loads_file(json_object_get(recorded, "loads")));
+    if (json_flag(recorded, "needs-load", false))
+        json_object_set_new(file, "needs-load", json_true());
     if (json_flag(recorded, "manager-must", false))
         json_object_set_new(file, "ha", json_pack("{s:s}", "acts", "no"));
 }

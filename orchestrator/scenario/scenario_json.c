@@ -2,21 +2,20 @@
 /* A scenario as the journal records it: every default filled in, keys as in the file. */
 #include "orchestrator/scenario/scenario.h"
 
+static json_t *use_json(const struct probe_use *use)
+{
+    return json_pack("{s:s, s:o*, s:o*, s:o*}", "probe", use->probe->name, "at-least",
+                     use->has_least ? json_real(use->least) : NULL, "at-most",
+                     use->has_most ? json_real(use->most) : NULL, "false-for",
+                     use->false_for_ms > 0 ? json_integer(use->false_for_ms) : NULL);
+}
+
 static json_t *uses_json(const struct probe_use *uses, size_t count)
 {
     json_t *list = json_array();
 
-    for (size_t i = 0; i < count; i++) {
-        json_t *use = json_pack("{s:s}", "probe", uses[i].probe->name);
-
-        if (uses[i].has_least)
-            json_object_set_new(use, "at-least", json_real(uses[i].least));
-        if (uses[i].has_most)
-            json_object_set_new(use, "at-most", json_real(uses[i].most));
-        if (uses[i].false_for_ms > 0)
-            json_object_set_new(use, "false-for", json_integer(uses[i].false_for_ms));
-        json_array_append_new(list, use);
-    }
+    for (size_t i = 0; i < count; i++)
+        json_array_append_new(list, use_json(&uses[i]));
     return list;
 }
 
@@ -81,6 +80,8 @@ static json_t *step_json(const struct scenario *scenario, const struct step *ste
         json_object_set_new(json, "switchover", switchover_json(step));
     else
         json_object_set_new(json, "pause", json_integer(step->pause_ms));
+    if (step->wait.probe != NULL)
+        json_object_set_new(json, "wait-for", use_json(&step->wait));
     if (step->until_healthy)
         json_object_set_new(json, "until-healthy", json_true());
     if (step->until != NULL)
@@ -117,6 +118,8 @@ json_t *scenario_json(const struct scenario *scenario)
         json_object_set_new(json, "description", json_string(scenario->description));
     if (scenario->loads != NULL)
         json_object_set_new(json, "loads", json_deep_copy(scenario->loads));
+    if (scenario->needs_load)
+        json_object_set_new(json, "needs-load", json_true());
     if (scenario->has_minimum_exposure)
         json_object_set_new(json, "minimum-exposure", json_integer(scenario->minimum_exposure));
     return json;

@@ -30,6 +30,7 @@ enum {
     }
 
 struct loads_reading {
+    const char *file; /* that has the list */
     struct scenario_reading *scenario;
     struct yaml_errors *errors;
     size_t script_bytes;
@@ -57,13 +58,14 @@ static const struct yaml_field script_fields[] = {
     {.type = YAML_END},
 };
 
-static const char *beside_scenario(const struct scenario_reading *reading, const char *file)
+static const char *beside_file(const struct loads_reading *reading, const char *file)
 {
-    const char *scenario = reading->scenario->file, *slash = strrchr(scenario, '/');
+    const char *slash = strrchr(reading->file, '/');
 
     if (file[0] == '/' || slash == NULL)
         return file;
-    return arena_printf(reading->arena, "%.*s/%s", (int) (slash - scenario), scenario, file);
+    return arena_printf(reading->scenario->arena, "%.*s/%s", (int) (slash - reading->file),
+                        reading->file, file);
 }
 
 static enum status read_text(struct arena *arena, const char *path, const char **ret_text,
@@ -114,8 +116,8 @@ static json_t *read_script(struct loads_reading *reading, const struct yaml_node
     if ((script.file != NULL) + (script.builtin != NULL) + (script.sql != NULL) != 1)
         yaml_complain(reading->errors, node, "a script has exactly one of file, builtin and sql");
     else if (script.file != NULL &&
-             read_text(reading->scenario->arena, beside_scenario(reading->scenario, script.file),
-                       &script.sql, &error) != STATUS_OK)
+             read_text(reading->scenario->arena, beside_file(reading, script.file), &script.sql,
+                       &error) != STATUS_OK)
         yaml_complain(reading->errors, node, "%s", error.message);
     else if (script.sql != NULL)
         check_sql(reading, node, script.sql);
@@ -269,31 +271,50 @@ static void read_load(struct loads_reading *reading, const struct yaml_node *nod
     yaml_read(node, scenario_load_fields, &given, reading->errors);
     if (given.name == NULL)
         return;
-    check_name(reading->errors, yaml_get(node, "name"), loads);
-    json_t *load = json_pack("{s:s, s:s*, s:s*, s:s*, s:s*}", "name", given.name, "node",
-                             given.node, "database", given.database, "user", given.user,
-                             "password-file", given.password_file);
+    OWNED_JSON json_t *load = json_pack("{s:s, s:s*, s:s*, s:s*, s:s*}", "name", given.name, "node",
+                                        given.node, "database", given.database, "user", given.user,
+                                        "password-file", given.password_file);
     check_load(reading, node, &given, load);
     if (given.pgbench != NULL)
         json_object_set_new(load, "pgbench", read_pgbench(reading, given.pgbench));
     if (given.command != NULL)
         json_object_set_new(load, "command", json_from_argv(given.command));
-    json_array_append_new(loads, load);
+    for (size_t i = 0; i < reading->scenario->scenario->stated_loads; i++)
+        if (json_equal(json_array_get(loads, i), load))
+            return; /* the scenario of a replay repeats the topology's */
+    check_name(reading->errors, yaml_get(node, "name"), loads);
+    json_array_append(loads, load);
+}
+
+static void read_list(struct scenario_reading *reading, const char *file,
+                      const struct yaml_node *loads)
+{
+    struct loads_reading own = {.file = file, .scenario = reading, .errors = reading->errors};
+
+    if (loads == NULL || (loads->kind == YAML_SEQUENCE && loads->count == 0))
+        return;
+    if (loads->kind != YAML_SEQUENCE ||
+        loads->count > LOADS_MAX + reading->scenario->stated_loads) {
+        yaml_complain(reading->errors, loads, "loads must be a list of at most %d", LOADS_MAX);
+        return;
+    }
+    if (reading->scenario->loads == NULL)
+        reading->scenario->loads = scenario_own(reading->arena, json_array());
+    for (size_t i = 0; i < loads->count; i++)
+        read_load(&own, loads->items[i], reading->scenario->loads);
 }
 
 void scenario_read_loads(struct scenario_reading *reading, const struct yaml_node *loads)
 {
-    struct loads_reading own = {.scenario = reading, .errors = reading->errors};
+    const char *file = reading->errors->file;
 
-    if (loads == NULL || (loads->kind == YAML_SEQUENCE && loads->count == 0))
-        return;
-    if (loads->kind != YAML_SEQUENCE || loads->count > LOADS_MAX) {
-        yaml_complain(reading->errors, loads, "loads must be a list of at most %d", LOADS_MAX);
-        return;
+    if (reading->topology != NULL) {
+        reading->errors->file = reading->topology->file;
+        read_list(reading, reading->topology->file, reading->topology->load.programs);
+        reading->errors->file = file;
+        reading->scenario->stated_loads = json_array_size(reading->scenario->loads);
     }
-    reading->scenario->loads = scenario_own(reading->arena, json_array());
-    for (size_t i = 0; i < loads->count; i++)
-        read_load(&own, loads->items[i], reading->scenario->loads);
+    read_list(reading, reading->scenario->file, loads);
 }
 
 const struct topology_node *scenario_load_node(const json_t *load, const struct topology *topology)

@@ -24,7 +24,8 @@ enum { STEPS_MAX = 200, NODES_PARAMS_MAX = 4, WORDS_MAX = 200 };
 
 struct step_fields {
     const char *name, *fault, *action, *power, *at, *after, *with_step, *or_at, *only_if, *until;
-    const struct yaml_node *pause, *hold, *switchover, *target, *with, *without_swap, *expect;
+    const struct yaml_node *pause, *hold, *switchover, *target, *with, *without_swap, *expect,
+        *wait;
     bool optional, rolling;
 };
 
@@ -39,6 +40,7 @@ const struct yaml_field scenario_step_fields[] = {
     FIELD("action", YAML_TEXT, action),
     FIELD("power", YAML_CHOICE, power, .choices = "on"),
     FIELD("pause", YAML_NODE, pause),
+    FIELD("wait-for", YAML_NODE, wait, .fields = scenario_steady_fields),
     FIELD("switchover", YAML_NODE, switchover),
     FIELD("target", YAML_NODE, target, .schema = scenario_schema_target),
     FIELD("with", YAML_NODE, with),
@@ -555,6 +557,10 @@ static void read_step(struct scenario_reading *reading, struct step *step,
         step->kind = STEP_PAUSE;
         read_pause_step(reading, step, fields);
     }
+    if (step->kind != STEP_PAUSE || step->until_healthy)
+        refuse_extra(reading, step, "wait-for");
+    else if (fields->wait != NULL)
+        scenario_read_use(reading, fields->wait, false, &step->wait);
     if (fields->until != NULL)
         read_until(reading, step, fields->until);
     step->rolling = fields->rolling;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/topology.h"
+#include "lib/base/units.h"
 #include "lib/pg/pg_version.h"
 
 #include <stddef.h>
@@ -19,7 +20,7 @@ struct sections {
     const char *schema, *name, *kind;
     int64_t boot_ms;
     const struct yaml_node *promise, *ha, *control, *database, *endpoint, *power, *archive, *logs,
-        *ssh, *nodes, *connection, *actions, *read_endpoint;
+        *ssh, *nodes, *connection, *actions, *read_endpoint, *load;
 };
 
 #define SECTION(key, kind, ...)                                                                    \
@@ -162,6 +163,43 @@ static void read_promise(struct loading *loading, const struct yaml_node *sectio
     if (section != NULL)
         yaml_read(section, promise_fields, loading->topology, loading->errors);
     loading->topology->consumers.has_staleness = yaml_get(section, "staleness") != NULL;
+}
+
+static const struct yaml_field load_fields[] = {
+    MEMBER("wal-rate", YAML_TEXT, load.wal_rate_text),
+    MEMBER("programs", YAML_NODE, load.programs),
+    MEMBER("running", YAML_BOOLEAN, load.running),
+    MEMBER("table-size", YAML_SIZE, load.table_bytes, .minimum = 1 << 20,
+           .maximum = INT64_C(1) << 40),
+    MEMBER("replay-delay", YAML_DURATION, load.replay_delay_ms, .minimum = 1000, .maximum = 600000),
+    {.type = YAML_END},
+};
+
+static void read_load(struct loading *loading, const struct sections *sections)
+{
+    struct topology *topology = loading->topology;
+    const struct yaml_node *section = sections->load;
+    struct error error = {0};
+
+    topology->load.table_bytes = 128 << 20;
+    if (section == NULL)
+        return;
+    yaml_read(section, load_fields, topology, loading->errors);
+    const char *rate = topology->load.wal_rate_text;
+    const struct yaml_node *programs = topology->load.programs;
+    topology->load.stated = rate != NULL || programs != NULL;
+    if (rate != NULL &&
+        (units_throughput(rate, &topology->load.wal_rate, &error) != STATUS_OK ||
+         topology->load.wal_rate < 1024 || topology->load.wal_rate > INT64_C(1) << 40))
+        yaml_complain(loading->errors, yaml_get(section, "wal-rate"),
+                      "wal-rate must be a throughput such as 20MB/s, from 1kB/s to 1024GB/s");
+    if (programs != NULL && (programs->kind != YAML_SEQUENCE || programs->count == 0))
+        yaml_complain(loading->errors, programs, "programs must be a list of at least one load");
+    if (topology->load.running && rate == NULL)
+        yaml_complain(loading->errors, section,
+                      "a running load needs the wal-rate that it reaches");
+    if (sections->connection != NULL)
+        yaml_complain(loading->errors, section, "load needs agents, not a connection string");
 }
 
 static void read_read_endpoint(struct loading *loading, const struct yaml_node *section)
@@ -422,6 +460,7 @@ const struct yaml_field topology_file_fields[] = {
      .minimum = 1000,
      .maximum = 120 * MINUTE_MS},
     SECTION(promise, YAML_NODE, .fields = promise_fields),
+    SECTION(load, YAML_NODE, .fields = load_fields),
     SECTION(ha, YAML_NODE, .fields = topology_ha_fields),
     SECTION(control, YAML_NODE, .fields = control_fields),
     SECTION(ssh, YAML_NODE, .fields = ssh_fields),
@@ -455,6 +494,7 @@ static void read_root(struct loading *loading, const struct yaml_node *root)
     loading->topology->kind = sections.kind;
     loading->topology->boot_ms = sections.boot_ms != 0 ? sections.boot_ms : TOPOLOGY_BOOT_MS;
     read_promise(loading, sections.promise);
+    read_load(loading, &sections);
     if (sections.connection != NULL)
         return;
     yaml_require(root, "control", loading->errors);

@@ -128,8 +128,8 @@ static const struct command_option options[] = {
     {.name = "profile", .value = "FILE", .help = "profile to run (default: standard)"},
     {.name = "without",
      .value = "PART",
-     .help = "do without swap, oom, multixact, connection-storm, node-kill or archive; may be "
-             "repeated, or a list with commas"},
+     .help = "do without swap, oom, multixact, connection-storm, node-kill, archive or "
+             "worst-moment; may be repeated, or a list with commas"},
     {.name = "days", .value = "N", .help = "days until the certificate expires (default: 90)"},
     OPTION_PRODUCTION,
     {.name = "json", .help = "print certificate.json instead of the summary"},

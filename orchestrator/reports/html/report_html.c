@@ -86,6 +86,7 @@ static void put_outcome(const struct text *text)
     text_figures(text);
     text_availability(text);
     text_conditions(text, HTML_MOST_FAULTS);
+    text_stated_load(text, result);
     EACH (load, result->loads)
         text_load_details(text, load);
     if (result->probes != NULL)

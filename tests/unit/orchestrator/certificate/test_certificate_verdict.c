@@ -150,7 +150,7 @@ END_TEST
 
 /* ---- all runs ---- */
 
-enum { SWAP, OOM, MULTIXACT, STORM, NODE, ARCHIVE, EXTRA };
+enum { SWAP, OOM, MULTIXACT, STORM, NODE, ARCHIVE, WORST, EXTRA };
 
 /* A scenario for each part, and all have passed. */
 static struct entries complete(void)
@@ -196,6 +196,17 @@ START_TEST(an_untested_part_needs_without)
     const json_t *gap = expect(&entries, "PASS", "not tested: swap");
     ck_assert_str_eq(json_text(gap, "reason", ""), "swap: the cause");
     ck_assert_int_eq(parts_parse("swap,", &entries.without, NULL), STATUS_USAGE);
+}
+END_TEST
+
+START_TEST(the_worst_moment_is_required_only_by_a_profile_that_has_it)
+{
+    struct entries entries = complete();
+
+    undecide(&entries.items[WORST], ENTRY_UNSUPPORTED);
+    expect(&entries, "INCOMPLETE", "not tested: worst-moment");
+    entries.count = WORST;
+    expect(&entries, "PASS", "not tested: worst-moment");
 }
 END_TEST
 
@@ -299,6 +310,7 @@ TEST_MAIN("certificate verdict", 120, setup, teardown, coverage_follows_from_the
           a_lost_standby_is_no_node_kill, no_promise_allows_a_loss,
           an_interruption_hides_no_failure_and_causes_none, writes_that_never_return_are_a_failure,
           only_a_refusal_of_the_scenario_is_final, an_untested_part_needs_without,
+          the_worst_moment_is_required_only_by_a_profile_that_has_it,
           an_archive_without_a_restore_is_untested,
           another_scenario_replaces_only_an_unsupported_one, a_failure_outranks_all,
           nothing_run_is_no_pass, changes_are_told_from_what_is_unknown,

@@ -1,0 +1,341 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The topology's `load`, and the guard. The load is a condition of the run and none of its faults,
+ * so it explains no outage; the fault postgres.write-load only gives its generator a lease and an
+ * undo record. Whoever produces the WAL, its rate is measured on the primary.
+ */
+#include "orchestrator/engine/control/stated_load.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+enum { POLL_MS = 500, CALL_MS = 10000, FILL_MS = 600000, RELEASE_MS = 2000 };
+/* The rate counts after RAMP_MS, for MEASURE_MS; if it falls short, for up to PATIENCE_MS. */
+enum { RAMP_MS = 2000, MEASURE_MS = 8000, PATIENCE_MS = 30000 };
+enum { CLIENT_RATE = 8 << 20, CLIENTS_MIN = 4, CLIENTS_MAX = 16 };
+
+static const double reached_share = 0.85;
+
+struct backlog_poll {
+    struct engine *engine;
+    const char *node;
+    bool open;
+};
+
+/* ---- the preflight ---- */
+
+static void ask_generator(struct engine *engine, const struct topology_node *client)
+{
+    int64_t rate = engine->topology->load.wal_rate;
+    json_t *params = json_pack(
+        "{s:o*, s:I, s:I, s:s}", "rate", rate > 0 ? json_integer(rate) : NULL, "size",
+        (json_int_t) engine->topology->load.table_bytes, "clients",
+        (json_int_t) MIN(CLIENTS_MAX, MAX(CLIENTS_MIN, rate / CLIENT_RATE)), "tls", "topology");
+    struct injection *generator =
+        injection_new(engine_injector(engine), fault_find("postgres.write-load"),
+                      arena_printf(engine->arena, "%s-load", engine->prefix), client, params,
+                      settings_longest_ms(engine) + engine->scenario->recovery_ms);
+    struct error error = {0};
+
+    engine->stated->generator = generator;
+    injection_ask(generator, true);
+    if (injection_await(generator, INJECTION_ASKING, INT64_MAX, &error) == STATUS_OK)
+        error = generator->error;
+    if (generator->state != INJECTION_READY)
+        preflight_refuse(engine, "load", client->name, error.hint,
+                         "the load needs the fault %s: %s", generator->fault->name, error.message);
+}
+
+void stated_load_check(struct engine *engine)
+{
+    const struct topology *topology = engine->topology;
+    const struct topology_node *client = topology_first(topology, ROLE_CLIENT);
+    const struct scenario *scenario = engine->scenario;
+
+    if (!topology->load.stated && !scenario->needs_load &&
+        !scenario_waits_for(scenario, BACKLOG_REDO | BACKLOG_REPLAY))
+        return;
+    engine->stated = arena_alloc(engine->arena, sizeof *engine->stated);
+    for (size_t i = 0; i < topology->node_count; i++) {
+        const struct topology_node *node = &topology->nodes[i];
+
+        if (topology->url != NULL || ((node->roles & (ROLE_DATABASE | ROLE_CLIENT)) != 0 &&
+                                      !cluster_reports_progress(engine->cluster, node->name)))
+            preflight_refuse(engine, "load", node->name, "Run `ordeal deploy`.",
+                             "measuring the WAL needs an agent newer than 1.0");
+    }
+    if (engine->refusals == 0 && client != NULL && scenario_generates_wal(scenario, topology))
+        ask_generator(engine, client);
+}
+
+/* ---- the guard ---- */
+
+static void on_stopped(void *argument, enum status status, const json_t *result,
+                       const struct error *error)
+{
+    (void) argument, (void) status, (void) result, (void) error; /* user_loads_end() asks again */
+}
+
+void stated_load_stop(struct engine *engine)
+{
+    if (engine->stated == NULL)
+        return;
+    if (engine->stated->generator != NULL)
+        injection_undo(engine->stated->generator);
+    for (const struct user_load_run *load = engine->user_loads; load != NULL; load = load->next)
+        if (load->running)
+            cluster_post(engine->cluster, load->node, "user-load.stop",
+                         json_pack("{s:s, s:s}", "run", engine->run, "name", load->name), CALL_MS,
+                         on_stopped, NULL);
+}
+
+static void guard(struct engine *engine, const char *node,
+                  const struct postgres_backlog_reply *reply)
+{
+    struct stated_load *self = engine->stated;
+    bool unfilled = self->generator != NULL && self->generator->state == INJECTION_READY;
+    const char *danger = backlog_danger(engine->arena, &self->backlog, reply,
+                                        unfilled ? (double) engine->topology->load.table_bytes : 0);
+
+    if (danger == NULL)
+        return;
+    self->guard = arena_printf(engine->arena, "on %s, %s", node, danger);
+    self->guard_ns = clock_boot_ns();
+    journal_event(engine->journal, EVENT_load_guard,
+                  json_pack("{s:o}", "text",
+                            json_sprintf("the guard stopped Ordeal's load: %s", self->guard)));
+    stated_load_stop(engine);
+}
+
+bool guard_watches(const struct step_run *run)
+{
+    const char *process = values_text((struct values){run->step->params}, "process");
+
+    return run->engine->stated != NULL && process != NULL && strcmp(process, "startup") == 0;
+}
+
+/* The guard has ended the wait, and the fault that follows it gets a moment to come first. */
+bool guard_releases(const struct step_run *run)
+{
+    const struct stated_load *self = run->engine->stated;
+
+    return guard_watches(run) && self->guard != NULL &&
+           deadline_passed(self->guard_ns + RELEASE_MS * NS_PER_MS);
+}
+
+static void on_backlog(void *argument, enum status status, const json_t *result,
+                       const struct error *error)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct backlog_poll *poll = argument;
+    struct engine *engine = poll->engine;
+    struct stated_load *self = engine->stated;
+
+    (void) error;
+    poll->open = false;
+    if (status != STATUS_OK || self->ended)
+        return;
+    const struct postgres_backlog_reply *reply = REPLY_OF(arena, postgres_backlog, result);
+    const struct backlog_server *server = reply->server;
+    if (server != NULL && server->primary)
+        backlog_add(&self->backlog, server, clock_boot_ns(),
+                    (double) engine->topology->load.wal_rate);
+    else if (server != NULL)
+        self->standby_delay_ms = server->standby_delay_ms.known
+                                     ? MAX(self->standby_delay_ms, server->standby_delay_ms.value)
+                                     : INT64_MAX;
+    if (self->guard == NULL)
+        guard(engine, poll->node, reply);
+    waits_poll(engine, NULL);
+}
+
+static void poll_nodes(void *argument)
+{
+    struct engine *engine = argument;
+    const struct topology *topology = engine->topology;
+
+    for (size_t i = 0; i < topology->node_count; i++) {
+        struct backlog_poll *poll = &engine->stated->polls[i];
+
+        if (poll->open || (topology->nodes[i].roles & ROLE_DATABASE) == 0)
+            continue;
+        *poll = (struct backlog_poll){engine, topology->nodes[i].name, true};
+        cluster_post(engine->cluster, poll->node, "postgres.backlog", NULL, CALL_MS, on_backlog,
+                     poll);
+    }
+}
+
+/* ---- the start ---- */
+
+static bool all_answered(void *argument)
+{
+    const struct engine *engine = argument;
+
+    for (size_t i = 0; i < engine->topology->node_count; i++)
+        if (engine->stated->polls[i].open)
+            return false;
+    return true;
+}
+
+/* Returns when its table is filled. */
+static enum status start_generator(struct engine *engine, struct error *err)
+{
+    struct injection *generator = engine->stated->generator;
+
+    injection_send(generator, 0, FILL_MS);
+    TRY(injection_await(generator, INJECTION_SENT, INT64_MAX, err));
+    if (generator->result != NULL || engine->stated->guard != NULL)
+        return STATUS_OK;
+    *err = generator->error;
+    return error_context(err, "could not start the load");
+}
+
+enum status stated_load_begin(struct engine *engine, struct error *err)
+{
+    struct stated_load *self = engine->stated;
+
+    if (self == NULL)
+        return STATUS_OK;
+    self->polls = arena_array(engine->arena, engine->topology->node_count, sizeof *self->polls);
+    poll_nodes(engine);
+    TRY(cluster_wait(engine->cluster, all_answered, engine, INT64_MAX, err));
+    self->timer = loop_every(cluster_loop(engine->cluster), POLL_MS, poll_nodes, engine);
+    if (self->generator != NULL && self->guard == NULL)
+        TRY(start_generator(engine, err));
+    TRY(cluster_pause(engine->cluster, RAMP_MS, err));
+    if (self->guard == NULL)
+        self->backlog.totals = (struct backlog_totals){0};
+    for (struct user_load_run *load = engine->user_loads; load != NULL; load = load->next)
+        load->counted_from = (struct load_mark){load->at_ns, load->transactions};
+    return STATUS_OK;
+}
+
+/* ---- was it reached? ---- */
+
+static double wal_rate(const struct stated_load *self)
+{
+    const struct backlog_totals *totals = &self->backlog.totals;
+
+    return totals->seconds > 0 ? totals->written / totals->seconds : 0;
+}
+
+static const char *program_shortfall(struct engine *engine, const struct user_load_run *load)
+{
+    struct opt_real stated = values_real((struct values){load->spec}, "pgbench.rate");
+    double rate = (double) (load->transactions - load->counted_from.acked) * NS_PER_SECOND /
+                  (double) MAX(1, load->at_ns - load->counted_from.at_ns);
+
+    if (stated.known && rate < reached_share * stated.value)
+        return arena_printf(engine->arena, "%s reached %.0f/s of %.0f/s", load->name, rate,
+                            stated.value);
+    if (rate <= 0 && engine->topology->load.wal_rate == 0)
+        return arena_printf(engine->arena, "%s reported no transaction, and no wal-rate is stated",
+                            load->name);
+    return NULL;
+}
+
+/* NULL if it was reached. */
+static const char *shortfall(struct engine *engine)
+{
+    const struct stated_load *self = engine->stated;
+    const char *text = NULL;
+    size_t index = 0;
+
+    if (self->guard != NULL && engine->method_ns == 0)
+        return self->guard;
+    if (self->backlog.totals.seconds <= 0)
+        return "the primary did not report its WAL position";
+    if (wal_rate(self) < reached_share * (double) engine->topology->load.wal_rate)
+        return "the WAL rate is more than 15% too low";
+    for (const struct user_load_run *load = engine->user_loads; load != NULL; load = load->next)
+        if (index++ < engine->scenario->stated_loads && text == NULL)
+            text = program_shortfall(engine, load);
+    return text;
+}
+
+static void journal_rate(struct engine *engine, const char *problem)
+{
+    double stated = (double) engine->topology->load.wal_rate, rate = wal_rate(engine->stated);
+    const char *source =
+        stated > 0 ? arena_printf(engine->arena, "%.1f MiB/s are stated", stated / 0x1p20)
+        : engine->topology->load.stated ? "from the stated programs"
+        : engine->stated->generator != NULL
+            ? "no load is stated, so as fast as the standbys and the archiver follow"
+            : "no load is stated";
+
+    engine->stated->missed |= problem != NULL;
+    journal_event(engine->journal, EVENT_load_rate,
+                  json_pack("{s:f, s:s?, s:o}", "wal_bytes_per_second", rate, "problem", problem,
+                            "text", json_sprintf("%.1f MiB/s of WAL (%s)", rate / 0x1p20, source)));
+}
+
+void stated_load_judge(struct engine *engine)
+{
+    journal_rate(engine, shortfall(engine));
+}
+
+/* Without a stated rate, only the generator itself can tell that it does not work. */
+static enum status check_generator(struct engine *engine, const char **problem, struct error *err)
+{
+    struct injection *generator = engine->stated->generator;
+
+    if (generator == NULL || generator->state != INJECTION_ACTIVE || *problem != NULL)
+        return STATUS_OK;
+    injection_observe(generator, CALL_MS);
+    TRY(injection_await(generator, INJECTION_OBSERVING, INT64_MAX, err));
+    if (generator->observed == NULL)
+        *problem = "its generator could not be observed";
+    else if (effect_from_name(generator->observed->state) != EFFECT_ACTIVE)
+        *problem = generator->observed->text;
+    return STATUS_OK;
+}
+
+enum status stated_load_await(struct engine *engine, struct error *err)
+{
+    const struct stated_load *self = engine->stated;
+    int64_t deadline_ns = deadline_in_ms(PATIENCE_MS);
+
+    if (self == NULL)
+        return STATUS_OK;
+    progress_activity(engine->progress, "measuring the load");
+    while (self->guard == NULL && !deadline_passed(deadline_ns) &&
+           (self->backlog.totals.seconds * 1000 < MEASURE_MS || shortfall(engine) != NULL))
+        TRY(cluster_pause(engine->cluster, POLL_MS, err));
+    const char *problem = shortfall(engine);
+    TRY(check_generator(engine, &problem, err));
+    journal_rate(engine, problem);
+    if (problem != NULL) {
+        stated_load_stop(engine);
+        steps_give_up(engine, "the load was not reached");
+    }
+    return STATUS_OK;
+}
+
+/* ---- the end ---- */
+
+void stated_load_end(struct engine *engine)
+{
+    struct stated_load *self = engine->stated;
+    struct error error = {0};
+
+    if (self == NULL)
+        return;
+    self->ended = true;
+    loop_remove(cluster_loop(engine->cluster), self->timer);
+    if (self->generator != NULL) {
+        injection_undo(self->generator);
+        if (injection_await_undo(self->generator, &error) != STATUS_OK) {
+            engine->clean = false;
+            journal_note(engine->journal, "could not remove the load: %s", error.message);
+        } else if (self->guard == NULL && !self->missed && !engine_aborted(engine) &&
+                   self->generator->state == INJECTION_UNDONE &&
+                   strcmp(self->generator->undo.by, "agent") != 0) {
+            journal_rate(engine, "the guardian ended its generator during the run");
+        }
+    }
+    if (engine->consumers.slots == NULL)
+        recovery_undo_unknown(engine);
+}
