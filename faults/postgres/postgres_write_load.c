@@ -63,22 +63,27 @@ static const char standbys[] =
 static const char at_start[] =
     "CREATE TABLE at_start AS SELECT application_name, replay_lag > '10s' AS delayed FROM standbys";
 
-/* The same without a rate. It waits for a missing standby, but not for replay that is held. */
+/*
+ * The same without a rate. It waits for a missing standby, but not for replay that is held. A slot
+ * must last 40 s, since an HA manager advances its copies on the standbys only once a cycle.
+ */
 static const char followed[] =
-    "CREATE FUNCTION followed() RETURNS int LANGUAGE plpgsql SECURITY DEFINER"
+    "CREATE FUNCTION followed(clients int) RETURNS int LANGUAGE plpgsql SECURITY DEFINER"
     " SET search_path FROM CURRENT AS $$ DECLARE"
-    " was float8[] := nullif(current_setting('ordeal.pace', true), '');"
+    " was float8[] := nullif(current_setting('ordeal.replay', true), '');"
     " at float8 := extract(epoch FROM clock_timestamp());"
+    " keep float8 := pg_size_bytes(current_setting('max_slot_wal_keep_size'));"
     " near float8 := pg_current_wal_lsn() - '0/0' - 16 * 2 ^ 20; s record; BEGIN"
     " SELECT count(*), min(flush_lsn - '0/0') AS flushed, min(replay_lsn - '0/0') FILTER (WHERE"
     " application_name NOT IN (SELECT application_name FROM at_start WHERE delayed)) AS replayed"
     " INTO s FROM standbys;"
     " IF s.replayed IS DISTINCT FROM was[2] THEN was := ARRAY[at, s.replayed];"
-    " PERFORM set_config('ordeal.pace', was::text, false); END IF;"
+    " PERFORM set_config('ordeal.replay', was::text, false); END IF;"
     " IF s.count < (SELECT count(*) FROM at_start) OR s.flushed < near"
     " OR (s.replayed < near AND at < was[1] + 2)"
     " OR (SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready') > 2"
-    " THEN PERFORM pg_sleep(0.05); RETURN 0; END IF; RETURN 200; END $$";
+    " THEN PERFORM pg_sleep(0.05); RETURN 0; END IF;"
+    " RETURN CASE WHEN keep > 0 THEN paced(keep / 40, clients) ELSE 200 END; END $$";
 
 /* An old snapshot keeps every row version. The sessions insert the rows again. */
 static const char trimmed[] =
@@ -92,7 +97,7 @@ static const char trimmed[] =
 /* Sessions in different lanes do not wait for each other, and the order rules out a deadlock. */
 static const char *update_of(struct arena *arena, const json_t *values, int64_t rows, int version)
 {
-    int64_t rate = json_number(values, "rate", 0);
+    int64_t rate = json_number(values, "rate", 0), clients = json_number(values, "clients", 1);
 
     return arena_printf(
         arena,
@@ -100,9 +105,8 @@ static const char *update_of(struct arena *arena, const json_t *values, int64_t 
         ")::int * %d + (SELECT floor(random() * %d)::int) AS id FROM generate_series(1, %s)"
         " ORDER BY 1) AS chosen ON CONFLICT (id) DO UPDATE SET filler = excluded.filler%s",
         rows / LANES, LANES, LANES,
-        rate == 0 ? "followed()"
-                  : arena_printf(arena, "paced(%" PRId64 ", %" PRId64 ")", rate,
-                                 json_number(values, "clients", 1)),
+        rate == 0 ? arena_printf(arena, "followed(%" PRId64 ")", clients)
+                  : arena_printf(arena, "paced(%" PRId64 ", %" PRId64 ")", rate, clients),
         version >= 15 ? "; SELECT pg_stat_force_next_flush()" : ""); /* for pg_stat_wal */
 }
 

@@ -29,12 +29,6 @@ enum {
 static const char *const scenario_schema = "ordeal/scenario-1";
 static const char *const profile_schema = "ordeal/profile-1";
 
-json_t *scenario_own(struct arena *arena, json_t *json)
-{
-    json_own(arena, json);
-    return json;
-}
-
 /* ---- sections ---- */
 
 struct sections {

@@ -2,6 +2,14 @@
 /* A scenario as the journal records it: every default filled in, keys as in the file. */
 #include "orchestrator/scenario/scenario.h"
 
+#include "lib/data/json.h"
+
+json_t *scenario_own(struct arena *arena, json_t *json)
+{
+    json_own(arena, json);
+    return json;
+}
+
 static json_t *use_json(const struct probe_use *use)
 {
     return json_pack("{s:s, s:o*, s:o*, s:o*}", "probe", use->probe->name, "at-least",

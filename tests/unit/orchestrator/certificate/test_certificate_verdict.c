@@ -226,7 +226,7 @@ START_TEST(another_scenario_replaces_only_an_unsupported_one)
 
     *second = entries.items[NODE];
     undecide(second, ENTRY_UNSUPPORTED);
-    ck_assert_str_eq(json_text(expect(&entries, "PASS", "6 scenarios passed"), "kind", ""),
+    ck_assert_str_eq(json_text(expect(&entries, "PASS", "7 scenarios passed"), "kind", ""),
                      "scenario");
     second->state = ENTRY_INCONCLUSIVE;
     expect(&entries, "INCOMPLETE", "not tested: node-kill");

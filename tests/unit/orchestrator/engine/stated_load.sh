@@ -65,8 +65,8 @@ case_programs_and_replay() {
 }
 
 case_guard() {
-    set_both "max_slot_wal_keep_size = '96MB'"
-    sql "SELECT pg_create_physical_replication_slot('idle', true)"
+    set_both "max_slot_wal_keep_size = '128MB'"
+    sql CHECKPOINT "SELECT pg_create_physical_replication_slot('idle', true)"
     run_under 0 'the guard ended the wait' 'wal-rate: 3MB/s' "$hold, { name: end, pause: 4s }"
     says max_slot_wal_keep_size
     sql "SELECT 1 / count(*) FROM pg_replication_slots WHERE slot_name = 'idle' AND safe_wal_size > 0" \
@@ -74,7 +74,11 @@ case_guard() {
     set_both 'max_slot_wal_keep_size = -1'
 }
 
-case_no_stated_load() { run_under 0 'as fast as the standbys and the archiver follow' '' ''; }
+case_no_stated_load() {
+    set_both "max_slot_wal_keep_size = '160MB'"
+    run_under 0 'as fast as the standbys and the archiver follow' '' ''
+    within wal_bytes_per_second 1000000 4800000
+}
 
 case_remote_apply() {
     set_both 'synchronous_commit = remote_apply'
