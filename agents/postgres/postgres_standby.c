@@ -4,11 +4,13 @@
  *
  * Stopping the receiver comes before an election: positions that still move cannot be compared.
  * After a restart the receive position goes back to the start of a segment, so that the position
- * that counts is the greater of received and replayed, once replay has stopped moving.
+ * that counts is the greater of received and replayed, once it has stopped moving. Replay of WAL
+ * that was received does not move it, so an election does not wait for a replay backlog.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
@@ -118,20 +120,21 @@ static bool position_known(const struct receiver_view *view)
     return view->exhausted || (received != 0 && received >= pg_lsn_parse(view->replay_lsn));
 }
 
-/* No walreceiver, and replay has had nothing to do for a while. */
+/* No walreceiver, and the end of the standby's WAL has not moved for a while. */
 static enum status wait_still(PGconn *connection, int64_t deadline_ns, struct receiver_view *view,
                               struct error *err)
 {
-    char replayed[PG_LSN_TEXT_SIZE] = "";
+    uint64_t before = 0;
     int64_t still_ns = deadline_in_ms(STILL_MS);
 
     do {
         TRY(view_receiver(connection, deadline_ns, view, err));
-        if (view->receiving || !position_known(view) || strcmp(replayed, view->replay_lsn) != 0)
+        uint64_t position = MAX(pg_lsn_parse(view->receive_lsn), pg_lsn_parse(view->replay_lsn));
+        if (view->receiving || !position_known(view) || position != before)
             still_ns = deadline_in_ms(STILL_MS);
         else if (deadline_passed(still_ns))
             return STATUS_OK;
-        snprintf(replayed, sizeof replayed, "%s", view->replay_lsn);
+        before = position;
     } while (postgres_wait_turn(deadline_ns));
     if (view->receiving) {
         error_set(err, STATUS_TIMEOUT, "the walreceiver is still running, with status \"%s\"",
@@ -139,11 +142,8 @@ static enum status wait_still(PGconn *connection, int64_t deadline_ns, struct re
         error_hint(err, "A frozen walreceiver exits when it is thawed.");
         return STATUS_TIMEOUT;
     }
-    if (!position_known(view))
-        return error_set(err, STATUS_TIMEOUT,
-                         "replay is at %s and has not reached the end of the standby's WAL",
-                         view->replay_lsn);
-    return error_set(err, STATUS_TIMEOUT, "replay is still advancing, now at %s", view->replay_lsn);
+    /* without a position, so that repeated attempts are reported once */
+    return error_set(err, STATUS_TIMEOUT, "replay has not reached the end of the standby's WAL");
 }
 
 static enum status stop_receiver(const struct method_call *call, PGconn *connection,

@@ -251,7 +251,10 @@ static enum status promote(struct runbook *runbook, struct arena *arena, struct 
     json_t *params = runbook_timed_params(runbook, PROMOTE_TIMEOUT_MS);
     if (cluster_call(runbook->ha->cluster, runbook->chosen->name, "postgres.promote", params,
                      PROMOTE_TIMEOUT_MS + ANSWER_MARGIN_MS, &result, &problem) != STATUS_OK)
-        return runbook_hold(runbook, runbook->chosen->name, "promotion failed", &problem, err);
+        return runbook_hold(runbook, runbook->chosen->name,
+                            problem.code == STATUS_TIMEOUT ? "waiting for the promotion"
+                                                           : "promotion failed",
+                            &problem, err);
     const struct postgres_promote_reply *reply = REPLY_OF(arena, postgres_promote, result);
     char fork_lsn[PG_LSN_TEXT_SIZE];
     pg_lsn_text(reply->fork_lsn, fork_lsn);

@@ -171,6 +171,24 @@ START_TEST(test_a_delayed_standby_passes_on_wal_that_it_has_not_replayed)
 }
 END_TEST
 
+/* The delay makes replay advance steadily for 4 s after the connection to the primary is lost. */
+START_TEST(test_receiver_stops_while_a_backlog_is_replayed)
+{
+    delay_n2("4s");
+    for (int64_t end_ns = deadline_in_ms(4000); !deadline_passed(end_ns); sleep_ms(20))
+        write_something(0);
+    postgres_fixture_query(fixture, 0,
+                           "SELECT pg_terminate_backend(pid) FROM pg_stat_replication"
+                           " WHERE application_name = 'n2'");
+    OWNED_JSON json_t *stopped = call(1, "postgres.receiver", NULL);
+    ck_assert_uint_lt(lsn(stopped, "replay_lsn"), lsn(stopped, "receive_lsn"));
+    ck_assert_uint_eq(lsn(stopped, "lsn"), lsn(stopped, "receive_lsn"));
+    delay_n2("0");
+    json_decref(call(1, "postgres.receiver", json_pack("{s:s}", "source", "n1")));
+    postgres_fixture_wait(fixture, 1, "SELECT status FROM pg_stat_wal_receiver", "streaming");
+}
+END_TEST
+
 static void restart_with_hot_standby(const char *value)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -262,6 +280,7 @@ int main(void)
     tcase_add_test(servers, test_receiver_keeps_the_owners_options);
     tcase_add_test(servers, test_receiver_replaces_a_login_that_does_not_work);
     tcase_add_test(servers, test_a_delayed_standby_passes_on_wal_that_it_has_not_replayed);
+    tcase_add_test(servers, test_receiver_stops_while_a_backlog_is_replayed);
     tcase_add_test(servers, test_a_standby_without_hot_standby_is_recognized);
     tcase_add_test(servers, test_receiver_refuses);
     tcase_add_test(servers, test_promote_and_follow);
