@@ -12,8 +12,9 @@
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
+#include "lib/pg/pg_progress.h"
 
-enum { SCAN_MS = 1000, LOOKS_MIN = 2, LOOKS_MAX = 20, STAT_SIZE = 1024 };
+enum { SCAN_MS = 1000, STALE_MS = 1000, LOOKS_MIN = 2, LOOKS_MAX = 20, STAT_SIZE = 1024 };
 /* Of hundreds of sessions most are idle: those are looked at by turns. */
 enum { IDLE_LOOKS = 10, TURNS = 10 };
 /* An entry for each of thousands of busy backends would fill the file within minutes. */
@@ -255,6 +256,7 @@ static bool look_at(struct processes *processes, struct tracked *item, bool with
 static void put_processes(struct processes *processes, struct line *line, struct sums *sums)
 {
     size_t turn = processes->turn++;
+    pid_t startup = 0;
 
     line_key(line, "p");
     line_open(line, '[');
@@ -269,7 +271,10 @@ static void put_processes(struct processes *processes, struct line *line, struct
         }
         sums[item->class].count++;
         sums[item->class].rss_pages += item->rss_pages;
+        if (item->class == PG_STARTUP)
+            startup = item->pid;
     }
+    processes->startup = startup;
     line_close(line, ']');
 }
 
@@ -333,7 +338,23 @@ void processes_search(void *argument)
     int64_t begun_ns = clock_boot_ns();
 
     processes->found = pg_postmaster(processes->data);
+    pid_t pid = processes->found != 0 ? processes->startup : pg_single_user(processes->data);
+    struct pg_startup startup = {processes->found != 0 ? "other" : "down", 0};
+    if (pid != 0)
+        startup = pg_startup_of(pid);
+    processes->activity = startup.activity;
+    processes->redo_position = startup.position;
     processes->searched_ns = begun_ns;
+}
+
+static void put_startup(const struct processes *processes, struct line *line)
+{
+    int64_t position = processes->redo_position;
+
+    line_key(line, "startup");
+    line_string(line, processes->activity);
+    if (position != 0)
+        line_pair(line, "redo_position", position);
 }
 
 void processes_sample(struct processes *processes, struct kernel *kernel, struct line *line)
@@ -351,6 +372,8 @@ void processes_sample(struct processes *processes, struct kernel *kernel, struct
     put_processes(processes, line, sums);
     put_gone(processes, line);
     put_classes(processes, sums, line);
+    if (searched_ns != 0 && clock_boot_ns() - searched_ns < STALE_MS * NS_PER_MS)
+        put_startup(processes, line);
     if (sums[PG_POSTMASTER].count == 0 && searched_ns != 0)
         line_pair(line, "searched_us", (clock_boot_ns() - searched_ns) / 1000);
     if (processes->refused)

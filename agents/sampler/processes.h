@@ -48,9 +48,12 @@ struct processes {
     struct arena *arena;
     const char *data; /* data directory */
     struct kernel_file children;
-    pid_t postmaster;            /* the last one, 0: none was known */
-    _Atomic pid_t found;         /* by the last search; 0: no postmaster */
-    _Atomic int64_t searched_ns; /* when that search began; 0: none has ended */
+    pid_t postmaster;               /* the last one, 0: none was known */
+    _Atomic pid_t found;            /* by the last search; 0: no postmaster */
+    _Atomic int64_t searched_ns;    /* when that search began; 0: none has ended */
+    _Atomic pid_t startup;          /* in the last sample; 0: none */
+    _Atomic(const char *) activity; /* this and the next: see pg_progress.h; by the last search */
+    _Atomic int64_t redo_position;
     int64_t scan_ns;
     char *last_list; /* of children, KERNEL_TEXT_SIZE */
     bool refused;    /* a process could not be followed: too many, no descriptor */
@@ -67,7 +70,7 @@ struct processes {
 void processes_open(struct processes *processes, struct arena *arena, const char *data);
 /* Looks for the postmaster. A thread of its own calls this, with a struct processes. */
 void processes_search(void *argument);
-/* Puts members pg, new, p and gone, and searched_us while there is no postmaster. */
+/* Puts members pg, new, p, gone, startup, redo_position, and searched_us without a postmaster. */
 void processes_sample(struct processes *processes, struct kernel *kernel, struct line *line);
 
 void roster_open(struct roster *roster, struct arena *arena);

@@ -30,6 +30,14 @@ static const struct part parts[] = {
      " current_setting('synchronous_standby_names'), 'receive_lsn',"
      " CASE WHEN pg_is_in_recovery() THEN pg_last_wal_receive_lsn() END)",
      0},
+    /* those that orchestrator/analysis/outage/phases.c names */
+    {"outage_settings",
+     "SELECT jsonb_agg(name || ' = ' || value) FROM unnest('{checkpoint_timeout,huge_pages,"
+     "hot_standby_feedback,max_standby_streaming_delay,max_wal_size,recovery_init_sync_method,"
+     "recovery_prefetch,restart_after_crash,shared_buffers,synchronous_standby_names,"
+     "wal_retrieve_retry_interval}'::text[]) name, current_setting(name, true) value"
+     " WHERE value <> ''",
+     0},
     {"activity",
      "SELECT jsonb_agg(jsonb_build_array(backend_type, state, wait_event_type, n, wait_event))"
      " FROM (SELECT backend_type, state, wait_event_type, wait_event, count(*) AS n"

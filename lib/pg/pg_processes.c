@@ -138,8 +138,8 @@ struct search {
     struct pg_processes found;
 };
 
-/* 0: the file names none; -1: an I/O error. */
-static pid_t postmaster_of_file(const char *data_directory)
+/* 0: the file names none; -1: an I/O error. In single-user mode, the PID has a minus sign. */
+static pid_t pid_of_file(const char *data_directory, bool single)
 {
     char path[PATH_MAX], line[32] = "";
 
@@ -147,7 +147,7 @@ static pid_t postmaster_of_file(const char *data_directory)
         return 0;
     if (file_read_text(path, line, sizeof line) < 0 && errno == EIO)
         return -1;
-    long pid = strtol(line, NULL, 10);
+    long pid = (line[0] == '-') == single ? strtol(line + (single ? 1 : 0), NULL, 10) : 0;
     return pid > 1 && pid <= INT_MAX ? (pid_t) pid : 0;
 }
 
@@ -267,7 +267,7 @@ enum status pg_processes_list(struct arena *arena, const char *data_directory,
     bool sure = !search.unreadable || resolve(data_directory, resolved);
     if (search.unreadable && sure)
         search.data_directory = resolved;
-    search.postmaster = postmaster_of_file(data_directory);
+    search.postmaster = pid_of_file(data_directory, false);
     search.unreadable |= search.postmaster < 0; /* after a shutdown, ext4 still answers stat() */
     OWNED_DIR DIR *proc = proc_open();
     if (proc == NULL)
@@ -283,11 +283,21 @@ enum status pg_processes_list(struct arena *arena, const char *data_directory,
     return STATUS_OK;
 }
 
-pid_t pg_postmaster(const char *data_directory)
+static pid_t lock_holder(const char *data_directory, bool single)
 {
     struct search search = {.data_directory = data_directory};
-    pid_t pid = postmaster_of_file(data_directory);
+    pid_t pid = pid_of_file(data_directory, single);
 
     search.directory_exists = stat(data_directory, &search.directory) == 0;
     return pid > 0 && runs_in_directory(&search, pid) ? pid : 0;
+}
+
+pid_t pg_postmaster(const char *data_directory)
+{
+    return lock_holder(data_directory, false);
+}
+
+pid_t pg_single_user(const char *data_directory)
+{
+    return lock_holder(data_directory, true);
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "lib/base/owned.h"
 #include "lib/kernel/proc.h"
@@ -97,4 +98,77 @@ int64_t pg_unarchived_count(const char *data_directory)
     for (const struct dirent *entry; status != NULL && (entry = readdir(status)) != NULL;)
         count += strstr(entry->d_name, ".ready") != NULL;
     return count;
+}
+
+/* --- the startup process ---------------------------------------------------------------------- */
+
+/* From pg_control.h. The end-of-recovery checkpoint is a shutdown checkpoint. */
+enum { STATE_OFFSET = 16, DB_SHUTDOWNING = 3, DB_IN_CRASH_RECOVERY, DB_IN_ARCHIVE_RECOVERY };
+enum { CLOSED_FDS = 16 }; /* so many in a row end the search */
+
+static int32_t control_state(pid_t pid)
+{
+    char start[32] = "";
+    int32_t state;
+
+    proc_read(pid, "cwd/global/pg_control", start, sizeof start);
+    memcpy(&state, start + STATE_OFFSET, sizeof state);
+    return state;
+}
+
+/* 0 for any other file. */
+static int64_t segment_position(const char *name, uint64_t size)
+{
+    if (strspn(name, "0123456789ABCDEF") != 24 || name[24] != '\0')
+        return 0;
+    uint64_t number = strtoull(name + 8, NULL, 16), low = number & UINT32_MAX;
+    return (int64_t) ((number - low + low * size) & INT64_MAX);
+}
+
+/*
+ * After a crash, a segment is also open during the sync, and while all directories are searched for
+ * unlogged relations. A standby is sampled all the time, so there the first segment ends the
+ * search.
+ */
+static struct pg_startup by_open_files(pid_t pid, int32_t state)
+{
+    struct pg_startup found = {"other", 0};
+    char link[64], target[PATH_MAX];
+    struct stat file;
+
+    for (int fd = 3, last = fd; fd < last + CLOSED_FDS; fd++) {
+        snprintf(link, sizeof link, "/proc/%d/fd/%d", (int) pid, fd);
+        if (stat(link, &file) != 0)
+            continue;
+        last = fd;
+        snprintf(link, sizeof link, "fd/%d", fd);
+        const char *name = proc_link(pid, link, target) ? strrchr(target, '/') : NULL;
+        if (name == NULL || strcmp(name, "/pg_tblspc") == 0) /* a standby never closes that */
+            continue;
+        if (S_ISDIR(file.st_mode))
+            return (struct pg_startup){"syncing", 0};
+        int64_t position = segment_position(name + 1, (uint64_t) file.st_size);
+        if (position != 0 && state == DB_IN_ARCHIVE_RECOVERY)
+            return (struct pg_startup){"redo", position};
+        if (position != 0 && state == DB_IN_CRASH_RECOVERY)
+            found = (struct pg_startup){"redo", position};
+    }
+    return found;
+}
+
+struct pg_startup pg_startup_of(pid_t pid)
+{
+    int32_t state = control_state(pid);
+    struct proc_stat process;
+    char name[64], children[16];
+
+    if (!proc_stat(pid, &process))
+        return (struct pg_startup){"other", 0};
+    if (state == DB_SHUTDOWNING)
+        return (struct pg_startup){"checkpoint", 0};
+    if (state != DB_IN_ARCHIVE_RECOVERY || process.state == 'R' || process.state == 'D')
+        return by_open_files(pid, state);
+    snprintf(name, sizeof name, "task/%d/children", (int) pid);
+    return (struct pg_startup){
+        proc_read(pid, name, children, sizeof children) > 0 ? "restoring" : "waiting", 0};
 }

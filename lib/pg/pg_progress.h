@@ -19,4 +19,16 @@ const char *pg_repair_progress(const char *data_directory, struct proc_work *ret
 /* WAL files that are marked .ready. Patroni archives them before it rewinds. */
 int64_t pg_unarchived_count(const char *data_directory);
 
+/*
+ * What the startup process or `postgres --single` is doing, by its open files, its scheduler state
+ * and pg_control. That needs no connection, log message or process title.
+ */
+struct pg_startup {
+    const char *activity; /* a literal: syncing, redo, restoring, waiting, checkpoint or other */
+    int64_t position;     /* in redo: the LSN at which its WAL segment begins; otherwise 0 */
+};
+
+/* Allocates no memory, but hangs if the volume does. */
+struct pg_startup pg_startup_of(pid_t pid);
+
 #endif

@@ -67,6 +67,18 @@ static struct opt_real rate_in(const struct user_load *load, enum counter counte
         growth(load, counter, span) * NS_PER_SECOND / (double) (span.to_ns - span.from_ns), true};
 }
 
+struct opt_int user_load_brownout_ns(const struct user_load *load, int64_t from_ns)
+{
+    double normal = 0.9 * load->phases[0].rate.value;
+    int64_t window_ns = 10 * NS_PER_SECOND;
+
+    for (int64_t ns = from_ns; normal > 0 && ns + window_ns <= load->points[load->count - 1].at_ns;
+         ns += NS_PER_SECOND)
+        if (rate_in(load, TRANSACTIONS, (struct span){ns, ns + window_ns}).value >= normal)
+            return (struct opt_int){ns - from_ns, true};
+    return (struct opt_int){0};
+}
+
 static struct time_series *add_series(const struct user_load *load, const char *figure,
                                       const char *unit, struct time_grid *grid)
 {

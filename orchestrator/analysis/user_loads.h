@@ -39,6 +39,8 @@ struct user_loads {
 };
 
 struct user_loads user_loads_of(const struct record *record, struct arena *arena);
+/* From `from_ns` to the first 10 s with 90% of the baseline's rate; unknown without such. */
+struct opt_int user_load_brownout_ns(const struct user_load *load, int64_t from_ns);
 /* Adds load.NAME.transactions, .errors, .aborts and .latency, as far as a load reported them. */
 void user_load_series(const struct user_loads *loads, struct time_grid *grid);
 

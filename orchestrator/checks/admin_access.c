@@ -119,7 +119,7 @@ static void find_failovers(struct access *access)
 
         if (gap->to > gap->from || follows_step(analysis, gap))
             access->failovers.items[access->failovers.count++] =
-                (struct outage_span){gap->begin_ns, gap->end_ns, gap->open, 0};
+                (struct outage_span){gap->begin_ns, gap->end_ns, gap->open, 0, NULL};
     }
 }
 

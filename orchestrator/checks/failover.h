@@ -11,6 +11,7 @@
 #include "orchestrator/analysis/outage/brownout.h"
 #include "orchestrator/analysis/outage/incidents.h"
 #include "orchestrator/analysis/outage/new_connections.h"
+#include "orchestrator/analysis/outage/phases.h"
 #include "orchestrator/analysis/outage/stalls.h"
 #include "orchestrator/analysis/outage/workload.h"
 #include "orchestrator/checks/check.h"

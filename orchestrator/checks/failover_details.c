@@ -14,12 +14,13 @@ static void set_outages(const struct failover *f, struct availability *figures)
 
     EACH (item, f->incidents)
         if (failover_is_outage(f, item))
-            spans[count++] = (struct outage_span){item->gap.begin_ns, item->gap.end_ns,
-                                                  item->gap.open, item->gap.resolution_ns};
+            spans[count++] =
+                (struct outage_span){item->gap.begin_ns, item->gap.end_ns, item->gap.open,
+                                     item->gap.resolution_ns, item->phases};
     EACH (item, f->connections)
         if (item->own && failover_requires(f, item))
             spans[count++] = (struct outage_span){item->gap.begin_ns, item->gap.end_ns,
-                                                  item->gap.open, item->gap.resolution_ns};
+                                                  item->gap.open, item->gap.resolution_ns, NULL};
     series_sort_items(spans, count, sizeof *spans);
     figures->outages.count = count;
     figures->outages.items = spans;
@@ -58,6 +59,7 @@ void failover_set_figures(struct failover *f)
     if (injections_first(f->faults) != NULL) {
         f->brownout = brownout_measure(f->record, f->outage, f->faults);
         figures->brownout = brownout_text(&f->brownout, f->arena);
+        figures->brownout_seen = f->brownout.ended || f->brownout.range.low > 0;
     }
     const struct incident *reported = failover_reported(f);
     if (reported->fault != NULL)
@@ -139,6 +141,8 @@ static json_t *incident_json(const struct failover *f, const struct incident *in
         json_object_set_new(item, "old_timeline", json_integer(incident->gap.from));
         json_object_set_new(item, "timeline", json_integer(incident->gap.to));
     }
+    if (incident->phases != NULL)
+        json_object_set_new(item, "time_spent", outage_phases_json(incident->phases));
     if (incident->time_ns >= 0)
         json_object_set_new(item, "time_ms", ms_json(incident->time_ns));
     return item;

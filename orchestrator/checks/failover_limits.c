@@ -45,12 +45,18 @@ bool failover_endpoint_failed(const struct failover *f, int64_t for_ns, struct p
            f->outage->unreadable == NULL;
 }
 
-/* ": CAUSE" when the endpoint is to blame, else "". */
+/* ": CAUSE" when the endpoint is to blame, and the largest phase if it is known. */
 static const char *cause_text(const struct failover *f, const struct incident *incident)
 {
     const char *cause = failover_endpoint_cause(f, incident);
+    const char *text = cause == NULL ? "" : arena_printf(f->arena, ": %s", cause);
+    const struct outage_phases *phases = incident->phases;
 
-    return cause == NULL ? "" : arena_printf(f->arena, ": %s", cause);
+    if (phases == NULL || phases->largest == OUTAGE_UNATTRIBUTED)
+        return text;
+    text = arena_printf(f->arena, "%s; largest phase: %s", text, phases->largest_text);
+    return phases->settings == NULL ? text
+                                    : arena_printf(f->arena, "%s with %s", text, phases->settings);
 }
 
 /* "between A s and B s", and what a stall of the load has to do with that. */

@@ -183,6 +183,8 @@ static void measure(struct failover *f, struct analysis *analysis)
     f->interrupted = f->longest_connections != NULL;
     EACH (item, f->incidents) {
         f->interrupted = f->interrupted || failover_is_outage(f, item);
+        if (failover_is_outage(f, item) && !f->history->by_server)
+            item->phases = outage_phases_of(analysis, &f->incidents.primaries, &item->gap);
         if (item->failover && (f->failover == NULL || item->time_ns > f->failover->time_ns))
             f->failover = item;
     }

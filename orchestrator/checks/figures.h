@@ -13,6 +13,7 @@ struct outage_span {
     int64_t begin_ns, end_ns;
     bool open; /* writes had not returned by end_ns */
     int64_t resolution_ns;
+    const struct outage_phases *phases; /* or NULL */
 };
 
 struct phase_figure {
@@ -48,6 +49,7 @@ struct availability {
     bool prediction_met, prediction_missed;       /* neither: nothing to compare it with */
 
     const char *brownout; /* one plain phrase, or NULL */
+    bool brownout_seen;   /* its length, or a part of it, is known */
 };
 
 struct lost_amount {

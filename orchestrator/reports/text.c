@@ -13,6 +13,7 @@
 #include "lib/base/quote.h"
 #include "lib/base/utf8.h"
 #include "lib/data/wrap.h"
+#include "orchestrator/analysis/outage/phases.h"
 #include "orchestrator/base/terminal.h"
 
 enum { LABEL_WIDTH = 14, INDENT = 2 + LABEL_WIDTH + 1 };
@@ -279,6 +280,42 @@ static void put_outage(const struct text *text, const struct availability *write
                    text_seconds(text, writes->failover_error_ns));
 }
 
+/* Of many outages, only the longest is explained. */
+static void put_time_spent(const struct text *text, const struct availability *writes)
+{
+    EACH (span, writes->outages) {
+        const struct outage_phases *phases = span->phases;
+        bool longest = span->end_ns - span->begin_ns == writes->established_ns;
+        const char *when = arena_printf(
+            text->arena, "at %.1f s: ", result_ms(text->result, span->begin_ns).value / 1000);
+
+        if (phases == NULL || (!longest && writes->outages.count > LISTED_OUTAGES))
+            continue;
+        text_entry(text, "time spent", "%s%s", writes->outages.count > 1 ? when : "", phases->text);
+        if (longest && phases->settings != NULL)
+            text_entry(text, "governed by", "%s", phases->settings);
+    }
+}
+
+static void put_brownouts(const struct text *text, const struct availability *writes)
+{
+    if (writes->brownout_seen)
+        text_entry(text, "brownout", "%s", writes->brownout);
+    EACH (span, writes->outages) {
+        if (span->open || span->end_ns - span->begin_ns != writes->outage_ns)
+            continue;
+        EACH (load, text->result->loads) {
+            struct opt_int ns = user_load_brownout_ns(load, span->end_ns);
+
+            if (ns.known)
+                text_entry(text, "brownout", "load %s: %.0f s after the outage", load->name,
+                           in_ms(ns.value) / 1000);
+            else if (load->phases[0].rate.value > 0)
+                text_entry(text, "brownout", "load %s: not seen to end", load->name);
+        }
+    }
+}
+
 static void put_commits(const struct text *text, const struct commit_figures *commits)
 {
     const char *in_doubt = "";
@@ -315,6 +352,8 @@ void text_figures(const struct text *text)
 
     if (figures->availability.measured)
         put_outage(text, &figures->availability);
+    put_time_spent(text, &figures->availability);
+    put_brownouts(text, &figures->availability);
     if (figures->commits.counted)
         put_commits(text, &figures->commits);
     if (figures->commits.counted && result->run->topology.promise.durability == PROMISE_LOCAL)

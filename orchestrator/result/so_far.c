@@ -101,7 +101,7 @@ static void find_outages(struct result *result)
         int64_t last_ack_ns = at_ns - status->silent_ms * NS_PER_MS;
         bool silent = status->silent_ms >= OUTAGE_MS;
         struct outage_span span = {open ? spans.items[--spans.count].begin_ns : last_ack_ns,
-                                   silent ? at_ns : last_ack_ns, silent, 0};
+                                   silent ? at_ns : last_ack_ns, silent, 0, NULL};
 
         if (open || silent)
             ROOM_APPEND(spans, result->arena, span);

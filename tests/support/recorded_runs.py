@@ -27,6 +27,7 @@ CHANGED = {
     "*.details.time_error_ms": ANY,
     "*.new_connections.resolution_ms": ANY,
     "*.single-writer.resolution": ANY,  # two intervals of the probes
+    "too-slow.reason": ANY,  # names the largest phase
     # Its load workers were stopped, which is no outage.
     "stalled.checks.failover-time.verdict": "pass",
     "stalled.reason": ANY,

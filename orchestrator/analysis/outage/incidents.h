@@ -21,6 +21,8 @@ struct incident {
     int64_t onset_ns; /* the earliest moment at which the fault may have taken effect */
     int64_t time_ns;  /* of the failover: first acknowledgement minus onset_ns; -1 without one */
     struct interval time; /* in which that lies */
+
+    const struct outage_phases *phases; /* set by failover-time for an outage; or NULL */
 };
 
 struct incidents {

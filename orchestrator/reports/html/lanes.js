@@ -4,7 +4,8 @@
 
 class Lanes {
   static TITLES = {
-    fault: "faults", outage: "outage", lost: "lost", stream: "stream", reads: "reads", primary: "primary", note: "notes",
+    fault: "faults", outage: "outage", phase: "phases", lost: "lost", stream: "stream", reads: "reads",
+    primary: "primary", note: "notes",
   };
   static MOST_ROWS = 5;
   static ROW_HEIGHT = 20;
@@ -15,6 +16,7 @@ class Lanes {
     this.element = element;
     this.spans = [...spans].sort((a, b) => a.from - b.from);
     this.onClick = onClick;
+    this.crowded = spans.filter((span) => span.lane !== "phase").length > 100;
   }
 
   /** @param {Period} period */
@@ -53,7 +55,7 @@ class Lanes {
 
   /**
    * A label that does not fit into its bar stands beside it. That of a primary is cut instead, so
-   * that a second row always means two primaries.
+   * that a second row always means two primaries. Phases share one row, too.
    * @returns {{button: HTMLElement, left: number, right: number}} with the pixels that it takes
    */
   addSpan(track, span, period) {
@@ -62,7 +64,7 @@ class Lanes {
     const label = span.lane === "outage" ? `${length} s` : span.label;
     const needed = label.length * Lanes.CHARACTER_WIDTH + 10;
     const button = add(track, "button", span.tone);
-    const side = needed <= right - left || span.lane === "primary" || this.spans.length > 100 ? "inside"
+    const side = needed <= right - left || ["primary", "phase"].includes(span.lane) || this.crowded ? "inside"
       : left > this.width - right && right + needed > this.width ? "before" : "after";
     add(button, "span", side, label).style.maxWidth =
       `${{ inside: right - left, before: left, after: this.width - right }[side]}px`;

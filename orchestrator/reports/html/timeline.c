@@ -7,6 +7,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/analysis/ledger/loss.h"
+#include "orchestrator/analysis/outage/phases.h"
 #include "orchestrator/reports/html/sections.h"
 
 enum { MOST_OUTAGES = 1000, MOST_TERMS = 500, EVENT_BYTES = 300 };
@@ -66,6 +67,25 @@ static void add_outages(const struct text *text, json_t *list)
         add_span(text, list,
                  (struct span){"outage", "fail", several ? "several outages" : "writes unavailable",
                                span.begin_ns, span.end_ns});
+    }
+}
+
+static void add_phases(const struct text *text, json_t *list)
+{
+    size_t count = 0;
+
+    EACH (outage, text->result->figures.availability.outages) {
+        if (outage->phases == NULL)
+            continue;
+        EACH (span, outage->phases->spans)
+            if (count++ < MOST_OUTAGES)
+                add_span(text, list,
+                         (struct span){
+                             "phase",
+                             span->phase == OUTAGE_UNATTRIBUTED
+                                 ? "unattributed"
+                                 : arena_printf(text->arena, "series-%d", (int) span->phase - 1),
+                             outage_phase_label(span->phase), span->from_ns, span->to_ns});
     }
 }
 
@@ -136,6 +156,7 @@ static json_t *spans_json(const struct text *text)
         return list;
     add_faults(text, list);
     add_outages(text, list);
+    add_phases(text, list);
     add_losses(text, list);
     add_consumers(text, list);
     add_primaries(text, list);
