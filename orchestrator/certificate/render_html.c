@@ -121,7 +121,7 @@ static void put_gaps(const struct sheet *sheet)
     EACH (scenario, sheet->certificate->scenarios)
         EACH (text, scenario->not_evaluated)
             page_printf(out, "<li>In %s: %s\n", scenario->name, *text);
-    page_printf(out, "<li>Any other failure, the cluster's own workload, and what the "
+    page_printf(out, "<li>Any other failure, any other load, and what the "
                      "<a href=\"#limitations\">limitations</a> name.\n</ul>\n");
 }
 
