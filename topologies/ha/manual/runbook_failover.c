@@ -15,7 +15,7 @@ enum {
     SETTLE_TIMEOUT_MS = 5000,
     SETTLE_LOOK_MS = 100,
     CATCH_UP_MS = 5000,
-    PROMOTE_TIMEOUT_MS = 30000,
+    PROMOTE_TIMEOUT_MS = 10000, /* then progress is polled, and the request repeated */
     SLOTS_TIMEOUT_MS = 5000,
     COMMIT_TIMEOUT_MS = 5000
 };
