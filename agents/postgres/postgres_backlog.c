@@ -6,6 +6,7 @@
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
 
 enum { ASK_MS = 2000 };
@@ -18,7 +19,7 @@ enum { ASK_MS = 2000 };
     " 'wal_bytes', " wal_bytes ","                                                                 \
     " 'redo_lsn', (SELECT redo_lsn::text FROM pg_control_checkpoint()),"                           \
     " 'replay_lsn', (SELECT max(replay_lsn)::text FROM pg_stat_replication"                        \
-    " JOIN pg_stat_activity USING (pid) WHERE datid IS NULL),"                                     \
+    " WHERE lower(application_name) IN (%s)),"                                                     \
     " 'checkpointer', (SELECT min(pid) FROM pg_stat_activity WHERE backend_type = 'checkpointer'),"\
     " 'slot_room', (SELECT min(greatest(0, keep * 1048576 - (lsn - restart_lsn)))"                 \
     " FROM pg_replication_slots, " SETTING("max_slot_wal_keep_size") " AS setting (keep)"          \
@@ -32,7 +33,18 @@ enum { ASK_MS = 2000 };
     " pg_last_wal_replay_lsn()) ELSE pg_current_wal_lsn() END AS lsn) AS here"
 /* clang-format on */
 
-static json_t *ask_server(const struct method_call *call)
+/* No scenario holds the replay of a standby outside the topology. */
+static const char *member_names(struct arena *arena, const struct session *session)
+{
+    const char *names = "NULL";
+
+    for (size_t i = 0; i < session->peer_count; i++)
+        names = arena_printf(arena, "%s, lower(%s)", names,
+                             quote_literal(arena, session->peers[i].application_name));
+    return names;
+}
+
+static json_t *ask_server(struct arena *arena, const struct method_call *call)
 {
     int64_t deadline_ns = postgres_deadline(call->deadline_ns, ASK_MS);
     OWNED_PG PGconn *connection = NULL;
@@ -42,9 +54,11 @@ static json_t *ask_server(const struct method_call *call)
     if (postgres_connect(call->session, NULL, NULL, deadline_ns, &connection, &ignored) !=
         STATUS_OK)
         return NULL;
-    const char *sql = PQserverVersion(connection) >= 140000
-                          ? QUERY("(SELECT wal_bytes FROM pg_stat_wal)")
-                          : QUERY("NULL");
+    const char *sql = arena_printf(arena,
+                                   PQserverVersion(connection) >= 140000
+                                       ? QUERY("(SELECT wal_bytes FROM pg_stat_wal)")
+                                       : QUERY("NULL"),
+                                   member_names(arena, call->session));
     return postgres_query_json(connection, sql, deadline_ns, &answer, &ignored) == STATUS_OK
                ? answer
                : NULL;
@@ -69,7 +83,7 @@ enum status postgres_backlog(const struct method_call *call, json_t **ret_result
 
     if (data == NULL)
         return error_set(err, STATUS_UNSUPPORTED, "this node has no data directory");
-    json_t *server = ask_server(call), *volumes = json_array();
+    json_t *server = ask_server(arena, call), *volumes = json_array();
     add_volume(volumes, data);
     add_volume(volumes, arena_printf(arena, "%s/pg_wal", data));
     add_volume(volumes, json_text(call->session->archive, "files", NULL));

@@ -119,9 +119,17 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
     int64_t size = json_number(values, "size", 0), rows = size / PAGE_BYTES;
     const char **fill = arena_array(arena, 2, sizeof *fill);
 
-    fill[0] = arena_printf(
-        arena, "INSERT INTO pages SELECT id, " FILLER " FROM generate_series(0, %" PRId64 ") AS id",
-        rows - 1);
+    fill[0] =
+        arena_printf(/* no faster than the slots allow; see `followed` */
+                     arena,
+                     "DO $$ DECLARE todo int := %" PRId64 "; n int;"
+                     " keep float8 := pg_size_bytes(current_setting('max_slot_wal_keep_size'));"
+                     " BEGIN WHILE todo > 0 LOOP n := least(todo, 1000); todo := todo - n;"
+                     " INSERT INTO pages SELECT id, " FILLER
+                     " FROM generate_series(todo, todo + n - 1) AS id;"
+                     " IF keep > 0 THEN PERFORM pg_sleep(least(1, n * 1200 / (keep / 40))); END "
+                     "IF; END LOOP; END $$",
+                     rows);
     return (struct stress){
         .title = "postgres.write-load",
         .setup = setup,

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/crc32c.h"
 #include "lib/data/json.h"
 #include "lib/protocol/protocol.h"
 #include "orchestrator/audit/rebuild.h"
@@ -182,16 +183,35 @@ static json_t *ha_json(const struct facts *facts)
     return json;
 }
 
+static uint32_t checksum_of(const struct yaml_node *node, uint32_t sum)
+{
+    if (node->kind == YAML_SCALAR)
+        return 31 * sum + crc32c(node->text, strlen(node->text));
+    for (size_t i = 0; i < node->count; i++)
+        sum = checksum_of(node->items[i],
+                          node->kind == YAML_MAPPING ? checksum_of(node->keys[i], sum) : sum);
+    return sum;
+}
+
+/* Never absent, so that a load that is stated later is a change. The promise has its WAL rate. */
+static json_t *load_json(const struct topology *topology)
+{
+    if (topology->load.programs != NULL)
+        return json_sprintf("programs with checksum %08x", checksum_of(topology->load.programs, 0));
+    return json_string(topology->load.stated ? "a WAL rate" : "not stated");
+}
+
 json_t *description_of(const struct facts *facts)
 {
     const struct topology *topology = facts->topology;
     const struct values recorded = {
         json_own(facts->arena, topology_json(topology, facts->ha->driver))};
 
-    return json_pack("{s:s, s:o, s:o, s:o, s:o, s:s, s:o, s:I}", "name", topology->name, "promise",
-                     values_member_json(recorded, "promise"), "endpoint",
+    return json_pack("{s:s, s:o, s:o, s:o, s:o, s:s, s:o, s:I, s:o}", "name", topology->name,
+                     "promise", values_member_json(recorded, "promise"), "endpoint",
                      values_member_json(recorded, "endpoint"), "ha", ha_json(facts), "replication",
                      replication_json(facts), "archiver",
                      topology->archive.tool != NULL ? topology->archive.tool : "none", "nodes",
-                     nodes_json(facts), "data_mib", (json_int_t) rebuild_largest_mib(facts));
+                     nodes_json(facts), "data_mib", (json_int_t) rebuild_largest_mib(facts), "load",
+                     load_json(topology));
 }

@@ -16,7 +16,8 @@ static const struct certificate_part parts[] = {
     {"archive", "Archive and restore", TESTS_ARCHIVE | TESTS_RESTORE,
      "had the checks archive and restore"},
     {"worst-moment", "Failure at the worst moment under load", TESTS_WORST_MOMENT,
-     "waited for a backlog of WAL under load, as those of the profile full do"},
+     "came near the largest backlog of WAL, both for an OOM kill and for the loss of the primary; "
+     "the profile full tries that"},
     {0},
 };
 
@@ -72,17 +73,22 @@ static unsigned conditions_of(const struct fault *fault, const json_t *params,
            (fault->causes != NULL ? fault->causes(params, numbers) : 0);
 }
 
+static unsigned worst_moment_of(unsigned conditions)
+{
+    return (conditions & CAUSES_OOM_KILL) != 0 ? TESTS_WORST_RESTART : TESTS_WORST_LOSS;
+}
+
 unsigned parts_aimed_at(const struct scenario *scenario)
 {
     const struct values checks = {scenario->checks};
     unsigned conditions = (values_has(checks, "archive") ? TESTS_ARCHIVE : 0) |
                           (values_has(checks, "restore") ? TESTS_RESTORE : 0);
 
-    if (scenario->needs_load && scenario_waits_for(scenario, BACKLOG_REDO | BACKLOG_REPLAY))
-        conditions |= TESTS_WORST_MOMENT;
     for (size_t i = 0; i < scenario->step_count; i++)
         if (scenario->steps[i].kind == STEP_FAULT)
             conditions |= conditions_of(scenario->steps[i].fault, scenario->steps[i].params, NULL);
+    if (scenario->needs_load && scenario_waits_for(scenario, BACKLOG_REDO | BACKLOG_REPLAY))
+        conditions |= worst_moment_of(conditions);
     return conditions;
 }
 
@@ -128,12 +134,14 @@ static unsigned tested_by_fault(const struct result *result, const struct inject
 
 static bool met_backlog(const struct result *result)
 {
+    enum { NEAR_PERCENT = 80 }; /* if the guard or the time limit ended the wait */
     const struct record *record = result->analysis->record;
 
     RECORD_EACH (record, step_waited, wait) {
         const struct probe *probe = probe_find(wait->probe);
 
-        if (wait->ok && probe != NULL && probe->backlog != 0)
+        if (wait->ok && (wait->met || wait->value.value >= NEAR_PERCENT) && probe != NULL &&
+            probe->backlog != 0)
             return record->scenario->needs_load && has_decided(result, "failover-time");
     }
     return false;
@@ -147,7 +155,7 @@ unsigned parts_tested_by(const struct result *result)
     EACH (fault, result->faults) {
         conditions |= tested_by_fault(result, fault);
         if (fault->effective && hit_primary(result, fault) && met_backlog(result))
-            conditions |= TESTS_WORST_MOMENT;
+            conditions |= worst_moment_of(tested_by_fault(result, fault));
     }
     return conditions;
 }

@@ -11,7 +11,9 @@ enum {
     TESTS_NODE_LOSS = 1 << 16,
     TESTS_ARCHIVE = 1 << 17,
     TESTS_RESTORE = 1 << 18,
-    TESTS_WORST_MOMENT = 1 << 19,
+    TESTS_WORST_RESTART = 1 << 19, /* after an OOM kill; a failover need not replay that WAL */
+    TESTS_WORST_LOSS = 1 << 20,
+    TESTS_WORST_MOMENT = TESTS_WORST_RESTART | TESTS_WORST_LOSS,
     TESTS_ON_REQUEST = TESTS_WORST_MOMENT, /* required only by a profile that aims at them */
 };
 

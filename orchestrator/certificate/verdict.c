@@ -66,7 +66,7 @@ static bool is_waived(const struct entries *entries, const struct certificate_pa
 
     EACH (entry, *entries)
         unasked &= ~entry->aims;
-    return ((entries->without | unasked) & part->conditions) != 0;
+    return (entries->without & part->conditions) != 0 || (part->conditions & ~unasked) == 0;
 }
 
 static const char *title_of(const struct entries *entries, const struct certificate_part *part)

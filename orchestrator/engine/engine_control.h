@@ -133,7 +133,8 @@ MUST_CHECK enum status stated_load_await(struct engine *engine, struct error *er
 /* Whether the step holds up replay under the guard; and whether it must let go now. */
 bool guard_watches(const struct step_run *run);
 bool guard_releases(const struct step_run *run);
-void stated_load_stop(struct engine *engine); /* does not block */
+void stated_load_require(struct engine *engine); /* as a step begins */
+void stated_load_stop(struct engine *engine);    /* does not block */
 void stated_load_end(struct engine *engine);
 
 /* ---- control/url_run.c: a run through a connection string ---- */

@@ -316,7 +316,8 @@ static int64_t undo_everything(struct engine *engine)
     if (booting && all_connected(engine))
         began_ns = clock_boot_ns();
     settings_end(engine);
-    if (engine->consumers.slots == NULL && engine->stated == NULL) /* it would undo those, too */
+    /* It would also undo the consumer's slots and the stated load. */
+    if (engine->consumers.slots == NULL && (engine->stated == NULL || !engine->clean))
         recovery_undo_unknown(engine);
     return began_ns;
 }

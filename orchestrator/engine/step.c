@@ -491,6 +491,7 @@ void step_begin(void *argument)
     run->started_ns = clock_boot_ns();
     if (run->step->kind == STEP_POWER || run->step->kind == STEP_PAUSE)
         run->effective_ns = run->started_ns;
+    stated_load_require(engine);
     if (run->declined) {
         step_skip(run, "-", engine->given_up != NULL ? engine->given_up : "the operator said skip");
         step_ended(run);

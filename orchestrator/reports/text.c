@@ -280,7 +280,7 @@ static void put_outage(const struct text *text, const struct availability *write
                    text_seconds(text, writes->failover_error_ns));
 }
 
-/* Of many outages, only the longest is explained. */
+/* Of many outages, and of those below a second, only the longest is explained. */
 static void put_time_spent(const struct text *text, const struct availability *writes)
 {
     EACH (span, writes->outages) {
@@ -289,7 +289,8 @@ static void put_time_spent(const struct text *text, const struct availability *w
         const char *when = arena_printf(
             text->arena, "at %.1f s: ", result_ms(text->result, span->begin_ns).value / 1000);
 
-        if (phases == NULL || (!longest && writes->outages.count > LISTED_OUTAGES))
+        if (phases == NULL || (!longest && (writes->outages.count > LISTED_OUTAGES ||
+                                            span->end_ns - span->begin_ns < NS_PER_SECOND)))
             continue;
         text_entry(text, "time spent", "%s%s", writes->outages.count > 1 ? when : "", phases->text);
         if (longest && phases->settings != NULL)

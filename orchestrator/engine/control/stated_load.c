@@ -11,6 +11,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "orchestrator/analysis/samples/conditions.h"
 
 enum { POLL_MS = 500, CALL_MS = 10000, FILL_MS = 600000, RELEASE_MS = 2000 };
 /* The rate counts after RAMP_MS, for MEASURE_MS; if it falls short, for up to PATIENCE_MS. */
@@ -27,26 +28,38 @@ struct backlog_poll {
 
 /* ---- the preflight ---- */
 
-static void ask_generator(struct engine *engine, const struct topology_node *client)
+static bool ask_generator(struct engine *engine, const struct topology_node *client,
+                          int64_t hold_ms, struct error *err)
 {
     int64_t rate = engine->topology->load.wal_rate;
     json_t *params = json_pack(
         "{s:o*, s:I, s:I, s:s}", "rate", rate > 0 ? json_integer(rate) : NULL, "size",
         (json_int_t) engine->topology->load.table_bytes, "clients",
         (json_int_t) MIN(CLIENTS_MAX, MAX(CLIENTS_MIN, rate / CLIENT_RATE)), "tls", "topology");
-    struct injection *generator =
-        injection_new(engine_injector(engine), fault_find("postgres.write-load"),
-                      arena_printf(engine->arena, "%s-load", engine->prefix), client, params,
-                      settings_longest_ms(engine) + engine->scenario->recovery_ms);
-    struct error error = {0};
+    struct injection *generator = injection_new(
+        engine_injector(engine), fault_find("postgres.write-load"),
+        arena_printf(engine->arena, "%s-load", engine->prefix), client, params, hold_ms);
 
     engine->stated->generator = generator;
     injection_ask(generator, true);
-    if (injection_await(generator, INJECTION_ASKING, INT64_MAX, &error) == STATUS_OK)
-        error = generator->error;
-    if (generator->state != INJECTION_READY)
+    if (injection_await(generator, INJECTION_ASKING, INT64_MAX, err) == STATUS_OK)
+        *err = generator->error;
+    return generator->state == INJECTION_READY;
+}
+
+/* The steps need the load. The recovery, or a game day, has it for as long as the policy allows. */
+static void prepare_generator(struct engine *engine, const struct topology_node *client)
+{
+    enum { DEFAULT_POLICY_MS = 3600000 };
+    int64_t needed_ms = settings_longest_ms(engine);
+    int64_t wanted_ms = MAX(needed_ms + engine->scenario->recovery_ms, DEFAULT_POLICY_MS);
+    struct error error = {0};
+
+    if (!ask_generator(engine, client, wanted_ms, &error) &&
+        !ask_generator(engine, client, needed_ms, &error))
         preflight_refuse(engine, "load", client->name, error.hint,
-                         "the load needs the fault %s: %s", generator->fault->name, error.message);
+                         "the load needs the fault %s: %s", engine->stated->generator->fault->name,
+                         error.message);
 }
 
 void stated_load_check(struct engine *engine)
@@ -68,7 +81,7 @@ void stated_load_check(struct engine *engine)
                              "measuring the WAL needs an agent newer than 1.0");
     }
     if (engine->refusals == 0 && client != NULL && scenario_generates_wal(scenario, topology))
-        ask_generator(engine, client);
+        prepare_generator(engine, client);
 }
 
 /* ---- the guard ---- */
@@ -250,6 +263,9 @@ static const char *shortfall(struct engine *engine)
         return "the primary did not report its WAL position";
     if (wal_rate(self) < reached_share * (double) engine->topology->load.wal_rate)
         return "the WAL rate is more than 15% too low";
+    if (self->generator != NULL && engine->topology->load.wal_rate == 0 &&
+        wal_rate(self) < IDLE_WAL_MIB_PER_SECOND * 0x1p20)
+        return "the primary is nearly idle, since the standbys or the archiver do not follow";
     for (const struct user_load_run *load = engine->user_loads; load != NULL; load = load->next)
         if (index++ < engine->scenario->stated_loads && text == NULL)
             text = program_shortfall(engine, load);
@@ -275,6 +291,21 @@ static void journal_rate(struct engine *engine, const char *problem)
 void stated_load_judge(struct engine *engine)
 {
     journal_rate(engine, shortfall(engine));
+}
+
+/* After a wait for a backlog, the guard is expected to stop the load just before the fault. */
+void stated_load_require(struct engine *engine)
+{
+    const struct stated_load *self = engine->stated;
+
+    if (self == NULL || self->missed)
+        return;
+    if (self->guard == NULL && self->generator != NULL &&
+        self->generator->state == INJECTION_UNDONE)
+        journal_rate(engine, "its generator had ended before a step began");
+    else if (self->guard != NULL &&
+             !scenario_waits_for(engine->scenario, BACKLOG_REDO | BACKLOG_REPLAY))
+        journal_rate(engine, "the guard had stopped it before a step began");
 }
 
 /* Without a stated rate, only the generator itself can tell that it does not work. */
@@ -333,7 +364,8 @@ void stated_load_end(struct engine *engine)
         } else if (self->guard == NULL && !self->missed && !engine_aborted(engine) &&
                    self->generator->state == INJECTION_UNDONE &&
                    strcmp(self->generator->undo.by, "agent") != 0) {
-            journal_rate(engine, "the guardian ended its generator during the run");
+            journal_event(engine->journal, EVENT_warning,
+                          json_pack("{s:s}", "text", "the load ended before the recovery did"));
         }
     }
     if (engine->consumers.slots == NULL)

@@ -29,3 +29,5 @@ sql "ALTER SYSTEM SET max_wal_size = '128MB'" 'SELECT pg_reload_conf()'
 "${as_postgres[@]}" truncate -s 100M volume/db1/data/base/1/999999
 expect 2 'nodes.db1.postgresql.max_wal_size: 1024 -> 128' verify certificate -t topology.yaml
 says 'the data has at least doubled'
+echo 'load: { wal-rate: 5MB/s }' >>topology.yaml
+expect 2 'load: not stated -> a WAL rate' verify certificate -t topology.yaml

@@ -203,6 +203,8 @@ START_TEST(the_worst_moment_is_required_only_by_a_profile_that_has_it)
 {
     struct entries entries = complete();
 
+    entries.items[WORST].tested = entries.items[WORST].aims = TESTS_WORST_LOSS;
+    expect(&entries, "INCOMPLETE", "not tested: worst-moment");
     undecide(&entries.items[WORST], ENTRY_UNSUPPORTED);
     expect(&entries, "INCOMPLETE", "not tested: worst-moment");
     entries.count = WORST;

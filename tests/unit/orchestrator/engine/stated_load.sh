@@ -70,6 +70,9 @@ case_guard() {
     run_under 0 'the guard ended the wait' 'wal-rate: 3MB/s' "$hold, { name: end, pause: 4s }"
     says max_slot_wal_keep_size
     sql "SELECT 1 / count(*) FROM pg_replication_slots WHERE slot_name = 'idle' AND safe_wal_size > 0" \
+        "SELECT pg_replication_slot_advance('idle', pg_current_wal_lsn())"
+    run_under 2 'the guard had stopped it' 'wal-rate: 3MB/s' '{ pause: 30s }, { pause: 1s }'
+    sql "SELECT 1 / count(*) FROM pg_replication_slots WHERE slot_name = 'idle' AND safe_wal_size > 0" \
         "SELECT pg_drop_replication_slot('idle')"
     set_both 'max_slot_wal_keep_size = -1'
 }
