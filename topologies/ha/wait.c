@@ -82,9 +82,12 @@ static void measure_start(struct arena *arena, const struct postgres_state_reply
     all->replayed_lsn = standby ? lsn : 0;
     add(all, (struct measure){"syncing files", (uint64_t) server->syncing_cpu_ns.value,
                               .of_process = true});
-    add(all, (struct measure){"writing pages", written / MIB, mib_text(arena, written, ""),
-                              .of_process = true,
-                              .endless = standby || has_control_state(server, "in production")});
+    add(all,
+        (struct measure){
+            "writing pages", written / MIB,
+            mib_text(arena, written,
+                     titled ? arena_printf(arena, ", redo at %s", server->recovering) : ""),
+            .of_process = true, .endless = standby || has_control_state(server, "in production")});
     if (titled)
         add(all, (struct measure){"recovering", lsn, server->recovering, .steps_back = true,
                                   .endless = standby});

@@ -12,7 +12,8 @@ enum {
     UNEASY_MS = 400, /* without an acknowledgement (reported every 200 ms): from then on, */
     LOOK_MS = 100,   /* so often */
     RECOVERY_LOOK_MS = 200,
-    CLOCK_SHIFT_MS = 20, /* a new estimate of a clock moves an old acknowledgement a little */
+    LONG_START_MS = 5000, /* from then on, frequent polls would only slow the primary's redo */
+    CLOCK_SHIFT_MS = 20,  /* a new estimate of a clock moves an old acknowledgement a little */
     DETECT_MS = 1000
 };
 
@@ -23,6 +24,7 @@ struct watch {
     bool stopped;   /* the writers are without acknowledgements, told */
     bool promoted;  /* another primary was seen, the writers have not been acknowledged since */
     bool lost;      /* the primary was seen not to be one */
+    bool starting;  /* its server refuses connections because it recovers */
     bool unsynced;  /* and no synchronous standby has been seen on it */
     int64_t ack_ns; /* their last acknowledgement when it was seen */
     size_t count;
@@ -170,6 +172,8 @@ static enum status look(struct ha *ha, struct watch *watch, struct arena *arena,
     int64_t since_ms = (clock_boot_ns() - watch->looked_ns) / NS_PER_MS;
     watch->looked_ns = clock_boot_ns();
     note_primary(ha, watch, &state, since_ms);
+    const struct ha_member *primary = ha_member_of(&state, watch->primary);
+    watch->starting = primary != NULL && ha_starting(primary) && primary->server.recovering != NULL;
     note_sync(ha, watch, &state, since_ms);
     note_members(ha, watch, &state, since_ms);
     *ret_state = state;
@@ -194,7 +198,8 @@ enum status watch_attend(struct ha *ha, struct watch *watch, struct error *err)
     int64_t ack_ns = last_ack(ha);
     int64_t now_ns = clock_boot_ns(), quiet_ms = (now_ns - ack_ns) / NS_PER_MS;
     bool stopped = ack_ns > 0 && quiet_ms >= MAX(detect_ms, has_members(ha) ? 0 : ha->slow_poll_ms);
-    bool uneasy = watch->promoted || watch_writes_stalled(ha);
+    bool uneasy = watch->promoted ||
+                  (watch_writes_stalled(ha) && !(watch->starting && quiet_ms > LONG_START_MS));
     bool due = now_ns - watch->looked_ns >=
                MAX(uneasy ? LOOK_MS : CALM_LOOK_MS, ha->slow_poll_ms) * NS_PER_MS;
     OWNED_ARENA struct arena *arena = arena_new();
