@@ -107,6 +107,8 @@ const char *sampler_file(struct arena *arena, const struct sampler_order *order,
 static void *write_streams(void *argument)
 {
     struct worker *worker = argument;
+    const struct stream *views = worker->views.stream;
+    int64_t synced_ns = 0;
 
     while (!atomic_load(&worker->ending)) {
         sleep_ms(WRITE_MS);
@@ -115,6 +117,9 @@ static void *write_streams(void *argument)
         for (int i = 0; i < SAMPLER_STREAMS; i++)
             if (has_stream(worker->order, (enum sampler_stream) i))
                 stream_write(&worker->streams[i]);
+        /* The conditions at a power loss come from the last of these samples. */
+        if (views->stored_ns != synced_ns && fdatasync(views->fd) == 0)
+            synced_ns = views->stored_ns;
     }
     return NULL;
 }

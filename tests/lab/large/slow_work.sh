@@ -51,8 +51,8 @@ case_failing_archiver() {
     run_behind 1 'exit 1' 3 "$kill_primary" 'archive: {}, recovery: {}'
     local gap kept
     says 'n1 has WAL that could not be archived'
-    gap=$(report_of "$run" | grep -oP -m 1 '\w{24}(?= is missing)' | sed -n 1p)
-    kept=$(report_of "$run" | grep -oP -m 1 'kept in \K\S+')
+    gap=$(report_of "$run" | grep -oP '\w{24}(?= is missing)' | sed -n 1p)
+    kept=$(report_of "$run" | grep -oP 'kept in \K\S+' | sed -n 1p)
     on n1 "$pg_bin/pg_waldump" -n 1 "$kept/$gap"
 }
 

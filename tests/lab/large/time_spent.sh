@@ -29,6 +29,7 @@ outages() { # TOPOLOGY
     run_expecting 0 "$1-kill" primary-kill
     spent manager
     run_expecting 0 "$1-failover" power-loss-primary
+    reported "$run" 'at node.power-loss: nearly idle'
     spent manager
     run_expecting 0 "$1-backlog" replay-behind-and-primary-loss
 }
