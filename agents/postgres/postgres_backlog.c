@@ -70,9 +70,10 @@ static void add_volume(json_t *volumes, const char *path)
 
     if (path != NULL && statvfs(path, &info) == 0 && info.f_blocks > 0)
         json_array_append_new(
-            volumes, json_pack("{s:o, s:I, s:I}", "path", json_lossy_string(path), "free_bytes",
-                               (json_int_t) (info.f_bavail * info.f_frsize), "total_bytes",
-                               (json_int_t) (info.f_blocks * info.f_frsize)));
+            volumes,
+            json_pack("{s:o, s:I, s:I}", "path", json_lossy_string(path), "free_bytes",
+                      (json_int_t) info.f_bavail * (json_int_t) info.f_frsize, "total_bytes",
+                      (json_int_t) info.f_blocks * (json_int_t) info.f_frsize));
 }
 
 enum status postgres_backlog(const struct method_call *call, json_t **ret_result, struct error *err)

@@ -307,13 +307,13 @@ enum status result_evaluate(struct arena *arena, const char *folder, struct resu
         texts_add(arena, &result->waits, "%s", wait->text);
     evaluate_checks(result);
     list_nodes(result);
+    find_conditions(result);
     result_decide(result);
     result_find_ending(result);
     result_find_warnings(result);
     list_omissions(result);
     result_list_events(result);
     result_find_gameday(result);
-    find_conditions(result);
     chart(result);
     result->plots = plots_of(result);
     result->logs = logs_read(result->analysis, result->duration_ns);

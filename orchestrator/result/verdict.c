@@ -8,6 +8,7 @@
 #include "lib/base/clock.h"
 #include "orchestrator/analysis/causes.h"
 #include "orchestrator/analysis/known_defects.h"
+#include "orchestrator/analysis/outage/phases.h"
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/result/result_parts.h"
 
@@ -277,6 +278,30 @@ const char *result_load_stop(const struct result *result)
     return NULL;
 }
 
+/* A checkpoint that ends after the last poll shows only in what crash recovery then replays. */
+static void check_worst_moment(struct result *result, const struct event_step_waited *wait)
+{
+    enum { MIB = 1024 * 1024, UNSEEN_BYTES = 32 * MIB }; /* the first and the last segment */
+    int64_t awaited = 0, replayed = 0;
+
+    EACH (fault, result->conditions.faults)
+        if (fault->main)
+            awaited = fault->wal_since_redo_bytes.value;
+    EACH (span, result->figures.availability.outages) {
+        const struct outage_phases *phases = span->phases;
+
+        if (phases != NULL && phases->ns[OUTAGE_FILE_SYNC] + phases->ns[OUTAGE_CHECKPOINT] > 0 &&
+            phases->ns[OUTAGE_REDO] >= NS_PER_SECOND)
+            replayed = MAX(replayed, phases->redo_bytes);
+    }
+    if (replayed > 0 && replayed < awaited / 4 * 3 - UNSEEN_BYTES)
+        reasons_add(
+            &result->reasons,
+            "step %s missed its condition: a checkpoint ended just before the fault, so only "
+            "%lld of %lld MiB of WAL were replayed",
+            wait->step, (long long) (replayed / MIB), (long long) (awaited / MIB));
+}
+
 static void check_conduct(struct result *result)
 {
     const struct record *record = result->analysis->record;
@@ -288,6 +313,8 @@ static void check_conduct(struct result *result)
     RECORD_EACH (record, step_waited, wait)
         if (!wait->ok)
             reasons_add(reasons, "step %s missed its condition: %s", wait->step, wait->text);
+        else if (strcmp(wait->probe, "backlog.redo") == 0)
+            check_worst_moment(result, wait);
     if (result_load_stop(result) != NULL)
         reasons_add(reasons, "%s", result_load_stop(result));
     EACH (fault, result->faults) {

@@ -2,6 +2,7 @@
 /* tier: unit */
 /* Size, load and backlogs at the kill of the standard run, which comes at 5 s. */
 #include <check.h>
+#include <string.h>
 
 #include "orchestrator/reports/conditions_report.h"
 #include "tests/support/runs/run_more.h"
@@ -73,6 +74,32 @@ static void expect_load(struct writes writes, enum load_level level)
                             0.15 * writes.bytes);
 }
 
+/* 800 MiB are to be replayed. Crash recovery takes 2 s. */
+static bool misses_worst_moment(int replayed_mib)
+{
+    run_free(run);
+    run = run_standard(&(struct run_plan){.outage_ms = 3600});
+    sample_primary((struct writes){350, 200 * MIB, 0, false});
+    run_memory(run, &(struct run_memory){.node = "n2", .end_ms = 4900});
+    for (int i = -15; i <= 20; i++)
+        run_sample(run, "n2", "kernel", 6500 + 100 * i,
+                   i < 0 ? "\"startup\":\"syncing\""
+                         : arena_printf(arena, "\"startup\":\"redo\",\"redo_position\":%d",
+                                        SEGMENT + replayed_mib / 20 * i * MIB));
+    run_event_in_time(run, 4900, "step.waited",
+                      json_pack("{s:s, s:s, s:f, s:b, s:b, s:s}", "step", "wait", "probe",
+                                "backlog.redo", "value", 90.0, "met", true, "ok", true, "text",
+                                ""));
+    return strstr(reasons_text(&run_result(arena, run)->reasons), "a checkpoint ended") != NULL;
+}
+
+START_TEST(a_short_redo_shows_that_a_checkpoint_came_first)
+{
+    ck_assert(misses_worst_moment(400));
+    ck_assert(!misses_worst_moment(780));
+}
+END_TEST
+
 START_TEST(a_segment_switch_is_no_load)
 {
     expect_load((struct writes){350, 160 * KIB, 3, false}, LEVEL_NEARLY_IDLE);
@@ -128,5 +155,6 @@ START_TEST(unknown_is_not_idle)
 }
 END_TEST
 
-TEST_MAIN("conditions", 30, setup, teardown, a_segment_switch_is_no_load, commits_or_wal_are_load,
-          the_reports_have_them, unknown_is_not_idle)
+TEST_MAIN("conditions", 30, setup, teardown, a_short_redo_shows_that_a_checkpoint_came_first,
+          a_segment_switch_is_no_load, commits_or_wal_are_load, the_reports_have_them,
+          unknown_is_not_idle)
