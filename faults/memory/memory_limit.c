@@ -239,8 +239,9 @@ static enum status inject(const struct fault_context *context, const json_t *rec
     const json_t *limits = json_object_get(record, "limits");
     struct error cause = {0};
 
-    TRY(headroom_approach(context, json_text(limits, "group", ""),
-                          json_number(record, "memory", INT64_MAX), err));
+    if (limits != NULL) /* shrink() refuses a record without them */
+        TRY(headroom_approach(context, json_text(limits, "group", ""),
+                              json_number(record, "memory", INT64_MAX), err));
     enum status status = reads == NULL ? STATUS_OK : group_settings_apply(reads, &cause);
 
     if (status == STATUS_OK)

@@ -94,6 +94,8 @@ void text_conditions(const struct text *text, size_t most)
     if (text->result->running)
         return;
     text_entry(text, "conditions", "%s", conditions_size_text(text->arena, conditions));
+    if (most == 0 && text->lines == 1) /* a summary that hardly fits the screen */
+        return;
     EACH (at, conditions->faults)
         if (count++ < most || at->main)
             text_entry(text, "", "%s", conditions_fault_text(text->arena, at));

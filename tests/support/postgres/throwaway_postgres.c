@@ -156,7 +156,7 @@ static void trust_neighbours(const struct throwaway *server)
     snprintf(path, sizeof path, "%s/pg_hba.conf", server->data);
     OWNED_FILE FILE *file = fopen(path, "ae");
     ck_assert_ptr_nonnull(file);
-    fputs("host all all samenet trust\n", file);
+    fputs("host all,replication all samenet trust\n", file);
 }
 
 static void configure(const struct throwaway *server)
