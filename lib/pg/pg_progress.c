@@ -29,6 +29,7 @@ struct pg_start_progress pg_start_progress(const struct pg_processes *processes)
     for (size_t i = 0; i < processes->count; i++) {
         const struct pg_process *process = &processes->items[i];
         const char *segment = strstr(process->title, "recovering ");
+        const char *fetched = strstr(process->title, "waiting for "); /* by restore_command */
 
         if (process->class != PG_STARTUP && process->class != PG_CHECKPOINTER)
             continue;
@@ -39,6 +40,8 @@ struct pg_start_progress pg_start_progress(const struct pg_processes *processes)
                                               : proc_waits_for_fsync(process->id.pid);
         if (segment != NULL && strstr(segment, ".history") == NULL)
             sscanf(segment, "recovering %24[0-9A-F]", progress.recovering);
+        else if (fetched != NULL)
+            sscanf(fetched, "waiting for %24[0-9A-F]", progress.recovering);
     }
     progress.syncing_cpu_ns = starts && syncs ? cpu_ns : 0;
     return progress;

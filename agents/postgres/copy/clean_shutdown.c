@@ -13,6 +13,7 @@
 #include "lib/pg/pg_progress.h"
 
 enum { STOP_MS = 20000, LAUNCH_MS = 5000, POLL_MS = 200, MIB = 1024 * 1024 };
+enum { TIMELINE_DIGITS = 8 }; /* a segment is looked for on each timeline */
 
 #define KEEP_ALL_WAL "wal_keep_size=1TB"
 
@@ -71,7 +72,9 @@ static bool has_advanced(const struct session *session, struct pg_start_progress
     if (pg_processes_list(arena, session->database.data, &processes, NULL) != STATUS_OK)
         return false;
     const struct pg_start_progress now = pg_start_progress(&processes);
-    int order = now.recovering[0] != '\0' ? strcmp(now.recovering, last->recovering) : 0;
+    int order = now.recovering[0] != '\0'
+                    ? strcmp(now.recovering + TIMELINE_DIGITS, last->recovering + TIMELINE_DIGITS)
+                    : 0;
     bool replays = order > 0 || (order < 0 && *segments == 1); /* from checkpoint to redo point */
     bool works = now.syncing_cpu_ns > last->syncing_cpu_ns ||
                  now.written_bytes / MIB > last->written_bytes / MIB;

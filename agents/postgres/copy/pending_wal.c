@@ -162,7 +162,8 @@ enum status pending_wal_save(struct arena *arena, const struct session *session,
         return error_system(err, "could not read %s/archive_status", wal);
     const char *command = result.left > 0 ? command_for(arena, session, deadline_ns) : "";
 
-    work_begin("archiving WAL", result.left, "files");
+    if (result.left > 0)
+        work_begin("archiving WAL", result.left, "files");
     while (*names != NULL && command[0] != '\0' &&
            archive_it(session, command, *names, postgres_deadline(deadline_ns, upload_ms))) {
         names++;

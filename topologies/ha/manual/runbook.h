@@ -33,7 +33,7 @@ struct said {
 struct care {
     struct patient patient;
     struct place place;
-    bool copied; /* it was rewound or rebuilt in this run */
+    bool copied, slow_archive; /* in this run: rewound or rebuilt; its restore_command was slow */
     int64_t moved_ns;
     uint32_t timeline; /* of the last look */
     uint64_t lsn;

@@ -73,6 +73,21 @@ static enum status note_step(struct runbook *runbook, struct care *care, enum re
     return STATUS_OK;
 }
 
+/*
+ * Of a server that starts or restores WAL, only whole segments show. Before each, it may ask a slow
+ * archive for several files that do not exist.
+ */
+static int64_t stall_ms(const struct runbook *runbook, struct care *care,
+                        const struct ha_member *member)
+{
+    enum { SLOW_RESTORE_MS = 1000 };
+
+    care->slow_archive |= member->server.restoring_ms.value >= SLOW_RESTORE_MS;
+    if (care->slow_archive)
+        return MAX(runbook->start_stall_ms, HA_STALL_MS);
+    return ha_starting(member) ? runbook->start_stall_ms : REPAIR_STALL_MS;
+}
+
 static enum repair choose_repair(struct runbook *runbook, const struct ha_state *state,
                                  const struct ha_member *member, const struct ha_member *primary)
 {
@@ -82,10 +97,8 @@ static enum repair choose_repair(struct runbook *runbook, const struct ha_state 
 
     runbook_place_patient(runbook, state, member, primary);
     note_movement(care, member);
-    /* Only whole WAL segments show then, and a large or busy server needs long for one. */
-    bool coarse = ha_starting(member) || member->server.restoring_ms.known;
-    enum repair repair = repair_next(&care->patient, member, primary, has_power,
-                                     coarse ? runbook->start_stall_ms : REPAIR_STALL_MS);
+    enum repair repair =
+        repair_next(&care->patient, member, primary, has_power, stall_ms(runbook, care, member));
     if (repair == REPAIR_NOTHING && member != primary)
         note_follows(runbook, care);
     return repair;

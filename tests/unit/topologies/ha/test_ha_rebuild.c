@@ -78,6 +78,18 @@ START_TEST(a_long_sync_is_waited_for)
 }
 END_TEST
 
+START_TEST(a_slow_archive_is_waited_for)
+{
+    struct error err = {0};
+
+    model[2].sync_until_ns = model[2].replay_until_ns = fake_now_ns + 25 * NS_PER_SECOND;
+    model[2].stuck = true; /* no measure moves */
+    model[2].restoring_ms = 2000;
+    ck_assert_msg(recover(60000, &err) == STATUS_OK, "%s", err.message);
+    ck_assert_int_eq(called("n3 postgres.fence"), -1);
+}
+END_TEST
+
 START_TEST(a_sync_that_hangs_is_killed)
 {
     ck_assert(is_killed_while_syncing(true));
@@ -136,5 +148,6 @@ TEST_MAIN("ha rebuild", 30, setup, end_scene, a_member_that_is_stuck_after_a_rew
           a_standby_that_hangs_at_each_start_is_rebuilt_in_the_end,
           a_long_crash_recovery_is_waited_for,
           a_long_checkpoint_at_the_end_of_recovery_is_waited_for, a_long_sync_is_waited_for,
-          a_sync_that_hangs_is_killed, a_long_rewind_harms_no_other_member,
-          wal_that_cannot_be_saved_causes_no_rebuild, a_copy_may_take_an_hour)
+          a_sync_that_hangs_is_killed, a_slow_archive_is_waited_for,
+          a_long_rewind_harms_no_other_member, wal_that_cannot_be_saved_causes_no_rebuild,
+          a_copy_may_take_an_hour)
