@@ -63,15 +63,17 @@ new_standby() { # N PRIMARY
 
 schemas() { admin "$1" "SELECT count(*) FROM pg_namespace WHERE nspname LIKE 'ordeal%'"; } # N
 
-new_pooler() { # N: PgBouncer with one server session; sets $pooler, its URL, and $pgbouncer, its PID
+# Sets $pooler, its URL, and $pgbouncer, its PID.
+new_pgbouncer() { # SERVER-PARAMETERS [SETTING...]
     cat >pgbouncer.ini <<END
 [databases]
-app = host=127.0.0.$1 pool_size=1
+app = $1
 [pgbouncer]
 listen_addr = 127.0.0.1
 unix_socket_dir =
-pool_mode = transaction
 auth_file = users.txt
+admin_users = app
+$(printf '%s\n' "${@:2}")
 END
     echo "\"app\" \"$password\"" >users.txt
     "${user[@]}" /usr/sbin/pgbouncer -q pgbouncer.ini &
@@ -80,4 +82,5 @@ END
     pooler=postgres://app:$password@127.0.0.1:6432/app
     until_ok 10 pooled_settings
 }
+new_pooler() { new_pgbouncer "host=127.0.0.$1 pool_size=1" 'pool_mode = transaction'; } # N
 pooled_settings() { psql -XAt "$pooler" -c 'SELECT pg_backend_pid(), json_agg(setting) FROM pg_settings'; }
