@@ -8,7 +8,7 @@
 #include "orchestrator/audit/rebuild.h"
 #include "topologies/archive/requests.h"
 
-enum { MIB = 1024 * 1024, MIB_PER_SECOND = 100, WAL_MIB_MIN = 64, WAL_MIB_MAX = 16384 };
+enum { MIB = 1024 * 1024, WAL_MIB_MIN = 64, WAL_MIB_MAX = 16384 };
 
 /* How much WAL a run will write is unknown, so a tenth of the data stands for it. */
 static int64_t needed_mib(const struct facts *facts)
@@ -44,7 +44,7 @@ const char *costs_scratch_text(const struct facts *facts)
 static const char *add_work(const struct facts *facts, const char *text, const char *work,
                             int passes)
 {
-    int64_t seconds = passes * rebuild_largest_mib(facts) / MIB_PER_SECOND + 1;
+    int64_t seconds = passes * rebuild_largest_mib(facts) / COPY_MIB_PER_SECOND + 1;
     int unit = seconds < 120 ? 1 : seconds < 7200 ? 60 : 3600;
 
     if (passes == 0)
@@ -83,6 +83,6 @@ const char *costs_text(const struct facts *facts, struct values checks)
     if (text[0] == '\0' || rebuild_largest_mib(facts) == 0)
         return NULL;
     return arena_printf(facts->arena, "rough times for %" PRId64 " MiB of data at %d MiB/s: %s%s%s",
-                        rebuild_largest_mib(facts), MIB_PER_SECOND, text, restores ? "; " : "",
+                        rebuild_largest_mib(facts), COPY_MIB_PER_SECOND, text, restores ? "; " : "",
                         restores ? costs_scratch_text(facts) : "");
 }

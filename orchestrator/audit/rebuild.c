@@ -7,8 +7,6 @@
 #include "lib/base/units.h"
 #include "orchestrator/scenario/step_outlook.h"
 
-enum { MIB_PER_SECOND = 100 }; /* about what gigabit Ethernet carries */
-
 #define MIB INT64_C(1048576)
 
 int64_t rebuild_largest_mib(const struct facts *facts)
@@ -28,7 +26,7 @@ int64_t rebuild_largest_mib(const struct facts *facts)
 static struct rebuild_obstacle lack_of_time(const struct facts *facts, int64_t recovery_ms)
 {
     int64_t given_ms = facts->topology->ha.rebuild_ms, mib = rebuild_largest_mib(facts);
-    int64_t copy_ms = given_ms > 0 ? given_ms : mib / MIB_PER_SECOND * 1000;
+    int64_t copy_ms = given_ms > 0 ? given_ms : mib / COPY_MIB_PER_SECOND * 1000;
     char copy[32], recovery[32];
 
     if (copy_ms <= recovery_ms)
@@ -40,9 +38,9 @@ static struct rebuild_obstacle lack_of_time(const struct facts *facts, int64_t r
             "a member may have to be rebuilt, which takes %s (%s), but the recovery times out "
             "after %s",
             units_duration_text(copy_ms, copy, sizeof copy),
-            given_ms > 0
-                ? "ha.rebuild-time"
-                : arena_printf(facts->arena, "%" PRId64 " MiB at %d MiB/s", mib, MIB_PER_SECOND),
+            given_ms > 0 ? "ha.rebuild-time"
+                         : arena_printf(facts->arena, "%" PRId64 " MiB at %d MiB/s", mib,
+                                        COPY_MIB_PER_SECOND),
             units_duration_text(recovery_ms, recovery, sizeof recovery)),
         .hint = "Set ha.rebuild-time in the topology to the time that a base backup takes, and "
                 "use recovery-limit as the scenario's recovery timeout."};

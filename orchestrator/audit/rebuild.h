@@ -6,6 +6,8 @@
 #include "orchestrator/audit/facts.h"
 #include "orchestrator/scenario/scenario.h"
 
+enum { COPY_MIB_PER_SECOND = 100 }; /* for estimates; about what gigabit Ethernet carries */
+
 struct rebuild_obstacle {
     const char *id, *text, *hint; /* NULL: there is none */
     const char *node;             /* NULL: the whole cluster */

@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "lib/os/host_lookup.h"
+#include "orchestrator/audit/rebuild.h"
 #include "orchestrator/discovery/describe/describing.h"
 
 static void describe_observed(struct describing *describing)
@@ -197,14 +198,14 @@ static void describe_dcs(struct describing *describing, const struct found_manag
 /* Without it, a member has about a minute to return. */
 static void describe_rebuild_time(struct describing *describing)
 {
-    enum { MIB_PER_MINUTE = 6000, MINUTES_MAX = 720 };
+    enum { MIB_PER_MINUTE = 60 * COPY_MIB_PER_SECOND, MINUTES_MAX = 720 };
     int64_t mib = describing->primary->settings.data_bytes >> 20;
 
     if (mib < MIB_PER_MINUTE / 4)
         return;
     draft_guess(describing->draft, "ha.rebuild-time",
-                "%lld MiB of data at 100 MiB/s; write how long a base backup takes",
-                (long long) mib);
+                "%lld MiB of data at %d MiB/s; write how long a base backup takes", (long long) mib,
+                COPY_MIB_PER_SECOND);
     draft_line(describing->draft, "rebuild-time: %dm",
                (int) MIN(mib / MIB_PER_MINUTE + 1, MINUTES_MAX));
 }
