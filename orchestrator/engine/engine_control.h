@@ -135,6 +135,7 @@ bool guard_watches(const struct step_run *run);
 bool guard_releases(const struct step_run *run);
 void stated_load_require(struct engine *engine); /* as a step begins */
 void stated_load_stop(struct engine *engine);    /* does not block */
+void stated_load_method_ended(struct engine *engine);
 void stated_load_end(struct engine *engine);
 
 /* ---- control/url_run.c: a run through a connection string ---- */

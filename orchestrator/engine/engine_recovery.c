@@ -364,6 +364,7 @@ enum status recovery_run(struct engine *engine, struct error *err)
     engine_phase(engine, "recovery");
     if (engine_aborted(engine))
         stated_load_stop(engine);
+    stated_load_method_ended(engine);
     actions_undo(engine); /* first: the undo of a fault may need the server */
     int64_t began_ns = undo_everything(engine);
     if (engine_aborted(engine)) /* nothing more is measured, and they may slow the recovery */

@@ -347,6 +347,14 @@ enum status stated_load_await(struct engine *engine, struct error *err)
 
 /* ---- the end ---- */
 
+/* A load that is not production's only builds the backlog, and must not decide the recovery. */
+void stated_load_method_ended(struct engine *engine)
+{
+    if (!engine->topology->load.stated && engine->stated != NULL &&
+        engine->stated->generator != NULL)
+        injection_undo(engine->stated->generator);
+}
+
 void stated_load_end(struct engine *engine)
 {
     struct stated_load *self = engine->stated;
