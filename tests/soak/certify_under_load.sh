@@ -16,7 +16,7 @@ certify() { # CODE NAME PROFILE
 
 sed -e 's/^promise:.*/promise: { durability: quorum, failover: 35s }\nstorage: disk/; s/data: 2GiB/data: 8GiB/' \
     -e 's/ max_wal_size: .*/ max_wal_size: 2GB/; s/max_slot_wal_keep_size: .*/max_slot_wal_keep_size: 4GB/' \
-    topologies/lab-patroni.yaml >"$work/lab.yaml"
+    -e 's/ wal_keep_size: .*/ wal_keep_size: 2304MB/' topologies/lab-patroni.yaml >"$work/lab.yaml"
 mkdir -p "$certificates"
 lab_up -t "$work/lab.yaml"
 certify 0 idle standard
@@ -24,6 +24,7 @@ says 'nearly idle'
 certify 1 loaded full
 says 'largest phase: redo .* max_wal_size = 2GB'
 for node in n1 n2 n3; do
+    sql $node "ALTER SYSTEM SET wal_keep_size = '512MB'"
     sql $node "ALTER SYSTEM SET max_wal_size = '256MB'"
     sql $node 'SELECT pg_reload_conf()' >/dev/null
     sql $node CHECKPOINT

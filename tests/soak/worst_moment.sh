@@ -4,22 +4,18 @@
 #
 # usage: tests/soak/worst_moment.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-worst-$$"
-. tests/support/consumers.sh
+. tests/support/large.sh
 
 small_lab() { # FILE
-    sed 's/ max_wal_size: .*/ max_wal_size: 256MB/; s/failover: [0-9]*s/failover: 120s/' "topologies/$1" >"$work/lab.yaml"
+    sed -e 's/ max_wal_size: .*/ max_wal_size: 256MB/; s/ wal_keep_size: .*/ wal_keep_size: 512MB/' \
+        -e 's/failover: [0-9]*s/failover: 120s/' "topologies/$1" >"$work/lab.yaml"
     lab_up -t "$work/lab.yaml"
 }
 
 # Prints the redo point and the bytes since it, five times a second, until the primary's session ends.
 poll() { # SECONDS
-    local node
-    for node in n1 n2 n3; do
-        [ "$(sql $node 'SELECT pg_is_in_recovery()')" = f ] || continue
-        printf '%s\n' 'SELECT redo_lsn, pg_current_wal_lsn() - redo_lsn FROM pg_control_checkpoint() \watch 0.2' |
-            "$ordeal" lab exec --name "$lab" $node -- timeout "$1" psql -XAtq -F ' ' -U ordeal_admin postgres | grep / || true
-        return
-    done
+    printf '%s\n' 'SELECT redo_lsn, pg_current_wal_lsn() - redo_lsn FROM pg_control_checkpoint() \watch 0.2' |
+        "$ordeal" lab exec --name "$lab" "$(primary)" -- timeout "$1" psql -XAtq -F ' ' -U ordeal_admin postgres | grep / || true
 }
 
 case_near_the_peak() {
@@ -35,7 +31,7 @@ case_near_the_peak() {
     peak=$(cut -d ' ' -f 2 "$work/polled" | sort -n | tail -n 1)
     for round in 1 2 3; do
         poll 600 >"$work/polled" 2>/dev/null &
-        run_expecting 0 "oom-$round" backend-oom-before-checkpoint "$work/loaded.yaml"
+        restarts_as_logged "oom-$round" backend-oom-before-checkpoint "$work/loaded.yaml"
         wait $!
         struck=$(tail -n 1 "$work/polled" | cut -d ' ' -f 2)
         echo "table: run $round: $((struck >> 20)) of $((peak >> 20)) MiB"

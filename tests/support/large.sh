@@ -33,3 +33,14 @@ checkpoint_everywhere() {
     until_ok 300 all_have "$(primary)" 2
     for node in n1 n2 n3; do sql $node CHECKPOINT; done
 }
+
+spent() { python3 tests/support/time_spent.py "$run" "$@" || fail "wrong phases in $run"; } # PHASE [LOG]
+
+# The primary restarts in place, and the reported redo agrees with its log.
+restarts_as_logged() { # NAME SCENARIO [TOPOLOGY]
+    local node
+    node=$(primary)
+    run_expecting 0 "$@"
+    [ "$(primary)" = "$node" ] || fail "$1 ended in a failover"
+    spent redo "$run/logs/$node-postgresql.log"
+}

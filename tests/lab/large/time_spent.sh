@@ -6,32 +6,20 @@
 #
 # usage: tests/lab/large/time_spent.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-spent-$$"
-. tests/support/consumers.sh
-
-spent() { python3 tests/support/time_spent.py "$run" "$@" || fail "wrong phases in $run"; }
-
-primary() {
-    local node
-    for node in n1 n2 n3; do [ "$(sql "$node" 'SELECT pg_is_in_recovery()')" = t ] || echo "$node"; done
-}
-
-# After a failover, the log of the former primary says nothing about the outage.
-redo_is_as_logged() { # NAME SCENARIO
-    local node
-    node=$(primary)
-    run_expecting 0 "$@"
-    if [ "$(primary)" = "$node" ]; then spent redo "$run/logs/$node-postgresql.log"; else spent manager; fi
-}
+. tests/support/large.sh
 
 outages() { # TOPOLOGY
     lab_up -t "topologies/$1.yaml"
-    redo_is_as_logged "$1-restart" backend-oom-before-checkpoint
+    sed '$a load: { wal-rate: 3MB/s, table-size: 16MiB }' "$topology" >"$work/loaded.yaml"
+    # The built-in failover must leave time for a restart in place.
+    sed 's/detect: [0-9a-z]*/detect: 10s/' "$work/loaded.yaml" >"$work/patient.yaml"
+    restarts_as_logged "$1-restart" backend-kill "$work/patient.yaml"
     run_expecting 0 "$1-kill" primary-kill
     spent manager
     run_expecting 0 "$1-failover" power-loss-primary
     reported "$run" 'at node.power-loss: nearly idle'
     spent manager
-    run_expecting 0 "$1-backlog" replay-behind-and-primary-loss
+    run_expecting 0 "$1-backlog" replay-behind-and-primary-loss "$work/loaded.yaml"
 }
 
 case_manual() {
