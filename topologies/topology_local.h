@@ -13,7 +13,11 @@ struct topology;
 struct topology_action {
     const char *name;
     const char *const *run, *const *undo; /* argv arrays; `undo` may be NULL */
+    int64_t begin_ms;                     /* wait-for-failover */
+    int64_t watch_ms, watch_limit_ms;     /* watch-for; watch-limit, or 0 for the default */
 };
+
+enum { ACTION_BEGIN_MS = 600000, ACTION_WATCH_MS = 30000, ACTION_WAIT_MAX_MS = 86400000 };
 
 /*
  * A database that is reached by a connection string alone. Such a topology has one node with the
@@ -28,6 +32,7 @@ struct topology_url {
     } members;               /* probed directly */
     int64_t max_connections; /* the user's limit; 0: half of the free ones */
     int64_t connections;     /* what that comes to; 0 until the server was asked */
+    bool moves_disk;         /* as declared: it fails over without a promotion */
 };
 
 #define TOPOLOGY_URL_NODE "endpoint"

@@ -36,6 +36,14 @@ bool scenario_has_expectations(const struct record *record)
     return false;
 }
 
+bool scenario_plans_faults(const struct record *record)
+{
+    EACH (step, record->scenario->method)
+        if (step->fault != NULL || step->action != NULL)
+            return true;
+    return false;
+}
+
 const char *const *database_nodes(const struct record *record, struct arena *arena)
 {
     const char **names = arena_array(arena, record->topology->nodes.count + 1, sizeof *names);

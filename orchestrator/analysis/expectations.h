@@ -11,6 +11,7 @@ const struct run_step *step_named(const struct record *record, const char *name)
 struct run_expect step_expects(const struct record *record, const char *name);
 /* Does any step expect anything of failover or writes? */
 bool scenario_has_expectations(const struct record *record);
+bool scenario_plans_faults(const struct record *record); /* or actions */
 /* Names of the nodes with the role database; ends with NULL. */
 const char *const *database_nodes(const struct record *record, struct arena *arena);
 /* "HOST:PORT" of the endpoint; NULL when clients use a list of hosts. */

@@ -390,6 +390,7 @@ const struct check check_admin_access = {
     .negative_control =
         "tests/calibration/test_calibration_state.c: a superuser who is refused for too long",
     .params = params,
+    .of_faults = true,
     .by_name = true,
     .limitation = "A lockout between two logins is not seen. Logins through the server's Unix "
                   "socket are not tried.",

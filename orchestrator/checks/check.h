@@ -56,6 +56,7 @@ struct check {
     bool judges_steady_state; /* counts in every run whose scenario declares one */
     bool guards_data;         /* a failure counts in every run */
     bool judges_outages;      /* a game day that waits during an outage may prolong it */
+    bool of_faults;           /* it measures their effect, so it cannot pass if none came about */
     bool needs_agents;        /* not evaluated through a connection string */
     bool by_name;             /* counts only when the scenario names it */
     /* `params` are valid and complete. Any status but STATUS_OK makes the check inconclusive. */

@@ -75,6 +75,15 @@ static void count_all(struct durability *d)
         loss_examine(d->tokens, &d->history, &d->loss);
         tokens_count(d->tokens, histogram);
     }
+    if (d->verified && d->history.logical_switch && d->loss.misplaced == 0 &&
+        any_to_examine(histogram)) {
+        reasons_add(&d->doubtful,
+                    "the switch to %s was by logical replication, which did not carry Ordeal's "
+                    "tables, so the commits cannot be verified",
+                    history_server(d->record, d->history.timeline));
+        d->verified = false;
+        d->loss = (struct loss){0};
+    }
     token_counts_add(&d->counts, histogram, d->verified);
 }
 
@@ -295,6 +304,10 @@ static const char *loss_cause_by_server(const struct durability *d)
                             final, loss->misplaced);
     if (loss->present_after > 0)
         return arena_printf(d->arena, "CORRUPTION: %s has later commits of the same clients",
+                            final);
+    if (history_change(d->record, loss->example.timeline, d->history.timeline).kind ==
+        SERVER_OTHER_CLUSTER)
+        return arena_printf(d->arena, "%s is another cluster, with its own system identifier",
                             final);
     return arena_printf(
         d->arena, "the last %.3f s of server %u are not on %s%s", in_ms(lost_ns(d)) / 1000,

@@ -53,6 +53,9 @@ static void judge_missing_failover(struct failover *f, const struct injected *fa
     if (!failover_ruled_out(f, fault))
         reasons_add(&f->unproven, "the record is incomplete, and shows no failover after %s",
                     fault->step);
+    else if (fault->action && !f->history->by_server &&
+             f->history->timeline == f->incidents.old_timeline)
+        reasons_add(&f->unproven, "no standby was promoted after %s", fault->fault);
     else if (fault->action)
         reasons_add(&f->unproven, "no other server accepted writes after %s", fault->fault);
     else
@@ -62,14 +65,28 @@ static void judge_missing_failover(struct failover *f, const struct injected *fa
                     unchanged_text(f, fault));
 }
 
-/* A failover by disk may keep address and timeline; one between members does not. */
+/* A failover by disk may keep address and timeline; one between members changes the address. */
 static void judge_restart(struct failover *f, const struct injected *fault)
 {
-    EACH (item, f->incidents)
-        if (item->failover && item->gap.end_ns > fault->f0_ns &&
-            history_servers_differ(f->record, item->gap.from, item->gap.to))
+    bool moved = false, unpromoted = false;
+
+    EACH (item, f->incidents) {
+        if (!incident_follows(item, fault))
+            continue;
+        struct server_change change = history_change(f->record, item->gap.from, item->gap.to);
+        if (change.kind == SERVER_PROMOTED || change.kind == SERVER_OTHER_CLUSTER ||
+            (change.moves_disk && !change.same_address))
             return;
-    if (f->record->topology->connection->members.count > 1)
+        moved |= !change.same_address;
+        unpromoted |=
+            change.had_standbys && history_is_restart(f->record, item->gap.from, item->gap.to);
+    }
+    if (unpromoted)
+        reasons_add(&f->unproven,
+                    "no standby was promoted after step %s: the primary only restarted (if this "
+                    "service fails over by moving its disk, give --moves-disk)",
+                    fault->step);
+    else if (!moved && f->record->topology->connection->members.count > 1)
         reasons_add(&f->unproven, "the primary only restarted after step %s", fault->step);
     else
         check_warning(f->result, "step %s may only have restarted the server", fault->step);
@@ -159,8 +176,11 @@ static void judge_unwanted_failover(struct failover *f, const struct incident *i
 {
     if (incident->fault != NULL &&
         step_expects(f->record, incident->fault->step).failover == FAILOVER_NO)
-        reasons_add(&f->wrong, "an unexpected failover happened (%s %u to %u)", f->history->word,
-                    incident->gap.from, incident->gap.to);
+        reasons_add(&f->wrong, "an unexpected %s happened (%s %u to %u)",
+                    history_is_restart(f->record, incident->gap.from, incident->gap.to)
+                        ? "restart"
+                        : "failover",
+                    f->history->word, incident->gap.from, incident->gap.to);
     else if (incident->fault == NULL || incident->again)
         judge_spontaneous(f, incident);
     else if (!incident->gap.ended && !incident->gap.open) /* one that is open has a length */

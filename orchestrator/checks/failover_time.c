@@ -185,6 +185,8 @@ static void measure(struct failover *f, struct analysis *analysis)
         f->interrupted = f->interrupted || failover_is_outage(f, item);
         if (failover_is_outage(f, item) && !f->history->by_server)
             item->phases = outage_phases_of(analysis, &f->incidents.primaries, &item->gap);
+        if (history_is_restart(f->record, item->gap.from, item->gap.to))
+            continue;
         if (item->failover && (f->failover == NULL || item->time_ns > f->failover->time_ns))
             f->failover = item;
     }
@@ -429,6 +431,7 @@ const struct check check_failover_time = {
               "between two acknowledgments after the first fault.",
     .negative_control = "tests/calibration/test_calibration_writes.c: failover never comes",
     .params = params,
+    .of_faults = true,
     .judges_expectations = true,
     .judges_outages = true,
     .limitation = "Delays that an application's own pool adds are not seen, nor are outages "

@@ -219,6 +219,7 @@ const struct check check_memory = {
               "median of the last 3 s of the load is compared with that of the baseline.",
     .negative_control = "tests/calibration/test_calibration_state.c: memory that is not given back",
     .params = params,
+    .of_faults = true,
     .limitation = "The figures include the load's connections and any other process in the cgroup. "
                   "They exclude kernel memory such as sockets and page tables, which the memory "
                   "samples have. A leak that stays below the limit in one run is not seen.",

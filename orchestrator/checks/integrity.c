@@ -101,6 +101,8 @@ static void conclude(struct integrity *all, struct check_result *result)
         check_conclude(result, VERDICT_INCONCLUSIVE, "%s", reasons_text(&all->doubtful));
     else if (all->done == 0)
         check_conclude(result, VERDICT_INCONCLUSIVE, "nothing was examined");
+    else if (all->examined == 0)
+        check_conclude(result, VERDICT_SKIPPED, "there was no block or relation to examine");
     else
         check_conclude(result, VERDICT_PASS,
                        "no corruption found by %zu check%s of %" PRId64

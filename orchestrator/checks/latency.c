@@ -47,6 +47,7 @@ const struct check check_latency = {
     .negative_control =
         "tests/calibration/test_calibration_state.c: writes that stay late after the recovery",
     .params = params,
+    .of_faults = true,
     .by_name = true,
     .limitation = "Only the workload's acknowledged writes are measured; the check throughput "
                   "covers those that fail.",

@@ -247,6 +247,7 @@ const struct check check_recovery = {
     .method = "The HA manager is polled until all members have recovered.",
     .negative_control = "tests/calibration/test_calibration_state.c: a member does not come back",
     .params = params,
+    .of_faults = true,
     .judges_faults = true,
     .limitation = "Only what the HA manager reports is seen. Where the kernel counts swapping only "
                   "for the whole host, every node of a lab shows whatever else swaps there.",

@@ -330,6 +330,8 @@ static void conclude(struct replication *all, struct check_result *result)
         check_conclude(result, VERDICT_FAIL, "%s", reasons_text(&all->bad));
     else if (all->doubtful.count > 0)
         check_conclude(result, VERDICT_INCONCLUSIVE, "%s", reasons_text(&all->doubtful));
+    else if (all->standbys + all->delayed == 0 && !all->synchronous)
+        check_conclude(result, VERDICT_SKIPPED, "the topology has no standby");
     else
         check_conclude(
             result, VERDICT_PASS, "%zu/%zu standbys streaming on timeline %u%s%s%s", all->streaming,

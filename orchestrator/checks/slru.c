@@ -21,15 +21,20 @@ struct slru {
     struct analysis *analysis;
     struct opt_real before, after;
     double most;         /* between two samples */
+    bool counted;        /* the server has counted any access to these caches */
     const char *problem; /* why the rates are unknown, or NULL */
 };
 
-static struct opt_int reads_of(const struct sample_slru *slru)
+static struct opt_int reads_of(const struct sample_slru *slru, bool *counted)
 {
     const struct sample_cache *caches[] = {slru->old_member,         slru->old_offset,
                                            slru->old_subtransaction, slru->multixact_member,
                                            slru->multixact_offset,   slru->subtransaction};
 
+    for (size_t i = 0; i < sizeof caches / sizeof caches[0]; i++)
+        *counted |= caches[i] != NULL &&
+                    (caches[i]->blks_read > 0 || !caches[i]->blks_hit.known ||
+                     caches[i]->blks_hit.value > 0 || caches[i]->blks_zeroed.value > 0);
     return sample_cache_reads(caches, sizeof caches / sizeof caches[0]);
 }
 
@@ -63,7 +68,7 @@ static struct opt_real read_rate(struct slru *slru, const char *node, int64_t fr
         struct opt_int reads = {0};
 
         if (views->slru != NULL)
-            reads = reads_of(views->slru);
+            reads = reads_of(views->slru, &slru->counted);
         if (!reads.known || views->server.recovery)
             continue;
         extend(&all, at.ns, reads.value);
@@ -119,6 +124,10 @@ static enum status evaluate(struct analysis *analysis, struct values params,
         check_conclude(result, VERDICT_INCONCLUSIVE, "%s", slru.problem);
         return STATUS_OK;
     }
+    if (!slru.counted) {
+        check_conclude(result, VERDICT_SKIPPED, "pg_stat_slru counts no access to these caches");
+        return STATUS_OK;
+    }
     result->value = json_real(slru.after.value);
     result->bound = json_real(limit);
     check_detail(result, "most", json_real(slru.most));
@@ -148,6 +157,7 @@ const struct check check_slru = {
     .negative_control =
         "tests/calibration/test_calibration_state.c: buffers that are read until the end",
     .params = params,
+    .of_faults = true,
     .by_name = true,
     .limitation = "Reads on standbys are not counted.",
     .example = "excess=100/s",

@@ -41,6 +41,7 @@ const struct check check_throughput = {
     .negative_control =
         "tests/calibration/test_calibration_state.c: fewer writes than in the baseline",
     .params = params,
+    .of_faults = true,
     .by_name = true,
     .limitation = "Capacity beyond the workload's rate is not measured.",
     .example = "after=90%",

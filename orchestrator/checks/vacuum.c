@@ -178,6 +178,7 @@ const struct check check_vacuum = {
               "end of the load, none may predate the end of the last fault.",
     .negative_control = "tests/calibration/test_calibration_state.c: a transaction that stays open",
     .params = params,
+    .of_faults = true,
     .by_name = true,
     .limitation =
         "Dead rows in tables are not counted. Whether autovacuum keeps up takes minutes to show.",

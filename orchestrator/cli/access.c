@@ -33,13 +33,27 @@ static enum status read_named(struct arena *arena, const char *option, const cha
     size_t length = strcspn(text, "=");
     const char *name = arena_strndup(arena, text, length);
 
-    *ret_action = (struct topology_action){.name = name};
+    *ret_action = (struct topology_action){
+        .name = name, .begin_ms = ACTION_BEGIN_MS, .watch_ms = ACTION_WATCH_MS};
     if (text[length] != '=' || text[length + 1] == '\0' ||
         !topology_name_is_valid(name, TOPOLOGY_NAME_MAX))
         return error_set(err, STATUS_USAGE, "--%s takes NAME=COMMAND, such as 'failover=./do.sh'",
                          option);
     ret_action->run = shell_command(arena, text + length + 1);
     return STATUS_OK;
+}
+
+static enum status read_waits(const struct invocation *invocation, struct topology_action *action,
+                              struct error *err)
+{
+    const char *watch = invocation_option(invocation, "watch-for");
+
+    TRY(files_duration(invocation, "wait-for-failover", &action->begin_ms, err));
+    TRY(files_duration(invocation, "watch-limit", &action->watch_limit_ms, err));
+    if (watch != NULL && units_duration(watch, &action->watch_ms, NULL) == STATUS_OK &&
+        action->watch_ms == 0)
+        return STATUS_OK;
+    return files_duration(invocation, "watch-for", &action->watch_ms, err);
 }
 
 enum status access_actions(struct arena *arena, const struct invocation *invocation,
@@ -59,7 +73,10 @@ enum status access_actions(struct arena *arena, const struct invocation *invocat
             return error_set(err, STATUS_USAGE, "--undo: there is no action %s", given.name);
         action->undo = given.run;
     }
-    return STATUS_OK;
+    EACH (action, topology->actions)
+        TRY(read_waits(invocation, action, err));
+    return read_waits(invocation, &given,
+                      err); /* an invalid value is an error without actions, too */
 }
 
 static enum status read_promise(const struct invocation *invocation, struct topology *topology,
@@ -89,6 +106,7 @@ static enum status read_connection(struct arena *arena, const struct invocation 
         url->password_command = shell_command(arena, text);
     for (size_t i = 0; (text = invocation_repeated(invocation, "member", i)) != NULL; i++)
         TRY(topology_add_member(arena, url, text, err));
+    url->moves_disk |= invocation_flag(invocation, "moves-disk");
     return files_number(invocation, "max-connections", 1, 1000000, &url->max_connections, err);
 }
 
@@ -97,7 +115,7 @@ static enum status refuse_connection(const struct invocation *invocation, struct
     static const struct command_option options[] = {CONNECTION_OPTIONS, OPTION_MEMBER};
 
     for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
-        if (options[i].value != NULL && invocation_flag(invocation, options[i].name))
+        if (options[i].letter != 'y' && invocation_flag(invocation, options[i].name))
             return error_set(err, STATUS_USAGE, "--%s applies only to a connection string",
                              options[i].name);
     return STATUS_OK;

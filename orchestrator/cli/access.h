@@ -18,6 +18,8 @@
      .help = "with a URL: fail on a longer write outage (default: only report it)"},               \
     {.name = "durability", .value = "PROMISE",                                                     \
      .help = "with a URL: quorum, no-loss (default), local or none"},                              \
+    {.name = "moves-disk",                                                                         \
+     .help = "with a URL: the service fails over by moving its disk, without a promotion"},        \
     {.name = "yes", .letter = 'y', .help = "with a URL: do not ask before writing"}
 #define OPTION_MEMBER                                                                              \
     {.name = "member", .value = "HOST:PORT",                                                       \
@@ -26,7 +28,13 @@
     {.name = "action", .value = "NAME=COMMAND",                                                    \
      .help = "shell command for the steps `action: NAME`; may be repeated"},                       \
     {.name = "undo", .value = "NAME=COMMAND",                                                      \
-     .help = "shell command that undoes that action, even if ordeal is killed"}
+     .help = "shell command that undoes that action, even if ordeal is killed"},                   \
+    {.name = "wait-for-failover", .value = "DURATION",                                             \
+     .help = "longest wait for a failover to begin after its action (default: 10m)"},              \
+    {.name = "watch-for", .value = "DURATION",                                                     \
+     .help = "after the last action, watch until there is no outage for so long (default: 30s)"},  \
+    {.name = "watch-limit", .value = "DURATION",                                                   \
+     .help = "stop watching after this time, even if outages recur (default: 10m)"}
 #define ACCESS_OPTIONS OPTION_TOPOLOGY, OPTION_URL, CONNECTION_OPTIONS, OPTION_MEMBER
 /* clang-format on */
 

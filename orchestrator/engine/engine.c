@@ -85,7 +85,8 @@ void engine_journal_members(struct engine *engine, const struct ha_state *state,
         json_t *event = survey_member_json(member);
         OWNED_JSON json_t *shape = json_copy(event);
 
-        json_object_del(shape, "lsn"); /* moves all the time */
+        json_object_del(shape, "lsn"); /* these move all the time */
+        json_object_del(shape, "reached");
         if (all ||
             !json_equal(shape,
                         values_in((struct values){engine->members}, member->node->name).json)) {
@@ -443,8 +444,16 @@ int64_t engine_expected_ms(const struct scenario *scenario)
 
 static void expect_duration(struct engine *engine)
 {
+    int64_t watch_ms = 0;
+
+    for (size_t i = 0; i < engine->scenario->step_count; i++) {
+        const struct step *step = &engine->scenario->steps[i];
+
+        if (step->action != NULL && step->lack == NULL)
+            watch_ms = topology_action(engine->topology, step->action)->watch_ms;
+    }
     progress_expect(engine->progress,
-                    engine->options->delay_ms + engine_expected_ms(engine->scenario));
+                    engine->options->delay_ms + engine_expected_ms(engine->scenario) + watch_ms);
 }
 
 /* Before anything is changed. Every failure here is a refusal, not an abort. */

@@ -339,7 +339,7 @@ static void collect_database(struct engine *engine)
     /* also one that came too late for the recovery: the workload's tables are dropped there */
     snprintf(engine->final_primary, sizeof engine->final_primary, "%s", primary->node->name);
     if (engine->topology->url != NULL) {
-        url_count_standbys(engine, primary);
+        url_compare_primaries(engine, primary);
         engine->url.read = journal_present(engine, primary);
         return;
     }

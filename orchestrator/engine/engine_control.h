@@ -150,7 +150,7 @@ struct url_run {
 /* Part of the preflight; `server` may be NULL. */
 void url_preflight(struct engine *engine, const struct postgres_preflight_reply *server);
 void url_begin(struct engine *engine); /* before the run's schema is created */
-void url_count_standbys(struct engine *engine, const struct ha_member *primary);
+void url_compare_primaries(struct engine *engine, const struct ha_member *primary);
 void url_end(struct engine *engine); /* drops the schema, which is all that could be left */
 
 #endif

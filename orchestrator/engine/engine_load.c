@@ -73,6 +73,7 @@ static void take_status(struct engine *engine, struct load_node *load,
     snprintf(load->writer, sizeof load->writer, "%s", status->writer != NULL ? status->writer : "");
     engine->writer = load_writer(engine, NULL);
     engine->moved = load_moved(engine);
+    action_note_write(engine);
     keep_sample(engine);
 }
 
@@ -248,6 +249,7 @@ void load_expect_move(struct engine *engine, const struct writer *writer)
 {
     engine->left = *writer;
     engine->moved = false;
+    engine->action_wait.request = NULL;
 }
 
 bool load_moved(const struct engine *engine)

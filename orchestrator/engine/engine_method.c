@@ -219,11 +219,6 @@ static bool return_pending(const struct engine *engine)
     return false;
 }
 
-static bool failover_done(const struct engine *engine)
-{
-    return !failover_pending(engine) && !return_pending(engine);
-}
-
 static bool never(const struct engine *engine)
 {
     (void) engine;
@@ -242,7 +237,13 @@ static int64_t failover_deadline_ns(const struct engine *engine)
         if (at_ns > from_ns)
             from_ns = at_ns;
     }
-    return from_ns + engine->limits.failover_ms * NS_PER_MS;
+    return action_failover_deadline_ns(engine, from_ns + engine->limits.failover_ms * NS_PER_MS);
+}
+
+static bool failover_wait_over(const struct engine *engine)
+{
+    return (!failover_pending(engine) && !return_pending(engine)) ||
+           ha_wait_over(&engine->ha, failover_deadline_ns(engine));
 }
 
 /* Every step has ended, so no fault is held for a redo that takes long. */
@@ -251,14 +252,14 @@ static enum status await_failover(struct engine *engine, struct error *err)
     OWNED_WAIT struct ha_wait *wait = ha_wait_begin(&engine->ha, HA_STALL_MS);
 
     progress_activity(engine->progress, "waiting for failover");
-    return turn_until(engine, failover_done, failover_deadline_ns(engine), err);
+    return turn_until(engine, failover_wait_over, INT64_MAX, err);
 }
 
 static enum status attend_steps(struct engine *engine, struct error *err)
 {
     TRY(turn_until(engine, all_ended, INT64_MAX, err));
     TRY(await_failover(engine, err));
-    if (failover_pending(engine))
+    if (failover_pending(engine) && !action_explain_no_failover(engine))
         journal_note(engine->journal, "the expected failover was not seen within %" PRId64 " ms",
                      engine->limits.failover_ms);
     progress_activity(engine->progress, "settling");

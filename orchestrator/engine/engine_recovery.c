@@ -238,7 +238,8 @@ static enum status confirm(struct engine *engine, int64_t began_ns, const struct
             why = *overdue;
         } else if (recovered) {
             engine_journal_members(engine, &state, true);
-            journal_recovered(engine, began_ns, looked_ns);
+            if (!engine->recovery.again)
+                journal_recovered(engine, began_ns, looked_ns);
             return STATUS_OK;
         }
         if (relieve_late_members(engine, &state))
@@ -348,6 +349,10 @@ static enum status come_back(struct engine *engine, int64_t began_ns, struct err
 
     engine_leavable(engine, true);
     enum status status = recover_cluster(engine, began_ns, err);
+    while (status == STATUS_OK && action_watch(engine)) {
+        engine->recovery.again = true;
+        status = recover_cluster(engine, clock_boot_ns(), err);
+    }
     if (status == STATUS_OK)
         status = load_the_recovered(engine, err);
     if (!engine_hurried(engine) && !engine->recovery.load_stopped &&
@@ -370,6 +375,7 @@ enum status recovery_run(struct engine *engine, struct error *err)
     if (engine_aborted(engine)) /* nothing more is measured, and they may slow the recovery */
         user_loads_end(engine);
     enum status status = come_back(engine, began_ns, err);
+    action_watch_end(engine);
     units_end(engine);
     injections_end(engine);
     user_loads_end(engine);

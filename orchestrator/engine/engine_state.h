@@ -61,8 +61,9 @@ struct engine {
         int64_t polled_ns, deadline_ns;
         int64_t late_ns;           /* how long late answers have held it up */
         bool load_stopped, booted; /* it had to stop the load; to wait for a boot */
-        json_t *rebuilds;          /* for each member that did not recover: how to rebuild it */
-        json_t *rebuilt;           /* has a key for each member that was rebuilt */
+        bool again;       /* after a further outage, which does not count as recovery time */
+        json_t *rebuilds; /* for each member that did not recover: how to rebuild it */
+        json_t *rebuilt;  /* has a key for each member that was rebuilt */
     } recovery;
 
     struct injector injector; /* see engine_injector() */
@@ -108,6 +109,7 @@ struct engine {
     size_t faults_before_survey;
     struct engine_archive archive;
     struct action *actions; /* that were started, newest first */
+    struct action_wait action_wait;
     struct url_run url;
     struct consumers consumers;
     const char *given_up; /* why the remaining steps are skipped, or NULL */

@@ -71,6 +71,28 @@ MUST_CHECK enum status action_start(struct step_run *run, const char *node, cons
 /* Blocks: ends the commands that still run, and runs the undo commands, newest first. */
 void actions_undo(struct engine *engine);
 
+/* ---- control/action_wait.c ---- */
+
+struct action_wait {
+    const struct step_run *request;     /* the action whose failover is expected last, or NULL */
+    const char *started;                /* of the primary before it, or NULL */
+    const struct topology_action *last; /* that has succeeded, or NULL */
+    int64_t ended_ns;                   /* of that action, or of a later undo command */
+    int64_t ack_ns, resumed_ns;         /* the latest write; the first after the latest outage */
+    uint32_t timeline;                  /* the newest that was written on */
+    int64_t limit_ns;                   /* of the watch; 0 before it */
+    bool cut_short;                     /* by that limit */
+};
+
+void action_note_write(struct engine *engine); /* with each status of the load */
+/* `usual_ns` applies unless an action is to bring the failover. */
+int64_t action_failover_deadline_ns(const struct engine *engine, int64_t usual_ns);
+/* False if it was failover-limit that ended the wait. */
+bool action_explain_no_failover(struct engine *engine);
+/* Blocks while the recovered cluster is watched. True at a further outage: recover, and repeat. */
+bool action_watch(struct engine *engine);
+void action_watch_end(struct engine *engine); /* before the load ends */
+
 /* ---- control/wait_for.c ---- */
 
 void wait_begin(struct step_run *run);

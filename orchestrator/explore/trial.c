@@ -40,7 +40,7 @@ bool trial_passed(const struct exploration *self, const struct part *run)
     for (const char *const *judged = self->checks; *judged != NULL; judged++) {
         const struct part_check *check = check_of(run, *judged);
 
-        if (check == NULL || check->verdict != VERDICT_PASS)
+        if (check == NULL || (check->verdict != VERDICT_PASS && check->verdict != VERDICT_SKIPPED))
             return false;
     }
     return true;

@@ -50,8 +50,9 @@ static json_t *ha_json(const struct topology *topology, const struct ha_driver *
 static json_t *connection_json(const struct topology_url *url)
 {
     return url == NULL ? NULL
-                       : json_pack("{s:s, s:o}", "server", url->url.text, "members",
-                                   topology_member_labels(url));
+                       : json_pack("{s:s, s:o, s:o*}", "server", url->url.text, "members",
+                                   topology_member_labels(url), "moves_disk",
+                                   url->moves_disk ? json_true() : NULL);
 }
 
 static json_t *load_json(const struct topology *topology)

@@ -84,6 +84,18 @@ static const char *find_excuse(const struct result *result, const struct result_
     return result_operator_excuse(result, slot);
 }
 
+#define NO_TABLES "Ordeal could not write after the logical switch"
+
+/* Why a pass would say nothing, or NULL. Such a run does not pass in any case. */
+static const char *nothing_to_measure(const struct analysis *analysis, const struct check *check)
+{
+    if (analysis->history.lacks_tables)
+        return NO_TABLES;
+    if (check->of_faults && analysis->faults.count == 0 && scenario_plans_faults(analysis->record))
+        return "no fault was injected";
+    return NULL;
+}
+
 static void evaluate_check(struct result *result, struct result_check *slot)
 {
     const struct record *record = result->analysis->record;
@@ -99,10 +111,15 @@ static void evaluate_check(struct result *result, struct result_check *slot)
     else if (check->needs_agents && record->topology->connection != NULL)
         check_conclude(found, record->start->strict ? VERDICT_INCONCLUSIVE : VERDICT_SKIPPED,
                        "not evaluated: it needs agents on the database hosts");
+    else if (result->analysis->history.lacks_tables && !check->guards_data)
+        check_conclude(found, VERDICT_SKIPPED, "not evaluated: " NO_TABLES);
     else if (check_evaluate(check, result->analysis,
                             values_in(record->scenario->checks, check->name), found,
                             &problem) != STATUS_OK)
         check_conclude(found, VERDICT_INCONCLUSIVE, "%s", problem.message);
+    if (found->verdict == VERDICT_PASS && nothing_to_measure(result->analysis, check) != NULL)
+        check_conclude(found, VERDICT_SKIPPED, "not evaluated: %s",
+                       nothing_to_measure(result->analysis, check));
     if (found->verdict == VERDICT_FAIL && !failure_is_proven(slot, record))
         check_conclude(found, VERDICT_INCONCLUSIVE, "damaged evidence suggests a failure: %s",
                        arena_strdup(result->arena, found->text));

@@ -224,10 +224,8 @@ static void check_steps(const struct record *record, struct reasons *reasons)
 static void explain_no_fault(const struct record *record, struct reasons *reasons)
 {
     const struct event_step_skipped *skipped = RECORD_FIRST(record, step_skipped);
-    bool planned = false;
+    bool planned = scenario_plans_faults(record);
 
-    EACH (step, record->scenario->method)
-        planned |= step->fault != NULL || step->action != NULL;
     if (planned && skipped != NULL)
         reasons_add(reasons, "no fault was injected: step %s was skipped, %s", skipped->step,
                     skipped->reason);
@@ -438,8 +436,9 @@ static const char *main_reason(const struct result *result)
         passed += slot->counts && slot->result.verdict == VERDICT_PASS;
         skipped += slot->counts && slot->result.verdict == VERDICT_SKIPPED;
     }
-    if (skipped > 0 && result->analysis->history.by_server)
-        return arena_printf(result->arena, "%zu checks passed, %zu not evaluated", passed, skipped);
+    if (skipped > 0)
+        return arena_printf(result->arena, "%zu check%s passed, %zu not evaluated", passed,
+                            passed == 1 ? "" : "s", skipped);
     return passed == 1 ? "its check passed"
                        : arena_printf(result->arena, "all %zu checks passed", passed);
 }

@@ -84,6 +84,18 @@ int64_t survey_gap_bytes(const struct ha_state *state, const struct ha_member *s
     return -1;
 }
 
+static json_t *reached_json(const struct postgres_state_reply *server)
+{
+    const struct server_reached *reached = server->reached;
+
+    return json_pack("{s:s*, s:I, s:I, s:b, s:b, s:b, s:b, s:b}", "system_identifier",
+                     server->system_identifier, "uptime_ms", (json_int_t) reached->uptime_ms.value,
+                     "standbys", (json_int_t) reached->standbys, "moves_disk", reached->moves_disk,
+                     "has_schema", reached->has_schema, "publishes", reached->publishes,
+                     "subscribes", reached->subscribes, "subscribes_schema",
+                     reached->subscribes_schema);
+}
+
 json_t *survey_member_json(const struct ha_member *member)
 {
     char lsn[PG_LSN_TEXT_SIZE];
@@ -98,6 +110,8 @@ json_t *survey_member_json(const struct ha_member *member)
                              "streaming", member->streaming, "sync", member->sync);
     if (member->server.started != NULL)
         json_object_set_new(json, "started", json_string(member->server.started));
+    if (member->server.reached != NULL)
+        json_object_set_new(json, "reached", reached_json(&member->server));
     if (member->answer.settings.server_version != NULL)
         json_object_set_new(json, "version", json_string(member->answer.settings.server_version));
     if (member->server.replay_wait != NULL)

@@ -56,6 +56,6 @@ is_as before
 
 leader=$(staging primary)
 expect 0 user run failover --url postgres://shop:shop-secret@app-01:5000/shop --action "failover=bash switchover $leader" \
-    --yes -o by-url
+    --watch-for 0s --yes -o by-url
 says 'commits +[0-9]+ acknowledged, 0 lost'
 [ "$(staging primary)" != "$leader" ] || fail "there was no switchover"

@@ -9,10 +9,11 @@ user=(setpriv --reuid nobody --regid nogroup --clear-groups env -C "$work" HOME=
 
 as_user() { "${user[@]}" "$@"; } # [NAME=VALUE...] COMMAND...
 
-# url_run CODE NAME ARGUMENT...: `ordeal run`; the run directory is $work/NAME, and $run afterwards
+# url_run CODE NAME ARGUMENT...: `ordeal run`; the run directory is $work/NAME, and $run afterwards.
+# It watches after an action only if an argument says so.
 url_run() {
     run=$work/$2
-    expect "$1" as_user ordeal run "${@:3}" --yes -o "$run"
+    expect "$1" as_user ordeal run --watch-for 0s "${@:3}" --yes -o "$run"
     junit_agrees "$run" "$1"
 }
 

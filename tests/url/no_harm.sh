@@ -65,7 +65,7 @@ says 'dropped schema ordeal_run_'
 [ "$(schemas 2)" = 0 ] || fail "the schema of a dead run stays"
 in_full || exit 0
 
-url_run 2 nothing two.yaml --url "$url" --max-outage 1s --action first=true --action failover=true
+url_run 2 nothing two.yaml --url "$url" --wait-for-failover 1s --action first=true --action failover=true
 says '^INCONCLUSIVE .*no other server accepted writes after action failover'
 url_run 2 failing failover --url "$url" --action 'failover=echo no permission >&2; exit 7'
 says '^INCONCLUSIVE +action failover failed: it exited with code 7'
@@ -73,7 +73,7 @@ says 'no permission'
 grep -q 'no permission' "$run/actions/failover.log" || fail "the action's output is lost"
 url_run 5 no-undo failover --url "$url" --action 'failover=stop 2; start 2' --undo failover=false
 says '^NOT RECOVERED +the undo of action failover failed'
-says 'restarted, or failed over at the same address'
+says 'response +no standby was promoted'
 sed 's/, { name.*}//' two.yaml >one.yaml
 url_run 1 unnamed one.yaml --url "$url" --max-outage 1s --action 'first=stop 2; sleep 3; start 2'
 says '^FAIL +failover-time'

@@ -35,7 +35,7 @@ until_ok 90 has_standbys 'Quorum Standby'
 
 sed '/^ha:/,/^[a-z]/{/^ /d}; s/^ha:.*/ha: { manager: observe }/' "$topology" >"$labs/$lab/observe.yaml"
 run=$work/observe
-expect 0 "$ordeal" run switchover -t "$labs/$lab/observe.yaml" -o "$run" --action \
+expect 0 "$ordeal" run switchover -t "$labs/$lab/observe.yaml" -o "$run" --watch-for 0s --action \
     "switchover=$ordeal lab exec --name $lab n1 -- $venv/bin/patronictl -c /var/lib/ordeal/patroni/patroni.yml \
         switchover --force --leader \$ORDEAL_PRIMARY"
 holds "f['happened']"

@@ -69,7 +69,7 @@ says '^FAIL +single-writer: two writers .*server 1 .* while server 2'
 # The endpoint never leads to the second writer.
 as_user stop 3
 new_standby 3 2
-url_run 1 hidden failover --url "$url" --member 127.0.0.2 --member 127.0.0.3 --max-outage 1s \
+url_run 1 hidden failover --url "$url" --member 127.0.0.2 --member 127.0.0.3 --wait-for-failover 3s \
     --action 'failover=pg_ctl -D data3 promote'
 says '^FAIL +single-writer: two writers'
 
@@ -110,7 +110,7 @@ for members in '' '--member 127.0.0.2'; do
 done
 admin 2 'ALTER SYSTEM RESET log_statement' 'SELECT FROM pg_reload_conf()'
 
-expect 0 as_user ordeal gameday failover --url "$url" --action 'failover=stop 2; start 2' < <(printf 'y\ngo\ngo\n')
+expect 0 as_user ordeal gameday failover --watch-for 0s --url "$url" --action 'failover=stop 2; start 2' < <(printf 'y\ngo\ngo\n')
 says '^PASS'
 expect 0 as_user ordeal report hosts --baseline hosts --format markdown
 expect 2 as_user ordeal compare-servers "$url" "host=127.0.0.3 user=app password=$password" \

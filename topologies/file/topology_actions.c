@@ -31,11 +31,19 @@ void topology_add_action(struct arena *arena, struct topology *topology,
     {                                                                                              \
         .name = #key, .type = kind, .offset = offsetof(struct topology_action, key), __VA_ARGS__   \
     }
+#define WAIT(key, member)                                                                          \
+    {                                                                                              \
+        .name = key, .type = YAML_DURATION, .offset = offsetof(struct topology_action, member),    \
+        .maximum = ACTION_WAIT_MAX_MS                                                              \
+    }
 
 const struct yaml_field topology_action_fields[] = {
     ACTION(name, YAML_TEXT, .required = true),
     ACTION(run, YAML_COMMAND, .required = true),
     ACTION(undo, YAML_COMMAND),
+    WAIT("wait-for-failover", begin_ms),
+    WAIT("watch-for", watch_ms),
+    WAIT("watch-limit", watch_limit_ms),
     {.type = YAML_END},
 };
 
@@ -46,7 +54,7 @@ void topology_read_actions(struct loading *loading, const struct yaml_node *list
         return;
     }
     for (size_t i = 0; list != NULL && i < list->count; i++) {
-        struct topology_action action = {0};
+        struct topology_action action = {.begin_ms = ACTION_BEGIN_MS, .watch_ms = ACTION_WATCH_MS};
 
         yaml_read(list->items[i], topology_action_fields, &action, loading->errors);
         topology_want_name(loading, list->items[i], action.name, "action name");

@@ -69,6 +69,7 @@ struct section {
     const char *url;
     const char *const *password_command, *const *members;
     int64_t max_connections;
+    bool moves_disk;
 };
 
 const struct yaml_field topology_connection_fields[] = {
@@ -82,6 +83,7 @@ const struct yaml_field topology_connection_fields[] = {
      .offset = offsetof(struct section, max_connections),
      .minimum = 1,
      .maximum = 1000000},
+    {.name = "moves-disk", .type = YAML_BOOLEAN, .offset = offsetof(struct section, moves_disk)},
     {.type = YAML_END},
 };
 
@@ -108,6 +110,7 @@ void topology_read_connection(struct loading *loading, const struct yaml_node *r
     struct topology_url *url = loading->topology->url;
     url->password_command = section.password_command;
     url->max_connections = section.max_connections;
+    url->moves_disk = section.moves_disk;
     for (const char *const *text = section.members; text != NULL && *text != NULL; text++)
         if (topology_add_member(loading->arena, url, *text, &error) != STATUS_OK)
             yaml_complain(loading->errors, yaml_get(at, "members"), "%s", error.message);

@@ -22,7 +22,17 @@ static const char state_query[] =
     "'sync_set', current_setting('synchronous_standby_names'),"
     "'reached', json_build_object('has_schema', to_regnamespace($1) IS NOT NULL, 'standbys',"
     " (SELECT count(*) FROM pg_stat_replication JOIN pg_stat_activity USING (pid)"
-    " WHERE datid IS NULL)))";
+    " WHERE datid IS NULL),"
+    "'uptime_ms', greatest(0, extract(epoch FROM now() - pg_postmaster_start_time()) * 1000)::int8,"
+    "'moves_disk', coalesce(to_regrole('rds_superuser'), to_regrole('cloudsqlsuperuser'),"
+    " to_regrole('alloydbsuperuser'), to_regrole('neon_superuser')) IS NOT NULL))";
+
+static const char logical_query[] =
+    "SELECT json_build_object('publishes',"
+    " EXISTS (SELECT FROM pg_replication_slots WHERE database = current_database()),"
+    "'subscribes', EXISTS (SELECT FROM pg_subscription_rel),"
+    "'subscribes_schema', EXISTS (SELECT FROM pg_subscription_rel JOIN pg_class ON oid = srrelid"
+    " WHERE relnamespace = to_regnamespace($1)))";
 
 static const char access_query[] =
     "WITH others AS (SELECT datid, usesysid FROM pg_stat_activity"
@@ -63,6 +73,21 @@ static void add_timeline(PGconn *connection, int64_t deadline_ns, json_t *state)
         json_object_set_new(state, "timeline", json_integer(strtoll(digits, NULL, 16)));
 }
 
+/* What tells a logical switch from a failover; a service may refuse either query. */
+static void add_origin(PGconn *connection, const char *schema, int64_t deadline_ns, json_t *state)
+{
+    struct error refused = {0};
+    json_t *logical = NULL;
+    char digits[24];
+
+    if (pg_query_text(connection, "SELECT system_identifier FROM pg_control_system()", deadline_ns,
+                      digits, sizeof digits, NULL) == STATUS_OK)
+        json_object_set_new(state, "system_identifier", json_string(digits));
+    if (local_server_json_query(connection, logical_query, 1, &schema, deadline_ns, &logical,
+                                &refused) == STATUS_OK)
+        json_object_update_new(json_object_get(state, "reached"), logical);
+}
+
 static enum status ask(const struct session *session, int64_t deadline_ns, json_t *state,
                        struct error *err)
 {
@@ -75,6 +100,7 @@ static enum status ask(const struct session *session, int64_t deadline_ns, json_
     TRY(local_server_json_query(connection, state_query, 1, &schema, deadline_ns, &answer, err));
     json_object_update_new(state, answer);
     add_timeline(connection, deadline_ns, state);
+    add_origin(connection, schema, deadline_ns, state);
     return STATUS_OK;
 }
 

@@ -215,16 +215,19 @@ void incidents_find(struct incidents *incidents, struct analysis *analysis, int6
 }
 
 /* Faults of one step, and those that came while writes stood still already, share a failover. */
+bool incident_follows(const struct incident *item, const struct injected *fault)
+{
+    if (!item->failover)
+        return false;
+    if (item->fault != NULL && strcmp(item->fault->step, fault->step) == 0)
+        return true;
+    return fault->f0_ns >= item->gap.begin_ns - SHORTLY_NS && fault->f0_ns <= end_of(&item->gap);
+}
+
 bool incidents_followed(const struct incidents *incidents, const struct injected *fault)
 {
-    for (size_t i = 0; i < incidents->count; i++) {
-        const struct incident *item = &incidents->items[i];
-        if (!item->failover)
-            continue;
-        if (item->fault != NULL && strcmp(item->fault->step, fault->step) == 0)
+    EACH (item, *incidents)
+        if (incident_follows(item, fault))
             return true;
-        if (fault->f0_ns >= item->gap.begin_ns - SHORTLY_NS && fault->f0_ns <= end_of(&item->gap))
-            return true;
-    }
     return false;
 }

@@ -39,7 +39,8 @@ void incidents_find(struct incidents *incidents, struct analysis *analysis, int6
 /* The fault that a gap without a failover counts from; NULL: there was none before its end. */
 const struct injected *incidents_fault_of(const struct record *record,
                                           const struct injections *faults, const struct gap *gap);
-/* Is one of the failovers that of this fault? */
+/* Is this, or any of them, a failover of this fault? */
+bool incident_follows(const struct incident *item, const struct injected *fault);
 bool incidents_followed(const struct incidents *incidents, const struct injected *fault);
 
 #endif

@@ -2,6 +2,7 @@
 #include "orchestrator/analysis/outage/response.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 static const char *failovers_text(const struct incidents *incidents, struct arena *arena)
 {
@@ -30,6 +31,9 @@ static const char *members_text(const struct record *record, struct arena *arena
             first = member;
         if (first != NULL && strcmp(member->node, first->node) == 0)
             last = member;
+        else if (member->role == MEMBER_PRIMARY && member->timeline == first->timeline)
+            return arena_printf(
+                arena, "no standby was promoted; %s is primary on the same timeline", member->node);
         else if (member->role == MEMBER_PRIMARY)
             return arena_printf(arena, "promoted %s", member->node);
     }
@@ -49,21 +53,24 @@ static const char *members_text(const struct record *record, struct arena *arena
 static const char *servers_text(const struct record *record, const struct incidents *incidents,
                                 struct arena *arena)
 {
+    static const char *const words[] = {
+        [SERVER_UNKNOWN] = "restarted or replaced, on an unknown timeline",
+        [SERVER_SAME_TIMELINE] = "no standby was promoted; restarted, or moved with its disk",
+        [SERVER_PROMOTED] = "failed over",
+        [SERVER_OTHER_CLUSTER] = "switched to another cluster"};
     const char *text = NULL;
-    bool differ = false;
+    unsigned kind = SERVER_UNKNOWN;
 
     EACH (item, *incidents) {
         if (!item->failover)
             continue;
         text = arena_printf(arena, "%s, then %s", text != NULL ? text : item->old_primary,
                             item->primary);
-        differ = differ || history_servers_differ(record, item->gap.from, item->gap.to);
+        kind = MAX(kind, history_change(record, item->gap.from, item->gap.to).kind);
     }
     if (text == NULL)
         return "no other server accepted writes";
-    return arena_printf(arena, "%s: %s",
-                        differ ? "failed over" : "restarted, or failed over at the same address",
-                        text);
+    return arena_printf(arena, "%s: %s", words[kind], text);
 }
 
 const char *response_text(const struct record *record, const struct incidents *incidents,

@@ -112,6 +112,12 @@ static void take_done(struct action *action, const char *failure)
 
     action->state = ACTION_DONE;
     engine->switchovers -= failure != NULL;
+    if (failure == NULL) {
+        engine->action_wait.last = action->command;
+        engine->action_wait.ended_ns = clock_boot_ns();
+    } else if (engine->action_wait.request == run) {
+        engine->action_wait.request = NULL;
+    }
     journal_event(engine->journal, EVENT_action,
                   json_pack("{s:s, s:s, s:o, s:s, s:s, s:I, s:I, s:b, s:{s:s, s:s}}", "uid",
                             action->uid, "step", run->step->name, "fault",
@@ -137,6 +143,7 @@ static void take_undone(struct action *action, const char *failure)
     keeper_end(&action->keeper);
     if (action->command->undo == NULL)
         return;
+    engine->action_wait.ended_ns = clock_boot_ns();
     engine->clean = engine->clean && failure == NULL;
     journal_event(engine->journal, EVENT_action_undone,
                   json_pack("{s:s, s:b, s:o}", "uid", action->uid, "ok", failure == NULL, "text",
@@ -218,8 +225,13 @@ enum status action_start(struct step_run *run, const char *node, const char *to,
     TRY(cluster_clock(engine->cluster, engine->loads[0].node->name, &action->offset_ns, &error_ns,
                       err));
     step_journal_exposure(engine, action->uid, step_standbys_json(state));
-    if (run->step->expect.failover == FAILOVER_YES)
+    if (run->step->expect.failover == FAILOVER_YES) {
+        const char *started = state->primary != NULL ? ha_primary(state)->server.started : NULL;
+
         load_expect_move(engine, &run->writer);
+        engine->action_wait.request = run;
+        engine->action_wait.started = started != NULL ? arena_strdup(engine->arena, started) : NULL;
+    }
     run->effective_ns = clock_boot_ns();
     TRY(keeper_start(keep, action, action->next != NULL ? &action->next->keeper : NULL,
                      &action->keeper, err));

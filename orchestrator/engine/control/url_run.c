@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Where a run through a connection string differs: its limit on connections, and its schema. */
 #include <inttypes.h>
+#include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
 
@@ -69,16 +70,32 @@ void url_begin(struct engine *engine)
     }
 }
 
-void url_count_standbys(struct engine *engine, const struct ha_member *primary)
+static bool differ(const char *one, const char *other)
+{
+    return one != NULL && other != NULL && strcmp(one, other) != 0;
+}
+
+/* The schema is dropped through the endpoint, which reaches a former primary only as a standby. */
+void url_compare_primaries(struct engine *engine, const struct ha_member *primary)
 {
     const struct ha_member *first = engine->at_start != NULL ? ha_primary(engine->at_start) : NULL;
     const struct server_reached *before = first != NULL ? first->server.reached : NULL;
     const struct server_reached *now = primary->server.reached;
 
-    if (before != NULL && now != NULL && now->standbys < before->standbys)
+    if (before == NULL || now == NULL)
+        return;
+    bool fewer = now->standbys < before->standbys;
+    if (fewer)
         warn(engine,
              json_sprintf("connected standbys: %" PRId64 " at the start, %" PRId64 " at the end",
                           before->standbys, now->standbys));
+    if (differ(first->server.started, primary->server.started) &&
+        (!now->has_schema || now->subscribes != before->subscribes ||
+         differ(first->server.system_identifier, primary->server.system_identifier) ||
+         (fewer && (primary->timeline == 0 || primary->timeline != first->timeline))))
+        warn(engine, json_sprintf("unless the former primary returns as a standby, it keeps the "
+                                  "run's schema: DROP SCHEMA %s CASCADE;",
+                                  pg_url_schema(engine->arena, engine->run)));
 }
 
 static json_t *leftover_json(const char *schema)

@@ -27,7 +27,7 @@ method:
 checks: { change-stream: { lag: 1s } }
 YAML
     run=$work/anew
-    expect 1 "$ordeal" run "$work/anew.yaml" -t "$topology" -o "$run" --action "anew=$ordeal lab exec \$ORDEAL_PRIMARY \
+    expect 1 "$ordeal" run "$work/anew.yaml" -t "$topology" -o "$run" --watch-for 0s --action "anew=$ordeal lab exec \$ORDEAL_PRIMARY \
         --name $lab -- psql -XAtq -v ON_ERROR_STOP=1 -U ordeal_admin ordeal <$work/anew.sql >$work/rows"
     says 'change-stream: gaps'
     python3 - "$run" "$work/rows" <<'PYTHON' || fail "the gaps are not the rows that the new slot skipped"

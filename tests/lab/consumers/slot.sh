@@ -40,7 +40,7 @@ case_orchestrator_killed() {
 case_copy_stays() {
     lab_up -t consumers
     scenario stays '' '{ action: stop-sync }'
-    expect 5 "$ordeal" run "$work/stays.yaml" -t "$topology" -o "$work/stays" --action "stop-sync=$ordeal lab exec n3 \
+    expect 5 "$ordeal" run "$work/stays.yaml" -t "$topology" -o "$work/stays" --watch-for 0s --action "stop-sync=$ordeal lab exec n3 \
         --name $lab -- psql -U ordeal_admin postgres -c 'ALTER SYSTEM SET sync_replication_slots = off' \
         -c 'SELECT pg_reload_conf()'"
     says "slot may remain on n3 .*pg_drop_replication_slot"

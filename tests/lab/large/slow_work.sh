@@ -36,7 +36,7 @@ checks: { durability: {}, $5 }
 YAML
     run=$work/run-$SECONDS
     expect "$1" "$ordeal" run "$work/behind.yaml" -t "$topology" -o "$run" \
-        --action "backlog=$ordeal lab exec --name $lab n1 -- psql -Xq -U ordeal_admin postgres <$work/backlog.sql"
+        --watch-for 0s --action "backlog=$ordeal lab exec --name $lab n1 -- psql -Xq -U ordeal_admin postgres <$work/backlog.sql"
 }
 
 kill_primary='{ fault: process.kill, target: { role: primary, process: everything } }'

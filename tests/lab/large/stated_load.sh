@@ -24,7 +24,7 @@ method: [{ action: rate }, { switchover: yes }, { pause: until-healthy }, { acti
 checks: { durability: {}, recovery: {} }
 YAML
 stating 3MB/s
-expect 0 "$ordeal" run "$work/switch.yaml" -t "$work/loaded.yaml" -o "$work/met" --action "rate=sh $work/rate.sh"
+expect 0 "$ordeal" run "$work/switch.yaml" -t "$work/loaded.yaml" -o "$work/met" --watch-for 0s --action "rate=sh $work/rate.sh"
 awk '$1 >= 2.55 && $1 <= 3.45 { met++ } END { exit met != 2 }' "$work/rates" || fail "MiB/s: $(cat "$work/rates")"
 
 stating 10GB/s

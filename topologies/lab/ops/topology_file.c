@@ -155,7 +155,7 @@ static void put_upgrade(struct buffer *text, const struct lab_spec *spec, const 
     const char *on =
         arena_printf(arena, "%s lab exec --name %s", quote_shell(arena, program), spec->name);
 
-    buffer_puts(text, "actions:\n  - name: upgrade\n    run: [sh, -c, ");
+    buffer_puts(text, "actions:\n  - name: upgrade\n    watch-for: 0s\n    run: [sh, -c, ");
     put_string(text,
                arena_printf(arena,
                             "%s $ORDEAL_PRIMARY -- psql -Xq -U ordeal_admin -c CHECKPOINT postgres"

@@ -41,6 +41,21 @@ START_TEST(whole)
 }
 END_TEST
 
+START_TEST(no_standby_is_no_pass)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){.promise = "local"});
+    json_t *nodes =
+        json_object_get(json_object_get(run_find(run, "run.start"), "topology"), "nodes");
+
+    for (size_t i = 0; i <= 2; i += 2)
+        json_object_set_new(json_array_get(nodes, i), "roles", json_pack("[s]", "proxy"));
+    struct judged judged = run_judge(run, "replication", NULL);
+    ck_assert_msg(judged.result.verdict == VERDICT_SKIPPED, "%s", judged.result.text);
+    judged_free(&judged);
+    run_free(run);
+}
+END_TEST
+
 START_TEST(degraded_until_the_quorum_is_back)
 {
     struct run_builder *run = standard();
@@ -439,13 +454,13 @@ START_TEST(the_primarys_slot_for_a_cascading_member_is_idle)
 }
 END_TEST
 
-TEST_MAIN("check replication", 30, NULL, NULL, whole, degraded_until_the_quorum_is_back,
-          degraded_for_less_than_nobody_looked, slots_of_a_deposed_primary,
-          a_receiver_that_does_not_stream, the_wrong_timeline, behind_by_its_own_word,
-          received_goes_back_after_a_restart, no_position_of_its_own, a_standby_was_not_asked,
-          empty_sync_set, too_few_synchronous_standbys, a_commit_that_did_not_wait,
-          no_commit_was_watched, an_inactive_slot, a_slot_of_somebody_else,
-          a_slot_that_was_there_before_is_a_warning,
+TEST_MAIN("check replication", 30, NULL, NULL, no_standby_is_no_pass, whole,
+          degraded_until_the_quorum_is_back, degraded_for_less_than_nobody_looked,
+          slots_of_a_deposed_primary, a_receiver_that_does_not_stream, the_wrong_timeline,
+          behind_by_its_own_word, received_goes_back_after_a_restart, no_position_of_its_own,
+          a_standby_was_not_asked, empty_sync_set, too_few_synchronous_standbys,
+          a_commit_that_did_not_wait, no_commit_was_watched, an_inactive_slot,
+          a_slot_of_somebody_else, a_slot_that_was_there_before_is_a_warning,
           a_delayed_standby_must_stream_once_it_has_replayed_its_wal, no_promise_of_a_quorum,
           not_recorded, another_node_was_watched, positions_beyond_four_gibibytes,
           patroni_keeps_member_slots_on_standbys, patroni_without_slots,

@@ -265,6 +265,17 @@ START_TEST(reads_without_a_baseline_prove_nothing)
 }
 END_TEST
 
+START_TEST(caches_that_count_nothing_do_not_pass)
+{
+    begin_slru();
+    for (int64_t at_ms = 1000; at_ms < END_MS; at_ms += 500)
+        run_sample(run, "n1", "postgres", at_ms,
+                   "\"took_us\":1,\"views\":{\"server\":{\"recovery\":false},\"standbys\":null,"
+                   "\"slru\":{\"Subtrans\":{\"blks_read\":0,\"blks_hit\":0}}}");
+    expect("slru", excess(10), VERDICT_SKIPPED, "counts no access");
+}
+END_TEST
+
 START_TEST(a_reset_of_the_counters_hides_no_reads)
 {
     begin_slru();
@@ -288,4 +299,4 @@ TEST_MAIN("checks by views", 20, setup, NULL, reads_that_ended_are_fine, reads_t
           a_damaged_view_proves_nothing_of_slru, a_damaged_view_proves_nothing_of_vacuum,
           samples_that_end_early_prove_nothing_of_vacuum, a_damaged_volume_is_not_full,
           a_volume_without_a_size_is_not_full, reads_without_a_baseline_prove_nothing,
-          a_reset_of_the_counters_hides_no_reads)
+          caches_that_count_nothing_do_not_pass, a_reset_of_the_counters_hides_no_reads)

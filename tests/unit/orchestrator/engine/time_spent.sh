@@ -32,7 +32,7 @@ checks: { failover-time: { max: 200ms } }
 YAML
     rm -rf run
     "$2" &
-    "$programs/ordeal" run scenario.yaml -t topology.yaml -o run --action "prepare=${4:-true}" >out 2>&1 || true
+    "$programs/ordeal" run scenario.yaml -t topology.yaml -o run --watch-for 0s --action "prepare=${4:-true}" >out 2>&1 || true
     says 'time spent'
 }
 
