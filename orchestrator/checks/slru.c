@@ -67,9 +67,9 @@ static struct opt_real read_rate(struct slru *slru, const char *node, int64_t fr
         const struct sample_views *views = &at.postgres->views;
         struct opt_int reads = {0};
 
-        if (views->slru != NULL)
+        if (views->slru != NULL && !views->server.recovery)
             reads = reads_of(views->slru, &slru->counted);
-        if (!reads.known || views->server.recovery)
+        if (!reads.known)
             continue;
         extend(&all, at.ns, reads.value);
         extend(&last, at.ns, reads.value);

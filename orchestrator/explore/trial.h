@@ -14,7 +14,7 @@ bool trial_run(struct exploration *self, const struct schedule *schedule, const 
 /* The gravest of the exploration's checks that failed; only that one if `name` is not NULL. */
 const struct part_check *trial_failure(const struct exploration *self, const struct part *run,
                                        const char *name);
-/* Every one of those checks passed. */
+/* Every one of those checks passed, or had nothing to measure. */
 bool trial_passed(const struct exploration *self, const struct part *run);
 
 #endif

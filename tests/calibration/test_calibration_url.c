@@ -138,6 +138,8 @@ static void restarted_twice(struct run_builder *run)
 {
     by_url(run);
     run_drop(run, "member");
+    json_array_append_new(json_object_get(run_find(run, "load.end"), "servers"),
+                          json_pack("{s:s, s:s}", "started", "300", "address", "c:1"));
     add_server(run, "100", STANDBY);
     add_server(run, "300", 0);
 }
@@ -150,6 +152,10 @@ static void not_injected(struct run_builder *run)
     run_drop_fault(run, json_string_value(uid));
     json_object_set_new(run_scenario(run), "method", method);
     json_decref(uid);
+    run_event_in_time(run, RUN_END_MS, "step.skipped",
+                      json_pack("{s:O, s:s, s:s, s:b}", "step",
+                                json_object_get(json_array_get(method, 0), "name"), "node", "n1",
+                                "reason", "unsupported", "optional", true));
     by_url(run);
 }
 

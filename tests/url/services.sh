@@ -9,7 +9,7 @@ if [ $# -eq 1 ]; then
     exit
 fi
 support=$PWD/tests/support
-. tests/support/url.sh "$1"
+. tests/support/url.sh "$@"
 # shellcheck source=tests/support/proxies.sh
 . "$support/proxies.sh"
 

@@ -73,6 +73,13 @@ static void add_timeline(PGconn *connection, int64_t deadline_ns, json_t *state)
         json_object_set_new(state, "timeline", json_integer(strtoll(digits, NULL, 16)));
 }
 
+/* A refused query must not take the next one with it. */
+static bool is_usable(PGconn *connection, int64_t deadline_ns)
+{
+    return PQtransactionStatus(connection) != PQTRANS_INERROR ||
+           pg_query(connection, "ROLLBACK AND CHAIN", deadline_ns, NULL, NULL) == STATUS_OK;
+}
+
 /* What tells a logical switch from a failover; a service may refuse either query. */
 static void add_origin(PGconn *connection, const char *schema, int64_t deadline_ns, json_t *state)
 {
@@ -80,10 +87,12 @@ static void add_origin(PGconn *connection, const char *schema, int64_t deadline_
     json_t *logical = NULL;
     char digits[24];
 
-    if (pg_query_text(connection, "SELECT system_identifier FROM pg_control_system()", deadline_ns,
+    if (is_usable(connection, deadline_ns) &&
+        pg_query_text(connection, "SELECT system_identifier FROM pg_control_system()", deadline_ns,
                       digits, sizeof digits, NULL) == STATUS_OK)
         json_object_set_new(state, "system_identifier", json_string(digits));
-    if (local_server_json_query(connection, logical_query, 1, &schema, deadline_ns, &logical,
+    if (is_usable(connection, deadline_ns) &&
+        local_server_json_query(connection, logical_query, 1, &schema, deadline_ns, &logical,
                                 &refused) == STATUS_OK)
         json_object_update_new(json_object_get(state, "reached"), logical);
 }

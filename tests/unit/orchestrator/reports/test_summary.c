@@ -147,7 +147,7 @@ START_TEST(color_for_a_terminal)
     OWNED_BUFFER struct buffer text = BUFFER(REPORT_BYTES);
 
     report_summary.render(run_result(arena, run), true, &text);
-    expect_start(buffer_text(&text), "\033[1;32mPASS\033[0m  all ");
+    expect_start(buffer_text(&text), "\033[1;32mPASS\033[0m  7 checks passed, 1 not evaluated");
 }
 END_TEST
 
