@@ -76,6 +76,8 @@ new_publisher() {
     new_pgbouncer host=127.0.0.1 'pool_mode = transaction'
 }
 
+all_arrived() { [ "$(admin 2 'SELECT count(*) FROM orders')" -ge "$(grep -c ' ok$' truth)" ]; }
+
 case_logical() {
     switch() { # NAME COMMAND
         url_run 2 "$1" failover --url "$pooler" --max-outage 1s --action "failover=repoint 2 \"$2\""
@@ -87,7 +89,6 @@ case_logical() {
         [ "$(schemas 1)$(schemas 2)" = 00 ] || fail "a schema stays"
         as_user repoint 1
     }
-    all_arrived() { [ "$(admin 2 'SELECT count(*) FROM orders')" -ge "$(grep -c ' ok$' truth)" ]; }
     new_publisher
     start_application "$pooler"
     switch subscribed true
@@ -113,7 +114,7 @@ case_late() {
     url_run 2 never failover --url "$proxy" --action failover=true --wait-for-failover 1s
     says 'no failover began within 1s of the action; --wait-for-failover'
     start_application "$proxy"
-    on_request 'sleep 40; move 1 2 1' # failover-limit is 30 s
+    on_request 'sleep 40; move 1 2 3' # failover-limit is 30 s
     url_run 0 late failover --url "$proxy" --max-outage 10s --action 'failover=touch requested'
     says 'response +failed over'
     never_says "keeps the run's schema"

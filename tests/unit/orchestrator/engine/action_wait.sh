@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 70 s
+# takes: 120 s
 # alone: its agents would report the loop devices of a lab as leftovers
 # With agents, an action that only makes a request. This script acts as the service.
 scenario=$(<scenarios/failover.yaml)
@@ -20,7 +20,7 @@ restart() { # SECONDS
 expect 2 'no failover began within 1s' run failover.yaml -t topology.yaml --wait-for-failover 1s --watch-for 0s
 says 'no standby was promoted after action failover'
 
-# The first restart comes after failover-limit, 12 s, and after the watch that would follow it.
+# The first restart comes after failover-limit, 12 s. The second comes during the watch.
 rm requested
 {
     until [ -e requested ]; do sleep 0.1; done
@@ -30,7 +30,7 @@ rm requested
     sleep 3.5
     restart 6
 } &
-expect 1 'exceeds the limit' run failover.yaml -t topology.yaml -o late --watch-for 12s
+expect 1 'exceeds the limit' run failover.yaml -t topology.yaml -o late --watch-for 1m --watch-limit 12s
 says 'restarted db1 in place'
 says 's after the last action'
 python3 -c 'import json
