@@ -54,6 +54,7 @@ PACKAGES_TEST := chromium chromium-driver cmark-gfm curl debootstrap iptables ke
 PACKAGES_PATRONI := etcd-server haproxy python3-venv
 PACKAGES_MANAGERS = $(addprefix postgresql-$(shell . tests/support/postgres.sh && echo $$pg_version)-,repmgr auto-failover) \
 	pg-auto-failover-cli
+PACKAGES_PGPOOL := pgpool2
 PACKAGES_VM := qemu-system-x86 dmsetup
 PACKAGES_NEWER := debootstrap patchelf
 PACKAGES_DEB := debhelper
@@ -382,6 +383,10 @@ defects: patroni
 .PHONY: managers
 managers: deps
 	@PACKAGES="$(PACKAGES_MANAGERS)" tests/install-packages
+
+.PHONY: pgpool
+pgpool: deps
+	@PACKAGES="$(PACKAGES_PGPOOL)" tests/install-packages
 
 postgresql-%:
 	@PACKAGES_NEWER="$(PACKAGES_NEWER)" topologies/lab/install-postgres $(POSTGRES_FOLDER) $*

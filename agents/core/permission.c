@@ -16,10 +16,11 @@
  * that the session names. An undo has what it needs in its record.
  */
 static const char *const always[] = {
-    "hello",        "session.open",   "session.close",  "session.tunnels", "heartbeat",
-    "node.permits", "node.halt",      "node.resume",    "node.forget",     "fault.observe",
-    "fault.undo",   "fault.list",     "recover",        "file.list",       "file.read",
-    "load.stop",    "user-load.stop", "consumers.poll", "sample.stop",     NULL,
+    "hello",        "session.open", "session.close",  "session.tunnels", "heartbeat",
+    "node.permits", "node.halt",    "node.resume",    "node.forget",     "fault.observe",
+    "fault.undo",   "fault.list",   "recover",        "file.list",       "file.read",
+    "load.stop",    "load.yield",   "user-load.stop", "consumers.poll",  "sample.stop",
+    NULL,
 };
 
 /* They change nothing, but use the session's programs and files. */
@@ -51,9 +52,9 @@ static const char *const repairs[] = {
 };
 
 /* The node itself stays as it is. */
-static const char *const serves[] = {
-    "load.start",   "load.route",      "user-load.check", "user-load.start",
-    "load.measure", "consumers.start", "power",           NULL};
+static const char *const serves[] = {"load.start",      "load.route",   "user-load.check",
+                                     "user-load.start", "load.measure", "load.pool",
+                                     "consumers.start", "power",        NULL};
 
 static bool is_in(const char *const *methods, const char *method)
 {

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agents/load/pool.h"
 #include "agents/load/warm.h"
 #include "lib/base/clock.h"
 
@@ -232,6 +233,12 @@ static void rest(struct client *client)
         stop(client);
         return;
     }
+    if (!client->has_start && client->begun_ns > client->attempt_ns && pool_pause_ms(client) > 0) {
+        session_close(client);
+        client->state = CLIENT_WAITING;
+        client_arm(client, deadline_in_ms(pool_pause_ms(client)));
+        return;
+    }
     if (client->group->pace == LOAD_WARM) {
         warm_idle(client->worker->warm);
         return;
@@ -281,7 +288,9 @@ static void reconnect(struct client *client)
         return;
     }
     drop_late(client);
-    if (!client->group->one_shot || have_start(client))
+    bool on_demand =
+        client->group->one_shot || (client->group->pace == LOAD_OWN && pool_pause_ms(client) > 0);
+    if (!on_demand || have_start(client))
         session_open(client);
 }
 

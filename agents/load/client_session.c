@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 
 #include "agents/load/client.h"
+#include "agents/load/pool.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/pg/pg_url.h"
@@ -414,6 +415,7 @@ void session_connecting(struct client *client)
         if (pg_connect_sqlstate(client->connection, sqlstate))
             forget_server(client);
         pg_url_login_failed(sqlstate);
+        pool_note_refusal(client, sqlstate);
         session_host_failed(client, sqlstate);
     }
 }

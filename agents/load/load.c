@@ -10,6 +10,7 @@
 #include <sys/mman.h>
 #include <sys/wait.h>
 
+#include "agents/load/pool.h"
 #include "agents/load/worker.h"
 #include "lib/base/clock.h"
 #include "lib/base/crc32c.h"
@@ -165,8 +166,13 @@ static void tell_status(void *argument)
 {
     struct load *load = argument;
 
-    if (!load->orphan)
-        agent_notify(load->agent, "load.status", status_params(load));
+    if (load->orphan)
+        return;
+    json_t *status = status_params(load);
+    struct load_sums sums = sum_up(load);
+    if (pool_is_full(&load->plan, load->shared, sums.writer, sums.last_ack_ns))
+        json_object_set_new(status, "pool_full", json_true());
+    agent_notify(load->agent, "load.status", status);
 }
 
 /* --- load.ended ------------------------------------------------------------------------------ */
@@ -487,6 +493,11 @@ enum status load_route(struct load *load, const char *host, struct error *err)
     atomic_store(&load->shared->route, node);
     poke(load);
     return STATUS_OK;
+}
+
+void load_yield(struct load *load)
+{
+    atomic_store(&load->shared->yielding, true);
 }
 
 static void order_stop(struct load *load, int64_t drain_ms)

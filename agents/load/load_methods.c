@@ -7,6 +7,7 @@
 #include "agents/load/load.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/pg/pg_guest.h"
 
 /* A node carries one load at a time, and an agent is one process. */
 static struct load *current;
@@ -193,11 +194,66 @@ static enum status measure(const struct method_call *call, json_t **ret_result, 
     return STATUS_OK;
 }
 
+/* --- a pooler --------------------------------------------------------------------------------- */
+
+enum { POOL_MS = 1000 };
+
+static long backend_of(PGconn *connection)
+{
+    char pid[16];
+
+    return pg_query_text(connection, "SELECT pg_catalog.pg_backend_pid()", deadline_in_ms(POOL_MS),
+                         pid, sizeof pid, NULL) == STATUS_OK
+               ? strtol(pid, NULL, 10)
+               : 0;
+}
+
+/* In transaction mode, two clients get the same backend in turn, or one client gets two. */
+static bool shares_backends(const struct pg_target *target, PGconn *first)
+{
+    OWNED_PG PGconn *second = NULL;
+
+    if (pg_connect(target, deadline_in_ms(POOL_MS), &second, NULL) != STATUS_OK)
+        return false;
+    long backend = backend_of(first);
+    return backend != 0 && (backend_of(second) == backend || backend_of(first) != backend);
+}
+
+static enum status find_pool(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    const struct session *session = call->session;
+    OWNED_PG PGconn *connection = NULL;
+
+    if (!session->has_database || session->endpoint_address == NULL)
+        return error_set(err, STATUS_INVALID, "the topology has no endpoint address");
+    struct pg_target target = session_target(session, session->endpoint_address, SESSION_WORKLOAD);
+    target.pooled = true;
+    if (session->endpoint_port != 0)
+        target.port = session->endpoint_port;
+    TRY(pg_connect(&target, call->deadline_ns, &connection, err));
+    bool pooler = pg_has_pooler(connection, call->deadline_ns);
+    *ret_result = json_pack("{s:b, s:b}", "pooler", pooler, "by_session",
+                            pooler && !shares_backends(&target, connection));
+    return STATUS_OK;
+}
+
+static enum status yield(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    (void) call;
+    (void) err;
+    if (current != NULL)
+        load_yield(current);
+    *ret_result = json_object();
+    return STATUS_OK;
+}
+
 extern const struct method load_methods[];
 const struct method load_methods[] = {
     {.name = "load.start", .call = start},
     {.name = "load.route", .call = route},
     {.name = "load.stop", .call = stop},
     {.name = "load.measure", .timeout_ms = 25000, .call = measure},
+    {.name = "load.pool", .timeout_ms = 10000, .call = find_pool},
+    {.name = "load.yield", .call = yield},
     {0},
 };

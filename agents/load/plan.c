@@ -298,6 +298,7 @@ enum status load_plan_fill(struct load_plan *plan, struct arena *arena,
     plan->seed = request->seed.known ? (uint64_t) request->seed.value : 1;
     plan->login_timeout_ms =
         request->login_timeout_ms.value > 0 ? request->login_timeout_ms.value : LOGIN_TIMEOUT_MS;
+    plan->hidden = request->hidden != NULL ? arena_strdup(arena, request->hidden) : NULL;
     plan->drain_ms = DRAIN_MS;
     plan->commit_timeout_ms = COMMIT_TIMEOUT_MS;
     if (plan->endpoint_count == 0 && !plan->has_address)

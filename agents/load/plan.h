@@ -72,7 +72,8 @@ struct load_plan {
     /* Connections are limited (orchestrator/scenario/scenario_url.c counts them), any host may be
        a pooler, and servers are numbered (lib/data/ledger_server.h). */
     bool by_url;
-    uint32_t mark; /* tells this run's writes from those of another on the same server */
+    uint32_t mark;      /* tells this run's writes from those of another on the same server */
+    const char *hidden; /* names the functions that the role may not call, or is NULL */
     uint64_t seed;
     int64_t commit_timeout_ms, drain_ms;
     int64_t login_timeout_ms; /* a longer wait for a login counts as a failed attempt */

@@ -19,6 +19,7 @@ struct load_counters { /* written by one worker */
     _Atomic uint64_t weak; /* the part of `errors` that committed without proof of durability */
     _Atomic int64_t last_ack_ns;
     _Atomic uint64_t writer; /* of that acknowledgement: (node + 1) << 32 | timeline; 0: none */
+    _Atomic int64_t login_wait_ns[LEDGER_NODES_MAX];
     _Atomic uint32_t in_flight;
     _Atomic int64_t blind_ns; /* time for which it was too late to see anything */
     struct histogram latency; /* of acknowledged transactions, from their scheduled start, us */
@@ -44,6 +45,10 @@ struct load_shared {
     _Atomic int64_t served_ns; /* start of the latest new connection whose write was acknowledged */
     _Atomic int64_t writable_ns; /* the same of any connection, direct ones included */
     struct load_primary primaries[LOAD_PRIMARIES_MAX]; /* behind a connection string, in order */
+    /* agents/load/pool.h */
+    _Atomic int64_t no_room_ns; /* the latest login that was refused as one too many */
+    int64_t stalled_ns;         /* the agent's own: when it last saw no commits */
+    _Atomic bool yielding;
     struct load_counters workers[LOAD_WORKERS_MAX];
 };
 

@@ -28,6 +28,7 @@ void statement_init(struct statement *statement, struct arena *arena, unsigned r
     statement->length = 0;
     statement->text = arena_alloc(arena, statement->room);
     statement->schema = "ordeal";
+    statement->may_lock = true;
     statement->server = STATEMENT_SERVER("pg_catalog.pg_is_in_recovery()", WAL_FILE) ";";
     statement->in_force = STATEMENT_IN_FORCE("pg_catalog.pg_current_wal_insert_lsn()", WAL_FILE);
 }
@@ -37,6 +38,17 @@ void statement_use_url(struct statement *statement, const char *schema)
     statement->schema = schema;
     statement->server = STATEMENT_SERVER(PG_URL_READ_ONLY, "NULL") ";";
     statement->in_force = STATEMENT_IN_FORCE("NULL", "NULL");
+}
+
+void statement_avoid(struct statement *statement, struct arena *arena, const char *hidden)
+{
+    const char *address = strstr(statement->server, STATEMENT_ADDRESS);
+
+    statement->may_lock = strstr(hidden, "pg_advisory") == NULL;
+    if (address != NULL && strstr(hidden, "inet_server_addr") != NULL)
+        statement->server =
+            arena_printf(arena, "%.*sNULL,NULL%s", (int) (address - statement->server),
+                         statement->server, address + strlen(STATEMENT_ADDRESS));
 }
 
 static void put(struct statement *statement, const char *text)
@@ -102,7 +114,7 @@ static void put_number(struct statement *statement, uint32_t number)
 /* Without track_activities nobody sees the mark; a lock, held until the commit ends, stands in. */
 static void put_lock(struct statement *statement, uint32_t mark)
 {
-    if (mark == 0)
+    if (mark == 0 || !statement->may_lock)
         return;
     put(statement, "SELECT pg_catalog.pg_advisory_xact_lock_shared(" LOCK_CLASS ",");
     put_number(statement, mark & INT32_MAX);

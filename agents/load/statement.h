@@ -23,13 +23,14 @@ struct statement {
     size_t room, length;
     const char *local_settings; /* with which a transaction begins behind a pooler */
     const char *schema;
+    bool may_lock;
     const char *server, *in_force; /* STATEMENT_SERVER and STATEMENT_IN_FORCE */
 };
 
+#define STATEMENT_ADDRESS "pg_catalog.inet_server_addr(),pg_catalog.inet_server_port()"
 /* Which server this is and what it does: asked before a connection is used. */
 #define STATEMENT_SERVER(read_only, wal_file)                                                      \
-    "SELECT" LEDGER_SERVER_IDENTITY ","                                                            \
-    "pg_catalog.inet_server_addr(),pg_catalog.inet_server_port()," read_only ","                   \
+    "SELECT" LEDGER_SERVER_IDENTITY "," STATEMENT_ADDRESS "," read_only ","                        \
     "CASE WHEN NOT pg_catalog.pg_is_in_recovery()THEN"                                             \
     " " wal_file " END,"                                                                           \
     "pg_catalog.current_setting('synchronous_commit'),"                                            \
@@ -89,5 +90,7 @@ const char *statement_read(struct statement *statement, struct statement_style s
                            const uint64_t clients[2], const uint64_t seqs[2]);
 /* Timeline in the first eight digits of a WAL file's name; 0 when it is none. */
 uint32_t statement_timeline(const char *walfile);
+/* Does without the functions that `hidden` names. */
+void statement_avoid(struct statement *statement, struct arena *arena, const char *hidden);
 
 #endif

@@ -13,6 +13,7 @@
 
 #include "agents/load/client.h"
 #include "agents/load/descriptors.h"
+#include "agents/load/pool.h"
 #include "agents/load/warm.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -171,6 +172,8 @@ static void beat(void *argument)
                   (struct ledger_record){.kind = LEDGER_BEAT, .sent_ns = due, .done_ns = now});
     if (now - due > BEAT_MS * NS_PER_MS)
         atomic_fetch_add(&worker->counters->blind_ns, now - due);
+    else
+        pool_note_waits(worker, now);
     int64_t next = due + BEAT_MS * NS_PER_MS;
     timer_arm(&worker->timers, &worker->beat, next > now ? next : now + BEAT_MS * NS_PER_MS);
 }
@@ -234,6 +237,8 @@ static void make_clients(struct worker *worker)
     statement_init(&worker->statement, worker->arena, rows, payload);
     if (worker->plan->by_url)
         statement_use_url(&worker->statement, pg_url_schema(worker->arena, worker->plan->run));
+    if (worker->plan->hidden != NULL)
+        statement_avoid(&worker->statement, worker->arena, worker->plan->hidden);
     timers_init(&worker->timers, worker->arena, worker->client_count + 3);
     for (size_t i = 0; i < own->group_count; i++)
         for (size_t j = 0; j < own->groups[i].clients; j++, index++)

@@ -14,14 +14,15 @@
 
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
+#include "agents/postgres/url/hidden.h"
 #include "agents/postgres/url/url_server.h"
-#include "faults/common/local_server.h"
 #include "faults/common/server_settings.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/cgroup_values.h"
+#include "lib/pg/pg_guest.h"
 
 #define OWN_SETTINGS "'client_min_messages', 'default_transaction_read_only', 'synchronous_commit'"
 
@@ -30,7 +31,7 @@ static const char server_query[] =
     "'version', current_setting('server_version'),"
     "'version_number', current_setting('server_version_num')::int,"
     "'in_recovery', pg_is_in_recovery(),"
-    "'superuser', (SELECT rolsuper FROM pg_roles WHERE rolname = current_user),"
+    "'superuser', current_setting('is_superuser')::bool,"
     "'settings', json_object_agg(name, reset_val), 'setting_sources',"
     " json_object_agg(name, CASE WHEN pending_restart THEN source || ', restart pending'"
     " ELSE source END),"
@@ -46,9 +47,7 @@ static const char server_query[] =
     " WHERE split_part(c, '=', 1) IN (" OWN_SETTINGS ")),"
     "'prepared_transactions', (SELECT coalesce(json_agg(json_build_object('gid', gid,"
     " 'database', database, 'owner', owner) ORDER BY gid), '[]') FROM pg_prepared_xacts),"
-    "'databases', (SELECT json_object_agg(datname, oid::bigint) FROM pg_database),"
-    "'data_bytes', CASE WHEN $1 THEN (SELECT sum(pg_database_size(oid)) FROM pg_database)"
-    " ELSE 0 END,"
+    "'databases', (SELECT coalesce(json_object_agg(datname, oid::bigint), '{}') FROM pg_database),"
     "'wal_segment_bytes', pg_size_bytes(current_setting('wal_segment_size')),"
     "'sessions', (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'"
     " AND pid <> pg_backend_pid()))"
@@ -65,6 +64,9 @@ static const char server_query[] =
     " 'hot_standby_feedback', 'sync_replication_slots', 'synchronized_standby_slots',"
     " 'wal_keep_size', 'wal_level',"
     " 'wal_log_hints', 'wal_receiver_timeout', 'wal_sender_timeout', 'wal_sync_method')";
+
+static const char size_query[] =
+    "SELECT json_build_object('data_bytes', sum(pg_database_size(oid))) FROM pg_database";
 
 static const char workload_database_query[] =
     "SELECT json_build_object("
@@ -89,7 +91,7 @@ static const char workload_query[] =
     "'read_only', current_setting('default_transaction_read_only'),"
     "'statement_timeout', current_setting('statement_timeout'),"
     "'may_create', has_database_privilege(current_database(), 'CREATE'),"
-    "'superuser', (SELECT rolsuper FROM pg_roles WHERE rolname = current_user))";
+    "'superuser', current_setting('is_superuser')::bool)";
 
 static const char archiver_query[] =
     "SELECT json_build_object('waiting', count(*),"
@@ -140,25 +142,18 @@ static void add_capacity(PGconn *connection, json_t *facts)
         json_object_set_new(facts, "memory_limit_bytes", json_integer(limit));
 }
 
-/* An ordinary role may not measure all databases. */
-static enum status ask_settings(const struct method_call *call, PGconn *connection,
-                                json_t **ret_facts, struct error *err)
-{
-    const char *with_size = call->session->url == NULL ? "yes" : "no";
-
-    return local_server_json_query(connection, server_query, 1, &with_size, call->deadline_ns,
-                                   ret_facts, err);
-}
-
 /* The settings as they are without what a control session sets for itself. */
 static enum status ask_server(const struct method_call *call, json_t **ret_facts, struct error *err)
 {
     OWNED_PG PGconn *connection = NULL;
+    json_t *size = NULL;
     char pause[32] = "";
 
     TRY(postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err));
     TRY(pg_query(connection, "RESET synchronous_commit", call->deadline_ns, NULL, err));
-    TRY(ask_settings(call, connection, ret_facts, err));
+    TRY(postgres_query_json(connection, server_query, call->deadline_ns, ret_facts, err));
+    TRY(postgres_query_json(connection, size_query, call->deadline_ns, &size, err));
+    json_object_update_new(*ret_facts, size);
     add_alter_system(call, connection, *ret_facts);
     add_archiver(call, connection, *ret_facts);
     add_capacity(connection, *ret_facts);
@@ -183,7 +178,7 @@ static enum status ask_database(const struct method_call *call, json_t *facts, s
 
     TRY(postgres_connect(session, NULL, session->database.workload_database, call->deadline_ns,
                          &connection, err));
-    TRY(postgres_query_json(connection, workload_database_query, call->deadline_ns, &answer, err));
+    TRY(hidden_query(connection, workload_database_query, NULL, call->deadline_ns, &answer, err));
     json_array_extend(json_object_get(facts, "own_settings"), json_object_get(answer, "functions"));
     json_object_del(answer, "functions");
     json_object_update(facts, answer);
@@ -272,12 +267,17 @@ static enum status ask_through_url(const struct method_call *call, json_t **ret_
                                    struct error *err)
 {
     OWNED_PG PGconn *connection = NULL;
+    OWNED_ARENA struct arena *arena = arena_new();
     json_t *workload = NULL;
 
     TRY(postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err));
-    TRY(ask_settings(call, connection, ret_facts, err));
+    TRY(hidden_query(connection, server_query, NULL, call->deadline_ns, ret_facts, err));
+    hidden_fill_settings(json_object_get(*ret_facts, "settings"));
+    json_object_set_new(*ret_facts, "data_bytes", json_integer(0)); /* it needs privileges */
     TRY(url_server_access(connection, call->deadline_ns, *ret_facts, err));
-    TRY(postgres_query_json(connection, workload_query, call->deadline_ns, &workload, err));
+    TRY(postgres_query_json(connection,
+                            pg_as_creator(arena, connection, workload_query, call->deadline_ns),
+                            call->deadline_ns, &workload, err));
     json_object_update_new(*ret_facts, json_pack("{s:o, s:n, s:[], s:[], s:{s:[], s:[]}}",
                                                  "workload", workload, "replay_pause", "volumes",
                                                  "logins", "layout", "obstacles", "outside"));

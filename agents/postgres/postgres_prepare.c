@@ -15,6 +15,9 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
+#include "lib/pg/pg_guest.h"
+
+enum { LOCK_MS = 25000 }; /* the orchestrator waits 30 s for the reply */
 
 /* What bears the name now. */
 struct own_schema {
@@ -81,12 +84,19 @@ static enum status create(PGconn *connection, const struct method_call *call, co
                   "ALTER TABLE %s.journal OWNER TO %s;"
                   "CREATE INDEX journal_client_seq ON %s.journal(client, seq)",
                   name, name, owner, name);
+    /* Another role's pg_dump fails at a table that it may not read. The rows are synthetic. */
+    buffer_printf(&sql,
+                  ";GRANT USAGE ON SCHEMA %s TO PUBLIC; GRANT SELECT ON %s.journal TO PUBLIC;"
+                  "GRANT INSERT ON %s.journal TO %s",
+                  name, name, name, session->url != NULL ? "SESSION_USER" : owner);
     if (request->publication != NULL)
         buffer_printf(&sql, ";CREATE PUBLICATION %s FOR TABLE %s.journal WITH (publish = 'insert')",
                       quote_identifier(arena, request->publication), name);
     if (sql.overflow)
         return error_set(err, STATUS_INVALID, "the name of the workload's user is too long");
-    return pg_query(connection, buffer_text(&sql), call->deadline_ns, NULL, err);
+    return pg_query(connection,
+                    pg_as_creator(arena, connection, buffer_text(&sql), call->deadline_ns),
+                    call->deadline_ns, NULL, err);
 }
 
 static enum status make(PGconn *connection, const struct method_call *call, json_t **ret_result,
@@ -131,6 +141,8 @@ static enum status drop(PGconn *connection, const struct method_call *call, json
 
     if (exists) {
         TRY(end_writers(connection, name, call->deadline_ns, err));
+        TRY(pg_await_unlocked(connection, name, deadline_within_ms(call->deadline_ns, LOCK_MS),
+                              err));
         snprintf(sql, sizeof sql, "DROP SCHEMA %s CASCADE", name);
         status = pg_query(connection, sql, call->deadline_ns, NULL, err);
     }
@@ -168,14 +180,15 @@ static enum status prepare_through_url(const struct method_call *call, json_t **
     bool existed = false;
 
     TRY(postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err));
-    TRY(url_server_begin(connection, call->deadline_ns, err));
-    if (request->drop)
+    if (request->drop) {
         TRY(url_server_drop(connection, request->of != NULL ? request->of : request->run,
                             call->deadline_ns, &existed, err));
-    else
+    } else {
+        TRY(url_server_begin(connection, call->deadline_ns, err));
         TRY(create(connection, call, pg_url_schema(arena, request->run), &(struct own_schema){0},
                    err));
-    TRY(pg_query(connection, "COMMIT", call->deadline_ns, NULL, err));
+        TRY(pg_query(connection, "COMMIT", call->deadline_ns, NULL, err));
+    }
     *ret_result = json_pack("{s:b, s:b}", "existed", existed, "dropped", existed);
     return STATUS_OK;
 }

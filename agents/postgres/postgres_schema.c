@@ -3,17 +3,22 @@
 
 #include <stdio.h>
 
-#include "lib/pg/pg.h"
+#include "lib/base/owned.h"
+#include "lib/pg/pg_url.h"
 
 enum status postgres_schema_of(PGconn *connection, const char *run, int64_t deadline_ns,
                                char ret_name[POSTGRES_SCHEMA_SIZE], struct error *err)
 {
-    const char *values[] = {run};
+    OWNED_ARENA struct arena *arena = arena_new();
+    bool by_name = pg_url_inherited() != NULL; /* it is the run's own; catalogs may be hidden */
+    const char *values[] = {by_name ? pg_url_schema(arena, run) : run};
     OWNED_PG_RESULT PGresult *result = NULL;
     enum status status = pg_query_params(
         connection,
-        "SELECT quote_ident(nspname) FROM pg_namespace"
-        " WHERE obj_description(oid, 'pg_namespace') = '" POSTGRES_SCHEMA_MARK "' || $1::text",
+        by_name ? "SELECT name FROM to_regnamespace($1) AS name WHERE name IS NOT NULL"
+                : "SELECT quote_ident(nspname) FROM pg_namespace"
+                  " WHERE obj_description(oid, 'pg_namespace') = '" POSTGRES_SCHEMA_MARK
+                  "' || $1::text",
         1, values, deadline_ns, &result, err);
 
     if (status != STATUS_OK)

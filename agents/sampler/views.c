@@ -12,6 +12,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
+#include "lib/pg/pg_guest.h"
 
 enum {
     CONNECT_MS = 30000, /* a login that is abandoned and repeated only slows the server further */
@@ -153,8 +154,10 @@ static enum status ask_url(struct views *views, struct error *err)
     if (views->connection == NULL)
         TRY(pg_url_connect(views->session->url, "ordeal-sampler", deadline_in_ms(CONNECT_MS),
                            &views->connection, err));
-    if (views->url_query.length == 0)
+    if (views->url_query.length == 0) {
+        views->pooler = pg_has_pooler(views->connection, INT64_MAX);
         TRY(views_url_query(views->connection, INT64_MAX, &views->url_query, err));
+    }
     int64_t begun_ns = clock_boot_ns();
     stream_begin(&views->line, begun_ns);
     /* an abandoned session would keep its slot; statement_timeout and keepalives end the wait */
@@ -165,6 +168,8 @@ static enum status ask_url(struct views *views, struct error *err)
     line_pair(&views->line, "took_us", (clock_boot_ns() - begun_ns) / 1000);
     stream_put(views->stream, begun_ns, true, &views->line);
     views->down = false;
+    if (views->pooler) /* the application may need its place */
+        disconnect(views);
     return STATUS_OK;
 }
 

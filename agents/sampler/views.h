@@ -23,6 +23,7 @@ struct views {
     PGconn *connection; /* NULL: none */
     bool down;          /* said so */
     bool has_contexts;
+    bool pooler;
     struct buffer url_query; /* with a connection string: what the role may ask; or empty */
     int64_t fastest_ms, rest_until_ns; /* a slow server is sampled less often; 0: not known */
     struct line line;

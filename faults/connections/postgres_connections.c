@@ -315,8 +315,9 @@ static double asked_rate(const int64_t *numbers)
 static bool asks_too_little(const json_t *values, const int64_t *numbers)
 {
     double asked = asked_rate(numbers);
+    double cap = (double) numbers[RAMP_TRICKLE_CAP] / 1000;
 
-    return asked >= 0 && 100 * asked < ASKED_PERCENT * ramp_of(values).trickle;
+    return asked >= 0 && 100 * asked < ASKED_PERCENT * (cap > 0 ? cap : ramp_of(values).trickle);
 }
 
 static enum effect effect_of(const json_t *values, const int64_t *numbers)
@@ -336,7 +337,8 @@ static void describe(const json_t *values, const int64_t *numbers, struct buffer
 
     buffer_printf(text, "up to %" PRId64 " connections, %s", numbers[RAMP_REACHED],
                   states[numbers[RAMP_STATE]].text);
-    if (asks_too_little(values, numbers))
+    if (asks_too_little(values, numbers) ||
+        (numbers[RAMP_TRICKLE_CAP] > 0 && asked_rate(numbers) >= 0))
         buffer_printf(text, ", %.0f of %.0f queries/s were answered", asked_rate(numbers),
                       ramp_of(values).trickle);
     for (size_t i = 0; i < MEASURES; i++) {

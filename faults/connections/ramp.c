@@ -30,6 +30,7 @@ struct climb {
     int64_t look_ns;           /* when the next look is due */
     struct server_memory last; /* of the last look that got in */
     int64_t swapped_in;        /* at the end of the last row; -1: not known */
+    uint64_t trip_us;          /* the fastest answer so far; 0: none */
     bool restarted;            /* it runs on after a crash */
     _Atomic int64_t *numbers;
 };
@@ -154,6 +155,29 @@ static void add_trickle(struct sums *sums, int64_t answers, int64_t begun_ns)
 }
 
 /*
+ * A connection answers one query per round trip. Near that rate, the latency would be Ordeal's own
+ * queue. The time of any query but SELECT 1 is the server's work, and excuses nothing.
+ */
+static double trickle_rate(struct climb *climb, int64_t sessions)
+{
+    uint64_t trip_us = histogram_percentile(&storm_counts(climb->storm)->answers, 1);
+    _Atomic int64_t *cap = &climb->numbers[RAMP_TRICKLE_CAP];
+
+    if (trip_us > 0 && (climb->trip_us == 0 || trip_us < climb->trip_us))
+        climb->trip_us = trip_us;
+    if (sessions == 0 || climb->trip_us == 0 || strcmp(climb->ramp->question, "SELECT 1") != 0)
+        return climb->ramp->trickle;
+    double most = 0.8e6 * (double) sessions / (double) climb->trip_us;
+    if (most >= climb->ramp->trickle)
+        return climb->ramp->trickle;
+    /* of so few queries, the one that is still on its way at the end matters */
+    int64_t answered = 1 + (int64_t) (1000 * most * 0.8);
+    if (*cap == 0 || answered < *cap)
+        *cap = answered;
+    return most;
+}
+
+/*
  * Hold them, and look at the server meanwhile, at least once; the last average of available memory.
  * When it ends, the row is of the time until then.
  */
@@ -168,7 +192,7 @@ static int64_t hold(struct climb *climb, enum ramp_phase phase)
     bool looked = false;
 
     climb->look_ns = begun_ns;
-    storm_trickle(climb->storm, climb->ramp->question, climb->ramp->trickle);
+    storm_trickle(climb->storm, climb->ramp->question, trickle_rate(climb, sessions));
     while (!deadline_passed(looked ? until_ns : patience_ns)) {
         bool news = turn_and_look(climb, &sight) && sight.begun_ns >= begun_ns;
         if (is_over(climb))

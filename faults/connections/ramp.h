@@ -72,8 +72,9 @@ enum { RAMP_STEPS_MAX = 40, RAMP_ROWS_MAX = RAMP_STEPS_MAX + RAMP_PHASES };
 
 enum ramp_number {
     RAMP_STATE,
-    RAMP_OPEN,    /* now */
-    RAMP_REACHED, /* the most at once */
+    RAMP_TRICKLE_CAP, /* the lowest to which the round trip limited it, in 1,000 s; 0: none */
+    RAMP_OPEN,        /* now */
+    RAMP_REACHED,     /* the most at once */
     RAMP_LOST_SESSIONS,
     RAMP_FAILED,
     RAMP_SWAP_FIRST, /* in use before the first of them; -1: not known */

@@ -17,6 +17,7 @@
 #include "lib/data/json.h"
 #include "lib/os/process.h"
 #include "lib/pg/pg.h"
+#include "lib/pg/pg_guest.h"
 
 enum { TELL_MS = 100, PASSWORD_SIZE = 512, POOLER_TEST_MS = 2000 };
 
@@ -48,7 +49,7 @@ static bool endpoint_may_pool(const struct fault_database *database)
     OWNED_PG PGconn *connection = NULL;
 
     return pg_connect(&target, deadline_ns, &connection, NULL) != STATUS_OK ||
-           pg_is_pooled(connection, deadline_ns);
+           pg_has_pooler(connection, deadline_ns);
 }
 
 static bool url_may_pool(const struct pg_url *url, int64_t deadline_ns)
@@ -56,7 +57,7 @@ static bool url_may_pool(const struct pg_url *url, int64_t deadline_ns)
     OWNED_PG PGconn *connection = NULL;
 
     return pg_url_connect(url, "ordeal-watch", deadline_ns, &connection, NULL) != STATUS_OK ||
-           pg_is_pooled(connection, deadline_ns);
+           pg_has_pooler(connection, deadline_ns);
 }
 
 struct storm_target storm_target_read(struct arena *arena, const struct fault_context *context,

@@ -14,6 +14,7 @@
 #include "lib/data/json.h"
 #include "lib/os/process.h"
 #include "lib/os/title.h"
+#include "lib/pg/pg_guest.h"
 
 _Static_assert((int) STRESS_NUMBERS <= (int) BURDEN_NUMBERS, "the figures do not fit on the board");
 
@@ -77,6 +78,20 @@ static size_t count_clients(const struct stress *stress)
     return clients;
 }
 
+/* Without these, a stress could be neither observed nor undone. */
+static enum status check_catalogs(int64_t deadline_ns, struct error *err)
+{
+    static const char sql[] = "SELECT pg_terminate_backend(0) FROM pg_stat_activity,"
+                              " pg_prepared_xacts, pg_class, pg_namespace LIMIT 0";
+    OWNED_PG PGconn *connection = NULL;
+    struct error why = {0};
+
+    TRY(pg_url_connect(pg_url_inherited(), "ordeal-watch", deadline_ns, &connection, err));
+    if (pg_query(connection, sql, deadline_ns, NULL, &why) == STATUS_DATABASE)
+        return error_set(err, STATUS_UNSUPPORTED, "%s", why.message);
+    return STATUS_OK;
+}
+
 enum status stress_supported(const struct fault_context *context, const json_t *values,
                              stress_plan *plan, struct error *err)
 {
@@ -101,6 +116,8 @@ enum status stress_supported(const struct fault_context *context, const json_t *
                         "directly to the server.");
         return STATUS_UNSUPPORTED;
     }
+    if (pg_url_inherited() != NULL)
+        TRY(check_catalogs(context->deadline_ns, err));
     return storm_can_hold(&storm, err);
 }
 
@@ -113,16 +130,26 @@ enum status stress_say(PGconn *connection, const char *sql, int64_t deadline_ns,
     return pg_query(connection, sql, deadline_ns, &result, err);
 }
 
+enum status stress_say_each(PGconn *connection, const char *query, int64_t deadline_ns,
+                            struct error *err)
+{
+    OWNED_PG_RESULT PGresult *statements = NULL;
+
+    TRY(pg_query(connection, query, deadline_ns, &statements, err));
+    for (int i = 0; i < PQntuples(statements); i++)
+        TRY(stress_say(connection, PQgetvalue(statements, i, 0), deadline_ns, err));
+    return STATUS_OK;
+}
+
 /* A publication of all tables forbids updates of a table without a replica identity. */
 static enum status identify_rows(PGconn *connection, int64_t deadline_ns, struct error *err)
 {
-    return stress_say(
+    return stress_say_each(
         connection,
-        "DO $$ DECLARE one regclass; BEGIN FOR one IN SELECT oid FROM pg_class AS c"
+        "SELECT format('ALTER TABLE %s REPLICA IDENTITY FULL', oid::regclass) FROM pg_class AS c"
         " WHERE relnamespace = current_schema()::regnamespace AND relkind = 'r'"
         " AND relreplident = 'd' AND EXISTS (SELECT FROM pg_publication WHERE puballtables)"
-        " AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary) LOOP"
-        " EXECUTE 'ALTER TABLE ' || one || ' REPLICA IDENTITY FULL'; END LOOP; END $$",
+        " AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary)",
         deadline_ns, err);
 }
 
@@ -143,12 +170,27 @@ void stress_replicate(PGconn *connection)
 static const char *create_schema(struct arena *arena, const char *schema)
 {
     const struct pg_url *url = pg_url_inherited();
+    const char *create =
+        arena_printf(arena, "CREATE SCHEMA %s; GRANT USAGE ON SCHEMA %s TO PUBLIC", schema, schema);
 
     if (url == NULL)
-        return arena_printf(arena, "CREATE SCHEMA %s", schema);
+        return create;
     return arena_printf(
-        arena, "CREATE SCHEMA %s; COMMENT ON SCHEMA %s IS %s", schema, schema,
+        arena, "%s; GRANT CREATE ON SCHEMA %s TO SESSION_USER; COMMENT ON SCHEMA %s IS %s", create,
+        schema, schema,
         quote_literal(arena, arena_printf(arena, POSTGRES_SCHEMA_MARK "%s stress", url->run)));
+}
+
+/* Every role may use the schema, for its pg_dump, but not the superuser's functions in it. */
+static const char *guarded(struct arena *arena, const char *sql, const char *schema,
+                           const char *grantee)
+{
+    if (strstr(sql, "SECURITY DEFINER") == NULL)
+        return sql;
+    return arena_printf(arena,
+                        "%s; REVOKE ALL ON ALL FUNCTIONS IN SCHEMA %s FROM PUBLIC;"
+                        "GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA %s TO %s",
+                        sql, schema, schema, grantee);
 }
 
 /*
@@ -162,13 +204,16 @@ static enum status fill_schema(struct arena *arena, PGconn *connection, const ch
     const char *grantee = quote_identifier(arena, user);
     const char *const frame[] = {
         "SET synchronous_commit = local",
-        create_schema(arena, schema),
+        pg_as_creator(arena, connection, create_schema(arena, schema), deadline_ns),
         arena_printf(arena, "SET search_path = %s, pg_temp", schema),
         arena_printf(arena,
                      "ALTER DEFAULT PRIVILEGES IN SCHEMA %s GRANT"
                      " SELECT, INSERT, UPDATE, DELETE ON TABLES TO %s",
                      schema, grantee),
-        arena_printf(arena, "GRANT USAGE ON SCHEMA %s TO %s", schema, grantee),
+        arena_printf(arena,
+                     "ALTER DEFAULT PRIVILEGES IN SCHEMA %s GRANT SELECT ON TABLES TO PUBLIC;"
+                     "ALTER DEFAULT PRIVILEGES IN SCHEMA %s GRANT SELECT ON SEQUENCES TO PUBLIC",
+                     schema, schema),
     };
     enum status status = STATUS_OK;
 
@@ -176,7 +221,8 @@ static enum status fill_schema(struct arena *arena, PGconn *connection, const ch
         status = stress_say(connection, frame[i], deadline_ns, err);
     KILL_POINT("inside-inject");
     for (size_t i = 0; stress->setup[i] != NULL && status == STATUS_OK; i++)
-        status = stress_say(connection, stress->setup[i], deadline_ns, err);
+        status = stress_say(connection, guarded(arena, stress->setup[i], schema, grantee),
+                            deadline_ns, err);
     if (status == STATUS_OK)
         status = identify_rows(connection, deadline_ns, err);
     if (status != STATUS_OK)

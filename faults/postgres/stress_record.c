@@ -9,8 +9,10 @@
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
 #include "lib/data/json.h"
+#include "lib/pg/pg_guest.h"
 
 enum {
+    LOCK_MS = 8000,
     HOST_MS = 2000, /* for one host */
     PAUSE_MS = 50   /* between rounds of all hosts without a primary */
 };
@@ -58,17 +60,12 @@ static enum status end_sessions(struct arena *arena, PGconn *connection,
 static enum status end_prepared(struct arena *arena, PGconn *connection, const char *schema,
                                 int64_t deadline_ns, struct error *err)
 {
-    OWNED_PG_RESULT PGresult *names = NULL;
-    const char *sql = arena_printf(
-        arena, "SELECT gid FROM pg_prepared_xacts WHERE gid ~ '^%s(_[0-9]+)?$'", schema);
+    const char *sql = arena_printf(arena,
+                                   "SELECT format('ROLLBACK PREPARED %%L', gid)"
+                                   " FROM pg_prepared_xacts WHERE gid ~ '^%s(_[0-9]+)?$'",
+                                   schema);
 
-    TRY(pg_query(connection, sql, deadline_ns, &names, err));
-    for (int i = 0; i < PQntuples(names); i++) {
-        sql = arena_printf(arena, "ROLLBACK PREPARED %s",
-                           quote_literal(arena, PQgetvalue(names, i, 0)));
-        TRY(stress_say(connection, sql, deadline_ns, err));
-    }
-    return STATUS_OK;
+    return stress_say_each(connection, sql, deadline_ns, err);
 }
 
 /*
@@ -78,18 +75,17 @@ static enum status end_prepared(struct arena *arena, PGconn *connection, const c
 static enum status drop_schema(struct arena *arena, PGconn *connection, const char *schema,
                                const struct fault_context *context, struct error *err)
 {
-    const char *const sql[] = {
-        /* an autovacuum in the way is ended after deadlock_timeout, which takes a superuser */
-        pg_url_inherited() != NULL ? "SET lock_timeout = '5s'"
-                                   : "SET deadlock_timeout = '100ms'; SET lock_timeout = '1s'",
-        arena_printf(arena,
-                     "DO $$ DECLARE one regclass; done int := 0; BEGIN FOR one IN SELECT oid FROM"
-                     " pg_class WHERE relnamespace = '%s'::regnamespace AND relkind = 'r' LOOP"
-                     " EXECUTE 'DROP TABLE ' || one || ' CASCADE'; done := done + 1;"
-                     " IF done %% 100 = 0 THEN COMMIT; END IF; END LOOP; END $$",
-                     schema),
-        arena_printf(arena, "DROP SCHEMA %s CASCADE", schema),
-    };
+    /* an autovacuum in the way is ended after deadlock_timeout, which takes a superuser */
+    const char *timeouts = pg_url_inherited() != NULL
+                               ? "SET lock_timeout = '5s'"
+                               : "SET deadlock_timeout = '100ms'; SET lock_timeout = '1s'";
+    const char *tables = arena_printf(
+        arena,
+        "SELECT format('DROP TABLE IF EXISTS %%s CASCADE', string_agg(oid::regclass::text, ','))"
+        " FROM (SELECT oid, row_number() OVER () / 100 AS batch FROM pg_class"
+        " WHERE relnamespace = '%s'::regnamespace AND relkind = 'r') AS tables GROUP BY batch",
+        schema);
+    const char *rest = arena_printf(arena, "DROP SCHEMA %s CASCADE", schema);
     char there[8] = "";
 
     /* there may be no standby, and ROLLBACK PREPARED waits for one like a commit */
@@ -102,9 +98,12 @@ static enum status drop_schema(struct arena *arena, PGconn *connection, const ch
         context->deadline_ns, there, sizeof there, err));
     if (strcmp(there, "0") == 0)
         return STATUS_OK;
-    for (size_t i = 0; i < sizeof sql / sizeof sql[0]; i++)
-        TRY(stress_say(connection, sql[i], context->deadline_ns, err));
-    return STATUS_OK;
+    TRY(pg_await_unlocked(connection, schema, deadline_within_ms(context->deadline_ns, LOCK_MS),
+                          err));
+    TRY(stress_say(connection, timeouts, context->deadline_ns, err));
+    TRY(stress_say_each(connection, tables, context->deadline_ns, err));
+    return stress_say(connection, pg_as_creator(arena, connection, rest, context->deadline_ns),
+                      context->deadline_ns, err);
 }
 
 enum status stress_sweep(PGconn *connection, const char *prefix, int64_t deadline_ns,
@@ -174,10 +173,10 @@ enum status stress_undo(const struct fault_context *context, const json_t *recor
 {
     OWNED_ARENA struct arena *arena = arena_new();
     enum status status = burden_undo(context, record, err);
+    struct error failed = {0};
 
     KILL_POINT("inside-undo");
     while (status == STATUS_OK) {
-        struct error failed = {0};
         if (drop_everywhere(arena, context, record, &failed))
             return STATUS_OK;
         if (!wait_more(context->deadline_ns, PAUSE_MS))

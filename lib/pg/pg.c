@@ -14,6 +14,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/os/process.h"
+#include "lib/pg/pg_url.h"
 
 enum { CANCEL_MS = 500, PARAMETERS_MAX = 20 };
 
@@ -387,12 +388,21 @@ static enum status flush(PGconn *connection, int64_t deadline_ns, struct error *
     return left == 0 ? STATUS_OK : lost(connection, err);
 }
 
+/* Pgpool-II would send a read to any of its servers. */
+static const char *for_primary(struct arena *arena, const char *sql)
+{
+    return getenv(PG_URL_VARIABLE) != NULL ? arena_printf(arena, "/*NO LOAD BALANCE*/%s", sql)
+                                           : sql;
+}
+
 enum status pg_query_params(PGconn *connection, const char *sql, int count,
                             const char *const *values, int64_t deadline_ns, PGresult **ret_result,
                             struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     int sent;
 
+    sql = for_primary(arena, sql);
     if (PQsetnonblocking(connection, 1) != 0)
         return lost(connection, err);
     if (count == 0) /* the simple protocol: walsenders know no other */
@@ -473,9 +483,10 @@ enum status pg_copy_out(PGconn *connection, const char *sql, int64_t deadline_ns
                                             struct error *err),
                         void *argument, struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     bool copied = false;
 
-    if (PQsetnonblocking(connection, 1) != 0 || !PQsendQuery(connection, sql))
+    if (PQsetnonblocking(connection, 1) != 0 || !PQsendQuery(connection, for_primary(arena, sql)))
         return lost(connection, err);
     TRY(flush(connection, deadline_ns, err));
     for (;;) {

@@ -91,13 +91,15 @@ static const char *keyword_in_file(struct arena *arena, const char *path, const 
     return arena_strndup(arena, start, strcspn(start, "="));
 }
 
-static bool is_keyword(const char *word)
+bool pg_option_exists(const char *word)
 {
     PQconninfoOption *options = PQconninfoParse("", NULL);
     bool found = false;
 
     for (const PQconninfoOption *at = options; at != NULL && at->keyword != NULL; at++)
         found |= strcmp(at->keyword, word) == 0;
+    for (const struct newer_option *option = newer; option->keyword != NULL; option++)
+        found |= strcmp(option->keyword, word) == 0;
     PQconninfoFree(options);
     return found;
 }
@@ -111,7 +113,7 @@ static int printable_length(const char *message, const char *quoted)
         starts_with(message, "syntax error in service file") ||
         starts_with(message, "weak sslmode"))
         return (int) strcspn(message, "\n");
-    if (starts_with(message, "invalid \"") && is_keyword(quoted))
+    if (starts_with(message, "invalid \"") && pg_option_exists(quoted))
         start = strlen("invalid \"\"") + strlen(quoted);
     return (int) (start + strcspn(message + start, "\"\n"));
 }

@@ -17,5 +17,7 @@ char *pg_option(struct arena *arena, PGconn *connection, const char *keyword);
 MUST_CHECK enum status pg_options_check_environment(struct error *err);
 /* STATUS_INVALID with libpq's `message` about a connection string, without any password. */
 enum status pg_options_error(const char *message, struct error *err);
+/* In this libpq or a newer one. */
+bool pg_option_exists(const char *word);
 
 #endif

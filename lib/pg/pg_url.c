@@ -13,6 +13,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
 #include "lib/os/host_lookup.h"
+#include "lib/pg/driver_url.h"
 #include "lib/pg/pg_options.h"
 #include "lib/rpc/ca_bundle.h"
 
@@ -118,8 +119,9 @@ enum status pg_url_parse(struct arena *arena, const char *text, struct pg_url *r
                          struct error *err)
 {
     const char *const keywords[] = {"dbname", "target_session_attrs", NULL};
-    struct pg_url url = {.secret = arena_strdup(arena, text)};
 
+    TRY(driver_url_translate(arena, text, &text, err));
+    struct pg_url url = {.secret = arena_strdup(arena, text)};
     if (!is_uri(text) && text[strcspn(text, "=:")] != '=')
         return pg_options_error(
             text[0] == '\0' ? "it is empty" : "it is neither a URI nor KEYWORD=VALUE", err);
@@ -210,6 +212,18 @@ bool pg_is_pooled(PGconn *connection, int64_t deadline_ns)
            strtol(pid, NULL, 10) != PQbackendPID(connection);
 }
 
+static enum status refuse_reader(PGconn *connection, int64_t deadline_ns, struct error *err)
+{
+    char standby[2] = "";
+
+    TRY(pg_query_text(connection, PG_READ_COMMITTED "SELECT pg_catalog.pg_is_in_recovery()",
+                      deadline_ns, standby, sizeof standby, err));
+    return error_set(err, STATUS_UNREACHABLE, "%s port %s leads to %s", PQhost(connection),
+                     PQport(connection),
+                     standby[0] == 't' ? "a standby"
+                                       : "a read-only server: default_transaction_read_only is on");
+}
+
 static enum status connect_writer(const struct pg_target *target, int64_t deadline_ns,
                                   PGconn **ret_connection, struct error *err)
 {
@@ -221,11 +235,16 @@ static enum status connect_writer(const struct pg_target *target, int64_t deadli
     pg_session_unless_pooled(&sql, PG_SESSION_CONTROL, PQserverVersion(connection) / 10000,
                              PQbackendPID(connection));
     buffer_puts(&sql, "SELECT " PG_URL_READ_ONLY);
-    TRY(pg_query_text(connection, buffer_text(&sql), deadline_ns, standby, sizeof standby, err));
+    enum status status =
+        pg_query_text(connection, buffer_text(&sql), deadline_ns, standby, sizeof standby, err);
+    if (status == STATUS_TIMEOUT)
+        return error_set(err, status,
+                         "%s port %d accepted the login, but its first query timed out, as behind "
+                         "a pooler that has no free server connection",
+                         target->host, target->port);
+    TRY(status);
     if (standby[0] != 'f')
-        return error_set(err, STATUS_UNREACHABLE,
-                         "%s port %d leads to a standby or a read-only server", target->host,
-                         target->port);
+        return refuse_reader(connection, deadline_ns, err);
     *ret_connection = connection;
     connection = NULL;
     return STATUS_OK;

@@ -175,12 +175,15 @@ static void read_only_workload(const struct audit *audit)
 static void published_tables(const struct audit *audit)
 {
     const struct preflight_publication *publication = audit->server->publication;
+    const struct preflight_access *access = audit->server->access;
+    bool unknown = access != NULL && access->hidden != NULL &&
+                   strstr(access->hidden, "pg_replication_slots") != NULL;
 
-    if (is_primary(audit) && publication != NULL && publication->slot != NULL)
+    if (is_primary(audit) && publication != NULL && (publication->slot != NULL || unknown))
         audit_found(audit,
                     "publication %s is FOR ALL TABLES in the workload's database, and slot %s may "
                     "send Ordeal's tables to a subscriber",
-                    publication->name, publication->slot);
+                    publication->name, unknown ? "(not visible)" : publication->slot);
 }
 
 static void no_statistics(const struct audit *audit)

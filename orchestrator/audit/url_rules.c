@@ -22,7 +22,7 @@ static void may_not_create(const struct audit *audit)
 
 static void weak_settings(const struct audit *audit)
 {
-    const char *why = strcmp(audit->server->settings.fsync, "on") != 0
+    const char *why = strcmp(audit->server->settings.fsync, "off") == 0
                           ? "fsync is off"
                           : facts_asynchronous(audit->facts);
 
@@ -56,6 +56,15 @@ static void not_visible(const struct audit *audit)
                     : "");
 }
 
+static void hidden_catalogs(const struct audit *audit)
+{
+    const struct preflight_access *access = audit->server->access;
+
+    if (access != NULL && access->hidden != NULL)
+        audit_found(audit, "the role may not use %s, so Ordeal cannot check what they show",
+                    access->hidden);
+}
+
 #define URL_RULE .source = FACT_SERVER, .access = WITH_URL, .preflight = true
 
 const struct audit_rule url_rules[] = {
@@ -76,6 +85,11 @@ const struct audit_rule url_rules[] = {
      .why = "That is usual for a service that replicates its disks, and a risk elsewhere.",
      .fix = "Measure it with the scenario failover, or replicate synchronously.",
      .check = weak_settings},
+    {.id = "hidden-catalogs",
+     URL_RULE,
+     .why = "Ordeal may overlook other sessions, standbys, or a publication of its tables.",
+     .fix = "Grant the role SELECT or EXECUTE on them.",
+     .check = hidden_catalogs},
     {.id = "not-visible",
      URL_RULE,
      .severity = AUDIT_NOTE,

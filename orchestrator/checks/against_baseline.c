@@ -241,6 +241,9 @@ void against_baseline(const struct baseline_measure *measure, struct analysis *a
                             .doubtful.arena = arena};
     const char *unknown = measure_baseline(&all);
 
+    RECORD_EACH (analysis->record, load_reduced, reduced)
+        if (reduced->yielded)
+            unknown = "Ordeal reduced its load to leave room in the pool";
     if (unknown != NULL) {
         reasons_add(&all.doubtful, "%s", unknown);
     } else {

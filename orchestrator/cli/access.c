@@ -141,6 +141,17 @@ static enum status ask_server(struct arena *arena, const struct topology *topolo
     return error_set(err, STATUS_REFUSED, "%s", why.message + (prefixed ? strlen(context) : 0));
 }
 
+/* Where the free connections are not visible, the load keeps five open (scenario_url.c). */
+static int64_t default_connections(const struct topology_url *url,
+                                   const struct preflight_access *access)
+{
+    int64_t few = 14 + 2 * (int64_t) url->url.count + (url->members.count > 0 ? 6 : 0);
+    bool unknown = access->pooler ||
+                   (access->hidden != NULL && strstr(access->hidden, "pg_stat_activity") != NULL);
+
+    return MIN(access->free_connections / 2, unknown ? few : INT64_MAX);
+}
+
 static enum status show_server(struct arena *arena, struct topology *topology, struct error *err)
 {
     const struct postgres_preflight_reply *server = NULL;
@@ -151,10 +162,10 @@ static enum status show_server(struct arena *arena, struct topology *topology, s
         return error_set(err, STATUS_PROTOCOL, "ordeald did not count the free connections");
     topology->database.version = server->version_number / 10000;
     url->connections =
-        url->max_connections != 0 ? url->max_connections : server->access->free_connections / 2;
-    fprintf(stderr, "server       %s: PostgreSQL %.*s, %" PRId64 " free connections\n",
+        url->max_connections != 0 ? url->max_connections : default_connections(url, server->access);
+    fprintf(stderr, "server       %s: PostgreSQL %.*s, %" PRId64 " free connections%s\n",
             url->url.text, (int) strspn(server->version, "0123456789."), server->version,
-            server->access->free_connections);
+            server->access->free_connections, server->access->pooler ? ", behind a pooler" : "");
     if (topology->database.version < PG_OLDEST)
         return error_set(err, STATUS_REFUSED, "Ordeal needs PostgreSQL %d or later", PG_OLDEST);
     return STATUS_OK;

@@ -280,8 +280,10 @@ static void on_signal(void *argument, int signal)
                                   : "SIGHUP");
     journal_event(engine->journal, EVENT_run_interrupted, json_pack("{s:b}", "died", false));
     journal_note(engine->journal, "%s; %s", reason.message, signal_words(engine));
-    if (engine->stage != STAGE_UNTOUCHED)
+    if (engine->stage != STAGE_UNTOUCHED) {
         engine_outcome(engine, OUTCOME_ABORTED, &reason);
+        load_abort(engine);
+    }
     cluster_abort(engine->cluster, &reason);
     if (engine_hurried(engine) && engine->stage == STAGE_OPTIONAL_CLEANUP)
         cluster_unshield(engine->cluster);
@@ -512,8 +514,10 @@ static void conduct(struct engine *engine)
     } else {
         engine->stage = STAGE_WORKING;
         stop_queries_begin(engine);
-        if (work(engine, &error) != STATUS_OK)
+        if (work(engine, &error) != STATUS_OK) {
             engine_outcome(engine, OUTCOME_ABORTED, &error);
+            load_abort(engine);
+        }
         stop_queries_end(engine);
         engine_wind_up(engine);
     }

@@ -55,7 +55,10 @@ void engine_wind_up(struct engine *engine)
     }
     collect_integrity(engine);
     if (load_drop(engine, &error) != STATUS_OK) {
-        journal_note(engine->journal, "could not drop the workload's tables: %s", error.message);
+        journal_event(
+            engine->journal, EVENT_warning,
+            json_pack("{s:o}", "text",
+                      json_sprintf("could not drop the workload's tables: %s", error.message)));
         engine->clean = false;
     }
     residue_after(engine);

@@ -75,6 +75,8 @@ static void take_status(struct engine *engine, struct load_node *load,
     engine->moved = load_moved(engine);
     action_note_write(engine);
     keep_sample(engine);
+    if (status->pool_full)
+        pooler_make_room(engine);
 }
 
 static void take_end(struct engine *engine, struct load_node *load,
@@ -296,6 +298,8 @@ static json_t *start_params(const struct engine *engine, size_t index)
     if (engine->loads[0].slow)
         json_object_set_new(params, "login_timeout_ms",
                             json_integer(load_fit_timeout_ms(engine->loads[0].login_ms)));
+    if (engine->url.access != NULL && engine->url.access->hidden != NULL)
+        json_object_set_new(params, "hidden", json_string(engine->url.access->hidden));
     if (index == 0)
         json_object_set_new(params, "probes", probes_params(engine));
     return params;
@@ -372,6 +376,7 @@ enum status load_begin(struct engine *engine, const char *primary, struct error 
 {
     cluster_shield(engine->cluster);
     load_fit_to_members(engine, primary);
+    pooler_fit_load(engine);
     enum status status = on_each_load(engine, "load.start", start_params, err);
     cluster_unshield(engine->cluster);
     if (status != STATUS_OK)
@@ -508,6 +513,20 @@ static void journal_load_end(struct engine *engine)
                   json_pack("{s:s, s:I, s:b, s:O, s:O*}", "node", engine->loads[0].node->name,
                             "workers", (json_int_t) workers, "complete", complete, "ledgers",
                             engine->ledgers, "servers", engine->url.servers));
+}
+
+void load_abort(struct engine *engine)
+{
+    engine->stopping = engine->recovery.load_stopped = true;
+    for (size_t i = 0; i < engine->load_count; i++)
+        if (engine->loads[i].running)
+            cluster_post(engine->cluster, engine->loads[i].node->name, "load.stop",
+                         engine_params(engine), START_MS, NULL, NULL);
+    for (const struct user_load_run *load = engine->user_loads; load != NULL; load = load->next)
+        if (load->running)
+            cluster_post(engine->cluster, load->node, "user-load.stop",
+                         json_pack("{s:s, s:s}", "run", engine->run, "name", load->name), START_MS,
+                         NULL, NULL);
 }
 
 enum status load_end(struct engine *engine, struct error *err)

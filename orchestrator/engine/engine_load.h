@@ -23,6 +23,7 @@ struct load_node {
     json_t *workload, *probes;
     int64_t login_ms; /* 0: not measured */
     bool slow;
+    bool may_yield; /* the endpoint is a pooler, and the load still keeps connections there */
 };
 
 struct load_sample {
@@ -41,6 +42,8 @@ struct load_mark load_mark(const struct engine *engine);
 void load_journal_baseline(struct engine *engine, struct load_mark from);
 /* The error of a baseline that saw no acknowledged write. */
 void load_explain_timeout(const struct engine *engine, struct error *err);
+/* Tells the workload and the scenario's loads to stop, and waits for nothing. */
+void load_abort(struct engine *engine);
 MUST_CHECK enum status load_end(struct engine *engine, struct error *err);
 MUST_CHECK enum status load_drop(struct engine *engine, struct error *err);
 void load_notified(struct engine *engine, const struct topology_node *node, const char *method,
@@ -92,5 +95,11 @@ void user_loads_end(struct engine *engine);
 /* ---- control/slow_members.c ---- */
 /* Sets the workload and the probes of the first client node: the scenario's, or less. */
 void load_fit_to_members(struct engine *engine, const char *primary);
+
+/* ---- control/pooler.c ---- */
+/* After load_fit_to_members(). */
+void pooler_fit_load(struct engine *engine);
+/* When a client node reports a full pool. */
+void pooler_make_room(struct engine *engine);
 
 #endif

@@ -101,6 +101,9 @@ static const char *problem_of(struct arena *arena, const struct ha_member *membe
 
     if (member->running)
         return NULL;
+    /* through a connection string, the server may well be up */
+    if (error != NULL && member->node != NULL && strcmp(member->node->name, TOPOLOGY_URL_NODE) == 0)
+        return error;
     if (member->server.warm_standby)
         return "PostgreSQL accepts no connections because hot_standby is off";
     const char *what = member->erased           ? "data directory is missing"

@@ -3,11 +3,14 @@
 
 #include <stdlib.h>
 
+#include "agents/postgres/url/hidden.h"
 #include "faults/common/local_server.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "lib/data/ledger_server.h"
+#include "lib/pg/pg_guest.h"
 
 enum { CONNECT_MS = 20000, LOGIN_MS = 10000, PAUSE_MS = 250 };
 
@@ -106,7 +109,7 @@ static enum status ask(const struct session *session, int64_t deadline_ns, json_
     json_t *answer = NULL;
 
     TRY(url_server_connect(session, deadline_ns, &connection, err));
-    TRY(local_server_json_query(connection, state_query, 1, &schema, deadline_ns, &answer, err));
+    TRY(hidden_query(connection, state_query, schema, deadline_ns, &answer, err));
     json_object_update_new(state, answer);
     add_timeline(connection, deadline_ns, state);
     add_origin(connection, schema, deadline_ns, state);
@@ -131,8 +134,16 @@ enum status url_server_access(PGconn *connection, int64_t deadline_ns, json_t *f
                               struct error *err)
 {
     json_t *access = NULL;
+    char hidden[HIDDEN_SIZE];
 
-    TRY(local_server_json_query(connection, access_query, 0, NULL, deadline_ns, &access, err));
+    /* a pooler in statement mode refuses this, and would refuse the removal of the schema too */
+    TRY(url_server_begin(connection, deadline_ns, err));
+    TRY(pg_query(connection, "ROLLBACK", deadline_ns, NULL, err));
+    TRY(hidden_list(connection, deadline_ns, hidden, err));
+    TRY(hidden_query(connection, access_query, NULL, deadline_ns, &access, err));
+    json_object_set_new(access, "pooler", json_boolean(pg_has_pooler(connection, deadline_ns)));
+    if (hidden[0] != '\0')
+        json_object_set_new(access, "hidden", json_string(hidden));
     json_object_set_new(facts, "access", access);
     return STATUS_OK;
 }
@@ -148,25 +159,45 @@ enum status url_server_begin(PGconn *connection, int64_t deadline_ns, struct err
 }
 
 /* The run's own writers may still hold locks: behind a pooler, or waiting for a standby. */
+static enum status drop_schema(PGconn *connection, const char *name, int64_t deadline_ns,
+                               struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *end_writers = arena_printf(
+        arena,
+        "SET LOCAL role = none; SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+        " WHERE datname = current_database() AND usename = session_user AND pid IN"
+        " (SELECT pid FROM pg_locks JOIN pg_class ON pg_class.oid = relation WHERE relnamespace ="
+        " to_regnamespace(%s) AND mode IN ('RowExclusiveLock', 'RowShareLock'))",
+        quote_literal(arena, name));
+    const char *drop = arena_printf(arena, "DROP SCHEMA IF EXISTS %s CASCADE", name);
+    enum status status = pg_query(connection, end_writers, deadline_ns, NULL, err);
+
+    if (status != STATUS_OK && status != STATUS_DATABASE) /* the role may lack the privileges */
+        return status;
+    TRY(pg_await_unlocked(connection, name, deadline_ns, err));
+    TRY(url_server_begin(connection, deadline_ns, err));
+    TRY(pg_query(connection, pg_as_creator(arena, connection, drop, deadline_ns), deadline_ns, NULL,
+                 err));
+    return pg_query(connection, "COMMIT", deadline_ns, NULL, err);
+}
+
+/* The workload's schema is found by its name too, in case pg_namespace is hidden. */
 enum status url_server_drop(PGconn *connection, const char *run, int64_t deadline_ns,
                             bool *ret_existed, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_PG_RESULT PGresult *schemas = NULL;
+    OWNED_JSON json_t *names = NULL;
+    const char *sql =
+        arena_printf(arena,
+                     "SELECT coalesce(json_agg(name), '[]') FROM (SELECT name FROM %s"
+                     " WHERE run = $1 UNION SELECT to_regnamespace('%s')::text) AS own"
+                     " WHERE name IS NOT NULL",
+                     RUN_SCHEMAS, pg_url_schema(arena, run));
 
-    TRY(pg_query_params(
-        connection,
-        "SELECT name, (SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity"
-        " WHERE datname = current_database() AND usename = session_user AND pid IN"
-        " (SELECT pid FROM pg_locks JOIN pg_class ON pg_class.oid = relation"
-        " WHERE relnamespace = schemas.oid AND mode IN ('RowExclusiveLock', 'RowShareLock')))"
-        " FROM " RUN_SCHEMAS " WHERE run = $1",
-        1, &run, deadline_ns, &schemas, err));
-    *ret_existed = PQntuples(schemas) > 0;
-    for (int i = 0; i < PQntuples(schemas); i++)
-        TRY(pg_query(
-            connection,
-            arena_printf(arena, "DROP SCHEMA IF EXISTS %s CASCADE", PQgetvalue(schemas, i, 0)),
-            deadline_ns, NULL, err));
+    TRY(hidden_query(connection, sql, run, deadline_ns, &names, err));
+    *ret_existed = json_array_size(names) > 0;
+    for (size_t i = 0; i < json_array_size(names); i++)
+        TRY(drop_schema(connection, json_string_value(json_array_get(names, i)), deadline_ns, err));
     return STATUS_OK;
 }

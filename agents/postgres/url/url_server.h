@@ -18,7 +18,7 @@ MUST_CHECK enum status url_server_access(PGconn *connection, int64_t deadline_ns
                                          struct error *err);
 /* Begins a transaction with the settings of a control session, which a pooler does not keep. */
 MUST_CHECK enum status url_server_begin(PGconn *connection, int64_t deadline_ns, struct error *err);
-/* Drops all schemas of a run, in that transaction. */
+/* Drops all schemas of a run. */
 MUST_CHECK enum status url_server_drop(PGconn *connection, const char *run, int64_t deadline_ns,
                                        bool *ret_existed, struct error *err);
 

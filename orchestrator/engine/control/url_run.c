@@ -36,6 +36,9 @@ void url_preflight(struct engine *engine, const struct postgres_preflight_reply 
                          "the run needs %" PRId64 " connections, but may use only %" PRId64
                          " of the %" PRId64 " that are free",
                          fitted->connections, url->connections, server->access->free_connections);
+    else if (fitted->reduced != NULL && server->access->pooler && url->max_connections == 0)
+        journal_note(engine->journal, "behind a pooler, Ordeal lowered %s (see --max-connections)",
+                     fitted->reduced);
     else if (fitted->reduced != NULL)
         warn(engine, json_sprintf("to stay within %" PRId64
                                   " connections (--max-connections), Ordeal lowered %s",
@@ -98,11 +101,15 @@ void url_compare_primaries(struct engine *engine, const struct ha_member *primar
                                   pg_url_schema(engine->arena, engine->run)));
 }
 
-static json_t *leftover_json(const char *schema)
+static json_t *leftover_json(const char *schema, const char *error)
 {
+    static const char context[] = TOPOLOGY_URL_NODE ": load.prepare: ";
+    const char *cause =
+        error + (strncmp(error, context, strlen(context)) == 0 ? strlen(context) : 0);
+
     return json_pack("{s:s, s:s, s:s, s:o, s:n, s:n, s:b, s:o}", "class", "postgres", "change",
-                     "added", "key", schema, "what", json_sprintf("schema %s", schema), "before",
-                     "after", "ours", true, "remedy",
+                     "added", "key", schema, "what", json_sprintf("schema %s (%s)", schema, cause),
+                     "before", "after", "ours", true, "remedy",
                      json_sprintf("DROP SCHEMA %s CASCADE;", schema));
 }
 
@@ -119,7 +126,7 @@ void url_end(struct engine *engine)
                                   "DROP SCHEMA %s CASCADE;",
                                   schema));
         if (engine->url.read || !engine_completed(engine))
-            json_array_append_new(leftovers, leftover_json(schema));
+            json_array_append_new(leftovers, leftover_json(schema, error.message));
     }
     bool clean = json_array_size(leftovers) == 0;
     engine->clean = engine->clean && clean;

@@ -47,7 +47,10 @@ START_TEST(no_error_quotes_a_password)
                                         "postgres://app:1/hunter@db/shop",
                                         "postgres://app:1/a?hunter=2@db/shop",
                                         "postgres://app:hunter@[db/shop",
-                                        "jdbc:postgresql://db/shop?password=hunter",
+                                        "jdbc:postgresql://db/shop?password=a&hunter=2",
+                                        "jdbc:mysql://db/shop?password=hunter",
+                                        "postgres://db/shop?password=a&hunter",
+                                        "app:hunter://@db",
                                         "host=db password=a hunter",
                                         "host=db password=hunter sslmode=always",
                                         "host=db sslrootcert=system sslmode= password=hunter",
@@ -63,6 +66,45 @@ START_TEST(no_error_quotes_a_password)
 
         ck_assert_msg(pg_url_parse(arena, wrong[i], &url, &err) == STATUS_INVALID, "%s", wrong[i]);
         ck_assert_msg(strstr(err.message, "hunter") == NULL, "%s", err.message);
+    }
+}
+END_TEST
+
+START_TEST(the_urls_of_drivers_are_translated_or_the_part_is_named)
+{
+    static const char *const cases[][2] = {
+        {"jdbc:postgresql://a:1,b/shop?password=x+y=&targetServerType=primary&currentSchema=s",
+         "postgresql://a:1,b/shop?password=x%20y%3D"},
+        {"jdbc:postgresql:shop?ssl=true", "postgresql://localhost/shop?sslmode=verify-full"},
+        {"jdbc:postgresql://db/?sslmode=require&ssl",
+         "postgresql://db/?sslmode=verify-full&sslmode=require"},
+        {"postgresql+asyncpg://app:a+b@db/shop?ssl=require",
+         "postgresql://app:a+b@db/shop?sslmode=require"},
+        {"postgresql+psycopg://app@/shop?host=a:1&host=b",
+         "postgresql://app@/shop?host=a,b&port=1,"},
+        {"postgresql://db/shop?pgbouncer=true&schema=public", "postgresql://db/shop"},
+        {"postgres://app:a?b@db?password=a+b&host=::1&ssl=true",
+         "postgres://app:a?b@db?password=a+b&host=::1&ssl=true"},
+        {"jdbc:postgresql://db/?password=x&targetServerType=secondary",
+         "parameter targetServerType"},
+        {"postgresql://db/shop?sslaccept=strict", "parameter sslaccept"},
+        {"postgresql://db/shop?sslcert=ca.pem&schema=public", "parameter sslcert"},
+        {"postgresql://app:x@db/shop?sslmod=require", "parameter sslmod "},
+        {"postgresql://db/shop?password=x&y=z", "parameter number 2"},
+        {"prisma+postgres://db/?api_key=x", "scheme prisma+postgres "}};
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct pg_url url;
+        struct error err = {0};
+
+        if (pg_url_parse(arena, cases[i][0], &url, &err) != STATUS_OK) {
+            ck_assert_msg(strstr(err.message, cases[i][1]) != NULL, "%s", err.message);
+            continue;
+        }
+        /* the child agent parses it again */
+        ck_assert_int_eq(pg_url_parse(arena, url.secret, &url, &err), STATUS_OK);
+        ck_assert_str_eq(url.secret, cases[i][1]);
     }
 }
 END_TEST
@@ -138,5 +180,5 @@ START_TEST(a_member_is_a_host_with_an_optional_port)
 END_TEST
 
 TEST_MAIN("pg_url", 10, setup, NULL, hosts_and_defaults_are_those_of_libpq,
-          no_error_quotes_a_password, an_option_is_known_or_refused_by_name,
-          a_member_is_a_host_with_an_optional_port)
+          no_error_quotes_a_password, the_urls_of_drivers_are_translated_or_the_part_is_named,
+          an_option_is_known_or_refused_by_name, a_member_is_a_host_with_an_optional_port)

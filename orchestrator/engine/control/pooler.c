@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: MIT */
+/* The load behind a pooler, whose connections the application needs (agents/load/pool.h). */
+#include <inttypes.h>
+#include <sys/param.h>
+
+#include "orchestrator/engine/engine_state.h"
+
+enum { ASK_MS = 15000, FEW_CLIENTS = 3, FEW_PROBES = 2 };
+
+static int64_t lower(json_t *object, const char *key, int64_t most)
+{
+    int64_t value = MIN(values_int((struct values){object}, key).value, most);
+
+    json_object_set_new(object, key, json_integer(value));
+    return value;
+}
+
+/* Through a connection string, the scenario has been fitted already. */
+void pooler_fit_load(struct engine *engine)
+{
+    struct load_node *first = &engine->loads[0];
+    const struct load_pool_reply *pool = NULL;
+    struct error error = {0};
+
+    first->may_yield = engine->url.access != NULL && engine->url.access->pooler;
+    if (engine->topology->url != NULL || engine->topology->endpoint.address == NULL)
+        return;
+    if (CLUSTER_CALL(engine->arena, engine->cluster, first->node->name, load_pool,
+                     engine_params(engine), ASK_MS, &pool, &error) != STATUS_OK) {
+        engine_routine_note(engine,
+                            "could not look for a pooler, which needs an agent newer than 1.0: %s",
+                            error.message);
+        return;
+    }
+    first->may_yield = pool->pooler;
+    if (!pool->by_session)
+        return;
+    lower(first->probes, "connections", FEW_PROBES);
+    journal_note(engine->journal,
+                 "the endpoint is a pooler in session mode, so the workload has %" PRId64
+                 " clients",
+                 lower(first->workload, "clients", MAX(FEW_CLIENTS, (int64_t) engine->load_count)));
+}
+
+/* What a fault does to the logins is under test. */
+void pooler_make_room(struct engine *engine)
+{
+    EACH_INJECTION (injection, engine)
+        if (life_cycle_may_be_active(injection->state))
+            return;
+    if (!engine->loads[0].may_yield || engine->stopping)
+        return;
+    engine->loads[0].may_yield = false;
+    for (size_t i = 0; i < engine->load_count; i++)
+        cluster_post(engine->cluster, engine->loads[i].node->name, "load.yield",
+                     engine_params(engine), ASK_MS, NULL, NULL);
+    journal_event(engine->journal, EVENT_load_reduced,
+                  json_pack("{s:b, s:b, s:s}", "stopped", false, "yielded", true, "text",
+                            "the pooler had no room for new logins, so Ordeal gave its connections "
+                            "back: from then on it wrote less, and tested no open sessions"));
+}

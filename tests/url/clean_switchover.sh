@@ -1,0 +1,66 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# tier: full
+# alone: it limits the time of a login
+# limit: 3600 s
+# A clean switchover passes behind each kind of endpoint, ROUNDS times (default 2), and harms nobody.
+[ $$ -eq 1 ] || make --silent pgpool || exit
+. tests/support/guest.sh "$1" direct haproxy session transaction pgpool -- "${@:2}"
+
+# The numbers of free connections vary.
+diagnosis() { # URL
+    expect 0 as_user ordeal doctor --url "$1"
+    sed -E 's/[0-9]+ (free )?connections/N connections/' out err
+}
+
+rounds() { # URL ACTION, which gets $old and $new
+    local round old=1 new=2
+    diagnosis "$1" >first-diagnosis
+    for round in $(seq "${ROUNDS-2}"); do
+        start_application "$1"
+        url_run 0 "round-$round" failover --url "$1" \
+            --action "failover=set -e; old=$old new=$new; date +%s.%N >began; $2; date +%s.%N >ended"
+        cat out
+        application_was_served "$(cat began)" "$(awk '{ printf "%f", $1 + 1 }' ended)"
+        nothing_lost "$run"
+        holds "f['happened'] and not r['warnings']"
+        [ "$(admin $new 'SELECT pg_is_in_recovery()')$(schemas $new)" = f0 ] || fail "no clean primary"
+        diagnosis "$1" | diff first-diagnosis - || fail "doctor gives another answer"
+        old=$new new=$((3 - new))
+    done
+}
+
+# shellcheck disable=SC2016
+switch='switchover $old $new'
+
+case_direct() { rounds "postgres://app:$password@127.0.0.1,127.0.0.2/app?target_session_attrs=read-write" "$switch"; }
+
+case_haproxy() {
+    new_haproxy
+    rounds "$proxy" "tell-haproxy \"disable server pg/s\$old\"; $switch; tell-haproxy \"enable server pg/s\$new\""
+}
+
+behind_pgbouncer() { # MODE
+    new_pgbouncer host=127.0.0.1 "pool_mode = $1"
+    chown nobody pgbouncer.ini
+    local console="psql -Xq ${pooler%/*}/pgbouncer"
+    rounds "$pooler" "$console -c 'KILL app'; $switch; sed -i s/host=.*/host=127.0.0.\$new/ pgbouncer.ini
+        $console -c RELOAD -c 'RESUME app'"
+}
+case_session() { behind_pgbouncer session; }
+case_transaction() { behind_pgbouncer transaction; }
+
+case_pgpool() {
+    new_pgpool
+    reads_standby() { [ "$(psql -XAt "$pgpool" -c 'SELECT inet_server_addr()')" = 127.0.0.2 ]; }
+    until_ok 30 reads_standby
+    local node="-w -h $work -U app -n \$((old - 1))"
+    rounds "$pgpool" "export PCPPASSFILE=$work/.pcppass; $switch; /usr/sbin/pcp_detach_node $node
+        until psql -Xq $pgpool -c 'INSERT INTO orders DEFAULT VALUES'; do sleep 0.1; done
+        /usr/sbin/pcp_attach_node $node"
+    grep -q 'behind a pooler' first-diagnosis || fail "Pgpool-II was not recognized"
+}
+
+new_pair
+admin 2 "ALTER SYSTEM SET synchronous_standby_names = '*'" 'SELECT FROM pg_reload_conf()'
+"$case"
