@@ -13,6 +13,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/os/process.h"
 #include "lib/pg/pg_url.h"
 
@@ -388,11 +389,29 @@ static enum status flush(PGconn *connection, int64_t deadline_ns, struct error *
     return left == 0 ? STATUS_OK : lost(connection, err);
 }
 
-/* Pgpool-II would send a read to any of its servers. */
-static const char *for_primary(struct arena *arena, const char *sql)
+/* Pgpool-II, to which a connection string may lead, sends a read to any of its servers. */
+static bool may_be_balanced(const char *sql)
 {
-    return getenv(PG_URL_VARIABLE) != NULL ? arena_printf(arena, "/*NO LOAD BALANCE*/%s", sql)
-                                           : sql;
+    static const char *const reads[] = {"SELECT", "WITH", "COPY", "EXPLAIN"};
+
+    for (size_t i = 0; i < sizeof reads / sizeof reads[0]; i++)
+        if (strncmp(sql, reads[i], strlen(reads[i])) == 0)
+            return getenv(PG_URL_VARIABLE) != NULL;
+    return false;
+}
+
+/*
+ * It sends a message of several statements to the primary, even where allow_sql_comments makes it
+ * ignore the comment. Such a message has no parameters, so `value` replaces $1.
+ */
+static const char *for_primary(struct arena *arena, const char *sql, const char *value)
+{
+    const char *head = "/*NO LOAD BALANCE*/SELECT;";
+
+    for (const char *at; value != NULL && (at = strstr(sql, "$1")) != NULL; sql = at + 2)
+        head = arena_printf(arena, "%s%.*s%s", head, (int) (at - sql), sql,
+                            quote_literal(arena, value));
+    return arena_printf(arena, "%s%s", head, sql);
 }
 
 enum status pg_query_params(PGconn *connection, const char *sql, int count,
@@ -402,7 +421,10 @@ enum status pg_query_params(PGconn *connection, const char *sql, int count,
     OWNED_ARENA struct arena *arena = arena_new();
     int sent;
 
-    sql = for_primary(arena, sql);
+    if (count <= 1 && may_be_balanced(sql)) {
+        sql = for_primary(arena, sql, count == 1 ? values[0] : NULL);
+        count = 0;
+    }
     if (PQsetnonblocking(connection, 1) != 0)
         return lost(connection, err);
     if (count == 0) /* the simple protocol: walsenders know no other */
@@ -486,7 +508,9 @@ enum status pg_copy_out(PGconn *connection, const char *sql, int64_t deadline_ns
     OWNED_ARENA struct arena *arena = arena_new();
     bool copied = false;
 
-    if (PQsetnonblocking(connection, 1) != 0 || !PQsendQuery(connection, for_primary(arena, sql)))
+    if (may_be_balanced(sql))
+        sql = for_primary(arena, sql, NULL);
+    if (PQsetnonblocking(connection, 1) != 0 || !PQsendQuery(connection, sql))
         return lost(connection, err);
     TRY(flush(connection, deadline_ns, err));
     for (;;) {

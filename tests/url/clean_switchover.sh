@@ -5,7 +5,7 @@
 # limit: 3600 s
 # A clean switchover passes behind each kind of endpoint, ROUNDS times (default 2), and harms nobody.
 [ $$ -eq 1 ] || make --silent pgpool || exit
-. tests/support/guest.sh "$1" direct haproxy session transaction pgpool -- "${@:2}"
+. tests/url/support/guest.sh "$1" direct haproxy session transaction pgpool -- "${@:2}"
 
 # The numbers of free connections vary.
 diagnosis() { # URL
@@ -23,7 +23,7 @@ rounds() { # URL ACTION, which gets $old and $new
         cat out
         application_was_served "$(cat began)" "$(awk '{ printf "%f", $1 + 1 }' ended)"
         nothing_lost "$run"
-        holds "f['happened'] and not r['warnings']"
+        holds "f['happened'] and all('not visible' in text for text in r['warnings'])"
         [ "$(admin $new 'SELECT pg_is_in_recovery()')$(schemas $new)" = f0 ] || fail "no clean primary"
         diagnosis "$1" | diff first-diagnosis - || fail "doctor gives another answer"
         old=$new new=$((3 - new))

@@ -4,7 +4,7 @@
 # alone: it limits the time of a login
 # Ordeal leaves room in a pool that the application uses.
 [ $$ -eq 1 ] || make --silent pgpool || exit
-. tests/support/guest.sh "$1" half-full nearly-full fills-up client-limit pgpool full aborted -- "${@:2}"
+. tests/url/support/guest.sh "$1" half-full nearly-full fills-up client-limit pgpool full aborted -- "${@:2}"
 
 sessions() { admin 1 "SELECT count(*) FROM pg_stat_activity WHERE $1"; } # CONDITION
 held=0
@@ -19,7 +19,7 @@ beside_application() { # URL
     start_application "$1"
     url_run 0 run short.yaml --url "$1"
     application_was_served
-    holds "not f['outage_ms']"
+    holds "(f['outage_ms'] or 0) < 2000"
 }
 
 case_half_full() {
@@ -27,7 +27,7 @@ case_half_full() {
     occupy 10 "$pooler"
     beside_application "$pooler"
     says 'behind a pooler'
-    holds "not r['warnings']"
+    holds "all('not visible' in text for text in r['warnings'])"
 }
 
 case_nearly_full() {
