@@ -498,6 +498,7 @@ enum status load_route(struct load *load, const char *host, struct error *err)
 void load_yield(struct load *load)
 {
     atomic_store(&load->shared->yielding, true);
+    poke(load);
 }
 
 static void order_stop(struct load *load, int64_t drain_ms)

@@ -92,6 +92,13 @@ static void begin_stop(struct worker *worker, int64_t stop_ns)
     all_clients(worker, client_stop);
 }
 
+/* An idle client would keep its connection until its next transaction. */
+static void wake_to_yield(struct client *client)
+{
+    if (client->state == CLIENT_IDLE && pool_pause_ms(client) > 0)
+        client_arm(client, clock_boot_ns());
+}
+
 static void on_control(struct worker *worker, int control)
 {
     eventfd_t count;
@@ -102,6 +109,8 @@ static void on_control(struct worker *worker, int control)
         begin_stop(worker, stop_ns);
     else if (worker->plan->managed)
         all_clients(worker, client_rerouted);
+    else
+        all_clients(worker, wake_to_yield);
 }
 
 static void on_resolved(struct worker *worker)

@@ -7,7 +7,7 @@
 #include "lib/base/clock.h"
 #include "lib/pg/pg_url.h"
 
-enum { POLL_MS = 100, REPLY_MS = 3000 /* left for the error to reach the caller's caller */ };
+enum { POLL_MS = 100, REPLY_MS = 3000 /* kept back from the deadline for the last query */ };
 
 static bool is_direct(PGconn *connection, int64_t deadline_ns)
 {

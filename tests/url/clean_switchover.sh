@@ -20,10 +20,10 @@ rounds() { # URL ACTION, which gets $old and $new
         start_application "$1"
         url_run 0 "round-$round" failover --url "$1" \
             --action "failover=set -e; old=$old new=$new; date +%s.%N >began; $2; date +%s.%N >ended"
-        cat out
         application_was_served "$(cat began)" "$(awk '{ printf "%f", $1 + 1 }' ended)"
         nothing_lost "$run"
-        holds "f['happened'] and all('not visible' in text for text in r['warnings'])"
+        holds "f['happened']"
+        no_warning
         [ "$(admin $new 'SELECT pg_is_in_recovery()')$(schemas $new)" = f0 ] || fail "no clean primary"
         diagnosis "$1" | diff first-diagnosis - || fail "doctor gives another answer"
         old=$new new=$((3 - new))

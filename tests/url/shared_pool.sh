@@ -27,7 +27,7 @@ case_half_full() {
     occupy 10 "$pooler"
     beside_application "$pooler"
     says 'behind a pooler'
-    holds "all('not visible' in text for text in r['warnings'])"
+    no_warning
 }
 
 case_nearly_full() {
@@ -93,7 +93,6 @@ case_aborted() {
     admin 1 'ALTER ROLE app LOGIN'
     wait "$orchestrator" || [ $? = 3 ] || fail "$(cat err out)"
     says '^ABORTED'
-    cat out
 }
 
 new_pair

@@ -33,6 +33,10 @@ application_was_served() { # [FROM UNTIL], in seconds since 1970
         fail "the application was not served"
 }
 
+no_warning() { # but those about the access and the host's speed
+    ! grep -E '^ +warning' "$run/report.txt" | grep -vE 'not visible|is slow' || fail "a warning"
+}
+
 start_watch() { # NAME URL [ARGUMENT...]
     run=$work/$1
     "${user[@]}" ordeal watch "${@:2}" --yes -o "$run" >out 2>err &

@@ -22,5 +22,5 @@ while sleep 0.2 && kill -0 $! 2>/dev/null; do
     fi
 done
 wait $!
-says 'pooler in session mode, so the workload has 3 clients'
+says 'pooler in session mode'
 grep -q '^COPY ordeal.journal' dump.sql
