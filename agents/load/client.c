@@ -171,6 +171,10 @@ static void record_outcome(struct client *client, bool lost)
     memcpy(record.sqlstate, reply->sqlstate, sizeof(record.sqlstate));
     worker_record(client->worker, record);
     count_outcome(client, (enum ledger_class) record.class, record.done_ns);
+    int64_t failed_ns =
+        ledger_first_failure_ns(&record, client->group->role, client->worker->plan->has_address);
+    if (failed_ns > atomic_load(&client->worker->counters->failed_ns))
+        atomic_store(&client->worker->counters->failed_ns, failed_ns);
     client->has_start = false;
     if (record.class == LEDGER_ACKED && client->attempt_ns > atomic_load(writable_ns))
         atomic_store(writable_ns, client->attempt_ns);
@@ -360,10 +364,38 @@ static void in_flight(struct client *client, int change)
                               memory_order_relaxed);
 }
 
+static bool keeps_session(const struct client *client)
+{
+    return !client->misrouted && !client->group->one_shot;
+}
+
+static void after_transaction(struct client *client, bool lost)
+{
+    if (!lost && keeps_session(client)) {
+        rest(client);
+        return;
+    }
+    session_close(client);
+    if (lost || client->misrouted)
+        back_off(client);
+    else
+        reconnect(client);
+}
+
+/*
+ * A pooler discards the server connection of a client that leaves within a transaction, which would
+ * repair a pool that leads to a standby. A session of the client's own can wait for its next write.
+ */
+static bool must_roll_back(const struct client *client)
+{
+    return may_be_proxied(client) && (client->pooled || !keeps_session(client)) &&
+           PQtransactionStatus(client->connection) != PQTRANS_IDLE;
+}
+
 /* The outcome is known, or known to be unknown. */
 static void conclude(struct client *client, bool lost)
 {
-    bool misrouted =
+    client->misrouted =
         (client_uses_address(client) || (may_be_proxied(client) && client->group->node < 0)) &&
         strcmp(client->reply.sqlstate, LEDGER_READ_ONLY) == 0;
 
@@ -371,15 +403,14 @@ static void conclude(struct client *client, bool lost)
     in_flight(client, -1);
     if (lost && client->state != CLIENT_CHECKING)
         backlog_of(client)->abandoned++;
-    if (!lost && !misrouted && !client->group->one_shot) {
-        rest(client);
+    if (lost || !must_roll_back(client)) {
+        after_transaction(client, lost);
         return;
     }
-    session_close(client);
-    if (lost || misrouted)
-        back_off(client);
-    else
-        reconnect(client);
+    client->state = CLIENT_ROLLING_BACK;
+    client_arm(client, deadline_in_ms(STATEMENT_MS));
+    if (!client_send(client, "ROLLBACK"))
+        after_transaction(client, true);
 }
 
 static void send_insert(struct client *client)
@@ -462,6 +493,11 @@ static void begun(struct client *client, bool lost)
         conclude(client, lost);
         return;
     }
+    if (client->worker->plan->by_url && client->in_recovery) { /* it forwards writes */
+        client->reply = (struct client_reply){.severity = "ERROR", .sqlstate = LEDGER_READ_ONLY};
+        conclude(client, false);
+        return;
+    }
     if (!worker_record(client->worker, intent)) {
         conclude(client, true);
         return;
@@ -512,9 +548,9 @@ static void idle_ready(struct client *client)
         PQisBusy(client->connection); /* gives notices to their receiver */
         return;
     }
-    client->dropped = true;
+    if (client->ending == LEDGER_CLOSED)
+        client->ending = LEDGER_DROPPED;
     session_close(client);
-    client->dropped = false;
     back_off(client);
 }
 
@@ -523,14 +559,11 @@ static void ticked(struct client *client)
     warm_tick(client->worker->warm);
 }
 
-static void transaction_expired(struct client *client)
+static void reply_expired(struct client *client)
 {
-    conclude(client, true);
-}
-
-static void read_expired(struct client *client)
-{
-    have_read(client, true);
+    client->ending = LEDGER_UNANSWERED;
+    unanswered_keep(client);
+    client_abandon(client);
 }
 
 static const struct {
@@ -546,14 +579,17 @@ static const struct {
                            .replied = session_set_up,
                            .expired = session_expired},
     [CLIENT_IDLE] = {.ready = idle_ready, .expired = rest},
-    [CLIENT_CHECKING] = {.rows = checked_row, .replied = checked, .expired = transaction_expired},
-    [CLIENT_BEGINNING] = {.rows = inserted_row, .replied = begun, .expired = transaction_expired},
-    [CLIENT_COMMITTING] = {.replied = conclude, .expired = transaction_expired},
-    [CLIENT_READING] = {.rows = read_rows, .replied = have_read, .expired = read_expired},
+    [CLIENT_CHECKING] = {.rows = checked_row, .replied = checked, .expired = reply_expired},
+    [CLIENT_BEGINNING] = {.rows = inserted_row, .replied = begun, .expired = reply_expired},
+    [CLIENT_COMMITTING] = {.replied = conclude, .expired = reply_expired},
+    [CLIENT_READING] = {.rows = read_rows, .replied = have_read, .expired = reply_expired},
+    [CLIENT_ROLLING_BACK] = {.replied = after_transaction, .expired = reply_expired},
 };
 
-void client_ready(struct client *client)
+void client_ready(struct client *client, bool socket_failed)
 {
+    if (socket_failed)
+        session_socket_failed(client);
     if (states[client->state].ready != NULL) {
         states[client->state].ready(client);
         return;
@@ -702,4 +738,6 @@ void client_abandon(struct client *client)
         conclude(client, true);
     else if (client->state == CLIENT_READING)
         have_read(client, true);
+    else if (client->state == CLIENT_ROLLING_BACK)
+        after_transaction(client, true);
 }

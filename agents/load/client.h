@@ -5,6 +5,7 @@
  *     waiting -> connecting -> setting up -> idle -> beginning -> committing -> idle ...
  *                                                 -> reading -> idle
  *                                                 -> checking -> beginning or idle
+ *                                                 -> beginning -> rolling back -> idle or waiting
  *
  * One that ticks has no connection and stays what it is until it stops (agents/load/warm.h).
  *
@@ -42,6 +43,7 @@ enum client_state {
     CLIENT_BEGINNING,
     CLIENT_COMMITTING,
     CLIENT_READING,
+    CLIENT_ROLLING_BACK,
     CLIENT_STOPPED,
     CLIENT_STATES
 };
@@ -63,8 +65,11 @@ struct client {
     PGconn *connection;
     uint32_t generation, events; /* of the epoll registration */
     int fd;
-    bool in_session;      /* the connection has a SESSION record */
-    bool dropped;         /* the other side ended it, and nothing was asked */
+    bool in_session; /* the connection has a SESSION record */
+    enum ledger_ending ending;
+    bool pooled;          /* its server process is not the one that was named at the login */
+    bool configured;      /* the session's settings were sent */
+    bool misrouted;       /* its last write through a proxy reached a read-only server */
     bool warnings_hidden; /* in this transaction, whatever the session was set to */
     bool queued;          /* it waits for its turn to log in */
     bool has_start;
@@ -98,7 +103,7 @@ void client_init(struct client *client, struct worker *worker, const struct load
 void client_reserve(struct client *client);
 /* Begin, with a schedule that starts at the instant. */
 void client_start(struct client *client, int64_t begin_ns);
-void client_ready(struct client *client);
+void client_ready(struct client *client, bool socket_failed);
 /* The ledger became durable further: tokens that were waited for may be used. */
 void client_flushed(struct client *client);
 /* The endpoint was opened, moved or closed: a client that waits tries again at once. */
@@ -121,6 +126,8 @@ bool client_read(struct client *client);
 
 /* Take what has come, rows first of all; true when the reply is whole. */
 bool reply_take(struct client *client, void (*rows)(struct client *client, const PGresult *result));
+/* Keeps the first line of a server's error for the report. */
+void reply_keep_message(const struct client *client, const char *sqlstate, const char *text);
 /* Did the reply end the session, or did the session end instead? */
 bool reply_lost(const struct client *client);
 /* Choose an own and a foreign token to look for; false when there is none yet. */
@@ -149,6 +156,8 @@ void session_set_up_row(struct client *client, const PGresult *result);
 void session_expired(struct client *client);
 /* This host took too long or said no (sqlstate, or empty): the next one. */
 void session_host_failed(struct client *client, const char *sqlstate);
+/* The socket has an error: notes whether that is a timeout of TCP. */
+void session_socket_failed(struct client *client);
 void session_close(struct client *client);
 /*
  * Take the row of STATEMENT_SERVER (false: this is another result) or of STATEMENT_IN_FORCE. A

@@ -15,6 +15,21 @@ static void copy_field(char *text, size_t size, const PGresult *result, int fiel
         snprintf(text, size, "%s", value);
 }
 
+void reply_keep_message(const struct client *client, const char *sqlstate, const char *text)
+{
+    if (sqlstate == NULL || text == NULL || client->group->role == LEDGER_DIRECT)
+        return;
+    for (size_t i = 0; i < LOAD_MESSAGES_MAX; i++) {
+        struct load_message *kept = &client->worker->counters->messages[i];
+
+        if (kept->sqlstate[0] != '\0' && strcmp(kept->sqlstate, sqlstate) != 0)
+            continue;
+        snprintf(kept->sqlstate, sizeof kept->sqlstate, "%s", sqlstate);
+        snprintf(kept->text, sizeof kept->text, "%.*s", (int) strcspn(text, "\n"), text);
+        return;
+    }
+}
+
 /* The first error counts: what follows it is its consequence. */
 static void note_result(struct client *client, PGresult *result,
                         void (*rows)(struct client *client, const PGresult *result))
@@ -32,6 +47,8 @@ static void note_result(struct client *client, PGresult *result,
     default:
         copy_field(reply->severity, sizeof(reply->severity), result, PG_DIAG_SEVERITY_NONLOCALIZED);
         copy_field(reply->sqlstate, sizeof(reply->sqlstate), result, PG_DIAG_SQLSTATE);
+        reply_keep_message(client, PQresultErrorField(result, PG_DIAG_SQLSTATE),
+                           PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY));
     }
 }
 

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* Connections of a client: which host, how far, and when to give up. */
+#include <errno.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
@@ -355,13 +357,22 @@ void session_expired(struct client *client)
     }
 }
 
-static void send_set_up(struct client *client)
+/* RDS Proxy pins a session that mentions set_config(), so a possible pooler is identified first. */
+static void send_set_up(struct client *client, bool configure)
 {
     OWNED_BUFFER struct buffer sql = BUFFER(2 * PG_SESSION_TEXT_MAX);
+    const struct statement *statement = &client->worker->statement;
 
-    pg_session_unless_pooled(&sql, PG_SESSION_WORKLOAD, PQserverVersion(client->connection) / 10000,
-                             PQbackendPID(client->connection));
-    buffer_puts(&sql, client->worker->statement.server);
+    if (configure) {
+        pg_session_unless_pooled(&sql, PG_SESSION_WORKLOAD,
+                                 PQserverVersion(client->connection) / 10000,
+                                 PQbackendPID(client->connection));
+        buffer_puts(&sql, statement->server);
+    } else {
+        buffer_printf(&sql, "BEGIN;%sSELECT pg_catalog.pg_backend_pid();%sCOMMIT",
+                      statement->local_settings, statement->server);
+    }
+    client->configured = configure;
     set_socket(PQsocket(client->connection));
     PQsetErrorVerbosity(client->connection, PQERRORS_DEFAULT);
     PQsetNoticeReceiver(client->connection, on_notice, client);
@@ -395,6 +406,17 @@ static PostgresPollingStatusType poll_handshake(struct client *client)
     return polled;
 }
 
+/* libpq's verbose form is "... FATAL:  53300: text". */
+static void keep_refusal(const struct client *client, const char *sqlstate)
+{
+    char mark[PG_SQLSTATE_SIZE + 8];
+
+    snprintf(mark, sizeof mark, ":  %s: ", sqlstate);
+    const char *found = strstr(PQerrorMessage(client->connection), mark);
+    if (found != NULL)
+        reply_keep_message(client, sqlstate, found + strlen(mark));
+}
+
 void session_connecting(struct client *client)
 {
     char sqlstate[PG_SQLSTATE_SIZE];
@@ -409,11 +431,13 @@ void session_connecting(struct client *client)
         watch(client, EPOLLOUT);
         break;
     case PGRES_POLLING_OK:
-        send_set_up(client);
+        send_set_up(client, !client_style(client).pooled);
         break;
     default:
-        if (pg_connect_sqlstate(client->connection, sqlstate))
+        if (pg_connect_sqlstate(client->connection, sqlstate)) {
             forget_server(client);
+            keep_refusal(client, sqlstate);
+        }
         pg_url_login_failed(sqlstate);
         pool_note_refusal(client, sqlstate);
         session_host_failed(client, sqlstate);
@@ -424,7 +448,17 @@ void session_connecting(struct client *client)
 
 void session_set_up_row(struct client *client, const PGresult *result)
 {
+    if (!client->configured && PQntuples(result) == 1 && PQnfields(result) == 1)
+        client->pooled =
+            strtol(PQgetvalue(result, 0, 0), NULL, 10) != PQbackendPID(client->connection);
     client->set_up = server_take_row(client, result);
+}
+
+/* A pooler may send the write to another server than the set-up, so only the write can tell. */
+static bool writes_anyway(const struct client *client)
+{
+    return client->group->one_shot && client_uses_address(client) &&
+           client->address + 1 >= client->addresses.count;
 }
 
 /* An endpoint leads to who takes writes; a client of one node takes it as it is. */
@@ -436,7 +470,7 @@ void session_set_up(struct client *client, bool lost)
         session_host_failed(client, client->reply.sqlstate);
         return;
     }
-    if (client->in_recovery && (by_address || client->group->node < 0)) {
+    if (client->in_recovery && (by_address || client->group->node < 0) && !writes_anyway(client)) {
         if (by_address) { /* a wrong route, where a host list expects standbys */
             snprintf(client->reply.sqlstate, sizeof(client->reply.sqlstate), LEDGER_READ_ONLY);
             server_record_session(client);
@@ -446,20 +480,37 @@ void session_set_up(struct client *client, bool lost)
         session_host_failed(client, "");
         return;
     }
+    if (!client->configured && !client->pooled && !client->group->one_shot) {
+        send_set_up(client, true);
+        return;
+    }
     client->failures = 0;
     end_login(client, LOGIN_ANSWERED);
     server_record_session(client);
     client_opened(client);
 }
 
+/* libpq then reads an end of file in place of the error. */
+void session_socket_failed(struct client *client)
+{
+    int error = 0;
+    socklen_t size = sizeof error;
+
+    if (client->in_session && client->group->role == LEDGER_WORKLOAD &&
+        getsockopt(client->fd, SOL_SOCKET, SO_ERROR, &error, &size) == 0 &&
+        (error == ETIMEDOUT || error == EHOSTUNREACH))
+        client->ending = LEDGER_HOST_SILENT;
+}
+
 void session_close(struct client *client)
 {
     if (client->in_session) {
         struct ledger_record record = client_about(client, LEDGER_SESSION_END);
-        record.seq = client->dropped ? 1 : 0;
+        record.seq = client->ending;
         record.done_ns = clock_boot_ns();
         memcpy(record.sqlstate, client->reply.sqlstate, sizeof(record.sqlstate));
         client->in_session = false;
+        client->ending = LEDGER_CLOSED;
         worker_record(client->worker, record);
     }
     end_login(client, LOGIN_UNANSWERED);

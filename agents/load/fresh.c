@@ -4,6 +4,13 @@
 #include "agents/load/client.h"
 #include "lib/base/clock.h"
 
+enum { EXTRA_AFTER_TICKS = 9 };
+
+static bool is_busy(const struct client *client)
+{
+    return client->has_start || client->state == CLIENT_ROLLING_BACK;
+}
+
 /*
  * The first free client, or else the one with the oldest attempt. Not each in turn: a commit is
  * placed in the WAL by the next position that the same client reads.
@@ -14,7 +21,7 @@ static struct client *choose(const struct fresh *fresh)
 
     for (size_t i = 0; i < fresh->count; i++) {
         struct client *client = &fresh->clients[i];
-        if (!client->has_start)
+        if (!is_busy(client))
             return client;
         if (client->scheduled_ns < oldest->scheduled_ns)
             oldest = client;
@@ -32,14 +39,16 @@ static void tick(void *argument)
         return;
     int64_t scheduled_ns = schedule_take_newest(&fresh->schedule, clock_boot_ns(), &missed);
     struct client *client = choose(fresh);
-    if (client->has_start)
+    if (is_busy(client))
         client_give_up(client);
     if (client->has_start) /* it waits for tokens */
         missed++;
     else
         client_attempt(client, scheduled_ns);
     client_missed(client, missed);
-    timer_arm(&worker->timers, &fresh->timer, fresh->schedule.next_ns);
+    bool extra = worker->plan->has_address && ++fresh->ticks % EXTRA_AFTER_TICKS == 0;
+    timer_arm(&worker->timers, &fresh->timer,
+              fresh->schedule.next_ns - (extra ? fresh->schedule.interval_ns / 2 : 0));
 }
 
 void fresh_start(struct fresh *fresh, struct client *clients, int64_t begin_ns)

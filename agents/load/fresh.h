@@ -3,6 +3,9 @@
  * The probe on new connections. Each tick starts a connection and a write on a free client of its
  * group, whatever became of earlier attempts. When no client is free, the oldest attempt is given
  * up, so that the number of sockets is bounded and the schedule is kept.
+ *
+ * Beside another client with a fixed rate, a round-robin proxy might send every attempt to the same
+ * server. An extra attempt now and then shifts the rotation.
  */
 #ifndef ORDEAL_AGENTS_LOAD_FRESH_H
 #define ORDEAL_AGENTS_LOAD_FRESH_H
@@ -14,7 +17,7 @@ struct client;
 
 struct fresh {
     struct client *clients; /* NULL: this worker has no such probe */
-    size_t count;
+    size_t count, ticks;
     struct schedule schedule;
     struct timer timer;
 };

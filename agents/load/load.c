@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/wait.h>
 
 #include "agents/load/pool.h"
@@ -104,7 +105,7 @@ static const struct load_state *take_state(struct load *load)
 struct load_sums {
     uint64_t errors, weak;
     uint64_t writer;
-    int64_t last_ack_ns, blind_ns;
+    int64_t last_ack_ns, failed_ns, blind_ns;
     uint32_t in_flight;
 };
 
@@ -116,11 +117,13 @@ static struct load_sums sum_up(const struct load *load)
         struct load_counters *counters = &load->shared->workers[i];
         int64_t last_ack_ns = atomic_load(&counters->last_ack_ns);
         int64_t blind_ns = atomic_load(&counters->blind_ns);
+        int64_t failed_ns = atomic_load(&counters->failed_ns);
         if (last_ack_ns > sums.last_ack_ns) {
             sums.last_ack_ns = last_ack_ns;
             sums.writer = atomic_load(&counters->writer);
         }
-        sums.blind_ns = blind_ns > sums.blind_ns ? blind_ns : sums.blind_ns;
+        sums.blind_ns = MAX(sums.blind_ns, blind_ns);
+        sums.failed_ns = MAX(sums.failed_ns, failed_ns);
         if (!counts(load, i))
             continue;
         sums.weak += atomic_load(&counters->weak);
@@ -151,15 +154,16 @@ static json_t *status_params(struct load *load)
     const char *writer = writer_name(&load->plan, sums.writer);
 
     histogram_subtract(&window, &before->latency);
-    return json_pack("{s:I, s:I, s:f, s:I, s:I, s:I, s:s?, s:I, s:I, s:I, s:I, s:I, s:I}", "now_ns",
-                     (json_int_t) now->at_ns, "acked", (json_int_t) now->acked, "rate", rate,
-                     "p50_us", (json_int_t) histogram_percentile(&window, 50), "p99_us",
+    return json_pack("{s:I, s:I, s:f, s:I, s:I, s:I, s:s?, s:I, s:I, s:I, s:I, s:I, s:I, s:I}",
+                     "now_ns", (json_int_t) now->at_ns, "acked", (json_int_t) now->acked, "rate",
+                     rate, "p50_us", (json_int_t) histogram_percentile(&window, 50), "p99_us",
                      (json_int_t) histogram_percentile(&window, 99), "last_ack_ns",
                      (json_int_t) sums.last_ack_ns, "writer", writer, "timeline",
                      (json_int_t) (sums.writer & UINT32_MAX), "in_flight",
                      (json_int_t) sums.in_flight, "errors", (json_int_t) sums.errors, "weak",
                      (json_int_t) sums.weak, "workers_alive", (json_int_t) load->alive, "blind_ms",
-                     (json_int_t) (sums.blind_ns / NS_PER_MS));
+                     (json_int_t) (sums.blind_ns / NS_PER_MS), "failed_ns",
+                     (json_int_t) sums.failed_ns);
 }
 
 static void tell_status(void *argument)
@@ -210,6 +214,21 @@ static json_t *primaries_json(const struct load_shared *shared)
     return list;
 }
 
+static json_t *errors_json(const struct load *load)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; load != NULL && i < load->started; i++) {
+        const struct load_message *messages = load->shared->workers[i].messages;
+
+        for (size_t j = 0; j < LOAD_MESSAGES_MAX && messages[j].sqlstate[0] != '\0'; j++)
+            json_array_append_new(list, json_pack("{s:o, s:o}", "sqlstate",
+                                                  json_lossy_string(messages[j].sqlstate),
+                                                  "message", json_lossy_string(messages[j].text)));
+    }
+    return list;
+}
+
 json_t *load_ended(const struct load *load, const char *spool, const char *client_node)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -236,8 +255,8 @@ json_t *load_ended(const struct load *load, const char *spool, const char *clien
             ledgers, json_pack("{s:s, s:b, s:o?}", "file", name, "complete", problem == NULL,
                                "error", problem == NULL ? NULL : json_lossy_string(problem)));
     }
-    return json_pack("{s:i, s:b, s:o, s:o*}", "workers", (int) json_array_size(ledgers), "complete",
-                     all, "ledgers", ledgers, "servers",
+    return json_pack("{s:i, s:b, s:o, s:o, s:o*}", "workers", (int) json_array_size(ledgers),
+                     "complete", all, "ledgers", ledgers, "errors", errors_json(load), "servers",
                      load != NULL && load->plan.by_url ? primaries_json(load->shared) : NULL);
 }
 

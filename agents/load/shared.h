@@ -14,18 +14,26 @@
 #include "agents/load/plan.h"
 #include "lib/data/histogram.h"
 
+enum { LOAD_MESSAGES_MAX = 32 };
+
+struct load_message { /* the last one with its SQLSTATE */
+    char sqlstate[PG_SQLSTATE_SIZE], text[160];
+};
+
 struct load_counters { /* written by one worker */
     _Atomic uint64_t acked, errors;
     _Atomic uint64_t weak; /* the part of `errors` that committed without proof of durability */
     _Atomic int64_t last_ack_ns;
     _Atomic uint64_t writer; /* of that acknowledgement: (node + 1) << 32 | timeline; 0: none */
     _Atomic int64_t login_wait_ns[LEDGER_NODES_MAX];
+    _Atomic int64_t failed_ns; /* start of the last first attempt that failed */
     _Atomic uint32_t in_flight;
     _Atomic int64_t blind_ns; /* time for which it was too late to see anything */
     struct histogram latency; /* of acknowledged transactions, from their scheduled start, us */
     _Atomic bool complete;    /* the ledger has its END and is on the disk */
     char error[1024];         /* why it is not; written before the worker exits */
     char problem[1024];       /* why a connection failed for a reason of ours, the last one */
+    struct load_message messages[LOAD_MESSAGES_MAX];
 };
 
 enum { LOAD_PRIMARIES_MAX = 1024 };

@@ -121,8 +121,12 @@ static void put_lock(struct statement *statement, uint32_t mark)
     put(statement, ")WHERE " UNTRACKED ";");
 }
 
-static void put_local_settings(struct statement *statement, struct statement_style style)
+/* Even for one query: RDS Proxy pins a session for SET LOCAL outside a transaction block. */
+static void put_begin(struct statement *statement, struct statement_style style)
 {
+    if (style.rollback_first)
+        put(statement, "ROLLBACK;");
+    put(statement, "BEGIN;");
     if (style.pooled)
         put(statement, statement->local_settings);
 }
@@ -132,10 +136,7 @@ const char *statement_insert(struct statement *statement, struct statement_style
 {
     statement->length = 0;
     put_mark(statement, style.mark);
-    if (style.rollback_first)
-        put(statement, "ROLLBACK;");
-    put(statement, "BEGIN;");
-    put_local_settings(statement, style);
+    put_begin(statement, style);
     if (style.pooled)
         put(statement, statement->server);
     put_lock(statement, style.mark);
@@ -159,9 +160,7 @@ const char *statement_commit(struct statement *statement, struct statement_style
 const char *statement_backlog(struct statement *statement, struct statement_style style)
 {
     statement->length = 0;
-    if (style.rollback_first)
-        put(statement, "ROLLBACK;");
-    put_local_settings(statement, style);
+    put_begin(statement, style);
     put(statement,
         "SELECT pg_catalog.count(*)+(SELECT pg_catalog.count(*)FROM pg_catalog.pg_locks"
         " WHERE " UNTRACKED " AND locktype='advisory' AND classid=" LOCK_CLASS " AND objid=");
@@ -169,19 +168,19 @@ const char *statement_backlog(struct statement *statement, struct statement_styl
     put(statement, ")FROM pg_catalog.pg_stat_get_activity(NULL)"
                    "WHERE state='active' AND pg_catalog.starts_with(query,'");
     put_mark(statement, style.mark);
-    put(statement, "')");
+    put(statement, "');COMMIT");
     return statement->text;
 }
 
 const char *statement_read(struct statement *statement, struct statement_style style,
                            const uint64_t clients[2], const uint64_t seqs[2])
 {
-    int length = snprintf(statement->text, statement->room,
-                          "%s%sSELECT client,seq FROM %s.journal WHERE(client,seq)IN((%" PRIu64
-                          ",%" PRIu64 "),(%" PRIu64 ",%" PRIu64 "))GROUP BY client,seq",
-                          style.pooled ? statement->local_settings : "",
-                          style.pooled ? statement->server : "", statement->schema, clients[0],
-                          seqs[0], clients[1], seqs[1]);
+    int length = snprintf(
+        statement->text, statement->room,
+        "BEGIN;%s%sSELECT client,seq FROM %s.journal WHERE(client,seq)IN((%" PRIu64 ",%" PRIu64
+        "),(%" PRIu64 ",%" PRIu64 "))GROUP BY client,seq;COMMIT",
+        style.pooled ? statement->local_settings : "", style.pooled ? statement->server : "",
+        statement->schema, clients[0], seqs[0], clients[1], seqs[1]);
 
     statement->length = (size_t) length;
     return statement->text;

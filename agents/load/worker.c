@@ -151,7 +151,7 @@ static void on_event(struct worker *worker, int control, const struct epoll_even
         break;
     default:
         if (worker->clients[index].generation == (uint32_t) (event->data.u64 >> 32))
-            client_ready(&worker->clients[index]);
+            client_ready(&worker->clients[index], (event->events & EPOLLERR) != 0);
     }
 }
 
@@ -183,6 +183,7 @@ static void beat(void *argument)
         atomic_fetch_add(&worker->counters->blind_ns, now - due);
     else
         pool_note_waits(worker, now);
+    unanswered_poll(worker, false);
     int64_t next = due + BEAT_MS * NS_PER_MS;
     timer_arm(&worker->timers, &worker->beat, next > now ? next : now + BEAT_MS * NS_PER_MS);
 }
@@ -226,6 +227,7 @@ static void run(struct worker *worker, int control)
         if (worker->stopping && deadline_passed(worker->stop_ns))
             all_clients(worker, client_abandon);
     }
+    unanswered_poll(worker, true);
 }
 
 /* --- beginning and end ----------------------------------------------------------------------- */

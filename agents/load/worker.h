@@ -16,6 +16,7 @@
 #include "agents/load/shared.h"
 #include "agents/load/statement.h"
 #include "agents/load/timers.h"
+#include "agents/load/unanswered.h"
 
 enum { BEAT_MS = 50, READ_MS = 100 };
 
@@ -45,6 +46,7 @@ struct worker {
     struct worker_backlog backlogs[LOAD_GROUPS_MAX];
     struct resolver resolver;
     struct fresh fresh;
+    struct unanswered unanswered;
     struct warm *warm; /* NULL when no client ticks */
     size_t running;    /* clients that have not stopped */
     bool stopping;     /* nothing new begins */

@@ -18,6 +18,7 @@
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
 #include "agents/postgres/postgres_schema.h"
+#include "agents/postgres/url/url_server.h"
 #include "agents/verify/postgres_present.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -301,8 +302,12 @@ static enum status read_both(PGconn *connection, struct reading *reading, FILE *
     OWNED_FOLD struct present_fold *heap = NULL;
     OWNED_FOLD struct present_fold *index = present_fold_new(NULL, NULL);
 
+    const char *begin = "BEGIN ISOLATION LEVEL REPEATABLE READ";
+    TRY(reading->session->url != NULL
+            ? url_server_begin_on_primary(connection, begin, deadline_ns, err)
+            : pg_query(connection, begin, deadline_ns, NULL, err));
     TRY(pg_query(connection,
-                 "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;"
+                 "SET TRANSACTION READ ONLY;"
                  "SET LOCAL statement_timeout = 0; SET LOCAL role = none;" /* behind a pooler */
                  "SET LOCAL max_parallel_workers_per_gather = 0; SET LOCAL work_mem = '32MB'",
                  deadline_ns, NULL, err));

@@ -28,8 +28,7 @@ enum { LEDGER_VERSION = 1, LEDGER_HEADER_SIZE = 4096, LEDGER_NODES_MAX = 32 };
 enum ledger_kind {
     LEDGER_SESSION = 1, /* connected: node, timeline, class = enum ledger_level, flags = role (every
                            record of a client says its role in flags) */
-    LEDGER_SESSION_END, /* connection over: sqlstate when known; seq = 1: nothing was asked, and the
-                           other side ended it */
+    LEDGER_SESSION_END, /* connection over: sqlstate when known; seq = enum ledger_ending */
     LEDGER_RESERVE,     /* durable before use: tokens seq .. lsn of this client may be sent */
     LEDGER_INTENT,      /* stored before COMMIT is sent: scheduled, sent (transaction begun) */
     LEDGER_OUTCOME,     /* class, phase, sqlstate, scheduled, done, lsn, timeline; sent: COMMIT, or
@@ -38,6 +37,16 @@ enum ledger_kind {
     LEDGER_MISSED,      /* open loop: `seq` scheduled starts could not begin by done */
     LEDGER_BEAT,        /* every 50 ms: the worker ran; sent = when the beat was due, done = now */
     LEDGER_END          /* the worker ended in order */
+};
+
+enum ledger_ending {
+    LEDGER_CLOSED,
+    LEDGER_DROPPED,     /* nothing was asked, and the other side ended it */
+    LEDGER_UNANSWERED,  /* the client's deadline passed; this and the rest: after 1.0 */
+    LEDGER_HOST_SILENT, /* a timeout of TCP */
+    /* Of client 0: a session, kept open since scheduled, heard nothing from sent until done. */
+    LEDGER_KEPT_ANSWERED, /* then came an answer or a close */
+    LEDGER_KEPT_SILENT
 };
 
 enum ledger_role { /* what a client is */

@@ -13,6 +13,8 @@
 #ifndef ORDEAL_LIB_LEDGER_SERVER_H
 #define ORDEAL_LIB_LEDGER_SERVER_H
 
+#include "lib/data/ledger.h"
+
 /*
  * The last node of a ledger that was written through an endpoint address. It stands for no server
  * (the connection failed) or one that could not be identified. No real node can have this name.
@@ -31,5 +33,20 @@ enum ledger_sync_set { LEDGER_SYNC_UNKNOWN, LEDGER_SYNC_NAMED, LEDGER_SYNC_EMPTY
 #define LEDGER_BACKLOG "OR001"
 /* Ordeal's own: the host name could not be resolved. */
 #define LEDGER_UNRESOLVED "OR002"
+
+/*
+ * If the outcome is a failed first attempt through the endpoint, when that began; else 0. The login
+ * of a persistent client is a retry, and the warm probe tries a host list's standbys on purpose.
+ */
+static inline int64_t ledger_first_failure_ns(const struct ledger_record *outcome,
+                                              enum ledger_role role, bool by_address)
+{
+    if (outcome->class == LEDGER_ACKED || outcome->class == LEDGER_WEAK)
+        return 0;
+    if (role == LEDGER_ENDPOINT_NEW)
+        return outcome->scheduled_ns;
+    bool counts = role == LEDGER_WORKLOAD || (role == LEDGER_ENDPOINT_OLD && by_address);
+    return counts && outcome->phase != LEDGER_CONNECTING ? outcome->sent_ns : 0;
+}
 
 #endif

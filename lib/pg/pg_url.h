@@ -17,8 +17,10 @@
 #define PG_URL_PASSWORD_VARIABLE "ORDEAL_CHILD_PASSWORD_FILE"
 #define PG_URL_RUN_VARIABLE "ORDEAL_CHILD_RUN"
 
-/* As for libpq, that includes a former primary under default_transaction_read_only. */
-#define PG_URL_READ_ONLY "pg_catalog.current_setting('transaction_read_only')::pg_catalog.bool"
+/* As for libpq: also under default_transaction_read_only, and if a standby forwards writes. */
+#define PG_URL_READ_ONLY                                                                           \
+    "(pg_catalog.current_setting('transaction_read_only')::pg_catalog.bool"                        \
+    " OR pg_catalog.pg_is_in_recovery())"
 
 struct pg_host {
     const char *host;    /* a name, an address or the directory of a socket */

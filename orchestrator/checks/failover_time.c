@@ -21,6 +21,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/units.h"
+#include "orchestrator/analysis/outage/first_attempts.h"
 #include "orchestrator/checks/failover.h"
 
 /* --- what is asked ---------------------------------------------------------------------------- */
@@ -222,6 +223,28 @@ static bool lacks_evidence(const struct failover *f)
            failover_unplaced_faults(f) > 0 || failover_has_fault_of_unknown_effect(f);
 }
 
+/* Writes have returned only if they keep succeeding. */
+static void judge_first_attempts(struct failover *f, struct analysis *analysis)
+{
+    const struct first_attempts *found = first_attempts_find(analysis, !f->connections_required);
+
+    if (found == NULL)
+        return;
+    f->result->figures->attempts = found;
+    check_detail(f->result, "first_attempts", first_attempts_json(found, f->record));
+    if (found->old_agent)
+        check_unjudged(f->result, "sessions that hang, and a pooler's stale connections: the "
+                                  "client nodes need agents newer than 1.0");
+    EACH (share, found->last) {
+        if (!share->fails)
+            continue;
+        const char *when = arena_printf(f->arena, "still failed in the last %.0f s",
+                                        in_ms(share->until_ns - share->from_ns) / 1000);
+        reasons_add(&f->wrong, "%s", failed_share_text(share, when, f->arena));
+        f->result->always_counts = true;
+    }
+}
+
 static void judge_all(struct failover *f)
 {
     if (f->record->faults_unknown) {
@@ -388,6 +411,7 @@ static enum status evaluate(struct analysis *analysis, struct values params,
         failover_set_figures(f);
         failover_describe(f);
     }
+    judge_first_attempts(f, analysis);
     judge_all(f);
     conclude(f);
     return STATUS_OK;
@@ -435,7 +459,8 @@ const struct check check_failover_time = {
     .judges_expectations = true,
     .judges_outages = true,
     .limitation = "Delays that an application's own pool adds are not seen, nor are outages "
-                  "between two attempts.",
+                  "between two attempts. Ordeal leaves a silent session after 2 to 10 s; a "
+                  "client without timeouts may wait much longer.",
     .example = "max=30s",
     .evaluate = evaluate,
 };

@@ -84,6 +84,7 @@ struct consumer_span {
 struct figures {
     ROOM_LIST(struct consumer_span) consumer_spans;
     struct availability availability;
+    const struct first_attempts *attempts; /* by the check failover-time, or NULL */
     struct commit_figures commits;
     struct restore_figures restore;
 };

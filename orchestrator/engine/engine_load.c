@@ -6,9 +6,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "orchestrator/analysis/outage/first_attempts.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/scenario/load/load_fit.h"
 
@@ -68,6 +70,11 @@ static void take_status(struct engine *engine, struct load_node *load,
     load->rate = status->rate;
     load->p50_us = status->p50_us;
     load->p99_us = status->p99_us;
+    load->failed_ns = status->failed_ns;
+    if (status->timeline != load->timeline ||
+        status->last_ack_ns - load->last_ack_ns >=
+            (STALLED_MS + engine->ha.slow_poll_ms) * NS_PER_MS)
+        load->returned_ns = status->last_ack_ns;
     load->last_ack_ns = status->last_ack_ns;
     load->timeline = (uint32_t) status->timeline;
     snprintf(load->writer, sizeof load->writer, "%s", status->writer != NULL ? status->writer : "");
@@ -87,6 +94,12 @@ static void take_end(struct engine *engine, struct load_node *load,
     load->complete = end->complete;
     if (end->servers.count > 0)
         engine->url.servers = json_own(engine->arena, values_member_json(end->source, "servers"));
+    if (engine->loads[0].messages == NULL)
+        engine->loads[0].messages = json_own(engine->arena, json_array());
+    EACH (error, end->errors)
+        json_array_append_new(
+            engine->loads[0].messages,
+            json_pack("{s:s, s:s}", "sqlstate", error->sqlstate, "message", error->message));
     EACH (ledger, end->ledgers)
         json_array_append_new(engine->ledgers,
                               json_pack("{s:s, s:b, s:s?, s:s}", "file", ledger->file, "complete",
@@ -481,6 +494,50 @@ enum status load_baseline(struct engine *engine, struct error *err)
 
 /* ---- end ---- */
 
+static bool has_old_agent(const struct engine *engine)
+{
+    for (size_t i = 0; i < engine->load_count; i++)
+        if (engine->loads[i].told_ns != 0 && !engine->loads[i].failed_ns.known)
+            return true;
+    return false;
+}
+
+/* When the last failure that matters is too old for the verdict; 0 without one. */
+static int64_t failures_expire_ns(const struct engine *engine, int64_t since_ns)
+{
+    int64_t expire_ns = 0;
+
+    if (has_old_agent(engine) && engine->topology->endpoint.address != NULL)
+        return INT64_MAX;
+    for (size_t i = 0; i < engine->load_count; i++) {
+        const struct load_node *load = &engine->loads[i];
+        int64_t failed_ns = load->failed_ns.value,
+                own_ns = failed_ns + load->told_ns - load->now_ns;
+
+        if (failed_ns != 0 &&
+            (own_ns > since_ns || failed_ns > load->returned_ns + ATTEMPTS_MARGIN_MS * NS_PER_MS))
+            expire_ns = MAX(expire_ns, own_ns + ATTEMPTS_LAST_MS * NS_PER_MS);
+    }
+    return expire_ns;
+}
+
+enum status load_watch_failures(struct engine *engine, int64_t since_ns, struct error *err)
+{
+    int64_t limit_ns = deadline_in_ms(ATTEMPTS_LAST_MS);
+    int64_t until_ns = failures_expire_ns(engine, since_ns);
+    struct load_node *first = &engine->loads[0];
+
+    if (!deadline_passed(until_ns))
+        journal_note(engine->journal, "watching for up to %d s whether writes keep succeeding",
+                     ATTEMPTS_LAST_MS / 1000);
+    while (!deadline_passed(MIN(until_ns, limit_ns))) {
+        TRY(cluster_pause(engine->cluster, deadline_left_ms(MIN(until_ns, limit_ns)), err));
+        until_ns = failures_expire_ns(engine, since_ns);
+    }
+    first->watched_ns = first->now_ns + clock_boot_ns() - first->told_ns;
+    return STATUS_OK;
+}
+
 static json_t *stop_params(const struct engine *engine, size_t index)
 {
     (void) index;
@@ -509,10 +566,13 @@ static void journal_load_end(struct engine *engine)
             workers += engine->loads[i].workers;
         complete = complete && engine->loads[i].ended && engine->loads[i].complete;
     }
+    json_t *attempts =
+        json_pack("{s:I, s:b, s:O*}", "watched_ns", (json_int_t) engine->loads[0].watched_ns,
+                  "old_agent", has_old_agent(engine), "errors", engine->loads[0].messages);
     journal_event(engine->journal, EVENT_load_end,
-                  json_pack("{s:s, s:I, s:b, s:O, s:O*}", "node", engine->loads[0].node->name,
+                  json_pack("{s:s, s:I, s:b, s:O, s:O*, s:o}", "node", engine->loads[0].node->name,
                             "workers", (json_int_t) workers, "complete", complete, "ledgers",
-                            engine->ledgers, "servers", engine->url.servers));
+                            engine->ledgers, "servers", engine->url.servers, "attempts", attempts));
 }
 
 void load_abort(struct engine *engine)

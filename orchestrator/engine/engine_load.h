@@ -14,8 +14,10 @@ struct load_node {
     int64_t workers;
     int64_t told_ns; /* when it last told, on the orchestrator's clock */
     int64_t now_ns, acked, p50_us, p99_us, last_ack_ns; /* of load.status */
-    int64_t errors; /* transactions that ended without counting as acknowledged */
-    int64_t weak;   /* the weak commits among them */
+    int64_t errors;           /* transactions that ended without counting as acknowledged */
+    int64_t weak;             /* the weak commits among them */
+    struct opt_int failed_ns; /* of load.status; unknown from agents up to 1.0 */
+    int64_t returned_ns;      /* the end of the last outage, on the same clock */
     double rate;
     uint32_t timeline;
     char writer[TOPOLOGY_NAME_MAX + 1];
@@ -23,7 +25,9 @@ struct load_node {
     json_t *workload, *probes;
     int64_t login_ms; /* 0: not measured */
     bool slow;
-    bool may_yield; /* the endpoint is a pooler, and the load still keeps connections there */
+    bool may_yield;     /* the endpoint is a pooler, and the load still keeps connections there */
+    int64_t watched_ns; /* this and the next: for the event load.end */
+    json_t *messages;
 };
 
 struct load_sample {
@@ -44,6 +48,9 @@ void load_journal_baseline(struct engine *engine, struct load_mark from);
 void load_explain_timeout(const struct engine *engine, struct error *err);
 /* Tells the workload and the scenario's loads to stop, and waits for nothing. */
 void load_abort(struct engine *engine);
+/* Goes on for up to 10 s if first attempts failed, other than in an outage before `since_ns`. */
+MUST_CHECK enum status load_watch_failures(struct engine *engine, int64_t since_ns,
+                                           struct error *err);
 MUST_CHECK enum status load_end(struct engine *engine, struct error *err);
 MUST_CHECK enum status load_drop(struct engine *engine, struct error *err);
 void load_notified(struct engine *engine, const struct topology_node *node, const char *method,

@@ -337,7 +337,10 @@ static enum status load_the_recovered(struct engine *engine, struct error *err)
 {
     if (engine_aborted(engine) || engine->load_count == 0 || !engine->loads[0].running)
         return STATUS_OK;
+    int64_t recovered_ns = clock_boot_ns();
     enum status status = cluster_pause(engine->cluster, recovery_load_ms(engine->scenario), err);
+    if (status == STATUS_OK)
+        status = load_watch_failures(engine, recovered_ns, err);
     journal_event(engine->journal, EVENT_calm_end, json_object());
     return status;
 }

@@ -75,20 +75,10 @@ static json_t *ledger_json(const struct result *result)
 /* Always with these members; null where nothing was measured. */
 static json_t *failover_json(const struct result *result)
 {
-    static const char *const members[] = {"outage_ms",
-                                          "outage_union_ms",
-                                          "time_ms",
-                                          "phases",
-                                          "resolution_ms",
-                                          "clock_error_ms",
-                                          "clients",
-                                          "happened",
-                                          "incidents",
-                                          "brownout",
-                                          "established_outage_ms",
-                                          "new_connections",
-                                          "endpoint_cause",
-                                          "predicted"};
+    static const char *const members[] = {
+        "outage_ms",     "outage_union_ms",       "first_attempts",  "time_ms",        "phases",
+        "resolution_ms", "clock_error_ms",        "clients",         "happened",       "incidents",
+        "brownout",      "established_outage_ms", "new_connections", "endpoint_cause", "predicted"};
     json_t *failover = json_object();
 
     for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)

@@ -128,6 +128,7 @@ static void evaluate_check(struct result *result, struct result_check *slot)
         check_conclude(found, VERDICT_INCONCLUSIVE, "%s, which may explain this: %s", excuse,
                        arena_strdup(result->arena, found->text));
     slot->counts |= check->guards_data && found->verdict == VERDICT_FAIL;
+    slot->counts |= found->always_counts;
 }
 
 static void release_check(void *check_result)

@@ -3,8 +3,10 @@
  * Warnings that limit a verdict: those of the preflight and of the checks, a former primary that
  * was not fenced, a promotion that was allowed to lose commits.
  */
+#include <inttypes.h>
 #include <string.h>
 
+#include "orchestrator/analysis/outage/first_attempts.h"
 #include "orchestrator/analysis/samples/samples.h"
 #include "orchestrator/result/result_parts.h"
 
@@ -91,8 +93,38 @@ static void add_incomplete_samples(struct result *result)
     }
 }
 
+static void add_first_attempts(struct result *result, const struct first_attempts *found)
+{
+    struct arena *arena = result->arena;
+
+    if (found->hanging > 0)
+        texts_add(arena, &result->warnings,
+                  "%" PRId64
+                  " session%s got neither an answer nor a close: set HAProxy's on-marked-down "
+                  "shutdown-sessions, PgBouncer's query_timeout or a socket timeout. A client "
+                  "without a timeout still waited %.0f s after writes had returned",
+                  found->hanging, found->hanging == 1 ? "" : "s", in_ms(found->hanging_ns) / 1000);
+    if (found->host_silent > 0)
+        texts_add(arena, &result->warnings,
+                  "%" PRId64
+                  " session%s got neither an answer nor a close from a host that went silent: "
+                  "without tcp_user_timeout and keepalives_idle, a client may wait for 15 minutes "
+                  "or more",
+                  found->host_silent, found->host_silent == 1 ? "" : "s");
+    EACH (share, found->periods) {
+        const char *when = arena_printf(arena, "failed from %.1f s to %.1f s",
+                                        result_ms(result, share->from_ns).value / 1000,
+                                        result_ms(result, share->until_ns).value / 1000);
+
+        if (!share->fails)
+            texts_add(arena, &result->warnings, "%s", failed_share_text(share, when, arena));
+    }
+}
+
 void result_find_warnings(struct result *result)
 {
+    if (result->figures.attempts != NULL) /* first, since the summary shows only a few */
+        add_first_attempts(result, result->figures.attempts);
     RECORD_EACH (result->analysis->record, warning, warning)
         texts_add(result->arena, &result->warnings, "%s", warning->text);
     add_preflight(result, result->analysis->record);

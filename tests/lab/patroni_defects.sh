@@ -51,17 +51,42 @@ YAML
     found "HAProxy down"
 }
 
-proxy_stale() {
-    local config=/var/lib/ordeal/haproxy.cfg
-    on lb sed -i.right -e "/^    server /{/server $(leader) /!d}" -e 's/ check port .*//' "$config"
+proxy_config=/var/lib/ordeal/haproxy.cfg
+edit_proxy() { # SED-ARGUMENT...
+    on lb sed -i.right "$@" "$proxy_config"
     on lb pkill -KILL -x haproxy
+}
+restore_proxy() {
+    on lb mv "$proxy_config.right" "$proxy_config"
+    on lb pkill -KILL -x haproxy
+    until_ok 60 is_healthy
+}
+
+proxy_stale() {
+    edit_proxy -e "/^    server /{/server $(leader) /!d}" -e 's/ check port .*//'
     scenario proxy-stale 30s 'failover-time: { max: 10s }' <<<'  - { switchover: yes, expect: { failover: any } }'
     run_expecting 1 proxy-stale "$work/proxy-stale.yaml"
     reported "$run" 'endpoint 10.77.0.12:5000.*(old primary|standby|read-only)'
     found "HAProxy keeps the old primary"
-    on lb mv "$config.right" "$config"
-    on lb pkill -KILL -x haproxy
-    until_ok 60 is_healthy
+    restore_proxy
+}
+
+proxy_rotates() {
+    edit_proxy -e "/^    server $(leader) /s/ check port .*//"
+    run_expecting 1 proxy-rotates switchover
+    holds 'f["first_attempts"]["last"][0]["sqlstate"] == "25006" and "still failed" in r["reason"]'
+    found "HAProxy keeps the old primary in rotation"
+    restore_proxy
+}
+
+proxy_keeps_sessions() {
+    scenario silent recovery-limit 'failover-time: {}' <<<'  - { fault: node.crash, target: primary, for: 45s }'
+    run_expecting 0 sessions-closed "$work/silent.yaml"
+    holds 'f["first_attempts"]["hanging_sessions"] == 0'
+    edit_proxy -e 's/ on-marked-down shutdown-sessions//'
+    run_expecting 0 sessions-kept "$work/silent.yaml"
+    says 'sessions got neither an answer nor a close'
+    restore_proxy
 }
 
 # No defect: the topology need not list the etcd hosts for a partition to cut them.
@@ -130,4 +155,5 @@ keepalives_lost() {
 }
 
 lab_up -t topologies/lab-patroni.yaml
-for case in ${2-state_unknown proxy_down proxy_stale unlisted_dcs not_strict asynchronous watchdog keepalives_lost}; do "$case"; done
+for case in ${2-state_unknown proxy_down proxy_stale proxy_rotates proxy_keeps_sessions unlisted_dcs not_strict
+    asynchronous watchdog keepalives_lost}; do "$case"; done

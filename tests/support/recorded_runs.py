@@ -23,6 +23,11 @@ CHANGED = {
     "*.ledger.aborted": ANY,  # docs/run-directory.md gives the reason
     "oom.limitations.5": ANY,  # that of integrity has one more sentence
     "too-slow.limitations.6": ANY,
+    # So has that of failover-time.
+    "oom.limitations.2": ANY,
+    "patroni.limitations.2": ANY,
+    "stalled.limitations.3": ANY,
+    "too-slow.limitations.3": ANY,
     # An error covers the whole interval, and the time at which the fault took effect.
     "*.details.time_error_ms": ANY,
     "*.new_connections.resolution_ms": ANY,

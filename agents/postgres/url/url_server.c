@@ -66,6 +66,25 @@ enum status url_server_connect(const struct session *session, int64_t deadline_n
     return status;
 }
 
+enum status url_server_begin_on_primary(PGconn *connection, const char *begin, int64_t deadline_ns,
+                                        struct error *err)
+{
+    enum { RETRY_MS = 10 };
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *sql = arena_printf(arena, "%s;SELECT " PG_URL_READ_ONLY, begin);
+    int64_t last_ns = deadline_within_ms(deadline_ns - NS_PER_SECOND, CONNECT_MS);
+    char read_only[2] = "";
+
+    do {
+        TRY(pg_query_text(connection, sql, deadline_ns, read_only, sizeof read_only, err));
+        if (read_only[0] == 'f')
+            return STATUS_OK;
+        TRY(pg_query(connection, "ROLLBACK", deadline_ns, NULL, err));
+    } while (wait_more(last_ns, RETRY_MS));
+    return error_set(err, STATUS_UNREACHABLE,
+                     "the pooler leads to a standby or a read-only server");
+}
+
 /* Aurora refuses these functions, and an administrator may have revoked them. */
 static void add_timeline(PGconn *connection, int64_t deadline_ns, json_t *state)
 {
@@ -109,10 +128,12 @@ static enum status ask(const struct session *session, int64_t deadline_ns, json_
     json_t *answer = NULL;
 
     TRY(url_server_connect(session, deadline_ns, &connection, err));
+    TRY(url_server_begin(connection, deadline_ns, err));
     TRY(hidden_query(connection, state_query, schema, deadline_ns, &answer, err));
     json_object_update_new(state, answer);
     add_timeline(connection, deadline_ns, state);
     add_origin(connection, schema, deadline_ns, state);
+    TRY(pg_query(connection, "ROLLBACK", deadline_ns, NULL, err));
     return STATUS_OK;
 }
 
@@ -155,7 +176,7 @@ enum status url_server_begin(PGconn *connection, int64_t deadline_ns, struct err
     buffer_puts(&sql, "BEGIN;");
     pg_session_local(&sql, PG_SESSION_CONTROL, PQserverVersion(connection) / 10000);
     buffer_puts(&sql, "SET LOCAL synchronous_commit = local");
-    return pg_query(connection, buffer_text(&sql), deadline_ns, NULL, err);
+    return url_server_begin_on_primary(connection, buffer_text(&sql), deadline_ns, err);
 }
 
 /* The run's own writers may still hold locks: behind a pooler, or waiting for a standby. */

@@ -21,5 +21,9 @@ MUST_CHECK enum status url_server_begin(PGconn *connection, int64_t deadline_ns,
 /* Drops all schemas of a run. */
 MUST_CHECK enum status url_server_drop(PGconn *connection, const char *run, int64_t deadline_ns,
                                        bool *ret_existed, struct error *err);
+/* Repeats `begin` until its transaction can write: a pool may have connections to a standby, too.
+ */
+MUST_CHECK enum status url_server_begin_on_primary(PGconn *connection, const char *begin,
+                                                   int64_t deadline_ns, struct error *err);
 
 #endif

@@ -29,6 +29,8 @@ struct ack {
 /* An attempt through the endpoint that was not acknowledged. */
 struct failed_attempt {
     int64_t done_ns, scheduled_ns;
+    int64_t first_ns; /* when it began, if it was a first attempt; else 0 */
+    char sqlstate[6];
     uint32_t timeline; /* 0: unknown */
     uint8_t node;
     bool connected;      /* it got as far as a session */
@@ -89,6 +91,7 @@ struct outage {
     ROOM_LIST(struct connection_attempt) connections; /* by from_ns */
     ROOM_LIST(struct workload_client) clients;        /* each one that was ever acknowledged */
     ROOM_LIST(struct write_period) direct;            /* of the direct probes */
+    ROOM_LIST(struct ledger_record) silences; /* ends of workload sessions that got no answer */
 
     struct series starts;        /* real begins of attempts of the endpoint probes (of the workload
                                     when there are none) */
@@ -110,6 +113,7 @@ struct outage {
     int64_t slowest_ns;    /* longest time from a scheduled start to its acknowledgement */
     int64_t clocks_ns;     /* error of the distance between instants of two client nodes */
     bool by_address;       /* the endpoint is one address, not a list of hosts */
+    bool one_host;         /* likewise, or a connection string with one host */
     bool branches_unknown; /* several timelines were acknowledged, and the history is unknown */
     uint64_t unplaced;     /* acknowledged after the first fault, on an older timeline, at an
                               unknown WAL position */

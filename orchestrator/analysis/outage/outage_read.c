@@ -134,6 +134,8 @@ static void add_failure(struct outage *outage, const struct walk *walk)
                                      .read_only = has_sqlstate(at, LEDGER_READ_ONLY),
                                      .new_connection = walk->client->role == LEDGER_ENDPOINT_NEW};
 
+    failure.first_ns = ledger_first_failure_ns(at, walk->client->role, outage->one_host);
+    memcpy(failure.sqlstate, at->sqlstate, sizeof failure.sqlstate);
     ROOM_APPEND(outage->failures, outage->arena, failure);
     observations_add(&outage->missing, outage->arena, begin_of(at),
                      searching ? OUTAGE_ANY_NODE : walk->node);
@@ -212,7 +214,7 @@ static void read_endpoint_record(struct reading *reading, const struct walk *wal
 
     if (at->kind == LEDGER_MISSED)
         outage->missed += at->seq;
-    if (at->kind == LEDGER_SESSION_END && at->seq == 1) /* an idle one, by the other side */
+    if (at->kind == LEDGER_SESSION_END && at->seq == LEDGER_DROPPED)
         observations_add(&outage->cuts, outage->arena, at->done_ns, walk->node);
     if (at->kind != LEDGER_INTENT && at->kind != LEDGER_OUTCOME)
         return;
@@ -289,6 +291,10 @@ static void read_ledgers(struct outage *outage, const struct analysis *analysis)
 
     walk_begin(&walk, analysis->record, scratch);
     while (walk_next(&walk)) {
+        if (walk.at->kind == LEDGER_SESSION_END && walk.at->seq >= LEDGER_UNANSWERED &&
+            walk.at->flags == LEDGER_WORKLOAD)
+            ROOM_APPEND(outage->silences, outage->arena, *walk.at);
+        outage->one_host = outage->by_address || walk.unknown >= 0;
         if (walk.client == NULL)
             continue;
         if (walk.client->role != LEDGER_DIRECT)

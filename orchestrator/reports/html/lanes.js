@@ -4,8 +4,8 @@
 
 class Lanes {
   static TITLES = {
-    fault: "faults", outage: "outage", phase: "phases", lost: "lost", stream: "stream", reads: "reads",
-    primary: "primary", note: "notes",
+    fault: "faults", outage: "outage", phase: "phases", errors: "errors", lost: "lost", stream: "stream",
+    reads: "reads", primary: "primary", note: "notes",
   };
   static MOST_ROWS = 5;
   static ROW_HEIGHT = 20;

@@ -7,6 +7,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/analysis/ledger/loss.h"
+#include "orchestrator/analysis/outage/first_attempts.h"
 #include "orchestrator/analysis/outage/phases.h"
 #include "orchestrator/reports/html/sections.h"
 
@@ -108,6 +109,20 @@ static void add_primaries(const struct text *text, json_t *list)
     }
 }
 
+static void add_failed_shares(const struct text *text, json_t *list)
+{
+    const struct first_attempts *found = text->result->figures.attempts;
+
+    for (size_t i = 0; found != NULL && i < found->periods.count && i < MOST_TERMS; i++) {
+        const struct failed_share *share = &found->periods.items[i];
+
+        add_span(text, list,
+                 (struct span){"errors", share->fails ? "fail" : "warn",
+                               failed_share_text(share, "failed", text->arena), share->from_ns,
+                               share->until_ns});
+    }
+}
+
 static void add_losses(const struct text *text, json_t *list)
 {
     const struct loss *loss = text->result->figures.commits.loss;
@@ -157,6 +172,7 @@ static json_t *spans_json(const struct text *text)
     add_faults(text, list);
     add_outages(text, list);
     add_phases(text, list);
+    add_failed_shares(text, list);
     add_losses(text, list);
     add_consumers(text, list);
     add_primaries(text, list);

@@ -44,7 +44,9 @@ START_TEST(a_standby_behind_the_endpoint_is_named_and_left)
     load_rig_start_workers();
     for (size_t worker = 0; worker <= NEW_WORKER; worker++)
         await(worker == DIRECT_WORKER ||
-                  endpoint_rig_outcomes(worker, LEDGER_UNSENT, RIG_N2, LEDGER_READ_ONLY) >= 2,
+                  endpoint_rig_outcomes(worker,
+                                        worker == NEW_WORKER ? LEDGER_ABORTED : LEDGER_UNSENT,
+                                        RIG_N2, LEDGER_READ_ONLY) >= 2,
               10000);
     /* n1 takes writes all along, and only the direct probes go there */
     ck_assert_uint_eq(load_rig_acked(WORKLOAD_WORKER) + load_rig_acked(WARM_WORKER) +

@@ -1,0 +1,153 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# tier: full
+# takes: 600 s
+# limit: 1800 s
+# Writes that keep failing or hanging behind HAProxy and PgBouncer, beside an independent client.
+# usage: first_attempts.sh BUILD [CASE...]
+if [ $# -ne 2 ]; then # each case in namespaces of its own
+    cases=${*:2}
+    for name in ${cases:-clean rotation mixed_pool poisoned_pool stale_pool frozen frozen_closed silent_host
+        forwarding pinning}; do
+        "$0" "$1" "$name" || exit
+    done
+    exit
+fi
+top=$PWD
+. tests/support/url.sh "$1"
+. "$top/tests/support/proxies.sh"
+
+move='tell-haproxy "disable server pg/s1; enable server pg/s2"'
+attempts='f["first_attempts"]'
+no_warning() { holds "not ${attempts}['periods'] and ${attempts}['hanging_sessions'] == 0"; }
+pool_before_proxy() {
+    new_haproxy
+    new_pgbouncer 'host=127.0.0.1 port=5000' 'pool_mode = transaction' 'logfile = pool.log' "$@"
+}
+no_eviction() { ! grep -E 'client disconnect while server was not ready|unclean server' pool.log || fail "Ordeal repaired the pool"; }
+has_lines() { [ "$(wc -l <truth)" -ge "$1" ]; }
+
+# The independent client still fails after the run, and as often as Ordeal says.
+same_share() { # SHARE-IN-RESULT PERCENTAGE-POINTS
+    local percent
+    until_ok 120 has_lines $(($(wc -l <truth) + 50))
+    percent=$((2 * $(tail -50 truth | grep -c read-only))) || true
+    echo "table: ${run##*/}: psql fails in $percent%; $(grep -m1 -oE '[0-9]+% of writes on [^)]*\)' out)"
+    holds "$percent > 0 and abs(100 * $1['failed'] / $1['attempts'] - $percent) <= $2"
+    grep -q 'cannot execute INSERT in a read-only transaction (SQLSTATE 25006)' "$run/report.html" ||
+        fail "the report lacks the server's error"
+}
+
+case_clean() {
+    url_run 0 hosts failover --url "postgres://app:$password@127.0.0.1,127.0.0.2/app" --action 'failover=switchover 1 2'
+    no_warning
+    ! grep 'keep succeeding' "$run/journal.ndjson" || fail "a healthy run was prolonged"
+}
+
+case_rotation() {
+    new_haproxy
+    start_application "$proxy"
+    url_run 1 rotation failover --url "$proxy" --action 'failover=switchover 1 2; tell-haproxy "enable server pg/s2"'
+    says '^FAIL +failover-time: [0-9]+% of writes on new connections'
+    same_share "${attempts}['last'][0]" 35
+    nothing_lost "$run"
+}
+
+# hold N STATEMENT: N sessions at once, so that the pool has that many server connections
+cat >bin/hold <<END
+#!/bin/sh
+seq "\$1" | xargs -P "\$1" -I{} psql -XAtq postgres://app:$password@127.0.0.1:6432/app -c "SELECT pg_sleep(1); \$2"
+END
+chmod a+rx bin/hold
+
+case_mixed_pool() {
+    pool_before_proxy 'server_round_robin = 1' 'server_login_retry = 1'
+    start_application "$pooler"
+    url_run 1 mixed failover --url "$pooler" --action "failover=switchover 1 2; sleep 2; hold 6; $move; hold 20"
+    same_share "${attempts}['last'][1]" 20
+    no_eviction
+    nothing_lost "$run"
+}
+
+case_poisoned_pool() {
+    pool_before_proxy 'server_round_robin = 1' 'server_login_retry = 1' 'default_pool_size = 10'
+    start_application "$pooler"
+    url_run 1 poisoned failover --url "$pooler" \
+        --action "failover=$move; switchover 1 2; sleep 2; hold 2 'SET default_transaction_read_only = on'"
+    same_share "${attempts}['last'][1]" 20
+    no_eviction
+}
+
+# No connection leads to the primary, so the commits cannot be verified.
+case_stale_pool() {
+    pool_before_proxy 'server_login_retry = 1'
+    start_application "$pooler"
+    url_run 2 stale failover --url "$pooler" --max-outage 5s --action "failover=switchover 1 2; sleep 2; hold 25; $move"
+    holds "[c['verdict'] for c in r['checks'] if c['name'] == 'failover-time'] == ['fail']"
+    same_share "${attempts}['periods'][-1]" 5
+    no_eviction
+}
+
+cat >bin/freeze <<'END'
+#!/bin/sh -e
+postmaster=$(head -1 data1/postmaster.pid)
+kill -STOP "$postmaster"
+pkill -STOP -P "$postmaster"
+END
+chmod a+rx bin/freeze
+promote='sleep 2; pg_ctl -D data2 -sw promote'
+open_session() { # URL; sets $session, its PID
+    echo 'INSERT INTO orders DEFAULT VALUES \watch 0.1' | psql -XAtq "$1" >/dev/null 2>&1 &
+    session=$!
+}
+
+case_frozen() {
+    new_haproxy
+    open_session "$proxy"
+    url_run 0 frozen failover --url "$proxy" --action "failover=freeze; $promote; $move"
+    kill -0 "$session" || fail "psql got an answer"
+    says "8 sessions got neither an answer nor a close: set HAProxy's on-marked-down"
+}
+
+# The sessions are closed after Ordeal's own timeout, but before writes return.
+case_frozen_closed() {
+    new_haproxy
+    open_session "$proxy"
+    url_run 0 closed failover --url "$proxy" \
+        --action "failover=freeze; sleep 5; $promote; $move; tell-haproxy 'shutdown sessions server pg/s1'"
+    ! kill -0 "$session" 2>/dev/null || fail "psql still waits"
+    no_warning
+}
+
+case_silent_host() {
+    open_session "$url"
+    { until_ok 60 test -e cut && nft 'add table ip t; add chain ip t c { type filter hook input priority 0; };
+        add rule ip t c ip daddr 127.0.0.1 tcp dport 5432 drop'; } &
+    url_run 0 silent failover --url "$url" --action "failover=touch cut; sleep 1; $promote; point 2"
+    kill -0 "$session" || fail "psql got an answer"
+    says '8 sessions got neither an answer nor a close from a host that went silent'
+}
+
+# STAND-IN for Aurora's write forwarding.
+case_forwarding() {
+    "$top/tests/doubles/forwarding-standby" 127.0.0.3 127.0.0.1 &
+    until_ok 10 psql -XAtq "${url/db.test/127.0.0.3}" -c 'INSERT INTO orders DEFAULT VALUES'
+    run=$work/forwarding
+    expect 0 as_user ordeal watch "$url" --member 127.0.0.1 --member 127.0.0.3 --for 3s --yes -o "$run"
+    holds "r['ledger']['rejected_by_standbys'] > 0"
+}
+
+# STAND-IN for RDS Proxy: its documented causes of pinning, in the statements that pass PgBouncer.
+case_pinning() {
+    admin 1 'ALTER SYSTEM SET log_statement = "all"' "ALTER SYSTEM SET log_line_prefix = '%a '" \
+        'SELECT pg_reload_conf()' >/dev/null
+    new_pgbouncer host=127.0.0.1 'pool_mode = transaction'
+    expect 0 as_user ordeal watch "$pooler" --for 2s --yes -o pinning
+    grep '^ordeal-load .*statement: ' log1 >statements
+    ! grep -m1 set_config statements || fail "set_config() pins a session"
+    ! grep 'SET LOCAL' statements | grep -v 'BEGIN;SET LOCAL' || fail "so does SET LOCAL without BEGIN"
+}
+
+new_pair
+"case_$2"
+[ -z "${SHOW-}" ] || cat out
