@@ -726,9 +726,11 @@ void client_rerouted(struct client *client)
     }
 }
 
+/* To a pooler, the set-up is a transaction like any other. */
 void client_stop(struct client *client)
 {
-    if (client->state <= CLIENT_IDLE)
+    if (client->state <= CLIENT_IDLE &&
+        !(client->state == CLIENT_SETTING_UP && may_be_proxied(client)))
         stop(client);
 }
 
@@ -740,4 +742,6 @@ void client_abandon(struct client *client)
         have_read(client, true);
     else if (client->state == CLIENT_ROLLING_BACK)
         after_transaction(client, true);
+    else if (client->state <= CLIENT_IDLE && client->worker->stopping)
+        stop(client);
 }

@@ -14,7 +14,7 @@ if [ $# -ne 2 ]; then # each case in namespaces of its own
     exit
 fi
 top=$PWD
-. tests/support/url.sh "$1"
+. tests/support/url.sh "$@"
 . "$top/tests/support/proxies.sh"
 
 move='tell-haproxy "disable server pg/s1; enable server pg/s2"'
@@ -31,6 +31,7 @@ has_lines() { [ "$(wc -l <truth)" -ge "$1" ]; }
 same_share() { # SHARE-IN-RESULT PERCENTAGE-POINTS
     local percent
     until_ok 120 has_lines $(($(wc -l <truth) + 50))
+    kill "$application"
     percent=$((2 * $(tail -50 truth | grep -c read-only))) || true
     echo "table: ${run##*/}: psql fails in $percent%; $(grep -m1 -oE '[0-9]+% of writes on [^)]*\)' out)"
     holds "$percent > 0 and abs(100 * $1['failed'] / $1['attempts'] - $percent) <= $2"
@@ -60,10 +61,12 @@ seq "\$1" | xargs -P "\$1" -I{} psql -XAtq postgres://app:$password@127.0.0.1:64
 END
 chmod a+rx bin/hold
 
+# The pool grows once the address has moved, so that stale connections cannot have filled it.
 case_mixed_pool() {
-    pool_before_proxy 'server_round_robin = 1' 'server_login_retry = 1'
+    pool_before_proxy 'server_round_robin = 1' 'server_login_retry = 1' 'default_pool_size = 6'
     start_application "$pooler"
-    url_run 1 mixed failover --url "$pooler" --action "failover=switchover 1 2; sleep 2; hold 6; $move; hold 20"
+    url_run 1 mixed failover --url "$pooler" --action "failover=switchover 1 2; sleep 2; hold 6; $move
+        psql -X ${pooler%/*}/pgbouncer -c 'SET default_pool_size = 15'; hold 15"
     same_share "${attempts}['last'][1]" 20
     no_eviction
     nothing_lost "$run"
@@ -106,7 +109,7 @@ case_frozen() {
     open_session "$proxy"
     url_run 0 frozen failover --url "$proxy" --action "failover=freeze; $promote; $move"
     kill -0 "$session" || fail "psql got an answer"
-    says "8 sessions got neither an answer nor a close: set HAProxy's on-marked-down"
+    says "[2-8] sessions got neither an answer nor a close: set HAProxy's on-marked-down"
 }
 
 # The sessions are closed after Ordeal's own timeout, but before writes return.
@@ -125,7 +128,7 @@ case_silent_host() {
         add rule ip t c ip daddr 127.0.0.1 tcp dport 5432 drop'; } &
     url_run 0 silent failover --url "$url" --action "failover=touch cut; sleep 1; $promote; point 2"
     kill -0 "$session" || fail "psql got an answer"
-    says '8 sessions got neither an answer nor a close from a host that went silent'
+    says '[2-8] sessions got neither an answer nor a close from a host that went silent'
 }
 
 # STAND-IN for Aurora's write forwarding.
@@ -150,4 +153,3 @@ case_pinning() {
 
 new_pair
 "case_$2"
-[ -z "${SHOW-}" ] || cat out

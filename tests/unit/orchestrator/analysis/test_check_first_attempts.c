@@ -37,7 +37,9 @@ static struct result *evaluate(struct arena *arena, struct run_builder *run)
 
 static void few_attempts(struct run_builder *run)
 {
-    run_skip(run, RUN_NEW_PROBE, 7800, 9900);
+    run_drop(run, "recovered");
+    run_event_in_time(run, 9900, "recovered",
+                      json_pack("{s:i, s:i}", "ms", 100, "resolution_ms", 10));
 }
 
 static void old_run(struct run_builder *run)
