@@ -252,6 +252,16 @@ static void put_each_outage(const struct text *text, const struct availability *
     }
 }
 
+/* Under load, pauses of less than a second would crowd the causes out of the summary. */
+static size_t count_long_outages(const struct availability *writes)
+{
+    size_t count = 0;
+
+    EACH (span, writes->outages)
+        count += span->end_ns - span->begin_ns >= NS_PER_SECOND;
+    return count;
+}
+
 static void put_outage(const struct text *text, const struct availability *writes)
 {
     const char *length = text_seconds(text, writes->outage_ns);
@@ -262,7 +272,7 @@ static void put_outage(const struct text *text, const struct availability *write
         text_entry(text, "outage", "none");
     else if (text->result->run->topology.connection != NULL
                  ? writes->outages.count > 1 || text->result->faults.count == 0
-                 : writes->outages.count > 1 && writes->outages.count <= LISTED_OUTAGES &&
+                 : count_long_outages(writes) > 1 && writes->outages.count <= LISTED_OUTAGES &&
                        !writes->of_new_connections)
         put_each_outage(text, writes);
     else if (writes->open)
