@@ -166,6 +166,21 @@ static json_t *status_params(struct load *load)
                      (json_int_t) sums.failed_ns);
 }
 
+static json_t *errors_json(const struct load *load)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; load != NULL && i < load->started; i++) {
+        const struct load_message *messages = load->shared->workers[i].messages;
+
+        for (size_t j = 0; j < LOAD_MESSAGES_MAX && messages[j].sqlstate[0] != '\0'; j++)
+            json_array_append_new(list, json_pack("{s:o, s:o}", "sqlstate",
+                                                  json_lossy_string(messages[j].sqlstate),
+                                                  "message", json_lossy_string(messages[j].text)));
+    }
+    return list;
+}
+
 static void tell_status(void *argument)
 {
     struct load *load = argument;
@@ -176,6 +191,8 @@ static void tell_status(void *argument)
     struct load_sums sums = sum_up(load);
     if (pool_is_full(&load->plan, load->shared, sums.writer, sums.last_ack_ns))
         json_object_set_new(status, "pool_full", json_true());
+    if (sums.last_ack_ns == 0)
+        json_object_set_new(status, "messages", errors_json(load));
     agent_notify(load->agent, "load.status", status);
 }
 
@@ -211,21 +228,6 @@ static json_t *primaries_json(const struct load_shared *shared)
             list, json_pack("{s:o, s:s}", "started",
                             json_sprintf("%" PRIu64, atomic_load(&shared->primaries[i].identity)),
                             "address", shared->primaries[i].address));
-    return list;
-}
-
-static json_t *errors_json(const struct load *load)
-{
-    json_t *list = json_array();
-
-    for (size_t i = 0; load != NULL && i < load->started; i++) {
-        const struct load_message *messages = load->shared->workers[i].messages;
-
-        for (size_t j = 0; j < LOAD_MESSAGES_MAX && messages[j].sqlstate[0] != '\0'; j++)
-            json_array_append_new(list, json_pack("{s:o, s:o}", "sqlstate",
-                                                  json_lossy_string(messages[j].sqlstate),
-                                                  "message", json_lossy_string(messages[j].text)));
-    }
     return list;
 }
 

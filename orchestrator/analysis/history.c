@@ -24,7 +24,7 @@ static void take_member(struct server *server, const struct event_member *member
         return;
     if (reached->system_identifier != NULL)
         server->system_identifier = reached->system_identifier;
-    server->had_standbys |= reached->standbys > 0;
+    server->had_standbys |= reached->standbys > 0 || reached->standbys_hidden;
     server->moves_disk |= reached->moves_disk;
     server->published |= reached->publishes;
     server->subscribed |= reached->subscribes;

@@ -71,6 +71,8 @@ static void take_status(struct engine *engine, struct load_node *load,
     load->p50_us = status->p50_us;
     load->p99_us = status->p99_us;
     load->failed_ns = status->failed_ns;
+    if (status->messages.count > 0)
+        snprintf(load->refusal, sizeof load->refusal, "%s", status->messages.items[0].message);
     if (status->timeline != load->timeline ||
         status->last_ack_ns - load->last_ack_ns >=
             (STALLED_MS + engine->ha.slow_poll_ms) * NS_PER_MS)
@@ -466,6 +468,12 @@ void load_explain_timeout(const struct engine *engine, struct error *err)
     }
     if (weak > 0) {
         explain_weak_commits(weak, err);
+        return;
+    }
+    if (engine->loads[0].refusal[0] != '\0') {
+        error_set(err, STATUS_TIMEOUT,
+                  "no write through the endpoint was acknowledged within %d s: %s",
+                  FIRST_ACK_MS / 1000, engine->loads[0].refusal);
         return;
     }
     char failed[64] = "";

@@ -18,6 +18,7 @@ struct load_node {
     int64_t weak;             /* the weak commits among them */
     struct opt_int failed_ns; /* of load.status; unknown from agents up to 1.0 */
     int64_t returned_ns;      /* the end of the last outage, on the same clock */
+    char refusal[200];        /* an error of the server, from before the first write */
     double rate;
     uint32_t timeline;
     char writer[TOPOLOGY_NAME_MAX + 1];

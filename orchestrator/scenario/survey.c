@@ -88,12 +88,12 @@ static json_t *reached_json(const struct postgres_state_reply *server)
 {
     const struct server_reached *reached = server->reached;
 
-    return json_pack("{s:s*, s:I, s:I, s:b, s:b, s:b, s:b, s:b}", "system_identifier",
+    return json_pack("{s:s*, s:I, s:I, s:b, s:b, s:b, s:b, s:b, s:b}", "system_identifier",
                      server->system_identifier, "uptime_ms", (json_int_t) reached->uptime_ms.value,
                      "standbys", (json_int_t) reached->standbys, "moves_disk", reached->moves_disk,
                      "has_schema", reached->has_schema, "publishes", reached->publishes,
                      "subscribes", reached->subscribes, "subscribes_schema",
-                     reached->subscribes_schema);
+                     reached->subscribes_schema, "standbys_hidden", reached->standbys_hidden);
 }
 
 json_t *survey_member_json(const struct ha_member *member)

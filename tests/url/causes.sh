@@ -3,7 +3,8 @@
 # tier: full
 # takes: 200 s
 # A login that can create a schema can run Ordeal, beside a backup; what stops it is named.
-. tests/url/support/guest.sh "$1" dump refusals event-trigger assumed-role hardened missing-setting -- "${@:2}"
+. tests/url/support/guest.sh "$1" dump refusals event-trigger rejected-writes assumed-role \
+    hardened missing-setting -- "${@:2}"
 
 dump() { "$pg_bin/pg_dump" -h "$work/socket1" -U backup app; }
 
@@ -57,6 +58,15 @@ case_event_trigger() {
     forbid 'CREATE TABLE' 3
     forbid GRANT 3
     forbid 'DROP SCHEMA' 5
+}
+
+case_rejected_writes() {
+    admin 1 "CREATE FUNCTION secure() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN EXECUTE (SELECT
+        format(''ALTER TABLE %s ADD CONSTRAINT house_rule CHECK (false)'', object_identity)
+        FROM pg_event_trigger_ddl_commands() LIMIT 1); END'" \
+        "CREATE EVENT TRIGGER secure ON ddl_command_end WHEN tag IN ('CREATE TABLE') EXECUTE FUNCTION secure()"
+    expect 3 as_user ordeal watch "$url" --yes --for 1ms
+    says 'violates check constraint "house_rule"'
 }
 
 passes() { # NAME URL [OTHER SPELLING]

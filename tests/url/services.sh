@@ -57,6 +57,9 @@ case_restart() {
     says '^INCONCLUSIVE +failover-time: no standby was promoted.*--moves-disk'
     never_says 'failed over|keeps the run.s schema'
     holds "not f['happened']"
+    admin 1 'REVOKE ALL ON pg_stat_replication FROM public'
+    url_run 2 hidden failover --url "$url" --action "$(pod 6)"
+    says 'failover-time: no standby was promoted'
     url_run 0 declared failover --url "$url" --action "$(pod 4)" --moves-disk
     says 'response +no standby was promoted'
     admin 1 'CREATE ROLE rds_superuser' # a stand-in for RDS with a read replica

@@ -26,6 +26,9 @@ static const char state_query[] =
     "'reached', json_build_object('has_schema', to_regnamespace($1) IS NOT NULL, 'standbys',"
     " (SELECT count(*) FROM pg_stat_replication JOIN pg_stat_activity USING (pid)"
     " WHERE datid IS NULL),"
+    "'standbys_hidden', NOT (has_table_privilege('pg_stat_replication', 'SELECT')"
+    " AND has_function_privilege('pg_stat_get_wal_senders()', 'EXECUTE')"
+    " AND EXISTS (SELECT FROM pg_stat_activity)),"
     "'uptime_ms', greatest(0, extract(epoch FROM now() - pg_postmaster_start_time()) * 1000)::int8,"
     "'moves_disk', coalesce(to_regrole('rds_superuser'), to_regrole('cloudsqlsuperuser'),"
     " to_regrole('alloydbsuperuser'), to_regrole('neon_superuser')) IS NOT NULL))";
