@@ -216,7 +216,9 @@ static bool shares_backends(const struct pg_target *target, PGconn *first)
     if (pg_connect(target, deadline_in_ms(POOL_MS), &second, NULL) != STATUS_OK)
         return false;
     long backend = backend_of(first);
-    return backend != 0 && (backend_of(second) == backend || backend_of(first) != backend);
+    long other = backend_of(second);
+    long again = backend_of(first);
+    return backend != 0 && (other == backend || (again != 0 && again != backend));
 }
 
 static enum status find_pool(const struct method_call *call, json_t **ret_result, struct error *err)

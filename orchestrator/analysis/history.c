@@ -104,8 +104,10 @@ struct server_change history_change(const struct record *record, uint32_t from, 
 
 bool history_is_restart(const struct record *record, uint32_t from, uint32_t to)
 {
-    if (record->topology->connection == NULL)
-        return false;
+    const struct event_member *first = RECORD_FIRST(record, member);
+
+    if (record->topology->connection == NULL || first == NULL || first->reached == NULL)
+        return false; /* up to 1.0, a run did not record whether the service moves its disk */
     struct server_change change = history_change(record, from, to);
     return change.kind == SERVER_SAME_TIMELINE && !change.moves_disk;
 }

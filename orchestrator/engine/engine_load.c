@@ -531,13 +531,14 @@ static int64_t failures_expire_ns(const struct engine *engine, int64_t since_ns)
 
 enum status load_watch_failures(struct engine *engine, int64_t since_ns, struct error *err)
 {
-    int64_t limit_ns = deadline_in_ms(ATTEMPTS_LAST_MS);
+    int limit_ms = (has_old_agent(engine) ? 1 : 3) * ATTEMPTS_LAST_MS;
+    int64_t limit_ns = deadline_in_ms(limit_ms);
     int64_t until_ns = failures_expire_ns(engine, since_ns);
     struct load_node *first = &engine->loads[0];
 
     if (!deadline_passed(until_ns))
         journal_note(engine->journal, "watching for up to %d s whether writes keep succeeding",
-                     ATTEMPTS_LAST_MS / 1000);
+                     limit_ms / 1000);
     while (!deadline_passed(MIN(until_ns, limit_ns))) {
         TRY(cluster_pause(engine->cluster, deadline_left_ms(MIN(until_ns, limit_ns)), err));
         until_ns = failures_expire_ns(engine, since_ns);

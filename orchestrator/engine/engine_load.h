@@ -49,7 +49,7 @@ void load_journal_baseline(struct engine *engine, struct load_mark from);
 void load_explain_timeout(const struct engine *engine, struct error *err);
 /* Tells the workload and the scenario's loads to stop, and waits for nothing. */
 void load_abort(struct engine *engine);
-/* Goes on for up to 10 s if first attempts failed, other than in an outage before `since_ns`. */
+/* Goes on for 10 s after a failed first attempt, other than in an outage before `since_ns`. */
 MUST_CHECK enum status load_watch_failures(struct engine *engine, int64_t since_ns,
                                            struct error *err);
 MUST_CHECK enum status load_end(struct engine *engine, struct error *err);

@@ -93,7 +93,8 @@ struct scenario {
     /* Through a connection string: */
     int64_t connections; /* the most that it uses */
     const char *reduced; /* what was lowered for that, or NULL */
-    json_t *checks;      /* name -> parameters, complete */
+    bool fault_reduced;
+    json_t *checks; /* name -> parameters, complete */
 };
 
 struct profile {

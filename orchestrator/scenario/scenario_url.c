@@ -90,6 +90,7 @@ static void fit_fault(struct arena *arena, struct scenario *scenario, struct ste
         step->lack = error_with_hint(arena, &why);
     } else {
         note_reduced(arena, scenario, step->name, step->params, params);
+        scenario->fault_reduced |= !json_equal(step->params, params);
         step->params = params;
     }
 }

@@ -195,11 +195,15 @@ static enum status drop_schema(PGconn *connection, const char *name, int64_t dea
         " to_regnamespace(%s) AND mode IN ('RowExclusiveLock', 'RowShareLock'))",
         quote_literal(arena, name));
     const char *drop = arena_printf(arena, "DROP SCHEMA IF EXISTS %s CASCADE", name);
-    enum status status = pg_query(connection, end_writers, deadline_ns, NULL, err);
 
+    TRY(url_server_begin(connection, deadline_ns, err));
+    enum status status = pg_query(connection, end_writers, deadline_ns, NULL, err);
     if (status != STATUS_OK && status != STATUS_DATABASE) /* the role may lack the privileges */
         return status;
+    TRY(pg_query(connection, "ROLLBACK", deadline_ns, NULL, err));
+    TRY(url_server_begin(connection, deadline_ns, err));
     TRY(pg_await_unlocked(connection, name, deadline_ns, err));
+    TRY(pg_query(connection, "ROLLBACK", deadline_ns, NULL, err));
     TRY(url_server_begin(connection, deadline_ns, err));
     TRY(pg_query(connection, pg_as_creator(arena, connection, drop, deadline_ns), deadline_ns, NULL,
                  err));
@@ -219,7 +223,9 @@ enum status url_server_drop(PGconn *connection, const char *run, int64_t deadlin
                      " WHERE name IS NOT NULL",
                      RUN_SCHEMAS, pg_url_schema(arena, run));
 
+    TRY(url_server_begin(connection, deadline_ns, err));
     TRY(hidden_query(connection, sql, run, deadline_ns, &names, err));
+    TRY(pg_query(connection, "ROLLBACK", deadline_ns, NULL, err));
     *ret_existed = json_array_size(names) > 0;
     for (size_t i = 0; i < json_array_size(names); i++)
         TRY(drop_schema(connection, json_string_value(json_array_get(names, i)), deadline_ns, err));

@@ -14,10 +14,13 @@
 
 enum { LEAST_FAILED = 3, LEAST_PERCENT = 5, HANGING_MS = 2000, ERRORS_MAX = 16, SHOWN = 100 };
 
+enum { FEW_ATTEMPTS = 10 };
+
 struct counting {
     const struct outage *outage;
     const struct run_attempts *recorded;
     struct periods excused;
+    int64_t recovered_ns;
     bool exhausts, new_connections;
 };
 
@@ -142,6 +145,10 @@ static void find_shares(const struct counting *c, int64_t last_ns, struct first_
 
     if (until_ns > last_ns) {
         last = measure(c, (struct period){last_ns, until_ns});
+        /* a distant server gets too few logins in 10 s to show three failures */
+        while (last.failed > 0 && last.attempts < FEW_ATTEMPTS && last.from_ns > c->recovered_ns)
+            last =
+                measure(c, (struct period){MAX(c->recovered_ns, last.from_ns - LAST_NS), until_ns});
         last.fails =
             last.failed >= LEAST_FAILED && 100 * last.failed >= LEAST_PERCENT * last.attempts;
         ROOM_APPEND(found->last, c->outage->arena, last);
@@ -200,11 +207,17 @@ const struct first_attempts *first_attempts_find(struct analysis *analysis, bool
                           : INT64_MAX;
     struct counting c = {.outage = outage_of(analysis),
                          .recorded = end->attempts,
+                         .recovered_ns = at.value,
                          .exhausts = exhausts,
                          .new_connections = true};
 
     *found = (struct first_attempts){.old_agent = end->attempts->old_agent};
     c.excused = find_excused(c.outage, last_ns);
+    RECORD_EACH (analysis->record, load_reduced, reduced) {
+        at = record_time(analysis->record, &reduced->head);
+        if (reduced->yielded && at.known) /* Ordeal's own connections had filled the pool */
+            periods_add(&c.excused, at.value - 2 * MARGIN_NS, at.value + MARGIN_NS);
+    }
     find_shares(&c, last_ns, found);
     c.new_connections = false;
     find_shares(&c, last_ns, found);

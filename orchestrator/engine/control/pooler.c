@@ -6,6 +6,7 @@
 #include "orchestrator/engine/engine_state.h"
 
 enum { ASK_MS = 15000, FEW_CLIENTS = 3, FEW_PROBES = 2 };
+enum { USUAL_CLIENTS = 16 }; /* a scenario that asks for more is about their number */
 
 static int64_t lower(json_t *object, const char *key, int64_t most)
 {
@@ -27,13 +28,17 @@ void pooler_fit_load(struct engine *engine)
         return;
     if (CLUSTER_CALL(engine->arena, engine->cluster, first->node->name, load_pool,
                      engine_params(engine), ASK_MS, &pool, &error) != STATUS_OK) {
-        engine_routine_note(engine,
-                            "could not look for a pooler, which needs an agent newer than 1.0: %s",
+        first->may_yield = true; /* the pool may be full already */
+        engine_routine_note(engine, "could not look for a pooler%s: %s",
+                            cluster_reports_progress(engine->cluster, first->node->name)
+                                ? ""
+                                : ", which needs an agent newer than 1.0",
                             error.message);
         return;
     }
     first->may_yield = pool->pooler;
-    if (!pool->by_session)
+    if (!pool->by_session ||
+        values_int((struct values){first->workload}, "clients").value > USUAL_CLIENTS)
         return;
     lower(first->probes, "connections", FEW_PROBES);
     journal_note(engine->journal,
@@ -56,6 +61,6 @@ void pooler_make_room(struct engine *engine)
                      engine_params(engine), ASK_MS, NULL, NULL);
     journal_event(engine->journal, EVENT_load_reduced,
                   json_pack("{s:b, s:b, s:s}", "stopped", false, "yielded", true, "text",
-                            "the pooler had no room for new logins, so Ordeal gave its connections "
+                            "the pooler admitted no new logins, so Ordeal gave its connections "
                             "back: from then on it wrote less, and tested no open sessions"));
 }

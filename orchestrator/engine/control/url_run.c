@@ -36,7 +36,8 @@ void url_preflight(struct engine *engine, const struct postgres_preflight_reply 
                          "the run needs %" PRId64 " connections, but may use only %" PRId64
                          " of the %" PRId64 " that are free",
                          fitted->connections, url->connections, server->access->free_connections);
-    else if (fitted->reduced != NULL && server->access->pooler && url->max_connections == 0)
+    else if (fitted->reduced != NULL && !fitted->fault_reduced && server->access->pooler &&
+             url->max_connections == 0)
         journal_note(engine->journal, "behind a pooler, Ordeal lowered %s (see --max-connections)",
                      fitted->reduced);
     else if (fitted->reduced != NULL)
