@@ -8,6 +8,7 @@
 #include "lib/base/clock.h"
 #include "orchestrator/analysis/causes.h"
 #include "orchestrator/analysis/known_defects.h"
+#include "orchestrator/analysis/outage/first_attempts.h"
 #include "orchestrator/analysis/outage/phases.h"
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/result/result_parts.h"
@@ -360,6 +361,17 @@ static void add_known_defects(struct result *result)
     }
 }
 
+/* The server's own answers then show that Ordeal has not merely lost its access. */
+static bool endpoint_stays_read_only(const struct figures *figures)
+{
+    const struct first_attempts *found = figures->attempts;
+
+    if (found == NULL || found->periods.count == 0 || !figures->availability.open)
+        return false;
+    const char *sqlstate = found->periods.items[found->periods.count - 1].sqlstate;
+    return sqlstate != NULL && strcmp(sqlstate, LEDGER_READ_ONLY) == 0;
+}
+
 static enum run_verdict of_checks(struct result *result)
 {
     add_known_defects(result);
@@ -368,6 +380,8 @@ static enum run_verdict of_checks(struct result *result)
     if (result->analysis->history.by_server && !result->figures.commits.verified) {
         const struct result_check *failed = first_with(result, VERDICT_FAIL);
 
+        if (failed != NULL && endpoint_stays_read_only(&result->figures))
+            return RUN_FAIL;
         if (failed != NULL)
             reasons_add(&result->reasons, "the commits were not verified, and %s failed",
                         failed->check->name);

@@ -25,7 +25,7 @@ certify 1 loaded full
 says 'largest phase: redo .* max_wal_size = 2GB'
 for node in n1 n2 n3; do
     sql $node "ALTER SYSTEM SET wal_keep_size = '512MB'"
-    sql $node "ALTER SYSTEM SET max_wal_size = '256MB'"
+    sql $node "ALTER SYSTEM SET max_wal_size = '128MB'"
     sql $node "ALTER SYSTEM SET max_standby_streaming_delay = '10s'"
     sql $node 'SELECT pg_reload_conf()' >/dev/null
     sql $node CHECKPOINT

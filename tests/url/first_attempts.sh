@@ -5,21 +5,12 @@
 # limit: 1800 s
 # Writes that keep failing or hanging behind HAProxy and PgBouncer, beside an independent client.
 # usage: first_attempts.sh BUILD [CASE...]
-if [ $# -ne 2 ]; then # each case in namespaces of its own
-    cases=${*:2}
-    for name in ${cases:-clean rotation mixed_pool poisoned_pool stale_pool frozen frozen_closed silent_host
-        forwarding pinning}; do
-        "$0" "$1" "$name" || exit
-    done
-    exit
-fi
-top=$PWD
-. tests/support/url.sh "$@"
-. "$top/tests/support/proxies.sh"
+. tests/url/support/cases.sh "$1" clean rotation mixed-pool poisoned-pool stale-pool frozen frozen-closed \
+    distant-rotation silent-host forwarding pinning -- "${@:2}"
 
 move='tell-haproxy "disable server pg/s1; enable server pg/s2"'
 attempts='f["first_attempts"]'
-no_warning() { holds "not ${attempts}['periods'] and ${attempts}['hanging_sessions'] == 0"; }
+all_answered() { holds "not ${attempts}['periods'] and ${attempts}['hanging_sessions'] == 0"; }
 pool_before_proxy() {
     new_haproxy
     new_pgbouncer 'host=127.0.0.1 port=5000' 'pool_mode = transaction' 'logfile = pool.log' "$@"
@@ -41,7 +32,7 @@ same_share() { # SHARE-IN-RESULT PERCENTAGE-POINTS
 
 case_clean() {
     url_run 0 hosts failover --url "postgres://app:$password@127.0.0.1,127.0.0.2/app" --action 'failover=switchover 1 2'
-    no_warning
+    all_answered
     ! grep 'keep succeeding' "$run/journal.ndjson" || fail "a healthy run was prolonged"
 }
 
@@ -52,6 +43,16 @@ case_rotation() {
     says '^FAIL +failover-time: [0-9]+% of writes on new connections'
     same_share "${attempts}['last'][0]" 35
     nothing_lost "$run"
+}
+
+# At a round trip of 150 ms, Ordeal logs in only about three times in 10 s.
+case_distant_rotation() {
+    new_haproxy
+    python3 "$OLDPWD/tests/url/support/delay_proxy.py" 5001 5000 75 &
+    until_ok 10 reachable "${proxy/5000/5001}"
+    expect 1 as_user ordeal run failover --url "${proxy/5000/5001}" --yes -o distant \
+        --action 'failover=switchover 1 2; tell-haproxy "enable server pg/s2"'
+    says '^FAIL +failover-time: [0-9]+% of writes on new connections'
 }
 
 # hold N STATEMENT: N sessions at once, so that the pool has that many server connections
@@ -85,7 +86,7 @@ case_poisoned_pool() {
 case_stale_pool() {
     pool_before_proxy 'server_login_retry = 1'
     start_application "$pooler"
-    url_run 2 stale failover --url "$pooler" --max-outage 5s --action "failover=switchover 1 2; sleep 2; hold 25; $move"
+    url_run 1 stale failover --url "$pooler" --max-outage 5s --action "failover=switchover 1 2; sleep 2; hold 25; $move"
     holds "[c['verdict'] for c in r['checks'] if c['name'] == 'failover-time'] == ['fail']"
     same_share "${attempts}['periods'][-1]" 5
     no_eviction
@@ -119,7 +120,7 @@ case_frozen_closed() {
     url_run 0 closed failover --url "$proxy" \
         --action "failover=freeze; sleep 5; $promote; $move; tell-haproxy 'shutdown sessions server pg/s1'"
     ! kill -0 "$session" 2>/dev/null || fail "psql still waits"
-    no_warning
+    all_answered
 }
 
 case_silent_host() {
@@ -133,7 +134,7 @@ case_silent_host() {
 
 # STAND-IN for Aurora's write forwarding.
 case_forwarding() {
-    "$top/tests/doubles/forwarding-standby" 127.0.0.3 127.0.0.1 &
+    "$OLDPWD/tests/doubles/forwarding-standby" 127.0.0.3 127.0.0.1 &
     until_ok 10 psql -XAtq "${url/db.test/127.0.0.3}" -c 'INSERT INTO orders DEFAULT VALUES'
     run=$work/forwarding
     expect 0 as_user ordeal watch "$url" --member 127.0.0.1 --member 127.0.0.3 --for 3s --yes -o "$run"
@@ -152,4 +153,4 @@ case_pinning() {
 }
 
 new_pair
-"case_$2"
+"$case"

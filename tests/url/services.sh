@@ -4,14 +4,7 @@
 # takes: 330 s
 # What a service may do instead of one prompt promotion: restart, move its disk, switch by logical
 # replication, begin late, or switch back.    usage: services.sh BUILD [CASE]
-if [ $# -eq 1 ]; then
-    for name in restart logical empty late twice unsettled; do "$0" "$1" "$name" || exit; done
-    exit
-fi
-support=$PWD/tests/support
-. tests/support/url.sh "$@"
-# shellcheck source=tests/support/proxies.sh
-. "$support/proxies.sh"
+. tests/url/support/cases.sh "$1" restart logical empty late twice unsettled -- "${@:2}"
 
 cat >bin/move <<'END'
 #!/bin/sh -e
@@ -150,5 +143,4 @@ case_unsettled() {
     expect 64 as_user ordeal run failover --url "$proxy" --watch-for soon
 }
 
-"case_$2"
-echo "ok $2 ($SECONDS s)"
+"$case"

@@ -66,6 +66,13 @@ static void fault_holds(struct run_builder *run)
                         json_integer(run_node_ns("n1", 9000)));
 }
 
+static void yields(struct run_builder *run)
+{
+    run_event_in_time(
+        run, 9000, "load.reduced",
+        json_pack("{s:b, s:b, s:s}", "stopped", false, "yielded", true, "text", "full"));
+}
+
 /* A new connection every 5 ms; 440 of them come more than a second after the outage. */
 static const struct {
     int from_ms, every_ms, count;
@@ -85,6 +92,7 @@ static const struct {
     {8000, 10, 150, other_check, true, 1},
     {8000, 10, 150, exhausts, false, 0},
     {8000, 10, 150, fault_holds, false, 0},
+    {8000, 10, 150, yields, false, 0},
 };
 
 START_TEST(a_share_of_new_connections_fails)
