@@ -132,6 +132,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
                      rows);
     return (struct stress){
         .title = "postgres.write-load",
+        .back_off_ms = 2000, /* logins take CPU time from the redo that is measured */
         .setup = setup,
         .fill = fill,
         .session = "SET default_transaction_isolation = 'read committed'",

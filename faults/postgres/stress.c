@@ -441,7 +441,7 @@ static _Noreturn int watch(void *argument)
         if (!job->standby)
             note_desertion(job, connection != NULL && !first, &served_ns);
         first = false;
-        sleep_until(next_ns);
+        sleep_until(next_ns + (connection == NULL ? job->stress->back_off_ms * NS_PER_MS : 0));
     }
 }
 
@@ -549,6 +549,7 @@ enum status stress_inject(const struct fault_context *context, const json_t *rec
                               storm_if_we_die(arena, context->database->version, "SET ", "; "),
                               schema, context->uid)};
     TRY(aim(arena, context, values, &target, &storm, err));
+    storm.retry_ms += stress.back_off_ms;
     TRY(make_schema(arena, context, &stress, err));
     TRY(burden_start(burden, stress.title, work, &job, context->deadline_ns, err));
     return wait_filled(burden, job.due_ns, err);

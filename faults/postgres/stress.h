@@ -36,6 +36,7 @@ struct stress {
     struct storm_work works[STRESS_WORKS_MAX];
     const char *look; /* one row of integers, by the superuser; NULL: not known */
     size_t figure_count;
+    int back_off_ms;          /* added to the pause after a failed login */
     int look_ms;              /* between two looks; 0: a quarter of a second */
     int delay_ms;             /* between the fill and the first session */
     const char *standby_look; /* the same of a standby, for the columns behind; NULL: nothing */
