@@ -104,10 +104,12 @@ struct server_change history_change(const struct record *record, uint32_t from, 
 
 bool history_is_restart(const struct record *record, uint32_t from, uint32_t to)
 {
-    const struct event_member *first = RECORD_FIRST(record, member);
+    bool described = false; /* up to 1.0, no run recorded whether the service moves its disk */
 
-    if (record->topology->connection == NULL || first == NULL || first->reached == NULL)
-        return false; /* up to 1.0, a run did not record whether the service moves its disk */
+    RECORD_EACH (record, member, member)
+        described |= member->reached != NULL;
+    if (record->topology->connection == NULL || !described)
+        return false;
     struct server_change change = history_change(record, from, to);
     return change.kind == SERVER_SAME_TIMELINE && !change.moves_disk;
 }
