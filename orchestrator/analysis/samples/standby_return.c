@@ -65,7 +65,8 @@ static void read_events(struct search *search)
         if (is_about_a_target(search, &rejoin->head, &at_ns))
             seen_back(search, at_ns);
     RECORD_EACH (search->record, member, member) {
-        if (!is_about_a_target(search, &member->head, &at_ns))
+        if (!is_about_a_target(search, &member->head, &at_ns) ||
+            at_ns - EVENT_DELAY_MS * NS_PER_MS <= search->from_ns) /* it may predate the fault */
             continue;
         if (member->streaming || member->role == MEMBER_PRIMARY)
             seen_back(search, at_ns);

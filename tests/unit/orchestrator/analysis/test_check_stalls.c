@@ -109,6 +109,16 @@ START_TEST(member_events_decide_without_samples)
 }
 END_TEST
 
+START_TEST(an_answer_from_before_the_kill_is_no_return)
+{
+    struct run_builder *run = killed(9000);
+
+    member(run, 5050, "n2", true);
+    run_standbys_away(run, 5000, 6800);
+    expect(run, 1000, VERDICT_PASS, "write outage 1.8");
+}
+END_TEST
+
 START_TEST(commits_long_before_the_first_evidence_prove_nothing)
 {
     struct run_builder *run = killed(9900);
@@ -293,6 +303,7 @@ END_TEST
 TEST_MAIN("check failover-time, stalls", 60, NULL, NULL, samples_show_that_a_standby_was_back,
           a_damaged_sample_may_hide_the_return, samples_show_commits_without_a_standby,
           a_standby_that_is_still_listed_is_not_back, member_events_decide_without_samples,
+          an_answer_from_before_the_kill_is_no_return,
           commits_long_before_the_first_evidence_prove_nothing,
           the_limit_counts_from_the_return_of_a_standby, an_attempt_in_flight_observes,
           a_partition_that_spares_the_clients, a_stopped_load_observes_nothing,
