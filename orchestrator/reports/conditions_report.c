@@ -91,7 +91,8 @@ void text_conditions(const struct text *text, size_t most)
     const struct conditions *conditions = &text->result->conditions;
     size_t count = 0;
 
-    if (text->result->running)
+    /* through a connection string most are unknown, so the summary leaves them to the report */
+    if (text->result->running || (most == 0 && text->result->run->topology.connection != NULL))
         return;
     text_entry(text, "conditions", "%s", conditions_size_text(text->arena, conditions));
     if (most == 0 && text->lines == 1) /* a summary that hardly fits the screen */

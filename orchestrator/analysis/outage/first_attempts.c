@@ -14,7 +14,7 @@
 
 enum { LEAST_FAILED = 3, LEAST_PERCENT = 5, HANGING_MS = 2000, ERRORS_MAX = 16, SHOWN = 100 };
 
-enum { FEW_ATTEMPTS = 10 };
+enum { FEW_ATTEMPTS = 10, FEW_SUCCESSES = 4 };
 
 struct counting {
     const struct outage *outage;
@@ -146,7 +146,8 @@ static void find_shares(const struct counting *c, int64_t last_ns, struct first_
     if (until_ns > last_ns) {
         last = measure(c, (struct period){last_ns, until_ns});
         /* a distant server gets too few logins in 10 s to show three failures */
-        while (last.failed > 0 && last.attempts < FEW_ATTEMPTS && last.from_ns > c->recovered_ns)
+        while (last.attempts < (last.failed > 0 ? FEW_ATTEMPTS : FEW_SUCCESSES) &&
+               last.from_ns > c->recovered_ns)
             last =
                 measure(c, (struct period){MAX(c->recovered_ns, last.from_ns - LAST_NS), until_ns});
         last.fails =
