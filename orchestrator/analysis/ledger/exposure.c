@@ -41,7 +41,7 @@ static uint64_t at_stake(const struct record *record, const struct exposure *exp
     return least == UINT64_MAX ? best_of_step(exposure, NULL) : least;
 }
 
-static void count_acks(struct exposure *exposure, const struct record *record, int64_t first_ns,
+static void count_acks(struct exposure *exposure, const struct record *record,
                        enum ledger_level promised, struct arena *arena)
 {
     const int64_t window_ns = workload_window_ns(record);
@@ -58,8 +58,9 @@ static void count_acks(struct exposure *exposure, const struct record *record, i
         if (walk.at->kind != LEDGER_OUTCOME || walk.at->class != LEDGER_ACKED ||
             walk.client == NULL || walk.client->role == LEDGER_DIRECT)
             continue;
-        if (walk.client->role == LEDGER_WORKLOAD && walk.at->done_ns <= first_ns &&
-            walk.at->done_ns > first_ns - window_ns)
+        size_t next = series_find(&times, walk.at->done_ns);
+        if (walk.client->role == LEDGER_WORKLOAD && next < times.count &&
+            walk.at->done_ns > times.values[next] - window_ns)
             exposure->silent_ns = 0;
         if (walk.client->level >= promised)
             count_ack(&times, acked, walk.at->done_ns);
@@ -81,7 +82,7 @@ struct exposure exposure_measure(const struct record *record, const struct injec
             exposure.faults[exposure.count++] = fault;
     if (exposure.count == 0)
         return exposure;
-    count_acks(&exposure, record, injections_first(faults)->f0_ns, promised, arena);
+    count_acks(&exposure, record, promised, arena);
     exposure.at_stake = at_stake(record, &exposure);
     return exposure;
 }

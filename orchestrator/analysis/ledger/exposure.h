@@ -16,7 +16,7 @@ struct exposure {
     /* Of the most exposed fault; where steps expect a failover, of that of the least exposed one.
      */
     uint64_t at_stake;
-    /* So long before the first fault no client of the workload was acknowledged, although the run
+    /* So long before each fault no client of the workload was acknowledged, although the run
        has one and probes were served; 0: somebody was. */
     int64_t silent_ns;
 };

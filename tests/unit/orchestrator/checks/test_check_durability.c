@@ -553,6 +553,21 @@ START_TEST(each_failover_has_its_own_exposure)
 }
 END_TEST
 
+START_TEST(the_workload_may_pause_before_one_fault)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){.second_ms = 8500});
+
+    for (size_t i = 0; i < run->ledgers[0].count; i++) {
+        struct ledger_record *at = &run->ledgers[0].records[i];
+
+        if (at->kind == LEDGER_OUTCOME && at->client <= RUN_WORKLOAD &&
+            at->done_ns <= run_client_ns(RUN_FAULT_MS))
+            at->class = LEDGER_IN_DOUBT;
+    }
+    expect(run, VERDICT_PASS, NULL);
+}
+END_TEST
+
 static struct run_builder *with_read_only_standbys(void)
 {
     struct run_builder *run = run_standard(&(struct run_plan){.no_fault = true});
@@ -625,5 +640,5 @@ TEST_MAIN("check durability", 60, NULL, NULL, whole_run_passes, lost_tail, a_tai
           asynchronous_tail_of_a_restart, lost_on_a_branch, lost_without_a_position,
           recovery_point_is_that_of_the_oldest_loss, below_a_local_promise,
           nothing_was_acknowledged, exposure_at_the_minimum, each_failover_has_its_own_exposure,
-          probes_of_standbys_are_not_aborted_commits, a_rejected_write_must_be_absent,
-          figures_say_what_was_verified)
+          the_workload_may_pause_before_one_fault, probes_of_standbys_are_not_aborted_commits,
+          a_rejected_write_must_be_absent, figures_say_what_was_verified)
