@@ -73,9 +73,9 @@ static void take_status(struct engine *engine, struct load_node *load,
     load->failed_ns = status->failed_ns;
     if (status->messages.count > 0)
         snprintf(load->refusal, sizeof load->refusal, "%s", status->messages.items[0].message);
-    if (status->timeline != load->timeline ||
-        status->last_ack_ns - load->last_ack_ns >=
-            (STALLED_MS + engine->ha.slow_poll_ms) * NS_PER_MS)
+    if (load->last_ack_ns != 0 && (status->timeline != load->timeline ||
+                                   status->last_ack_ns - load->last_ack_ns >=
+                                       (STALLED_MS + engine->ha.slow_poll_ms) * NS_PER_MS))
         load->returned_ns = status->last_ack_ns;
     load->last_ack_ns = status->last_ack_ns;
     load->timeline = (uint32_t) status->timeline;

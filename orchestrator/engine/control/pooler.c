@@ -6,6 +6,7 @@
 #include "orchestrator/engine/engine_state.h"
 
 enum { ASK_MS = 15000, FEW_CLIENTS = 3, FEW_PROBES = 2 };
+enum { RESTART_MS = 3000 };  /* after an outage, Pgpool-II restarts its processes */
 enum { USUAL_CLIENTS = 16 }; /* a scenario that asks for more is about their number */
 
 static int64_t lower(json_t *object, const char *key, int64_t most)
@@ -50,6 +51,10 @@ void pooler_fit_load(struct engine *engine)
 /* What a fault does to the logins is under test. */
 void pooler_make_room(struct engine *engine)
 {
+    const struct load_node *first = &engine->loads[0];
+
+    if (first->returned_ns != 0 && first->now_ns - first->returned_ns < RESTART_MS * NS_PER_MS)
+        return;
     EACH_INJECTION (injection, engine)
         if (life_cycle_may_be_active(injection->state))
             return;
