@@ -29,7 +29,9 @@ static const char *members_text(const struct record *record, struct arena *arena
     RECORD_EACH (record, member, member) {
         if (first == NULL && member->role == MEMBER_PRIMARY)
             first = member;
-        if (first != NULL && strcmp(member->node, first->node) == 0)
+        if (first == NULL)
+            continue;
+        if (strcmp(member->node, first->node) == 0)
             last = member;
         else if (member->role == MEMBER_PRIMARY && member->timeline == first->timeline)
             return arena_printf(
