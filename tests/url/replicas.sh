@@ -48,8 +48,10 @@ END
 as_user /usr/sbin/haproxy -q -D -f haproxy.cfg
 new_standby 3 2
 as_user point 2
-url_run 0 alternating failover --url "$url" \
+url_run 1 alternating failover --url "$url" \
     --action 'failover=stop 2 fast; pg_ctl -D data3 promote; touch data2/standby.signal; start 2; point 4'
+says "still failed in the last 10 s"
+nothing_lost "$run"
 as_user stop 2
 
 lose() { echo "failover=stop $2; sleep 1; stop $1; start $2; pg_ctl -D data$2 promote"; } # FROM TO
