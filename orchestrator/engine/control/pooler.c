@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* The load behind a pooler, whose connections the application needs (agents/load/pool.h). */
+/* The load behind a pooler, whose connections the application needs (agents/load/connect/pool.h).
+ */
 #include <inttypes.h>
 #include <sys/param.h>
 
