@@ -50,7 +50,7 @@ case_distant_rotation() {
     new_haproxy
     python3 "$OLDPWD/tests/url/support/delay_proxy.py" 5001 5000 75 &
     until_ok 10 reachable "${proxy/5000/5001}"
-    expect 1 as_user ordeal run failover --url "${proxy/5000/5001}" --yes -o distant \
+    expect 1 as_user ordeal run failover --url "${proxy/5000/5001}" --watch-for 60s --yes -o distant \
         --action 'failover=switchover 1 2; tell-haproxy "enable server pg/s2"'
     says '^FAIL +failover-time: [0-9]+% of writes on new connections'
 }

@@ -212,6 +212,9 @@ const struct first_attempts *first_attempts_find(struct analysis *analysis, bool
                          .exhausts = exhausts,
                          .new_connections = true};
 
+    if (at.known &&
+        analysis->history.by_server) /* no member was awaited, only Ordeal's own login */
+        c.recovered_ns -= recovered->ms * NS_PER_MS;
     *found = (struct first_attempts){.old_agent = end->attempts->old_agent};
     c.excused = find_excused(c.outage, last_ns);
     RECORD_EACH (analysis->record, load_reduced, reduced) {
