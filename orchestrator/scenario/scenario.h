@@ -79,6 +79,7 @@ struct scenario {
     json_t *loads;             /* the user's own, as the journal records them; NULL: none */
     size_t stated_loads;       /* so many of them, at the start, are the topology's */
     bool needs_load;
+    bool fault_reduced;    /* `reduced` names a fault */
     const char *rate_text; /* as written */
     int64_t baseline_ms, settle_ms, recovery_ms;
     struct limit_use recovery, check_max[LIMITED_CHECKS];
@@ -93,8 +94,7 @@ struct scenario {
     /* Through a connection string: */
     int64_t connections; /* the most that it uses */
     const char *reduced; /* what was lowered for that, or NULL */
-    bool fault_reduced;
-    json_t *checks; /* name -> parameters, complete */
+    json_t *checks;      /* name -> parameters, complete */
 };
 
 struct profile {
