@@ -13,7 +13,7 @@ diagnosis() { # URL
     sed -E 's/[0-9]+ (free )?connections/N connections/' out err
 }
 
-rounds() { # URL ACTION, which gets $old and $new
+rounds() { # URL ACTION [AFTERWARDS], which get $old and $new
     local round old=1 new=2
     diagnosis "$1" >first-diagnosis
     for round in $(seq "${ROUNDS-2}"); do
@@ -24,6 +24,7 @@ rounds() { # URL ACTION, which gets $old and $new
         nothing_lost "$run"
         holds "f['happened']"
         no_warning
+        "${3-true}"
         [ "$(admin $new 'SELECT pg_is_in_recovery()')$(schemas $new)" = f0 ] || fail "no clean primary"
         diagnosis "$1" | diff first-diagnosis - || fail "doctor gives another answer"
         old=$new new=$((3 - new))
@@ -52,12 +53,16 @@ case_transaction() { behind_pgbouncer transaction; }
 
 case_pgpool() {
     new_pgpool
-    reads_standby() { [ "$(psql -XAt "$pgpool" -c 'SELECT inet_server_addr()')" = 127.0.0.2 ]; }
-    until_ok 30 reads_standby
+    reads_standby() { [ "$(psql -XAt "$pgpool" -c 'SELECT inet_server_addr()')" = "127.0.0.$1" ]; }
+    until_ok 30 reads_standby 2
+    # After the run, since Pgpool-II 4.3 breaks sessions that log in during a failback.
+    attach() {
+        as_user PCPPASSFILE="$work/.pcppass" /usr/sbin/pcp_attach_node -w -h "$work" -U app -n $((old - 1))
+        until_ok 30 reads_standby "$old"
+    }
     local node="-w -h $work -U app -n \$((old - 1))"
     rounds "$pgpool" "export PCPPASSFILE=$work/.pcppass; $switch; /usr/sbin/pcp_detach_node $node
-        until psql -Xq $pgpool -c 'INSERT INTO orders DEFAULT VALUES'; do sleep 0.1; done
-        /usr/sbin/pcp_attach_node $node"
+        until psql -Xq $pgpool -c 'INSERT INTO orders DEFAULT VALUES'; do sleep 0.1; done" attach
     grep -q 'behind a pooler' first-diagnosis || fail "Pgpool-II was not recognized"
 }
 

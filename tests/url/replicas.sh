@@ -50,7 +50,7 @@ new_standby 3 2
 as_user point 2
 url_run 1 alternating failover --url "$url" \
     --action 'failover=stop 2 fast; pg_ctl -D data3 promote; touch data2/standby.signal; start 2; point 4'
-says "still failed in the last 10 s"
+says "of writes on new connections .* still failed"
 nothing_lost "$run"
 as_user stop 2
 
