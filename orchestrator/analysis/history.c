@@ -40,10 +40,11 @@ static uint32_t count_servers(const struct record *record)
 /* A final primary that the load never saw is the next in order. */
 static uint32_t number_of(const struct record *record, const char *started)
 {
+    const struct event_load_end *end = RECORD_LAST(record, load_end);
     uint32_t index = 0;
 
-    while (index < count_servers(record) &&
-           strcmp(RECORD_LAST(record, load_end)->servers.items[index].started, started) != 0)
+    while (end != NULL && index < end->servers.count &&
+           strcmp(end->servers.items[index].started, started) != 0)
         index++;
     return index + 1;
 }
@@ -51,14 +52,15 @@ static uint32_t number_of(const struct record *record, const char *started)
 static struct server server_of(const struct record *record, uint32_t number)
 {
     const struct event_member *last = RECORD_LAST(record, member);
+    const struct event_load_end *end = RECORD_LAST(record, load_end);
     struct server server = {.address = "", .system_identifier = ""};
 
-    if (number == 0 || number > count_servers(record)) {
+    if (end == NULL || number == 0 || number > end->servers.count) {
         if (last != NULL && last->started != NULL && number_of(record, last->started) == number)
             take_member(&server, last);
         return server;
     }
-    server.address = RECORD_LAST(record, load_end)->servers.items[number - 1].address;
+    server.address = end->servers.items[number - 1].address;
     RECORD_EACH (record, member, member)
         if (member->started != NULL && number_of(record, member->started) == number)
             take_member(&server, member);
