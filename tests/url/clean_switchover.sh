@@ -41,15 +41,15 @@ case_haproxy() {
     rounds "$proxy" "tell-haproxy \"disable server pg/s\$old\"; $switch; tell-haproxy \"enable server pg/s\$new\""
 }
 
-behind_pgbouncer() { # MODE
+behind_pgbouncer() { # MODE COMMAND
     new_pgbouncer host=127.0.0.1 "pool_mode = $1"
     chown nobody pgbouncer.ini
     local console="psql -Xq ${pooler%/*}/pgbouncer"
-    rounds "$pooler" "$console -c 'KILL app'; $switch; sed -i s/host=.*/host=127.0.0.\$new/ pgbouncer.ini
+    rounds "$pooler" "$console -c '$2 app'; $switch; sed -i s/host=.*/host=127.0.0.\$new/ pgbouncer.ini
         $console -c RELOAD -c 'RESUME app'"
 }
-case_session() { behind_pgbouncer session; }
-case_transaction() { behind_pgbouncer transaction; }
+case_session() { behind_pgbouncer session KILL; } # PAUSE would wait for the clients to leave
+case_transaction() { behind_pgbouncer transaction PAUSE; }
 
 case_pgpool() {
     new_pgpool
