@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agents/load/connect/pool.h"
+#include "agents/load/pool.h"
 #include "agents/load/warm.h"
 #include "lib/base/clock.h"
 

@@ -11,7 +11,7 @@
 #include <sys/socket.h>
 
 #include "agents/load/client.h"
-#include "agents/load/connect/pool.h"
+#include "agents/load/pool.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/pg/pg_url.h"

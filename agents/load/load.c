@@ -11,7 +11,7 @@
 #include <sys/param.h>
 #include <sys/wait.h>
 
-#include "agents/load/connect/pool.h"
+#include "agents/load/pool.h"
 #include "agents/load/worker.h"
 #include "lib/base/clock.h"
 #include "lib/base/crc32c.h"

@@ -38,7 +38,7 @@ json_t *load_ended(const struct load *load, const char *spool, const char *clien
  * each change. There is one slot.
  */
 void load_watch_route(void (*call)(const char *node));
-/* See agents/load/connect/pool.h. */
+/* See agents/load/pool.h. */
 void load_yield(struct load *load);
 
 #endif

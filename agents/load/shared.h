@@ -53,7 +53,7 @@ struct load_shared {
     _Atomic int64_t served_ns; /* start of the latest new connection whose write was acknowledged */
     _Atomic int64_t writable_ns; /* the same of any connection, direct ones included */
     struct load_primary primaries[LOAD_PRIMARIES_MAX]; /* behind a connection string, in order */
-    /* agents/load/connect/pool.h */
+    /* agents/load/pool.h */
     _Atomic int64_t no_room_ns; /* the latest login that was refused as one too many */
     int64_t stalled_ns;         /* the agent's own: when it last saw no commits */
     _Atomic bool yielding;

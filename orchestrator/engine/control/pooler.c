@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The load behind a pooler that the application needs too (agents/load/connect/pool.h). */
+/* The load behind a pooler that the application needs too (agents/load/pool.h). */
 #include <inttypes.h>
 #include <sys/param.h>
 

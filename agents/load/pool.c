@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "agents/load/connect/pool.h"
+#include "agents/load/pool.h"
 
 #include <string.h>
 #include <sys/param.h>
