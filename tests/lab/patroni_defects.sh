@@ -96,6 +96,30 @@ unlisted_dcs() {
     holds 'f["happened"]'
 }
 
+# Holds the startup processes of both standbys, which end streaming, from shortly before the leader
+# lock expires. The standby that Patroni promotes goes on at once, and the other a second later.
+follow_late() { # STANDBY STANDBY
+    local data node
+    data=$(sql "$1" 'SHOW data_directory')
+    until_ok 60 grep -q '"fault.injected"' "$work/follows-late/journal.ndjson"
+    sleep 10
+    for node; do on "$node" pkill -STOP -f 'postgres: .*startup'; done
+    is_promoted() { for node; do ! on "$node" test -e "$data/promote" || return 0; done && false; }
+    until_ok 30 is_promoted "$@"
+    on "$node" pkill -CONT -f 'postgres: .*startup'
+    sleep 1
+    for node; do on "$node" pkill -CONT -f 'postgres: .*startup' || true; done
+}
+
+standby_follows_late() {
+    # shellcheck disable=SC2046 # two names
+    follow_late $(printf '%s\n' n1 n2 n3 | grep -vx "$(leader)") &
+    run_expecting 1 follows-late patroni-freeze
+    wait $!
+    check_is durability fail
+    found "Patroni frozen, and a standby follows late"
+}
+
 not_strict() {
     configure synchronous_mode_strict=false
     run_expecting 1 not-strict both-standbys-loss
@@ -155,5 +179,5 @@ keepalives_lost() {
 }
 
 lab_up -t topologies/lab-patroni.yaml
-for case in ${2-state_unknown proxy_down proxy_stale proxy_rotates proxy_keeps_sessions unlisted_dcs not_strict
-    asynchronous watchdog keepalives_lost}; do "$case"; done
+for case in ${2-state_unknown proxy_down proxy_stale proxy_rotates proxy_keeps_sessions unlisted_dcs
+    standby_follows_late not_strict asynchronous watchdog keepalives_lost}; do "$case"; done
