@@ -7,6 +7,7 @@ name: patroni
 promise: { durability: quorum, failover: 45s }
 ha:
   manager: patroni
+  # Without one, patroni-freeze can lose a few commits on a busy host (docs/patroni.md).
   watchdog: no
   # Patroni's dynamic configuration.
   settings:
