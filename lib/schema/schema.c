@@ -64,7 +64,7 @@ static bool mistyped(const struct schema_reader *reader, const struct place *pla
 
 /* --- values ----------------------------------------------------------------------------------- */
 
-static bool may_be_absent(const struct schema_field *field)
+bool schema_may_be_absent(const struct schema_field *field)
 {
     return field->presence == SCHEMA_NULLABLE || field->presence == SCHEMA_OPTIONAL;
 }
@@ -152,7 +152,7 @@ static bool read_integer(const struct schema_field *field, int64_t value, void *
 {
     if (!schema_in_range(value, field->most))
         return unreadable(reader, place, "is out of range");
-    if (may_be_absent(field))
+    if (schema_may_be_absent(field))
         *(struct opt_int *) out = (struct opt_int){value, true};
     else
         *(int64_t *) out = value;
@@ -164,12 +164,12 @@ static bool read_lsn(const struct schema_field *field, const char *text, void *o
 {
     uint64_t lsn = pg_lsn_parse(text);
 
-    if (may_be_absent(field) && text[0] == '\0')
+    if (schema_may_be_absent(field) && text[0] == '\0')
         return true;
     /* PostgreSQL 19 pads the second half. */
     if (lsn == 0 && strcmp(text, "0/0") != 0 && strcmp(text, "0/00000000") != 0)
         return mistyped(reader, place, SCHEMA_LSN);
-    if (may_be_absent(field))
+    if (schema_may_be_absent(field))
         *(struct opt_lsn *) out = (struct opt_lsn){lsn, true};
     else
         *(uint64_t *) out = lsn;
@@ -197,7 +197,7 @@ static bool read_list(const struct schema *schema, const json_t *json, void *out
 
 void *schema_nested(const struct schema_field *field, void *member, struct arena *arena)
 {
-    if (!may_be_absent(field))
+    if (!schema_may_be_absent(field))
         return member;
     void *object = arena_alloc(arena, field->of()->size);
     memcpy(member, &object, sizeof object);
@@ -215,7 +215,7 @@ static bool read_value(const struct schema_field *field, const json_t *json, voi
     case SCHEMA_INT:
         return read_integer(field, json_integer_value(json), out, place, reader);
     case SCHEMA_REAL:
-        if (may_be_absent(field))
+        if (schema_may_be_absent(field))
             *(struct opt_real *) out = (struct opt_real){json_number_value(json), true};
         else
             *(double *) out = json_number_value(json);
@@ -250,7 +250,7 @@ static bool read_value(const struct schema_field *field, const json_t *json, voi
 /* A string that the struct promises is never NULL. */
 static void leave_blank(const struct schema_field *field, void *out)
 {
-    if (may_be_absent(field))
+    if (schema_may_be_absent(field))
         return;
     if (field->type == SCHEMA_TEXT)
         *(const char **) out = "";
@@ -259,14 +259,19 @@ static void leave_blank(const struct schema_field *field, void *out)
             leave_blank(inner, (char *) out + inner->offset);
 }
 
+bool schema_reports_failure(const json_t *object)
+{
+    return json_is_object(json_object_get(object, "error")) ||
+           json_is_string(json_object_get(object, "skipped"));
+}
+
 static bool is_excused(const struct schema_field *field, const json_t *object, const json_t *value)
 {
     switch (field->presence) {
     case SCHEMA_REQUIRED:
         return false;
     case SCHEMA_ON_SUCCESS:
-        return json_is_object(json_object_get(object, "error")) ||
-               json_is_string(json_object_get(object, "skipped"));
+        return schema_reports_failure(object);
     case SCHEMA_NULLABLE:
         return value != NULL;
     case SCHEMA_OPTIONAL:

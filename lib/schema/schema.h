@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Reads JSON objects into structs, by a table. One .def file gives both:
+ * Converts between JSON objects and structs, by a table. One .def file gives table and struct:
  *
  *     WORDS(role, WORD(PRIMARY, "primary") WORD(STANDBY, "standby"))
  *     OBJECT(member, REQUIRED(TEXT, node, "its name") OPTIONAL(INT, timeline, ""))
@@ -115,6 +115,13 @@ bool schema_read(const struct schema *schema, const json_t *json, void *out,
 MUST_CHECK enum status schema_load(struct arena *arena, const struct schema *schema,
                                    const json_t *json, const char *what, bool strict, void *out,
                                    struct error *err);
+/*
+ * The reverse of schema_read(); the caller owns the result. An absent member is left out if it is
+ * OPTIONAL, and null if it is NULLABLE. A list is absent if its `items` is NULL.
+ */
+json_t *schema_write(const struct schema *schema, const void *in);
+/* The same for a struct NAME with these designated initializers. */
+#define JSON_OF(name, ...) schema_write(name##_schema(), &(const struct name){__VA_ARGS__})
 bool schema_in_range(int64_t value, int64_t most);
 /* NULL when the schema has no such key. */
 const struct schema_field *schema_find(const struct schema *schema, const char *key);

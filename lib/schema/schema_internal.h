@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What schema_text.c shares with schema.c. */
+/* What schema_text.c and schema_write.c share with schema.c. */
 #ifndef ORDEAL_LIB_SCHEMA_SCHEMA_INTERNAL_H
 #define ORDEAL_LIB_SCHEMA_SCHEMA_INTERNAL_H
 
@@ -18,6 +18,9 @@ struct any_list {
     const void *items;
 };
 
+bool schema_may_be_absent(const struct schema_field *field);
+/* Whether the object has `error` or `skipped`, which excuses its members that are ON_SUCCESS. */
+bool schema_reports_failure(const json_t *object);
 /* The struct of a member of type A, which is allocated if the member is a pointer. */
 void *schema_nested(const struct schema_field *field, void *member, struct arena *arena);
 /* `value` is NULL if the key is missing. `object`, which has it, matters only for ON_SUCCESS. */

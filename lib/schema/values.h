@@ -25,6 +25,12 @@ struct opt_lsn {
     bool known;
 };
 
+/* Initializes one of these three. */
+#define KNOWN(value)                                                                               \
+    {                                                                                              \
+        (value), true                                                                              \
+    }
+
 struct values {
     const json_t *json; /* borrowed; NULL: empty */
 };
