@@ -152,7 +152,7 @@ HELPERS := ordeal-redfish ordeal-s3 ordeal-http ordeal-queue $(if $(SSH_OBJECTS)
 PROGRAMS := $(addprefix $(BUILD)/,ordeal ordeald ordeal-guardian $(HELPERS))
 UNIT_SOURCES := $(foreach source,$(call below,tests,%.c),$(if $(filter test_%,$(notdir $(source))),$(source)))
 UNIT_TESTS := $(UNIT_SOURCES:%.c=$(BUILD)/%)
-TEST_HELPERS := $(filter-out $(BUILD)/tests/support/tools/%,$(call objects,tests/support))
+TEST_HELPERS := $(filter-out $(BUILD)/tests/support/tools/% $(BUILD)/tests/support/sim/%,$(call objects,tests/support))
 BENCHES := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/bench/bench_*.c))
 TEST_TOOLS := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/support/tools/*.c) $(if $(SAN),tests/sanitizer/plant.c))
 
@@ -244,7 +244,7 @@ $(UNIT_TESTS): private override LDFLAGS += $(if $(shell command -v ld.gold),-fus
 
 $(BUILD)/tests/%: $(BUILD)/tests/%.o $(TEST_HELPERS) $(ARCHIVE)
 	@mkdir -p $(@D)
-	$(LINK) $^ $(CHECK_LIBS) $(MODULE_LIBS) -o $@
+	$(LINK) $(filter-out %.a,$^) $(ARCHIVE) $(CHECK_LIBS) $(MODULE_LIBS) -o $@
 
 $(BUILD)/tests/unit/topologies/archive/test_s3_sign: $(BUILD)/topologies/archive/s3/s3_sign.o
 $(BUILD)/tests/unit/topologies/archive/test_s3_xml: $(BUILD)/topologies/archive/s3/s3_xml.o
@@ -259,7 +259,10 @@ $(TEST_TOOLS): %: %.o $(ARCHIVE)
 	@mkdir -p $(@D)
 	$(LINK) $^ $(MODULE_LIBS) -o $@
 
-$(BUILD)/tests/support/tools/spoiling_ordeal: private override LDFLAGS += -Wl,--wrap=protocol_check_reply
+# The simulated cluster replaces the clock and the connections, in the tests that include it.
+SIM_TESTS := $(patsubst %.c,$(BUILD)/%,$(shell grep -l 'include "tests/support/sim/' $(UNIT_SOURCES) /dev/null))
+$(SIM_TESTS): $(call objects,tests/support/sim)
+$(SIM_TESTS): private override LDFLAGS += @tests/support/sim/link-flags
 
 ifneq ($(COVERAGE),)
 $(PROGRAMS) $(UNIT_TESTS) $(TEST_TOOLS) $(KILL)/ordeald $(KILL)/ordeal-guardian $(BUILD)/tests/kill/kill_table \

@@ -6,20 +6,30 @@
 
 static json_t *blank(const struct schema_field *field)
 {
-    static const char *const texts[] = {
-        [SCHEMA_TEXT] = "\"\"",  [SCHEMA_INT] = "0",       [SCHEMA_REAL] = "0.0",
-        [SCHEMA_FLAG] = "false", [SCHEMA_LSN] = "\"0/0\"", [SCHEMA_SET_OF] = "[]",
-        [SCHEMA_TEXTS] = "[]",   [SCHEMA_VALUES] = "{}",   [SCHEMA_A] = "{}",
-        [SCHEMA_LIST] = "[]"};
-
     if (field->presence == SCHEMA_NULLABLE)
         return json_null();
-    if (field->type == SCHEMA_ONE_OF)
+    switch (field->type) {
+    case SCHEMA_TEXT:
+        return json_string("");
+    case SCHEMA_INT:
+        return json_integer(0);
+    case SCHEMA_REAL:
+        return json_real(0);
+    case SCHEMA_FLAG:
+        return json_false();
+    case SCHEMA_LSN:
+        return json_string("0/0");
+    case SCHEMA_ONE_OF:
         return json_string(field->words[1]);
-    return json_loads(texts[field->type], JSON_DECODE_ANY, NULL);
+    case SCHEMA_VALUES:
+    case SCHEMA_A:
+        return json_object();
+    default:
+        return json_array();
+    }
 }
 
-static void complete(const struct schema *schema, json_t *object)
+void run_complete_object(const struct schema *schema, json_t *object)
 {
     bool failed = json_object_get(object, "error") || json_object_get(object, "skipped");
 
@@ -29,9 +39,9 @@ static void complete(const struct schema *schema, json_t *object)
             json_object_set_new(object, field->key, blank(field));
         json_t *value = json_object_get(object, field->key);
         if (field->type == SCHEMA_A && json_is_object(value))
-            complete(field->of(), value);
+            run_complete_object(field->of(), value);
         for (size_t i = 0; field->type == SCHEMA_LIST && i < json_array_size(value); i++)
-            complete(field->of(), json_array_get(value, i));
+            run_complete_object(field->of(), json_array_get(value, i));
     }
 }
 
@@ -40,5 +50,5 @@ void run_complete(json_t *event)
     enum event_kind kind = event_kind_of(json_text(event, "event", ""));
 
     if (kind != EVENT_KINDS)
-        complete(event_types[kind].schema(), event);
+        run_complete_object(event_types[kind].schema(), event);
 }

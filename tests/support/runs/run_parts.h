@@ -17,5 +17,8 @@ size_t run_add_ledger(struct run_builder *run);
 void run_append_token(struct run_present *set, struct run_token token);
 /* Adds the required members that an event lacks, with values that mean nothing. */
 void run_complete(json_t *event);
+/* The same for any object that has a table. */
+struct schema;
+void run_complete_object(const struct schema *schema, json_t *object);
 
 #endif

@@ -1,47 +1,152 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
-/* The members of a restore's reply that are required only by what was asked. */
-#include <check.h>
-#include <string.h>
+/* Base backups, the reading of the archive, and restores in simulated runs. */
+#include "tests/support/sim/sim_run.h"
 
-#include "orchestrator/engine/engine_archive_inside.h"
-#include "tests/support/suite.h"
+#define RESTORE(params) SHORT_FAULT "checks: { restore: { " params " } }\n"
+#define ARCHIVE(params) SHORT_FAULT "checks: { archive: { " params " } }\n"
+#define IN_S3 "archive: { tool: wal-g, program: /wal-g, config: /w.yaml }\n"
+#define WAITING "{'oldest':'000000010000000000000004'}"
 
-static const struct archive_restore_reply complete = {.file = "present-restore.tokens",
-                                                      .tokens = {7, true},
-                                                      .slowed_bytes = {0, true},
-                                                      .examined.count = 4};
-
-static void expect_missing(struct archive_restore_reply reply, const char *member)
-{
-    struct error err = {0};
-
-    ck_assert_int_eq(archive_check_restored(&reply, true, true, &err), STATUS_PROTOCOL);
-    ck_assert_msg(strstr(err.message, member) != NULL, "%s", err.message);
-}
+/* ---- restores ---- */
 
 START_TEST(a_restore_that_omits_what_was_asked_is_an_error)
 {
-    struct archive_restore_reply replies[] = {complete, complete, complete, complete};
+    static const char *const cases[][2] = {{"{'file':null}", "\"file\" is missing"},
+                                           {"{'tokens':null}", "\"tokens\" is missing"},
+                                           {"{'examined':[{}, {}, {}]}", "\"examined\" is missing"},
+                                           {"{}", "\"slowed_bytes\" is missing"}};
 
-    replies[0].file = NULL;
-    replies[1].tokens.known = false;
-    replies[2].examined.count = 3;
-    replies[3].slowed_bytes.known = false;
-    expect_missing(replies[0], "\"file\"");
-    expect_missing(replies[1], "\"tokens\"");
-    expect_missing(replies[2], "\"examined\"");
-    expect_missing(replies[3], "\"slowed_bytes\"");
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        sim_prepare(IN_S3, RESTORE("rate: 1MB/s"));
+        SIM_RULE(.method = "archive.restore", .reply = cases[i][0]);
+        ASSERT_RUN(EXIT_INCONCLUSIVE, cases[i][1]);
+        ASSERT_SENT(1, "archive.clean", NULL);
+    }
 }
 END_TEST
 
 START_TEST(what_was_not_asked_may_be_absent)
 {
-    ck_assert_int_eq(archive_check_restored(&complete, true, true, NULL), STATUS_OK);
-    ck_assert_int_eq(archive_check_restored(&(struct archive_restore_reply){0}, false, false, NULL),
-                     STATUS_OK);
+    sim_prepare(IN_S3, RESTORE("rate: 1MB/s"));
+    SIM_RULE(.method = "archive.restore", .reply = "{'slowed_bytes':1}");
+    ASSERT_PASSES();
+    sim_prepare(IN_S3, RESTORE("examine: no"));
+    SIM_RULE(.method = "archive.restore", .reply = "{'file':null, 'tokens':null, 'examined':null}");
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "the archive ends before the run began");
 }
 END_TEST
 
-TEST_MAIN("engine archive", 5, NULL, NULL, a_restore_that_omits_what_was_asked_is_an_error,
-          what_was_not_asked_may_be_absent)
+START_TEST(a_restore_to_a_point_follows_the_failover)
+{
+    sim_prepare(WITH_ARCHIVE, "method: [" KILL_PRIMARY ", { pause: 3s }]\n"
+                              "checks: { archive: {}, restore: { at: time } }\n");
+    ASSERT_PASSES();
+    ck_assert(values_has((struct values){sim_sent("archive.restore", NULL)}, "params.target.time"));
+    ck_assert(values_lists((struct values){sim_sent("archive.scan", NULL)}, "params.names",
+                           "00000002.history"));
+    ck_assert_int_gt(ms_between("archive", "restore"), 0);
+}
+END_TEST
+
+START_TEST(a_restore_that_overtakes_the_archiver_is_repeated)
+{
+    sim_prepare(WITH_ARCHIVE, RESTORE(""));
+    SIM_RULE(.method = "archive.restore", .times = 1, .status = STATUS_FAILED,
+             .error = "archive file has wrong size");
+    ASSERT_RUN(EXIT_PASS, "the restore met an incomplete WAL file");
+    ASSERT_EVENTS(1, "restore", NULL);
+}
+END_TEST
+
+/* ---- base backups ---- */
+
+START_TEST(no_fault_is_injected_without_a_base_backup)
+{
+    sim_prepare(WITH_ARCHIVE, RESTORE(""));
+    SIM_RULE(.method = "archive.ask", .reply = "{'text':'[]'}");
+    ASSERT_RUN(EXIT_ABORTED, "no fault was injected: wal-g reported a successful base backup, but");
+    sim_prepare(WITH_ARCHIVE, ARCHIVE("earlier: 2"));
+    sim.backups = 1;
+    ASSERT_RUN(EXIT_ABORTED, "need 2 base backups from before the run, but 1 were found");
+}
+END_TEST
+
+START_TEST(a_backup_that_expires_during_the_run_is_no_gap)
+{
+    sim_prepare(WITH_ARCHIVE, ARCHIVE("earlier: 1"));
+    sim.backups = 1;
+    SIM_RULE(.method = "archive.ask", .phase = "checks", .reply = "{'text':'[]'}");
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "base backup base_1 was removed during the run");
+    ASSERT_EVENTS(1, "backup", "{'first':'000000010000000000000003'}");
+}
+END_TEST
+
+START_TEST(only_a_run_that_passes_leaves_its_backup_to_the_next)
+{
+    static struct shared_backup backup;
+
+    sim_prepare(WITH_ARCHIVE, ARCHIVE(""));
+    sim_run.options.backup = &backup;
+    ASSERT_PASSES();
+    ck_assert_str_eq(backup.name, "base_1");
+
+    sim_prepare(WITH_ARCHIVE, ARCHIVE(""));
+    sim_run.options.backup = &backup;
+    sim.backups = 1;
+    SIM_RULE(.method = "archive.scan", .status = STATUS_FAILED);
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "using base backup base_1");
+    ASSERT_SAYS("could not read the archive through wal-g");
+    ASSERT_SENT(0, "archive.backup", NULL);
+    ck_assert_str_eq(backup.name, "");
+}
+END_TEST
+
+/* ---- the archiver ---- */
+
+START_TEST(an_encrypted_archive_is_read_through_the_archiver)
+{
+    sim_prepare(WITH_ARCHIVE, ARCHIVE(""));
+    SIM_RULE(.method = "archive.scan", .times = 1, .reply = "{'intact':0, 'foreign':1}");
+    ASSERT_RUN(EXIT_PASS, "(read through the archiver)");
+}
+END_TEST
+
+START_TEST(an_archiver_that_stands_still_is_waited_for_once)
+{
+    sim_prepare(WITH_ARCHIVE, SHORT_FAULT "checks: { archive: {}, restore: {} }\n");
+    SIM_RULE(.method = "archive.backlog", .delay_ms = 200, .reply = WAITING);
+    sim_execute();
+    ASSERT_SAYS("the archiver of n1 stands still; segments left: 1");
+    ASSERT_ABOUT(ms_between("present", "restore"), 30000);
+    ASSERT_ABOUT(ms_between("restore", "archive"), 0);
+}
+END_TEST
+
+static void prepare_store_outage(void)
+{
+    sim_prepare(IN_S3 OBSERVED "power:\n" SIM_NODES(
+                    "  - { name: s3, address: 10.0.0.7, zone: a, roles: [archive] }\n"),
+                "method: [{ fault: node.isolate, target: { role: archive }, for: 5s }]\n");
+}
+
+START_TEST(a_fault_on_the_store_must_hold_up_a_segment)
+{
+    prepare_store_outage();
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "no WAL segment was seen to wait for this store");
+    prepare_store_outage();
+    SIM_RULE(.method = "archive.backlog", .skip = 1, .reply = WAITING);
+    ASSERT_PASSES();
+    ASSERT_SENT(1, "archive.switch", NULL);
+}
+END_TEST
+
+TEST_MAIN("archive", 60, NULL, sim_remove, a_restore_that_omits_what_was_asked_is_an_error,
+          what_was_not_asked_may_be_absent, a_restore_to_a_point_follows_the_failover,
+          a_restore_that_overtakes_the_archiver_is_repeated,
+          no_fault_is_injected_without_a_base_backup,
+          a_backup_that_expires_during_the_run_is_no_gap,
+          only_a_run_that_passes_leaves_its_backup_to_the_next,
+          an_encrypted_archive_is_read_through_the_archiver,
+          an_archiver_that_stands_still_is_waited_for_once,
+          a_fault_on_the_store_must_hold_up_a_segment)

@@ -2,7 +2,7 @@
 /* tier: unit */
 /* Every decision of the runbook as a function of what is seen and remembered. */
 #include "lib/base/owned.h"
-#include "tests/unit/topologies/ha/ha_scene.h"
+#include "tests/support/sim/ha_scene.h"
 #include "topologies/ha/manual/decide.h"
 
 static struct arena *arena;
@@ -44,7 +44,7 @@ static void setup(void)
 static void teardown(void)
 {
     arena_free(arena);
-    buffer_done(&fake_calls);
+    buffer_done(&scene_calls);
 }
 
 static enum decision decided(struct facts facts)
@@ -326,7 +326,7 @@ END_TEST
 
 START_TEST(a_silent_node_is_replaced)
 {
-    model[0].silent = true;
+    set_silent("n1", true);
     ck_assert_int_eq(decided((struct facts){0}), DECIDE_FAIL_OVER);
 }
 END_TEST
@@ -571,7 +571,7 @@ START_TEST(a_silent_node_is_powered_on_now_and_then)
 {
     struct patient patient = {0};
 
-    model[2].silent = true;
+    set_silent("n3", true);
     look();
     ck_assert_int_eq(repair_next(&patient, member("n3"), member("n1"), false, 10000), REPAIR_WAIT);
     ck_assert_int_eq(repair_next(&patient, member("n3"), member("n1"), true, 10000),

@@ -1,23 +1,51 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* What every HA driver must keep, and the Patroni driver's requests during a run. */
-#include "tests/unit/topologies/ha/ha_post.h"
-#include "tests/unit/topologies/ha/ha_scene.h"
+#include "tests/support/sim/ha_scene.h"
 #include "tests/unit/topologies/ha/patroni_answers.h"
 
 static struct error err;
+
+static struct sim_message held; /* its method is NULL while no request to Patroni is open */
+
+static bool is_for_patroni(const struct sim_message *request)
+{
+    return strncmp(request->method, "ha.", strlen("ha.")) == 0;
+}
+
+static bool hold_request(const struct sim_message *request)
+{
+    if (!is_for_patroni(request))
+        return scene_note_call(request);
+    ck_assert_msg(held.method == NULL, "%s is sent while a request is open", request->method);
+    held = *request;
+    json_own(sim.arena, json_incref(held.params));
+    return false;
+}
+
+/* Takes `reply`; NULL: the request times out. */
+static void answer(json_t *reply)
+{
+    struct sim_message request = held;
+
+    ck_assert_msg(held.method != NULL, "no request is open");
+    held.method = NULL;
+    request.reply = reply;
+    request.status = reply != NULL ? STATUS_OK : STATUS_TIMEOUT;
+    sim_deliver(&request);
+}
+
+static bool note_changes(const struct sim_message *request)
+{
+    return same(request->method, "ha.request") || scene_note_call(request);
+}
 
 static void setup(void)
 {
     setup_scene();
     scene_topology.endpoint.managed = false;
-    fake_route = "n1";
-    ck_assert_int_eq(loop_new(&fake_loop, &err), STATUS_OK);
-}
-
-static void teardown(void)
-{
-    loop_free(fake_loop);
+    sim.route = "n1";
+    sim.on_send = hold_request;
 }
 
 /* ---- every driver ---- */
@@ -89,6 +117,7 @@ END_TEST
 
 START_TEST(a_driver_without_permissions_changes_nothing)
 {
+    sim.on_send = note_changes;
     for (const char *const *name = ha_names(); *name != NULL; name++) {
         if (ha_find(*name)->ordeal_may != 0)
             continue;
@@ -99,7 +128,7 @@ START_TEST(a_driver_without_permissions_changes_nothing)
         ck_assert_int_eq(scene.driver->recover(&scene, deadline_in_ms(3000), &err), STATUS_TIMEOUT);
         assert_contains(err.message, "no node is primary");
         assert_contains(err.hint, scene.driver->whose);
-        ck_assert_str_eq(buffer_text(&fake_calls), "");
+        ck_assert_str_eq(buffer_text(&scene_calls), "");
         end_scene();
     }
 }
@@ -109,24 +138,24 @@ END_TEST
 
 static void pass_time(int64_t ms)
 {
-    fake_now_ns += ms * NS_PER_MS;
-    ck_assert_int_eq(loop_turn(fake_loop, 0, &err), STATUS_OK);
+    sim.now_ns += ms * NS_PER_MS;
+    ck_assert_int_eq(loop_turn(cluster_loop(scene.cluster), 0, &err), STATUS_OK);
 }
 
 static void answer_roles(const char *n1, const char *n2, const char *n3)
 {
-    ck_assert_pstr_eq(json_text(fake_post.params, "path", NULL), "/cluster");
-    fake_post_answer(json_pack("{s:i, s:o}", "status", 200, "body", cluster_answer(n1, n2, n3)));
+    ck_assert_pstr_eq(json_text(held.params, "path", NULL), "/cluster");
+    answer(json_pack("{s:i, s:o}", "status", 200, "body", cluster_answer(n1, n2, n3)));
 }
 
 START_TEST(the_leader_lock_is_followed_while_writes_stall)
 {
     begin("patroni");
     pass_time(1000);
-    ck_assert_ptr_null(fake_post.method);
+    ck_assert_ptr_null(held.method);
     crash_server("n1");
     pass_time(500);
-    ck_assert_pstr_eq(fake_post.node, "n2");
+    ck_assert_pstr_eq(held.agent->name, "n2");
     answer_roles("leader", "replica", "replica");
     ck_assert_uint_eq(scene_event_count, 0);
     for (int i = 0; i < 2; i++) {
@@ -149,17 +178,17 @@ START_TEST(no_answer_is_no_expired_lock)
     begin("patroni");
     crash_server("n1");
     pass_time(500);
-    fake_post_answer(NULL);
+    answer(NULL);
     pass_time(200);
-    ck_assert_pstr_eq(fake_post.node, "n3");
-    fake_post_answer(quoted_json("{'status':503,'body':{}}"));
+    ck_assert_pstr_eq(held.agent->name, "n3");
+    answer(quoted_json("{'status':503,'body':{}}"));
     pass_time(200);
-    ck_assert_pstr_eq(fake_post.node, "n2");
+    ck_assert_pstr_eq(held.agent->name, "n2");
     pass_time(1000); /* one request at a time */
     scene.driver->end(&scene);
     answer_roles("replica", "leader", "replica"); /* after the end */
     pass_time(1000);
-    ck_assert_ptr_null(fake_post.method);
+    ck_assert_ptr_null(held.method);
     ck_assert_uint_eq(scene_event_count, 0);
 }
 END_TEST
@@ -178,18 +207,18 @@ START_TEST(a_switchover_waits_longer_than_patroni_does)
     const struct topology_node *to = NULL;
 
     scene.settings.values = values;
-    driver->switchover(&scene, &model_nodes[0], &model_nodes[1], on_switched, &to);
-    ck_assert_pstr_eq(fake_post.method, "ha.switchover");
-    ck_assert_str_eq(json_text(fake_post.params, "leader", ""), "n1");
-    ck_assert_str_eq(json_text(fake_post.params, "candidate", ""), "n2");
-    ck_assert_int_gt(json_number(fake_post.params, "timeout_ms", 0), 60000);
-    ck_assert_int_gt(fake_post.timeout_ms, json_number(fake_post.params, "timeout_ms", 0));
-    fake_post_answer(json_pack("{s:i, s:s}", "status", 200, "body",
-                               "Switched over to \"n3\" instead of \"n2\""));
-    ck_assert_ptr_eq(to, &model_nodes[2]);
-    driver->switchover(&scene, &model_nodes[2], NULL, on_switched, &to);
-    ck_assert_ptr_null(json_object_get(fake_post.params, "candidate"));
-    fake_post_answer(NULL);
+    driver->switchover(&scene, &scene_nodes[0], &scene_nodes[1], on_switched, &to);
+    ck_assert_pstr_eq(held.method, "ha.switchover");
+    ck_assert_str_eq(json_text(held.params, "leader", ""), "n1");
+    ck_assert_str_eq(json_text(held.params, "candidate", ""), "n2");
+    ck_assert_int_gt(json_number(held.params, "timeout_ms", 0), 60000);
+    pass_time(json_number(held.params, "timeout_ms", 0));
+    answer(json_pack("{s:i, s:s}", "status", 200, "body",
+                     "Switched over to \"n3\" instead of \"n2\""));
+    ck_assert_ptr_eq(to, &scene_nodes[2]);
+    driver->switchover(&scene, &scene_nodes[2], NULL, on_switched, &to);
+    ck_assert_ptr_null(json_object_get(held.params, "candidate"));
+    answer(NULL);
     ck_assert_ptr_null(to);
     ck_assert_int_eq(err.code, STATUS_TIMEOUT);
 }
@@ -202,6 +231,7 @@ START_TEST(a_patroni_that_gives_no_answer_is_refused_and_not_healthy)
     struct ha_state state;
     struct ha_window window;
 
+    sim.on_send = scene_note_call;
     scene.driver = ha_find("patroni");
     ck_assert_int_eq(ha_inspect(&scene, arena, &err), STATUS_REFUSED);
     assert_contains(err.message, "the state of Patroni on n1 is unknown");
@@ -209,11 +239,11 @@ START_TEST(a_patroni_that_gives_no_answer_is_refused_and_not_healthy)
     ck_assert_int_eq(scene.driver->state(&scene, arena, &state, &err), STATUS_OK);
     ck_assert(!ha_healthy(&state, &err));
     assert_contains(err.message, "n1: could not get the cluster state from Patroni");
-    buffer_done(&fake_calls);
+    buffer_done(&scene_calls);
 }
 END_TEST
 
-TEST_MAIN("ha_drivers", 20, setup, teardown, every_driver_is_complete,
+TEST_MAIN("ha_drivers", 20, setup, NULL, every_driver_is_complete,
           no_driver_owns_what_faults_change, patroni_owns_what_it_writes_at_a_demotion,
           a_driver_without_permissions_changes_nothing,
           the_leader_lock_is_followed_while_writes_stall, no_answer_is_no_expired_lock,

@@ -2,14 +2,14 @@
 /* tier: unit */
 /* The runbook of `ha: manual` on layouts other than a star with a slot for each standby. */
 #include "lib/base/owned.h"
-#include "tests/unit/topologies/ha/ha_scene.h"
+#include "tests/support/sim/ha_scene.h"
 
 #define HOUR "3600000"
 
 static void recover(void)
 {
     struct error err = {0};
-    enum status status = scene.driver->recover(&scene, fake_now_ns + 60 * NS_PER_SECOND, &err);
+    enum status status = scene.driver->recover(&scene, sim.now_ns + 60 * NS_PER_SECOND, &err);
 
     ck_assert_msg(status == STATUS_OK, "%s", err.message);
 }
@@ -89,10 +89,8 @@ START_TEST(a_delayed_standby_that_does_not_start_keeps_its_data)
     delay_n2();
     begin("manual");
     crash_server("n2");
-    fake_failures[0].node = "n2";
-    fake_failures[0].method = "postgres.start";
-    fake_failures[0].status = STATUS_FAILED;
-    ck_assert_int_eq(scene.driver->recover(&scene, fake_now_ns + 60 * NS_PER_SECOND, &err),
+    SIM_RULE(.node = "n2", .method = "postgres.start", .status = STATUS_FAILED);
+    ck_assert_int_eq(scene.driver->recover(&scene, sim.now_ns + 60 * NS_PER_SECOND, &err),
                      STATUS_TIMEOUT);
     assert_never_copied("n2");
 }
@@ -163,12 +161,10 @@ START_TEST(a_cascading_standby_waits_for_its_upstream)
     cascade("n2", "n3");
     begin("manual");
     crash_server("n3");
-    fake_failures[0].node = "n3";
-    fake_failures[0].method = "postgres.start";
-    fake_failures[0].status = STATUS_FAILED;
-    fake_failures[1] = fake_failures[0];
-    fake_failures[1].method = "postgres.stop";
-    fake_failures[0].until_ns = fake_failures[1].until_ns = fake_now_ns + 30 * NS_PER_SECOND;
+    SIM_RULE(.node = "n3", .method = "postgres.start", .status = STATUS_FAILED);
+    sim.rules[1] = sim.rules[0];
+    sim.rules[1].method = "postgres.stop";
+    sim.rules[0].until_ns = sim.rules[1].until_ns = sim.now_ns + 30 * NS_PER_SECOND;
     recover();
     ck_assert_str_eq(model_at("n2")->source, "n3");
     ck_assert(has_slot("n3", "n2"));

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* The runbook of `ha: manual` against a model of three nodes: what it does, and in which order. */
-#include "tests/unit/topologies/ha/ha_scene.h"
+#include "tests/support/sim/ha_scene.h"
 
 static void setup(void)
 {
@@ -13,7 +13,7 @@ static void setup(void)
 
 START_TEST(it_begins_with_votes_and_an_open_endpoint)
 {
-    ck_assert_str_eq(fake_route, "n1");
+    ck_assert_str_eq(sim.route, "n1");
     attend_for(5000);
     ck_assert_uint_eq(scene_event_count, 0);
     ck_assert_int_eq(called("postgres.quorum-wait"), -1);
@@ -37,10 +37,8 @@ START_TEST(it_begins_when_the_primary_answers_late)
     struct error err = {0};
     struct ha other = scene;
 
-    fake_failures[0].node = "n1";
-    fake_failures[0].method = "postgres.state";
-    fake_failures[0].status = STATUS_TIMEOUT;
-    fake_failures[0].until_ns = fake_now_ns + 2000 * NS_PER_MS;
+    SIM_RULE(.node = "n1", .method = "postgres.state", .status = STATUS_TIMEOUT,
+             .until_ns = sim.now_ns + 2000 * NS_PER_MS);
     ck_assert_msg(scene.driver->begin(&other, &err) == STATUS_OK, "%s", err.message);
     scene.driver->end(&other);
 }
@@ -62,12 +60,10 @@ START_TEST(it_begins_before_any_load_runs)
     struct ha other = scene;
     struct error err = {0};
 
-    fake_failures[0].node = "c1";
-    fake_failures[0].method = "load.route";
-    fake_failures[0].status = STATUS_NOT_FOUND;
+    SIM_RULE(.node = "c1", .method = "load.route", .status = STATUS_NOT_FOUND);
     ck_assert_int_eq(scene.driver->begin(&other, &err), STATUS_OK);
     scene.driver->end(&other);
-    fake_failures[0].status = STATUS_UNREACHABLE;
+    sim.rules[0].status = STATUS_UNREACHABLE;
     ck_assert_int_eq(scene.driver->begin(&other, &err), STATUS_UNREACHABLE);
     ck_assert_ptr_nonnull(strstr(err.message, "endpoint on client node c1"));
 }
@@ -78,7 +74,7 @@ END_TEST
 START_TEST(a_dead_primary_is_replaced_step_by_step)
 {
     attend_for(2000);
-    int64_t died_ns = fake_now_ns;
+    int64_t died_ns = sim.now_ns;
     crash_server("n1");
     attend_for(3000);
 
@@ -88,7 +84,7 @@ START_TEST(a_dead_primary_is_replaced_step_by_step)
     assert_order("n2 postgres.promote", "n2 postgres.slots");
     assert_order("n2 postgres.slots", "n3 postgres.receiver n2");
     assert_order("n2 postgres.quorum-wait", "c1 load.route n2");
-    ck_assert_str_eq(fake_route, "n2");
+    ck_assert_str_eq(sim.route, "n2");
     ck_assert_int_ge(told("ha.detect")->at_ns - died_ns, 900 * NS_PER_MS);
     ck_assert_int_le(told("ha.route")->at_ns - died_ns, 1500 * NS_PER_MS);
     ck_assert_str_eq(told("ha.detect")->node, "n1");
@@ -114,7 +110,7 @@ START_TEST(writes_go_on_after_the_failover)
     size_t events = scene_event_count;
     attend_for(10000);
     ck_assert_uint_eq(scene_event_count, events);
-    ck_assert_int_eq(scene_last_ack(NULL), fake_now_ns);
+    ck_assert_int_eq(scene_last_ack(NULL), sim.now_ns);
 }
 END_TEST
 
@@ -128,37 +124,33 @@ START_TEST(the_lagging_standby_is_not_chosen)
     attend_for(3000);
     ck_assert_str_eq(told("ha.promote")->node, "n3");
     assert_order("n3 postgres.promote", "n2 postgres.receiver n3");
-    ck_assert_str_eq(fake_route, "n3");
+    ck_assert_str_eq(sim.route, "n3");
 }
 END_TEST
 
 START_TEST(a_receiver_that_cannot_be_stopped_still_votes_when_fenced)
 {
     attend_for(1500);
-    fake_failures[0].node = "n3";
-    fake_failures[0].method = "postgres.receiver";
-    fake_failures[0].status = STATUS_TIMEOUT;
+    SIM_RULE(.node = "n3", .method = "postgres.receiver", .status = STATUS_TIMEOUT);
     crash_server("n1");
     attend_for(3000);
     ck_assert_str_eq(told("ha.promote")->node, "n2");
     /* no quorum yet: the endpoint stays closed */
-    ck_assert_ptr_null(fake_route);
-    fake_failures[0].node = NULL;
+    ck_assert_ptr_null(sim.route);
+    sim.rules[0].method = NULL;
     attend_for(3000);
-    ck_assert_str_eq(fake_route, "n2");
+    ck_assert_str_eq(sim.route, "n2");
     ck_assert_uint_eq(times_told("ha.promote"), 1);
 }
 END_TEST
 
 START_TEST(a_late_primary_is_not_replaced_while_it_acknowledges_writes)
 {
-    fake_failures[0].node = "n1";
-    fake_failures[0].method = "postgres.state";
-    fake_failures[0].status = STATUS_TIMEOUT;
+    SIM_RULE(.node = "n1", .method = "postgres.state", .status = STATUS_TIMEOUT);
     for (int i = 0; i < 5; i++) {
-        fake_writing = true;
+        sim.stalled = false;
         attend_for(50);
-        fake_writing = false;
+        sim.stalled = true;
         attend_for(2000);
     }
     ck_assert_int_lt(called("postgres.fence"), 0);
@@ -198,7 +190,7 @@ START_TEST(a_crash_restart_is_waited_for)
     model[0].accepting = true;
     attend_for(2000);
     ck_assert_uint_eq(times_told("ha.promote"), 0);
-    ck_assert_str_eq(fake_route, "n1");
+    ck_assert_str_eq(sim.route, "n1");
 }
 END_TEST
 
@@ -219,7 +211,7 @@ START_TEST(io_errors_at_login_are_a_failover_although_sessions_commit)
     ck_assert_ptr_nonnull(strstr(told("ha.detect")->text, "logins have failed for"));
     attend_for(10000);
     ck_assert_uint_eq(times_told("ha.detect"), 1);
-    ck_assert_str_eq(fake_route, "n2");
+    ck_assert_str_eq(sim.route, "n2");
 }
 END_TEST
 
@@ -242,7 +234,7 @@ END_TEST
 
 START_TEST(a_crashed_node_is_switched_off_through_the_power_agent)
 {
-    model[0].silent = true;
+    set_silent("n1", true);
     crash_server("n1");
     attend_for(3000);
     assert_order("p1 power off", "n2 postgres.promote");
@@ -254,7 +246,7 @@ END_TEST
 START_TEST(without_a_power_driver_a_crashed_node_is_unfenced_and_refused)
 {
     scene_topology.power.off = NULL;
-    model[0].silent = true;
+    set_silent("n1", true);
     crash_server("n1");
     attend_for(3000);
     ck_assert_uint_eq(times_told("ha.promote"), 0);
@@ -291,9 +283,7 @@ END_TEST
 START_TEST(unfenced_a_receiver_that_runs_has_no_vote)
 {
     scene_topology.ha.fence = "none";
-    fake_failures[0].node = "n3";
-    fake_failures[0].method = "postgres.receiver";
-    fake_failures[0].status = STATUS_TIMEOUT;
+    SIM_RULE(.node = "n3", .method = "postgres.receiver", .status = STATUS_TIMEOUT);
     crash_server("n1");
     attend_for(3000);
     ck_assert_uint_eq(times_told("ha.promote"), 0);
@@ -301,18 +291,12 @@ START_TEST(unfenced_a_receiver_that_runs_has_no_vote)
 }
 END_TEST
 
-static enum status run_loop(void)
-{
-    return loop_new(&fake_loop, NULL);
-}
-
 START_TEST(a_fence_script_is_run_with_the_node)
 {
     char seen[8] = "", path[64];
     const char *const script[] = {"dd", "status=none", "if=/dev/null", path, NULL};
 
     snprintf(path, sizeof path, "of=/tmp/ordeal-fence-%d-{node}", (int) getpid());
-    ck_assert_int_eq(run_loop(), STATUS_OK);
     scene_topology.ha.fence = "script";
     scene_topology.ha.fence_script = script;
     crash_server("n1");
@@ -322,7 +306,6 @@ START_TEST(a_fence_script_is_run_with_the_node)
     unlink(path);
     ck_assert_str_eq(seen, "there");
     ck_assert_str_eq(told("ha.promote")->node, "n2");
-    loop_free(fake_loop);
 }
 END_TEST
 
@@ -331,7 +314,6 @@ START_TEST(a_fence_script_that_fails_is_no_fence)
     static const char *const script[] = {
         "sh", "-c", "echo \"error: no outlet for $0\"; echo bye >&2; exit 1", "{node}", NULL};
 
-    ck_assert_int_eq(run_loop(), STATUS_OK);
     scene_topology.ha.fence = "script";
     scene_topology.ha.fence_script = script;
     crash_server("n1");
@@ -339,7 +321,6 @@ START_TEST(a_fence_script_that_fails_is_no_fence)
     ck_assert_uint_eq(times_told("ha.promote"), 0);
     ck_assert_ptr_nonnull(
         strstr(told("ha.refuse")->text, "exited with code 1: error: no outlet for n1"));
-    loop_free(fake_loop);
 }
 END_TEST
 
@@ -353,7 +334,7 @@ START_TEST(both_standbys_lost_is_waited_out)
     ck_assert_uint_eq(times_told("ha.wait"), 1);
     ck_assert_uint_eq(times_told("ha.fence"), 0);
     ck_assert_uint_eq(times_told("ha.refuse"), 0);
-    ck_assert_str_eq(fake_route, "n1");
+    ck_assert_str_eq(sim.route, "n1");
     ck_assert(model[0].accepting);
 }
 END_TEST
@@ -378,7 +359,7 @@ START_TEST(a_standby_that_comes_back_makes_it_possible)
     ck_assert_uint_eq(times_told("ha.promote"), 0);
     model[2].running = model[2].accepting = true;
     attend_for(3000);
-    ck_assert_str_eq(fake_route, "n2");
+    ck_assert_str_eq(sim.route, "n2");
 }
 END_TEST
 
@@ -404,7 +385,7 @@ START_TEST(allowed_loss_promotes_and_says_so)
     ck_assert(json_flag(told("ha.promote")->details, "allow_loss", false));
     ck_assert(!json_flag(told("ha.elect")->details, "safe", true));
     /* and nobody is there to acknowledge: closed */
-    ck_assert_ptr_null(fake_route);
+    ck_assert_ptr_null(sim.route);
 }
 END_TEST
 
@@ -422,13 +403,11 @@ END_TEST
 
 START_TEST(a_promotion_that_failed_is_asked_for_again_of_the_same_node)
 {
-    fake_failures[0].node = "n2";
-    fake_failures[0].method = "postgres.promote";
-    fake_failures[0].status = STATUS_TIMEOUT;
+    SIM_RULE(.node = "n2", .method = "postgres.promote", .status = STATUS_TIMEOUT);
     crash_server("n1");
     attend_for(3000);
     ck_assert_uint_eq(times_told("ha.promote"), 0);
-    fake_failures[0].node = NULL;
+    sim.rules[0].method = NULL;
     model[2].lsn += 0x100; /* too late for the other one */
     attend_for(3000);
     ck_assert_str_eq(told("ha.promote")->node, "n2");
@@ -438,9 +417,7 @@ END_TEST
 
 START_TEST(a_promotion_whose_answer_was_lost_is_noticed)
 {
-    fake_failures[0].node = "n2";
-    fake_failures[0].method = "postgres.promote";
-    fake_failures[0].status = STATUS_TIMEOUT;
+    SIM_RULE(.node = "n2", .method = "postgres.promote", .status = STATUS_TIMEOUT);
     crash_server("n1");
     attend_for(2000);
     model[1].standby = model[1].receiving = false;
@@ -449,7 +426,7 @@ START_TEST(a_promotion_whose_answer_was_lost_is_noticed)
     assert_order("n2 postgres.promoted", "n2 postgres.slots");
     ck_assert_str_eq(told("ha.promote")->node, "n2");
     ck_assert_str_eq(json_text(told("ha.promote")->details, "fork_lsn", ""), "0/5000000");
-    ck_assert_str_eq(fake_route, "n2");
+    ck_assert_str_eq(sim.route, "n2");
 }
 END_TEST
 
@@ -461,13 +438,13 @@ START_TEST(a_second_primary_is_fenced_at_once)
     attend_for(1500);
     ck_assert(!model[0].running);
     ck_assert_ptr_nonnull(strstr(told("ha.fence")->text, "second primary"));
-    ck_assert_str_eq(fake_route, "n2");
+    ck_assert_str_eq(sim.route, "n2");
 }
 END_TEST
 
 START_TEST(without_load_a_dead_primary_is_still_noticed)
 {
-    fake_silent_load = true;
+    scene_without_load = true;
     attend_for(5000);
     ck_assert_uint_eq(scene_event_count, 0);
     crash_server("n1");
@@ -481,8 +458,8 @@ START_TEST(an_abort_is_passed_on)
     struct error err = {0};
 
     crash_server("n1");
-    fake_now_ns += 5 * NS_PER_SECOND;
-    fake_aborted = true;
+    sim.now_ns += 5 * NS_PER_SECOND;
+    scene_abort();
     ck_assert_int_eq(scene.driver->attend(&scene, &err), STATUS_ABORTED);
     ck_assert_str_eq(err.message, "stop condition");
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* When `ha: manual` replaces a member's data, and how long it waits. */
-#include "tests/unit/topologies/ha/ha_scene.h"
+#include "tests/support/sim/ha_scene.h"
 
 static void setup(void)
 {
@@ -11,7 +11,7 @@ static void setup(void)
 
 static enum status recover(int64_t ms, struct error *err)
 {
-    return scene.driver->recover(&scene, fake_now_ns + ms * NS_PER_MS, err);
+    return scene.driver->recover(&scene, sim.now_ns + ms * NS_PER_MS, err);
 }
 
 START_TEST(a_member_that_is_stuck_after_a_rewind_is_rebuilt)
@@ -45,7 +45,7 @@ START_TEST(a_long_crash_recovery_is_waited_for)
 {
     struct error err = {0};
 
-    model[2].replay_until_ns = fake_now_ns + 50 * NS_PER_SECOND;
+    model[2].replay_until_ns = sim.now_ns + 50 * NS_PER_SECOND;
     ck_assert_msg(recover(60000, &err) == STATUS_OK, "%s", err.message);
     ck_assert_int_eq(called("n3 postgres.fence"), -1);
 }
@@ -55,7 +55,7 @@ START_TEST(a_long_checkpoint_at_the_end_of_recovery_is_waited_for)
 {
     struct error err = {0};
 
-    model[2].replay_until_ns = fake_now_ns + 50 * NS_PER_SECOND;
+    model[2].replay_until_ns = sim.now_ns + 50 * NS_PER_SECOND;
     model[2].checkpoint_ns = 45 * NS_PER_SECOND;
     ck_assert_msg(recover(60000, &err) == STATUS_OK, "%s", err.message);
     ck_assert_int_eq(called("n3 postgres.fence"), -1);
@@ -66,7 +66,7 @@ static bool is_killed_while_syncing(bool stuck)
 {
     struct error err = {0};
 
-    model[2].sync_until_ns = model[2].replay_until_ns = fake_now_ns + 50 * NS_PER_SECOND;
+    model[2].sync_until_ns = model[2].replay_until_ns = sim.now_ns + 50 * NS_PER_SECOND;
     model[2].stuck = stuck;
     ck_assert_msg(recover(120000, &err) == STATUS_OK, "%s", err.message);
     return called("n3 postgres.fence") >= 0;
@@ -82,7 +82,7 @@ START_TEST(a_slow_archive_is_waited_for)
 {
     struct error err = {0};
 
-    model[2].sync_until_ns = model[2].replay_until_ns = fake_now_ns + 25 * NS_PER_SECOND;
+    model[2].sync_until_ns = model[2].replay_until_ns = sim.now_ns + 25 * NS_PER_SECOND;
     model[2].stuck = true; /* no measure moves */
     model[2].restoring_ms = 2000;
     ck_assert_msg(recover(60000, &err) == STATUS_OK, "%s", err.message);
@@ -100,10 +100,8 @@ static void hold_rewind_for_12_s(enum status status)
 {
     crash_server("n1");
     attend_for(3000);
-    fake_failures[0].node = "n1";
-    fake_failures[0].method = "postgres.rewind";
-    fake_failures[0].status = status;
-    fake_failures[0].until_ns = fake_now_ns + 12 * NS_PER_SECOND;
+    SIM_RULE(.node = "n1", .method = "postgres.rewind", .status = status,
+             .until_ns = sim.now_ns + 12 * NS_PER_SECOND);
 }
 
 START_TEST(wal_that_cannot_be_saved_causes_no_rebuild)
@@ -123,7 +121,7 @@ START_TEST(a_long_rewind_harms_no_other_member)
     crash_server("n1");
     attend_for(3000);
     model[0].copy_ms = 600000;
-    model[2].replay_until_ns = fake_now_ns + 900 * NS_PER_SECOND;
+    model[2].replay_until_ns = sim.now_ns + 900 * NS_PER_SECOND;
     OWNED_WAIT struct ha_wait *wait = ha_wait_begin(&scene, HA_STALL_MS);
     ck_assert_msg(recover(60000, &err) == STATUS_OK, "%s", err.message);
     ck_assert(!model[0].ruined);

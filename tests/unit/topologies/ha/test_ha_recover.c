@@ -2,7 +2,7 @@
 /* tier: unit */
 /* How `ha: manual` brings the members back, against a model of three nodes. */
 #include "lib/base/owned.h"
-#include "tests/unit/topologies/ha/ha_scene.h"
+#include "tests/support/sim/ha_scene.h"
 
 static void setup(void)
 {
@@ -12,7 +12,7 @@ static void setup(void)
 
 static enum status recover(int64_t ms, struct error *err)
 {
-    return scene.driver->recover(&scene, fake_now_ns + ms * NS_PER_MS, err);
+    return scene.driver->recover(&scene, sim.now_ns + ms * NS_PER_MS, err);
 }
 
 static void assert_healthy(void)
@@ -47,9 +47,7 @@ START_TEST(it_comes_back_by_base_backup_when_the_rewind_fails)
 
     crash_server("n1");
     attend_for(3000);
-    fake_failures[0].node = "n1";
-    fake_failures[0].method = "postgres.rewind";
-    fake_failures[0].status = STATUS_FAILED;
+    SIM_RULE(.node = "n1", .method = "postgres.rewind", .status = STATUS_FAILED);
     ck_assert_msg(recover(60000, &err) == STATUS_OK, "%s", err.message);
     assert_order("n1 postgres.rewind n2", "n1 postgres.rebuild n2");
     ck_assert_str_eq(json_text(told("ha.rejoin")->details, "how", ""), "rebuild");
@@ -61,7 +59,7 @@ START_TEST(a_node_that_is_off_is_powered_on)
 {
     struct error err = {0};
 
-    model[0].silent = true;
+    set_silent("n1", true);
     crash_server("n1");
     attend_for(3000);
     ck_assert_msg(recover(60000, &err) == STATUS_OK, "%s", err.message);
@@ -110,7 +108,7 @@ START_TEST(after_a_refusal_the_old_primary_is_started_again)
     ck_assert_int_ge(called("n1 postgres.start"), 0);
     ck_assert_int_eq(called("postgres.promote"), -1);
     ck_assert_int_eq(called("postgres.rewind"), -1);
-    ck_assert_str_eq(fake_route, "n1");
+    ck_assert_str_eq(sim.route, "n1");
     assert_healthy();
 }
 END_TEST
@@ -128,7 +126,7 @@ START_TEST(an_erased_primary_is_replaced_once_the_standbys_are_back)
     ck_assert_str_eq(told("ha.promote")->node, "n2");
     assert_order("n3 postgres.start", "n2 postgres.promote");
     assert_order("n2 postgres.promote", "n1 postgres.rebuild n2");
-    ck_assert_str_eq(fake_route, "n2");
+    ck_assert_str_eq(sim.route, "n2");
     assert_healthy();
 }
 END_TEST
@@ -162,10 +160,8 @@ START_TEST(a_standby_that_the_archive_cannot_build_is_copied)
     struct error err = {0};
 
     erase_a_standby();
-    fake_failures[0].node = "n3";
-    fake_failures[0].method = "postgres.rebuild";
-    fake_failures[0].status = STATUS_FAILED;
-    fake_failures[0].until_ns = fake_now_ns + 200 * NS_PER_MS;
+    SIM_RULE(.node = "n3", .method = "postgres.rebuild", .status = STATUS_FAILED,
+             .until_ns = sim.now_ns + 200 * NS_PER_MS);
     ck_assert_msg(recover(60000, &err) == STATUS_OK, "%s", err.message);
     ck_assert_uint_eq(times_told("ha.restore"), 1);
     assert_healthy();
@@ -194,7 +190,7 @@ START_TEST(a_cluster_without_data_comes_back_from_its_archive)
     assert_order("n1 postgres.restore", "n1 postgres.start");
     assert_order("n1 postgres.start", "n2 postgres.rebuild n1");
     ck_assert(json_flag(told("ha.promote")->details, "allow_loss", false));
-    ck_assert_str_eq(fake_route, "n1");
+    ck_assert_str_eq(sim.route, "n1");
     assert_healthy();
 }
 END_TEST
@@ -207,7 +203,7 @@ START_TEST(a_silent_member_may_have_the_data)
     scene_topology.archive.tool = "wal-g";
     scene_topology.power.on = NULL;
     erase_all();
-    model[2].silent = true;
+    set_silent("n3", true);
     ck_assert_int_eq(recover(5000, &err), STATUS_TIMEOUT);
     ck_assert_int_eq(called("postgres.restore"), -1);
 }
@@ -230,15 +226,9 @@ START_TEST(recovery_says_what_is_missing)
     struct error err = {0};
 
     crash_server("n3");
-    fake_failures[0].node = "n3";
-    fake_failures[0].method = "postgres.start";
-    fake_failures[0].status = STATUS_FAILED;
-    fake_failures[1].node = "n3";
-    fake_failures[1].method = "postgres.rewind";
-    fake_failures[1].status = STATUS_FAILED;
-    fake_failures[2].node = "n3";
-    fake_failures[2].method = "postgres.rebuild";
-    fake_failures[2].status = STATUS_FAILED;
+    SIM_RULE(.node = "n3", .method = "postgres.start", .status = STATUS_FAILED);
+    SIM_RULE(.node = "n3", .method = "postgres.rewind", .status = STATUS_FAILED);
+    SIM_RULE(.node = "n3", .method = "postgres.rebuild", .status = STATUS_FAILED);
     ck_assert_int_eq(recover(5000, &err), STATUS_TIMEOUT);
     ck_assert_ptr_nonnull(strstr(err.message, "n3: PostgreSQL is down"));
     ck_assert_ptr_nonnull(strstr(err.detail, "n3: rebuild"));
@@ -257,7 +247,7 @@ START_TEST(a_primary_made_by_somebody_else_is_followed_in_recovery)
     ck_assert(json_flag(told("ha.promote")->details, "allow_loss", false));
     ck_assert_int_ge(called("n1 postgres.rewind n3"), 0);
     ck_assert_int_ge(called("n2 postgres.receiver n3"), 0);
-    ck_assert_str_eq(fake_route, "n3");
+    ck_assert_str_eq(sim.route, "n3");
     assert_healthy();
 }
 END_TEST
@@ -274,7 +264,7 @@ START_TEST(a_second_failover_needs_votes_under_the_new_primary)
     attend_for(4000);
     ck_assert_str_eq(told("ha.promote")->node, "n1");
     ck_assert_int_eq(json_number(told("ha.promote")->details, "timeline", 0), 3);
-    ck_assert_str_eq(fake_route, "n1");
+    ck_assert_str_eq(sim.route, "n1");
 }
 END_TEST
 
@@ -282,7 +272,7 @@ START_TEST(right_after_a_failover_nobody_has_a_vote_yet)
 {
     crash_server("n1");
     attend_for(1200);
-    ck_assert_str_eq(fake_route, "n2");
+    ck_assert_str_eq(sim.route, "n2");
     crash_server("n2");
     attend_for(3000);
     ck_assert_uint_eq(times_told("ha.promote"), 1);

@@ -7,7 +7,7 @@
  * everybody streams, the endpoint is open.
  */
 #include "lib/base/owned.h"
-#include "tests/unit/topologies/ha/ha_scene.h"
+#include "tests/support/sim/ha_scene.h"
 
 enum { RECOVERY_MS = 60000, MOMENTS_MIN = 15, MOMENTS_MAX = 500 };
 
@@ -43,22 +43,38 @@ static void standby_loses_its_data(void)
     model_at("n3")->erased = true;
 }
 
+static struct death {
+    int calls_left; /* requests that are sent at the same time are one call */
+    bool last_arrives;
+    int64_t called_ns;
+} death;
+
+static bool count_down(const struct sim_message *request)
+{
+    if (sim.now_ns != death.called_ns && death.calls_left-- == 0) {
+        sim.dead = true;
+        scene_abort();
+    }
+    death.called_ns = sim.now_ns;
+    return (!sim.dead || death.last_arrives) && scene_note_call(request);
+}
+
 /* True when the process lived to the end. */
 static bool fail_over_and_recover(void)
 {
-    int64_t until_ns = fake_now_ns + 5000 * NS_PER_MS;
+    int64_t until_ns = sim.now_ns + 5000 * NS_PER_MS;
     struct error err = {0};
 
-    while (fake_now_ns < until_ns && !fake_dead) {
+    while (sim.now_ns < until_ns && !sim.dead) {
         if (scene.driver->attend(&scene, &err) != STATUS_OK)
-            ck_assert_msg(fake_dead, "%s", err.message);
-        fake_now_ns += 50 * NS_PER_MS;
+            ck_assert_msg(sim.dead, "%s", err.message);
+        sim.now_ns += 50 * NS_PER_MS;
         model_flow();
     }
-    if (!fake_dead &&
-        scene.driver->recover(&scene, fake_now_ns + RECOVERY_MS * NS_PER_MS, &err) != STATUS_OK)
-        ck_assert_msg(fake_dead, "%s", err.message);
-    return !fake_dead;
+    if (!sim.dead &&
+        scene.driver->recover(&scene, sim.now_ns + RECOVERY_MS * NS_PER_MS, &err) != STATUS_OK)
+        ck_assert_msg(sim.dead, "%s", err.message);
+    return !sim.dead;
 }
 
 static void expect_back(const char *what)
@@ -69,8 +85,8 @@ static void expect_back(const char *what)
 
     ck_assert_int_eq(ha_ask(&scene, arena, &state, NULL), STATUS_OK);
     ck_assert_msg(ha_healthy(&state, &why), "%s: %s\n%s", what, why.message,
-                  buffer_text(&fake_calls));
-    ck_assert_msg(fake_route != NULL && strcmp(fake_route, state.primary->name) == 0,
+                  buffer_text(&scene_calls));
+    ck_assert_msg(sim.route != NULL && strcmp(sim.route, state.primary->name) == 0,
                   "%s: the endpoint is not open on %s", what, state.primary->name);
     ck_assert_msg(model_at(state.primary->name)->lsn >= acknowledged_lsn,
                   "%s: %s lacks acknowledged commits", what, state.primary->name);
@@ -87,14 +103,15 @@ static void end_it_elsewhere(const char *what)
     struct error err = {0};
 
     scene.driver->end(&scene);
-    fake_dead = false;
-    fake_calls_left = -1;
+    sim_pass(2 * SIM_WAY_MS);
+    sim.dead = false;
+    scene_connect();
     model_flow();
     ck_assert_msg(scene.driver->resume(&scene, scene_memory, &err) == STATUS_OK, "%s: %s", what,
                   err.message);
-    enum status status = scene.driver->recover(&scene, fake_now_ns + RECOVERY_MS * NS_PER_MS, &err);
+    enum status status = scene.driver->recover(&scene, sim.now_ns + RECOVERY_MS * NS_PER_MS, &err);
     ck_assert_msg(status == STATUS_OK, "%s: %s %s\n%s", what, err.message, err.detail,
-                  buffer_text(&fake_calls));
+                  buffer_text(&scene_calls));
     expect_back(what);
 }
 
@@ -111,12 +128,12 @@ static bool die_at(const struct accident *accident, int moment, bool last_arrive
     model_at("n1")->lsn = acknowledged_lsn;
     model_flow();
     attend_for(1500);
-    buffer_done(&fake_calls);
+    buffer_done(&scene_calls);
     accident->happens();
-    fake_calls_left = moment;
-    fake_last_arrives = last_arrives;
+    death = (struct death){.calls_left = moment, .last_arrives = last_arrives};
+    sim.on_send = count_down;
     bool lived = fail_over_and_recover();
-    fake_calls_left = -1;
+    sim.on_send = scene_note_call;
     if (lived)
         expect_back(what);
     else
@@ -174,7 +191,7 @@ START_TEST(what_was_rebuilt_since_has_no_vote)
     model_at("n3")->incarnation = "another";
     scene.driver->end(&scene);
     ck_assert_int_eq(scene.driver->resume(&scene, scene_memory, &err), STATUS_OK);
-    ck_assert_int_eq(scene.driver->recover(&scene, fake_now_ns + 5000 * NS_PER_MS, &err),
+    ck_assert_int_eq(scene.driver->recover(&scene, sim.now_ns + 5000 * NS_PER_MS, &err),
                      STATUS_TIMEOUT);
     ck_assert_ptr_nonnull(
         strstr(told("ha.refuse")->text, "1 of 'ANY 1 (n2, n3)' available, 2 needed"));
@@ -197,21 +214,18 @@ START_TEST(who_serves_now_is_not_replaced)
     setup_scene();
     begin("manual");
     attend_for(1500);
-    fake_failures[0].node = "n2";
-    fake_failures[0].method = "postgres.promote";
-    fake_failures[0].status = STATUS_TIMEOUT;
+    SIM_RULE(.node = "n2", .method = "postgres.promote", .status = STATUS_TIMEOUT);
     crash_server("n1");
     attend_for(3000);
     ck_assert_str_eq(json_text(scene_memory, "stage", ""), "promoting");
-    fake_failures[0].node = NULL;
+    sim.rules[0].method = NULL;
     model_at("n1")->running = model_at("n1")->accepting = true;
-    buffer_done(&fake_calls);
+    buffer_done(&scene_calls);
     ck_assert_int_eq(resume(&err), STATUS_OK);
-    ck_assert_int_eq(scene.driver->recover(&scene, fake_now_ns + 5000 * NS_PER_MS, &err),
-                     STATUS_OK);
+    ck_assert_int_eq(scene.driver->recover(&scene, sim.now_ns + 5000 * NS_PER_MS, &err), STATUS_OK);
     ck_assert_int_eq(called("postgres.promote"), -1);
     ck_assert_int_eq(called("postgres.fence"), -1);
-    ck_assert_str_eq(fake_route, "n1");
+    ck_assert_str_eq(sim.route, "n1");
     end_scene();
 }
 END_TEST

@@ -17,7 +17,6 @@
 #include "lib/os/process.h"
 #include "tests/support/postgres/postgres_fixture.h"
 #include "tests/support/suite.h"
-#include "tests/unit/topologies/ha/ha_post.h"
 #include "topologies/ha/ha.h"
 
 enum { SERVERS = 3, ANSWER_MAXIMUM = 1 << 20 };
@@ -141,6 +140,15 @@ enum status cluster_wait(struct cluster *cluster, bool (*done)(void *argument), 
         poll(NULL, 0, 10);
     }
     return STATUS_OK;
+}
+
+void cluster_post(struct cluster *cluster, const char *node, const char *method, json_t *params,
+                  int64_t timeout_ms,
+                  void (*done)(void *, enum status, const json_t *, const struct error *),
+                  void *argument)
+{
+    (void) cluster, (void) params, (void) timeout_ms, (void) done, (void) argument;
+    ck_abort_msg("the runbook posts %s to %s", method, node);
 }
 
 const char *cluster_address(const struct cluster *cluster, const char *node)

@@ -2,8 +2,8 @@
 /* tier: unit */
 /* What the members say, read into one state; health in words; `observe`, which only looks. */
 #include "lib/base/owned.h"
-#include "tests/unit/topologies/ha/ha_post.h"
-#include "tests/unit/topologies/ha/ha_scene.h"
+#include "tests/support/postgres/state_reply.h"
+#include "tests/support/sim/ha_scene.h"
 
 static struct arena *arena;
 static struct ha_state state;
@@ -18,7 +18,7 @@ static void setup(void)
 static void teardown(void)
 {
     arena_free(arena);
-    buffer_done(&fake_calls);
+    buffer_done(&scene_calls);
 }
 
 static bool healthy(void)
@@ -68,16 +68,14 @@ END_TEST
 
 START_TEST(a_silent_agent_leaves_a_member_without_a_state)
 {
-    model[1].silent = true;
+    set_silent("n2", true);
     assert_ill("n2: agent is not connected");
     ck_assert(!state.members[1].reachable);
     ck_assert(!state.members[1].server.accepting && !state.members[1].erased);
-    model[1].silent = false;
-    fake_failures[0].node = "n2";
-    fake_failures[0].method = "postgres.state";
-    fake_failures[0].status = STATUS_TIMEOUT;
+    set_silent("n2", false);
+    SIM_RULE(.node = "n2", .method = "postgres.state", .status = STATUS_TIMEOUT);
     assert_ill("n2: agent is not responding (n2: postgres.state: scripted)");
-    fake_failures[0].node = "n1";
+    sim.rules[0].node = "n1";
     assert_ill("no primary has answered in time; n1: agent is not responding");
     ck_assert(ha_awaits_answer(&state));
     crash_server("n2");
@@ -145,7 +143,7 @@ END_TEST
 
 static enum status read_reply(json_t *reply, struct ha_member *ret_member, struct error *err)
 {
-    *ret_member = (struct ha_member){.node = &model_nodes[1]};
+    *ret_member = (struct ha_member){.node = &scene_nodes[1]};
     return ha_read_member(arena, json_own(arena, reply), ret_member, err);
 }
 
@@ -203,7 +201,7 @@ END_TEST
 
 START_TEST(an_abort_ends_the_question)
 {
-    fake_aborted = true;
+    scene_abort();
     ck_assert_int_eq(ha_ask(&scene, arena, &state, &why), STATUS_ABORTED);
     ck_assert_str_eq(why.message, "stop condition");
 }
@@ -214,7 +212,7 @@ END_TEST
 static void observe(void)
 {
     scene_topology.endpoint.managed = false;
-    fake_route = "n1"; /* the clients find the primary by themselves */
+    sim.route = "n1"; /* the clients find the primary by themselves */
     begin("observe");
 }
 
@@ -230,7 +228,7 @@ static void somebody_promotes(const char *name)
             model[i].timeline = 2;
         }
     }
-    fake_route = model_at(name)->name;
+    sim.route = model_at(name)->name;
 }
 
 START_TEST(observe_tells_what_it_sees_and_changes_nothing)
@@ -240,7 +238,7 @@ START_TEST(observe_tells_what_it_sees_and_changes_nothing)
     ck_assert_uint_eq(scene_event_count, 0);
     crash_server("n1");
     attend_for(3000);
-    int64_t promoted_ns = fake_now_ns;
+    int64_t promoted_ns = sim.now_ns;
     somebody_promotes("n3");
     attend_for(3000);
     ck_assert_uint_eq(times_told("ha.detect"), 1);
@@ -250,7 +248,7 @@ START_TEST(observe_tells_what_it_sees_and_changes_nothing)
     ck_assert_str_eq(json_text(told("ha.promote")->details, "fork_lsn", ""), "0/5000000");
     ck_assert_int_le(told("ha.promote")->at_ns - promoted_ns, 160 * NS_PER_MS);
     ck_assert_uint_eq(times_told("ha.route"), 1);
-    ck_assert_str_eq(buffer_text(&fake_calls), "");
+    ck_assert_str_eq(buffer_text(&scene_calls), "");
     scene.driver->end(&scene);
 }
 END_TEST
@@ -273,15 +271,15 @@ START_TEST(observe_waits_for_health_and_says_what_is_missing)
 {
     observe();
     crash_server("n3");
-    ck_assert_int_eq(scene.driver->recover(&scene, fake_now_ns + 3 * NS_PER_SECOND, &why),
+    ck_assert_int_eq(scene.driver->recover(&scene, sim.now_ns + 3 * NS_PER_SECOND, &why),
                      STATUS_TIMEOUT);
     ck_assert_ptr_nonnull(strstr(why.message, "n3: PostgreSQL is down"));
     ck_assert_str_eq(why.hint, "Recovery is the responsibility of the cluster's HA manager or its "
                                "administrator (ha: observe changes nothing).");
     model[2].running = model[2].accepting = true;
-    ck_assert_int_eq(scene.driver->recover(&scene, fake_now_ns + 3 * NS_PER_SECOND, &why),
+    ck_assert_int_eq(scene.driver->recover(&scene, sim.now_ns + 3 * NS_PER_SECOND, &why),
                      STATUS_OK);
-    ck_assert_str_eq(buffer_text(&fake_calls), "");
+    ck_assert_str_eq(buffer_text(&scene_calls), "");
     scene.driver->end(&scene);
 }
 END_TEST
@@ -294,12 +292,12 @@ START_TEST(observe_does_not_claim_to_have_noticed_first)
     crash_server("n1");
     attend_for(600);
     somebody_promotes("n2");
-    fake_writing = false;
+    sim.stalled = true;
     attend_for(1500);
     ck_assert_uint_eq(times_told("ha.detect"), 0);
     ck_assert_uint_eq(times_told("ha.route"), 0);
     ck_assert_int_le(json_number(told("ha.promote")->details, "resolution_ms", 0), 160);
-    fake_writing = true;
+    sim.stalled = false;
     attend_for(500);
     ck_assert_uint_eq(times_told("ha.route"), 1);
     scene.driver->end(&scene);
@@ -317,7 +315,7 @@ START_TEST(observe_sees_members_come_back)
     ck_assert_uint_eq(times_told("ha.rejoin"), 1);
     ck_assert_str_eq(told("ha.rejoin")->node, "n3");
     ck_assert_str_eq(json_text(told("ha.rejoin")->details, "how", ""), "streaming");
-    ck_assert_str_eq(buffer_text(&fake_calls), "");
+    ck_assert_str_eq(buffer_text(&scene_calls), "");
     scene.driver->end(&scene);
 }
 END_TEST
@@ -347,12 +345,10 @@ static void write_ahead_of_standbys(void *argument)
 START_TEST(standbys_that_trail_a_busy_primary_have_recovered)
 {
     observe();
-    ck_assert_int_eq(loop_new(&fake_loop, &why), STATUS_OK);
-    loop_every(fake_loop, 50, write_ahead_of_standbys, NULL);
+    loop_every(cluster_loop(scene.cluster), 50, write_ahead_of_standbys, NULL);
     write_ahead_of_standbys(NULL);
     ck_assert_int_eq(scene.driver->recover(&scene, deadline_in_ms(3000), &why), STATUS_OK);
     ck_assert_uint_lt(model[1].lsn, model[0].lsn);
-    loop_free(fake_loop);
     end_scene();
 }
 END_TEST
@@ -362,7 +358,7 @@ START_TEST(a_new_timeline_on_the_same_node_is_a_restart)
     observe();
     crash_server("n1");
     attend_for(2000);
-    fake_start(&model[0]);
+    model_start(&model[0]);
     somebody_promotes("n1");
     attend_for(2000);
     ck_assert_uint_eq(times_told("ha.promote"), 0);
@@ -420,7 +416,7 @@ START_TEST(a_restart_on_the_same_timeline_is_reported)
     observe();
     crash_server("n1");
     attend_for(3000);
-    fake_start(&model[0]);
+    model_start(&model[0]);
     attend_for(2000);
     ck_assert_uint_eq(times_told("ha.restart"), 1);
     ck_assert_uint_eq(times_told("ha.route"), 1);

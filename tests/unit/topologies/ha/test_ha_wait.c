@@ -2,7 +2,7 @@
 /* tier: unit */
 /* How long a wait with a timeout of 60 s lasts, for a member whose state is a function of time. */
 #include "lib/base/owned.h"
-#include "tests/unit/topologies/ha/ha_scene.h"
+#include "tests/support/sim/ha_scene.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define FIRST_LSN (100000 * MIB)
@@ -35,7 +35,7 @@ static unsigned waited_s(void (*describe)(struct ha_member *, unsigned), int64_t
         state.members[0].lsn = FIRST_LSN + 200 * MIB * s;
         describe(&state.members[1], s);
         ha_wait_observe(&scene, &state);
-        fake_now_ns += NS_PER_SECOND;
+        sim.now_ns += NS_PER_SECOND;
     }
     return s;
 }

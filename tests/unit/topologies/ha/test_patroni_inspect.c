@@ -1,25 +1,22 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* What the Patroni driver learns before a run, and what it refuses. */
-#define fake_do fake_do_postgres
-#include "tests/unit/topologies/ha/ha_actions.h"
-#undef fake_do
+#include "tests/support/sim/ha_scene.h"
 #include "tests/unit/topologies/ha/patroni_answers.h"
 
 static json_t *answers[3]; /* for each node of the model: path or method to body */
 
-static json_t *fake_do(struct model_node *node, const char *method, const json_t *params)
+static void answer(struct sim_message *request)
 {
-    const json_t *own = answers[node - model];
-    json_t *body = json_object_get(own, json_text(params, "path", method));
+    const json_t *own = answers[request->agent - sim.agents];
+    json_t *body = json_object_get(own, json_text(request->params, "path", request->method));
 
-    if (strcmp(method, "ha.request") == 0)
-        return json_pack("{s:i, s:O?}", "status", body != NULL ? 200 : 502, "body", body);
-    return body != NULL ? json_incref(body) : fake_do_postgres(node, method, params);
+    json_decref(request->reply);
+    request->reply =
+        same(request->method, "ha.request")
+            ? json_pack("{s:i, s:O?}", "status", body != NULL ? 200 : 502, "body", body)
+            : json_incref(body);
 }
-
-#include "tests/unit/topologies/ha/ha_post.h"
-#include "tests/unit/topologies/ha/ha_scene.h"
 
 static struct arena *arena;
 static struct error err;
@@ -32,6 +29,8 @@ static enum status inspect(void)
 static void setup(void)
 {
     setup_scene();
+    SIM_RULE(.method = "ha.request", .edit = answer);
+    SIM_RULE(.method = "ha.watchdog", .edit = answer);
     scene.driver = ha_find("patroni");
     arena = arena_new();
     for (size_t i = 0; i < 3; i++) {
@@ -49,7 +48,7 @@ static void teardown(void)
     for (size_t i = 0; i < 3; i++)
         json_decref(answers[i]);
     arena_free(arena);
-    buffer_done(&fake_calls);
+    buffer_done(&scene_calls);
 }
 
 static void change(size_t node, const char *path, const char *members)
@@ -83,9 +82,7 @@ START_TEST(the_leaders_watchdog_counts_and_must_be_known)
     change(0, "ha.watchdog", "{'device':'/dev/watchdog'}");
     ck_assert_int_eq(inspect(), STATUS_OK);
     ck_assert_int_eq(scene.settings.watchdog_ms, 35000);
-    fake_failures[0].node = "n1";
-    fake_failures[0].method = "ha.watchdog";
-    fake_failures[0].status = STATUS_TIMEOUT;
+    SIM_RULE(.node = "n1", .method = "ha.watchdog", .status = STATUS_TIMEOUT);
     ck_assert_int_ne(inspect(), STATUS_OK);
     assert_contains(err.message, "could not determine whether Patroni on n1 has a watchdog");
 }
@@ -118,9 +115,9 @@ START_TEST(any_missing_answer_is_refused)
             arena_printf(arena, "on n3 is unknown: GET %s returned HTTP status 502", paths[i]));
         json_object_set_new(answers[2], paths[i], kept);
     }
-    model[1].silent = true;
+    set_silent("n2", true);
     assert_refused("on n2 is unknown: agent is not connected");
-    model[1].silent = false;
+    set_silent("n2", false);
     change(0, "/patroni", "{'patroni':{}}");
     assert_refused("does not report a Patroni version");
 }

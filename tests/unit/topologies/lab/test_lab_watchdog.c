@@ -12,12 +12,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "tests/support/sim/sim.h"
 #include "tests/support/suite.h"
-#include "tests/unit/topologies/ha/ha_fake.h"
-#include "tests/unit/topologies/ha/ha_post.h"
 #include "topologies/lab/patroni/patroni.h"
 
 static struct arena *arena;
+static struct loop *loop;
 static int device, log_file;
 
 /* Replaces the C library's, so that no defect can make this test restart anything. */
@@ -35,8 +35,8 @@ static void setup(void)
     ck_assert_int_eq(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
     ck_assert_int_eq(mount("tmpfs", "/run", "tmpfs", 0, NULL), 0);
     ck_assert_int_eq(mkdir("/run/ordeal", 0755), 0);
-    ck_assert_int_eq(loop_new(&fake_loop, &err), STATUS_OK);
-    ck_assert_msg(watchdog_start(arena, fake_loop, &err) == STATUS_OK, "%s", err.message);
+    ck_assert_int_eq(loop_new(&loop, &err), STATUS_OK);
+    ck_assert_msg(watchdog_start(arena, loop, &err) == STATUS_OK, "%s", err.message);
     device = open(WATCHDOG_DEVICE, O_WRONLY | O_CLOEXEC);
     log_file = memfd_create("log", MFD_CLOEXEC);
     ck_assert(device >= 0 && dup2(log_file, STDERR_FILENO) == STDERR_FILENO);
@@ -44,7 +44,7 @@ static void setup(void)
 
 static void teardown(void)
 {
-    loop_free(fake_loop);
+    loop_free(loop);
     arena_free(arena);
 }
 
@@ -52,8 +52,8 @@ static bool has_expired_after(int64_t ms)
 {
     char text[256] = "";
 
-    fake_now_ns += ms * NS_PER_MS;
-    ck_assert_int_eq(loop_turn(fake_loop, 0, NULL), STATUS_OK);
+    sim.now_ns += ms * NS_PER_MS;
+    ck_assert_int_eq(loop_turn(loop, 0, NULL), STATUS_OK);
     ck_assert_int_ge(pread(log_file, text, sizeof text - 1, 0), 0);
     return strstr(text, "resetting the node") != NULL;
 }

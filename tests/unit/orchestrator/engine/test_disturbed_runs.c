@@ -1,0 +1,324 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: unit */
+/* takes: 30 s */
+/* EXTENT=full: every scenario is disturbed in all phases, and at the messages of each node. */
+/*
+ * Disturbs simulated runs at each of their messages in turn, as curl's torture tests fail each
+ * allocation. A scenario first runs undisturbed, and must pass. Its messages are grouped by phase,
+ * method and subject, and the seed picks one of each group. For each of those and each kind of
+ * disturbance, a child process repeats the run and checks the invariants (sim_invariants.c).
+ *
+ * A run's name says all about it: SCENARIO,DISTURBANCE,PHASE,NODE,METHOD,NUMBER,SEED.
+ */
+#include <fnmatch.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+
+#include "lib/data/random.h"
+#include "tests/support/required_fields.h"
+#include "tests/support/sim/sim_run.h"
+
+#define COUNT(array) (sizeof(array) / sizeof(array)[0])
+
+static const struct subject {
+    const char *name, *topology, *scenario;
+    const char *messages; /* a pattern for "PHASE METHOD" that omits what `kill` has covered */
+    const char *settings;
+} subjects[] = {
+    {"kill", "",
+     "method: [" KILL_PRIMARY "]\n"
+     "checks: { durability: {}, recovery: {}, replication: {}, integrity: {} }\n",
+     "*", NULL},
+    {"overlap", "",
+     "method:\n"
+     "  - { name: cut, fault: network.partition, target: n3, with: { peers: database }, for: 1s }\n"
+     "  - { fault: process.freeze, target: { role: standby, mode: all, process: walreceiver },\n"
+     "      at: cut + 300ms, for: 1s }\n",
+     "@(method *|recovery recover)", NULL},
+    {"power-loss", "",
+     "method: [{ fault: node.power-loss, target: primary, for: until-failover,\n"
+     "           expect: { failover: yes } }]\n",
+     "@(method|recovery) @(fault.*|node.*|journal.*|power|hello|session.*|sample.start|recover)",
+     NULL},
+    {"archive", WITH_ARCHIVE,
+     "method: [{ fault: process.freeze, target: { role: primary, process: archive-command },\n"
+     "           for: 1200ms }]\n"
+     "checks: { archive: {}, restore: {} }\n",
+     "* @(archive.*|file.read)", NULL},
+    {"action", OBSERVED WITH_ACTION, MOVE, "@(method *|recovery postgres.state)", NULL},
+    {"conditions", WITH_SLOTS WITH_LOAD,
+     "method: [{ pause: 100ms }]\n" USER_LOAD "checks: { change-stream: {}, reads: {} }\n",
+     "@(!(preflight) fault.*|@(prepare|recovery) @(consumers|user-load).@(start|stop|poll))",
+     "work_mem=64kB"},
+    {"url", BY_URL WITH_ACTION, MOVE, "* @(postgres.*|load.prepare|action.*)", NULL},
+};
+
+static uint64_t random_state;
+static const char *complaint; /* that the run must make, or NULL */
+static int *run_count;        /* shared by all processes */
+
+static void seed_from(const char *text)
+{
+    for (random_state = 0; *text != '\0'; text++)
+        random_state = random_next(&random_state) + (unsigned char) *text;
+}
+
+static size_t choose(size_t count)
+{
+    return random_next(&random_state) % count;
+}
+
+/* ---- the disturbances ---- */
+
+static void spoil(struct sim_message *message)
+{
+    const struct required_field *chosen = NULL;
+    size_t count = 0;
+
+    for (const struct required_field *field =
+             required_of_reply(sim.arena, protocol_find(message->method), message->reply);
+         field != NULL; field = field->next)
+        if (choose(++count) == 0)
+            chosen = field;
+    if (chosen == NULL)
+        return;
+    required_field_spoil(chosen, choose(2) == 0);
+    complaint = arena_printf(sim.arena, "%s: invalid reply: \"%s\"", message->method, chosen->path);
+    sim_run.aborted = true;
+}
+
+/* From this reply on, for all observations of that fault. */
+static void deny_effect(struct sim_message *message)
+{
+    json_t *effect = json_object_get(message->reply, "effect");
+    const char *uid = json_text(message->params, "uid", "");
+
+    json_object_update_new(effect != NULL ? effect : message->reply,
+                           sim_json("{'state':'absent', 'text':'nothing happened'}"));
+    complaint = "nothing happened";
+    if (effect != NULL)
+        SIM_RULE(.method = "fault.observe", .params = arena_printf(sim.arena, "{'uid':'%s'}", uid),
+                 .edit = deny_effect);
+}
+
+static void interrupt_twice(void *agent)
+{
+    static const int64_t gaps_ms[] = {2, 6, 10, 30, 100, 500};
+
+    sim_interrupt(agent);
+    sim_after(gaps_ms[choose(COUNT(gaps_ms))], sim_interrupt, agent);
+}
+
+static void expect_abort(int code)
+{
+    SIM_REQUIRE(code == EXIT_ABORTED && sim_run.result.interrupted,
+                "exit code %d after a signal: %s", code, sim_run.reason);
+    sim_check_orderly();
+}
+
+/* The second signal may leave a failover unfinished, but no fault. */
+static void expect_undone(int code)
+{
+    SIM_REQUIRE(code == EXIT_ABORTED || code == EXIT_NOT_RECOVERED,
+                "exit code %d after two signals: %s", code, sim_run.reason);
+    SIM_REQUIRE(code == EXIT_NOT_RECOVERED || model_is_healthy(),
+                "exit code 3, but the cluster is not healthy");
+    EACH (fault, sim.faults)
+        SIM_REQUIRE(!fault->open, "%s is active after two signals", fault->name);
+}
+
+static void expect_recovered(int code)
+{
+    SIM_REQUIRE(code == EXIT_ABORTED && sim_says("`ordeal recover` finished the run"),
+                "exit code %d after `ordeal recover`: %s", code, sim_run.reason);
+    SIM_REQUIRE(model_is_healthy(), "the cluster is not healthy after `ordeal recover`");
+}
+
+#define OF_AGENTS "* !(journal.sync|action.start)"
+
+static const struct disturbance {
+    const char *name;
+    const char *messages; /* a pattern for "PHASE METHOD" */
+    struct sim_rule rule; /* without after_ms, the seed decides whether the request arrives */
+    void (*check)(int exit_code);
+} disturbances[] = {
+    {"lose", OF_AGENTS, {.lose = true}, NULL},
+    {"delay", "* !(action.start)", {.delay_ms = 2000}, NULL},
+    {"fail", "* !(action.start|*.status|load.ended)", {.status = STATUS_FAILED}, NULL},
+    {"spoil", OF_AGENTS, {.edit = spoil}, NULL},
+    {"no-effect", "@(* fault.inject|method fault.@(observe|witness))", {.edit = deny_effect}, NULL},
+    {"disconnect", OF_AGENTS, {.then = sim_disconnect}, NULL},
+    {"reboot", OF_AGENTS, {.then = sim_reboot}, NULL},
+    {"interrupt", "*", {.then = sim_interrupt, .after_ms = SIM_BEFORE_REPLY_MS}, expect_abort},
+    {"interrupt-twice", "*", {.then = interrupt_twice}, expect_undone},
+    {"die", "*", {.then = sim_die}, expect_recovered},
+};
+
+/* ---- one run ---- */
+
+static void prepare(const struct subject *subject)
+{
+    sim_prepare(subject->topology, subject->scenario);
+    sim_run.options.settings = subject->settings;
+    model[0].log = "LOG:  checkpoint starting\n";
+    SIM_RULE(.method = "action.start", .then = model_fail_over, .after_ms = 300);
+}
+
+static _Noreturn void run_disturbed(const char *name)
+{
+    char scenario[32], kind[32], phase[32], node[32], method[32];
+    const struct subject *subject = subjects;
+    const struct disturbance *disturbance = disturbances;
+    int number = 0;
+
+    sim.forked = name;
+    SIM_REQUIRE(sscanf(name, "%31[^,],%31[^,],%31[^,],%31[^,],%31[^,],%d", scenario, kind, phase,
+                       node, method, &number) == 6,
+                "that is not the name of a run");
+    while (!same(subject->name, scenario))
+        SIM_REQUIRE(++subject < subjects + COUNT(subjects), "unknown scenario");
+    while (!same(disturbance->name, kind))
+        SIM_REQUIRE(++disturbance < disturbances + COUNT(disturbances), "unknown disturbance");
+    seed_from(name);
+    prepare(subject);
+
+    struct sim_rule *rule = sim_rule(&disturbance->rule);
+    rule->phase = phase;
+    rule->node = node;
+    rule->method = method;
+    rule->skip = number - 1;
+    rule->times = 1;
+    rule->delay_ms <<= choose(4);
+    if (rule->after_ms == 0)
+        rule->after_ms = choose(3) == 0 ? SIM_BEFORE_ARRIVAL_MS : SIM_BEFORE_REPLY_MS;
+    sim_run.dead_ms = choose(2) == 0 ? 500 : 35000; /* within the leases, or after the sessions */
+
+    int code = sim_execute();
+    SIM_REQUIRE(rule->matches >= number, "the run has no such message");
+    SIM_REQUIRE(complaint == NULL || (code != EXIT_PASS && sim_says(complaint)),
+                "exit code %d (%s) despite: %s", code, sim_run.reason, complaint);
+    if (disturbance->check != NULL)
+        disturbance->check(code);
+    *run_count += rule->edit == NULL || complaint != NULL;
+    if (getenv("SIM_RUN") != NULL)
+        dprintf(STDOUT_FILENO, "%s", sim_run.output);
+    sim_remove();
+    _exit(0);
+}
+
+static bool keeps_invariants(const char *name)
+{
+    int status = 0;
+
+    fflush(NULL);
+    pid_t child = fork();
+    if (child == 0)
+        run_disturbed(name);
+    ck_assert_int_eq(waitpid(child, &status, 0), child);
+    if (WIFSIGNALED(status))
+        dprintf(STDOUT_FILENO, "SIM_RUN=%s: %s\n", name, strsignal(WTERMSIG(status)));
+    return status == 0;
+}
+
+/* ---- all runs ---- */
+
+static const char *variable(const char *name, const char *otherwise)
+{
+    const char *value = getenv(name);
+
+    return value != NULL ? value : otherwise;
+}
+
+/* What tells messages of one method apart: the step or condition, or the kind of file. */
+static const char *topic_of(const json_t *params)
+{
+    const char *uid = json_text(params, "uid", ""), *last = strrchr(uid, '-');
+
+    return last != NULL ? arena_strndup(sim.arena, uid, (size_t) (last - uid))
+                        : strchrnul(json_text(params, "name", ""), '.');
+}
+
+static int increment(json_t *counts, const char *key)
+{
+    int count = (int) json_number(counts, key, 0) + 1;
+
+    json_object_set_new(counts, key, json_integer(count));
+    return count;
+}
+
+/* The name of one run for each group of the undisturbed run's messages. */
+static json_t *choose_runs(const struct subject *subject, const struct disturbance *disturbance)
+{
+    OWNED_JSON json_t *numbers = json_object(), *sizes = json_object();
+    const char *seed = variable("SIM_SEED", "1");
+    bool full = same(variable("EXTENT", ""), "full");
+    json_t *runs = json_object();
+
+    for (size_t i = 0; i < json_array_size(sim_run.messages); i++) {
+        const json_t *message = json_array_get(sim_run.messages, i);
+        const char *phase = json_text(message, "phase", ""), *node = json_text(message, "node", "");
+        const char *method = json_text(message, "method", "");
+        const char *kind = arena_printf(sim.arena, "%s %s", phase, method);
+        const char *place = arena_printf(sim.arena, "%s,%s,%s", phase, node, method);
+        const char *name = arena_printf(sim.arena, "%s,%s,%s,%d,%s", subject->name,
+                                        disturbance->name, place, increment(numbers, place), seed);
+        const char *group = arena_printf(sim.arena, "%s %s", full ? place : kind,
+                                         topic_of(json_object_get(message, "params")));
+
+        seed_from(name);
+        if (fnmatch(disturbance->messages, kind, FNM_EXTMATCH) == 0 &&
+            (full || fnmatch(subject->messages, kind, FNM_EXTMATCH) == 0) &&
+            sim_ms(message, sim_event("run.end", NULL)) > SIM_BEFORE_REPLY_MS &&
+            choose((size_t) increment(sizes, group)) == 0)
+            json_object_set_new(runs, group, json_string(name));
+    }
+    return runs;
+}
+
+START_TEST(invariants_hold)
+{
+    const struct subject *subject = &subjects[_i / COUNT(disturbances)];
+    int broken = 0;
+
+    prepare(subject);
+    ASSERT_PASSES();
+    sim_check_orderly();
+    OWNED_JSON json_t *runs = choose_runs(subject, &disturbances[_i % COUNT(disturbances)]);
+    sim_remove();
+    EACH_KEY (group, (struct values){runs})
+        broken += !keeps_invariants(json_text(runs, group, ""));
+    ck_assert_msg(broken == 0, "%d of %zu runs break an invariant", broken, json_object_size(runs));
+}
+END_TEST
+
+int main(void)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *only = getenv("SIM_RUN");
+
+    run_count =
+        mmap(NULL, sizeof *run_count, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (run_count == MAP_FAILED)
+        return 1;
+    if (only != NULL)
+        run_disturbed(only);
+    Suite *suite = suite_create("disturbed runs");
+    for (size_t i = 0; i < COUNT(subjects) * COUNT(disturbances); i++) {
+        const char *name = arena_printf(arena, "%s,%s", subjects[i / COUNT(disturbances)].name,
+                                        disturbances[i % COUNT(disturbances)].name);
+
+        if (same(name, "url,die")) /* its agent dies too, and `ordeal recover` needs agents */
+            continue;
+        TCase *cases = tcase_create(name);
+        tcase_set_timeout(cases, 600);
+        tcase_add_loop_test(cases, invariants_hold, (int) i, (int) i + 1);
+        suite_add_tcase(suite, cases);
+    }
+    SRunner *runner = srunner_create(suite);
+    srunner_run_all(runner, CK_NORMAL);
+    int failed = srunner_ntests_failed(runner);
+    srunner_free(runner);
+    printf("table: %d disturbed runs kept the invariants, with SIM_SEED=%s\n", *run_count,
+           variable("SIM_SEED", "1"));
+    return failed == 0 ? 0 : 1;
+}
