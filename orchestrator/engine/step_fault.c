@@ -263,7 +263,7 @@ static void on_durable(void *argument, const struct error *error)
     struct engine *engine = run->engine;
     int64_t at_ns = injection_instant_ns(run->open);
 
-    if (run->state != STEP_RUNNING)
+    if (run->state != STEP_RUNNING || engine_aborted(engine))
         return; /* wound up meanwhile */
     if (error != NULL)
         engine_fail(engine, error);
