@@ -280,10 +280,9 @@ static void on_signal(void *argument, int signal)
                                   : "SIGHUP");
     journal_event(engine->journal, EVENT_run_interrupted, json_pack("{s:b}", "died", false));
     journal_note(engine->journal, "%s; %s", reason.message, signal_words(engine));
-    if (engine->stage != STAGE_UNTOUCHED) {
-        engine_outcome(engine, OUTCOME_ABORTED, &reason);
+    engine_outcome(engine, OUTCOME_ABORTED, &reason);
+    if (engine->stage != STAGE_UNTOUCHED)
         load_abort(engine);
-    }
     cluster_abort(engine->cluster, &reason);
     if (engine_hurried(engine) && engine->stage == STAGE_OPTIONAL_CLEANUP)
         cluster_unshield(engine->cluster);
