@@ -348,10 +348,8 @@ static void journal_load_start(struct engine *engine)
 {
     json_t *nodes = json_array();
 
-    for (size_t i = 0; i < engine->load_count; i++) {
-        engine->loads[i].running = true;
+    for (size_t i = 0; i < engine->load_count; i++)
         json_array_append_new(nodes, json_string(engine->loads[i].node->name));
-    }
     const struct load_node *first = &engine->loads[0];
     json_t *event = json_pack("{s:s, s:O, s:O, s:o}", "node", first->node->name, "workload",
                               first->workload, "probes", first->probes, "nodes", nodes);
@@ -393,6 +391,8 @@ enum status load_begin(struct engine *engine, const char *primary, struct error 
     load_fit_to_members(engine, primary);
     pooler_fit_load(engine);
     enum status status = on_each_load(engine, "load.start", start_params, err);
+    for (size_t i = 0; i < engine->load_count; i++)
+        engine->loads[i].running = true; /* also after an error: only the reply may be lost */
     cluster_unshield(engine->cluster);
     if (status != STATUS_OK)
         return error_context(err, "could not start the workload");

@@ -59,15 +59,13 @@ static void read_fingerprints(struct engine *engine)
 
 static void be_that_run(struct engine *engine, const struct record *record)
 {
-    bool loaded = RECORD_LAST(record, load_start) != NULL;
-
     snprintf(engine->run, sizeof engine->run, "%s", record->start->run);
     snprintf(engine->prefix, sizeof engine->prefix, "%s", record->start->prefix);
     engine->resumed = true;
     engine->prepared = had_phase(record, PHASE_PREPARE);
     engine->stage = engine->prepared ? STAGE_WORKING : STAGE_UNTOUCHED;
     for (size_t i = 0; i < engine->load_count; i++)
-        engine->loads[i].running = loaded;
+        engine->loads[i].running = engine->prepared; /* its event follows its start */
     RECORD_EACH (record, preflight, found)
         if (strcmp(found->finding, FINDING_ASYNCHRONOUS) == 0)
             preflight_accept_asynchronous(engine);
