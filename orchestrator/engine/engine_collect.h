@@ -35,5 +35,6 @@ void samples_fetch(struct engine *engine); /* once they have ended */
 /* ---- engine_residue.c ---- */
 MUST_CHECK enum status residue_before(struct engine *engine, struct error *err);
 void residue_after(struct engine *engine);
+void residue_discard(struct engine *engine); /* instead, for a run that ends without a change */
 
 #endif

@@ -67,6 +67,12 @@ static void forget(struct engine *engine, const bool *skip)
     }
 }
 
+void residue_discard(struct engine *engine)
+{
+    cluster_shield(engine->cluster);
+    forget(engine, NULL);
+}
+
 enum status residue_before(struct engine *engine, struct error *err)
 {
     OWNED_JSON json_t *params = json_pack("{s:s, s:b}", "run", engine->run, "keep", 1);
@@ -80,7 +86,7 @@ enum status residue_before(struct engine *engine, struct error *err)
         json_decref(requests[i].result);
     }
     if (status != STATUS_OK) /* nothing was changed, and nothing will be */
-        forget(engine, NULL);
+        residue_discard(engine);
     return status;
 }
 

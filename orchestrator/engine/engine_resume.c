@@ -191,6 +191,8 @@ static void settle(struct engine *engine, const struct record *record)
         /* a node that the run took away comes back with the recovery, and is audited after it */
         engine->clean = engine->cluster != NULL && engine->prepared;
     }
+    if (engine->cluster != NULL && !engine->prepared)
+        residue_discard(engine);
     if (engine->cluster == NULL || !engine->prepared)
         return;
     engine->stage = STAGE_CLEANUP;
