@@ -10,7 +10,13 @@
 #include "lib/data/ledger_server.h"
 #include "tests/support/sim/sim_inside.h"
 
-enum { BEAT_MS = 50, COMMIT_BEATS = 2, STATUS_BEATS = 4, USER_STATUS_MS = 500 };
+enum {
+    BEAT_MS = 50,
+    COMMIT_BEATS = 2,
+    STATUS_BEATS = 4,
+    COMMITS_PER_READ = 5,
+    USER_STATUS_MS = 500
+};
 enum { FILES = 64, FILE_BYTES = 64 << 20, CHUNK_BYTES = 48 << 10, READERS = 6 };
 #define LEDGER_FILE "c1-worker-0.ledger"
 
@@ -176,10 +182,13 @@ static void consume(struct ledger_record record)
 {
     append(load.changes, LEDGER_READ, record);
     record.lsn = 1; /* the number of the reader's connection */
-    for (size_t i = 0; i < READERS; i++) {
+    for (size_t i = 0; i < READERS && load.commits % COMMITS_PER_READ == 0; i++) {
         record.node = i % MODEL_NODES;
         record.flags = model[record.node].standby ? READ_ON_STANDBY : 0;
-        append(load.reads[i], LEDGER_READ, record);
+        for (record.client = 1; record.client <= READ_CLIENTS; record.client++) {
+            record.seq = record.client == 1 ? (uint64_t) load.commits : 0;
+            append(load.reads[i], LEDGER_READ, record);
+        }
     }
 }
 

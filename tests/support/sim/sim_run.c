@@ -174,13 +174,12 @@ const struct ha_driver *__wrap_ha_of(const struct topology *topology, bool obser
     return sim_run.driver != NULL ? sim_run.driver : __real_ha_of(topology, observe_only);
 }
 
-/* The many forked runs are evaluated, but write their reports only if they are kept. */
+/* Runs are evaluated, but write their reports only if they are kept. */
 WRAPPED(report_deliver);
 enum status __wrap_report_deliver(const struct result *result, const struct report_format *printed,
                                   struct error *err)
 {
-    return sim.forked != NULL && !is_kept() ? STATUS_OK
-                                            : __real_report_deliver(result, printed, err);
+    return is_kept() ? __real_report_deliver(result, printed, err) : STATUS_OK;
 }
 
 static void take_result(void *unused, struct result *result)

@@ -11,6 +11,7 @@
  * A run's name says all about it: SCENARIO,DISTURBANCE,PHASE,NODE,METHOD,NUMBER,SEED.
  */
 #include <fnmatch.h>
+#include <malloc.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 
@@ -34,23 +35,22 @@ static const struct subject {
      "  - { name: cut, fault: network.partition, target: n3, with: { peers: database }, for: 1s }\n"
      "  - { fault: process.freeze, target: { role: standby, mode: all, process: walreceiver },\n"
      "      at: cut + 300ms, for: 1s }\n",
-     "@(method *|recovery recover)", NULL},
+     "@(method @(fault.*|journal.*|heartbeat)|recovery recover)", NULL},
     {"power-loss", "",
      "method: [{ fault: node.power-loss, target: primary, for: until-failover,\n"
      "           expect: { failover: yes } }]\n",
-     "@(method|recovery) @(fault.*|node.*|journal.*|power|hello|session.*|sample.start|recover)",
-     NULL},
+     "@(method|recovery) @(fault.*|node.*|power|session.open)", NULL},
     {"archive", WITH_ARCHIVE,
-     "method: [{ fault: process.freeze, target: { role: primary, process: archive-command },\n"
-     "           for: 1200ms }]\n"
+     "method: [{ fault: archive.command, target: primary, with: { kind: fail }, for: 1500ms }]\n"
      "checks: { archive: {}, restore: {} }\n",
-     "* @(archive.*|file.read)", NULL},
-    {"action", OBSERVED WITH_ACTION, MOVE, "@(method *|recovery postgres.state)", NULL},
+     "* archive.*", NULL},
+    {"action", OBSERVED WITH_ACTION, MOVE,
+     "@(method|recovery) @(action.*|postgres.state|load.status)", NULL},
     {"conditions", WITH_SLOTS WITH_LOAD,
      "method: [{ pause: 100ms }]\n" USER_LOAD "checks: { change-stream: {}, reads: {} }\n",
-     "@(!(preflight) fault.*|@(prepare|recovery) @(consumers|user-load).@(start|stop|poll))",
-     "work_mem=64kB"},
-    {"url", BY_URL WITH_ACTION, MOVE, "* @(postgres.*|load.prepare|action.*)", NULL},
+     "@(!(preflight) fault.*|* @(consumers|user-load).@(start|stop))", "work_mem=64kB"},
+    {"url", BY_URL WITH_ACTION, MOVE,
+     "* @(postgres.preflight|postgres.tokens|load.prepare|action.*)", NULL},
 };
 
 static uint64_t random_state;
@@ -80,11 +80,19 @@ static void spoil(struct sim_message *message)
          field != NULL; field = field->next)
         if (choose(++count) == 0)
             chosen = field;
-    if (chosen == NULL)
-        return;
+    SIM_REQUIRE(chosen != NULL, "the reply has nothing to spoil");
     required_field_spoil(chosen, choose(2) == 0);
     complaint = arena_printf(sim.arena, "%s: invalid reply: \"%s\"", message->method, chosen->path);
     sim_run.aborted = true;
+}
+
+static bool can_be_spoiled(const char *method)
+{
+    for (const struct schema_field *field = protocol_find(method)->reply()->fields;
+         field->key != NULL; field++)
+        if (field->presence != SCHEMA_OPTIONAL)
+            return true;
+    return false;
 }
 
 /* From this reply on, for all observations of that fault. */
@@ -141,17 +149,22 @@ static const struct disturbance {
     const char *messages; /* a pattern for "PHASE METHOD" */
     struct sim_rule rule; /* without after_ms, the seed decides whether the request arrives */
     void (*check)(int exit_code);
+    bool extra; /* without EXTENT=full, only for the messages of the faults */
 } disturbances[] = {
-    {"lose", OF_AGENTS, {.lose = true}, NULL},
-    {"delay", "* !(action.start)", {.delay_ms = 2000}, NULL},
-    {"fail", "* !(action.start|*.status|load.ended)", {.status = STATUS_FAILED}, NULL},
-    {"spoil", OF_AGENTS, {.edit = spoil}, NULL},
-    {"no-effect", "@(* fault.inject|method fault.@(observe|witness))", {.edit = deny_effect}, NULL},
-    {"disconnect", OF_AGENTS, {.then = sim_disconnect}, NULL},
-    {"reboot", OF_AGENTS, {.then = sim_reboot}, NULL},
-    {"interrupt", "*", {.then = sim_interrupt, .after_ms = SIM_BEFORE_REPLY_MS}, expect_abort},
-    {"interrupt-twice", "*", {.then = interrupt_twice}, expect_undone},
-    {"die", "*", {.then = sim_die}, expect_recovered},
+    {"lose", OF_AGENTS, .rule = {.lose = true}},
+    {"delay", "* !(action.start)", .rule = {.delay_ms = 2000}},
+    {"fail", "* !(action.start|*.status|load.ended)", {.status = STATUS_FAILED}, .extra = true},
+    {"spoil", OF_AGENTS, .rule = {.edit = spoil}},
+    {"no-effect", "@(* fault.inject|method fault.@(observe|witness))",
+     .rule = {.edit = deny_effect}},
+    {"disconnect", OF_AGENTS, {.then = sim_disconnect}, .extra = true},
+    {"reboot", OF_AGENTS, .rule = {.then = sim_reboot}},
+    {"interrupt",
+     "*",
+     {.then = sim_interrupt, .after_ms = SIM_BEFORE_REPLY_MS},
+     .check = expect_abort},
+    {"interrupt-twice", "*", {.then = interrupt_twice}, .check = expect_undone},
+    {"die", "*", {.then = sim_die, .after_ms = SIM_BEFORE_REPLY_MS}, .check = expect_recovered},
 };
 
 /* ---- one run ---- */
@@ -161,7 +174,7 @@ static void prepare(const struct subject *subject)
     sim_prepare(subject->topology, subject->scenario);
     sim_run.options.settings = subject->settings;
     model[0].log = "LOG:  checkpoint starting\n";
-    SIM_RULE(.method = "action.start", .then = model_fail_over, .after_ms = 300);
+    SIM_RULE(.method = "action.start", .then = model_fail_over, .after_ms = 1);
 }
 
 static _Noreturn void run_disturbed(const char *name)
@@ -199,7 +212,7 @@ static _Noreturn void run_disturbed(const char *name)
                 "exit code %d (%s) despite: %s", code, sim_run.reason, complaint);
     if (disturbance->check != NULL)
         disturbance->check(code);
-    *run_count += rule->edit == NULL || complaint != NULL;
+    *run_count += rule->edit == NULL || complaint != NULL; /* a node that is off does not reply */
     if (getenv("SIM_RUN") != NULL)
         dprintf(STDOUT_FILENO, "%s", sim_run.output);
     sim_remove();
@@ -238,6 +251,11 @@ static const char *topic_of(const json_t *params)
                         : strchrnul(json_text(params, "name", ""), '.');
 }
 
+static bool fits(const char *text, const char *pattern)
+{
+    return fnmatch(pattern, text, FNM_EXTMATCH) == 0;
+}
+
 static int increment(json_t *counts, const char *key)
 {
     int count = (int) json_number(counts, key, 0) + 1;
@@ -265,10 +283,13 @@ static json_t *choose_runs(const struct subject *subject, const struct disturban
         const char *group = arena_printf(sim.arena, "%s %s", full ? place : kind,
                                          topic_of(json_object_get(message, "params")));
 
+        bool usual =
+            fits(kind, subject->messages) && (!disturbance->extra || fits(kind, "method fault.*"));
+
         seed_from(name);
-        if (fnmatch(disturbance->messages, kind, FNM_EXTMATCH) == 0 &&
-            (full || fnmatch(subject->messages, kind, FNM_EXTMATCH) == 0) &&
+        if (fits(kind, disturbance->messages) && (usual || full) &&
             sim_ms(message, sim_event("run.end", NULL)) > SIM_BEFORE_REPLY_MS &&
+            (disturbance->rule.edit != spoil || can_be_spoiled(method)) &&
             choose((size_t) increment(sizes, group)) == 0)
             json_object_set_new(runs, group, json_string(name));
     }
@@ -300,6 +321,8 @@ int main(void)
         mmap(NULL, sizeof *run_count, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (run_count == MAP_FAILED)
         return 1;
+    mallopt(M_MXFAST, 0); /* with many small JSON values, these save time */
+    mallopt(M_TRIM_THRESHOLD, INT32_MAX);
     if (only != NULL)
         run_disturbed(only);
     Suite *suite = suite_create("disturbed runs");

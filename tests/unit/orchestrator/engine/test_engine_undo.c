@@ -133,7 +133,7 @@ static void delay_heartbeats(void *unused)
 /* For a one-shot fault, heartbeats count through the first one after its reply. */
 START_TEST(an_agent_that_hangs_while_it_injects_is_reported)
 {
-    sim_prepare("", "method: [{ fault: memory.oom, target: n3 }]\n");
+    sim_prepare("", "method: [{ fault: memory.oom, target: n3, with: { process: backend } }]\n");
     SIM_RULE(.method = "fault.inject", .delay_ms = 2600, .then = delay_heartbeats);
     ASSERT_RUN(EXIT_INCONCLUSIVE, "the guardian did not answer for 7.0 s during memory.oom on n3");
     ASSERT_EVENTS(1, "fault.heartbeats",
@@ -162,6 +162,15 @@ START_TEST(an_abort_during_the_injection_undoes_the_fault)
     ASSERT_RUN(EXIT_ABORTED, "interrupted by SIGINT");
     ASSERT_ABOUT(ms_between("fault.injected", "fault.undone"), 0);
     ASSERT_ABOUT(ms_between("run.interrupted", "run.end"), 2000);
+    sim_check_orderly();
+}
+END_TEST
+
+START_TEST(an_abort_in_the_preflight_leaves_no_saved_state)
+{
+    sim_prepare("", SHORT_FAULT);
+    SIM_RULE(.method = "node.fingerprint", .times = 1, .then = sim_interrupt);
+    ASSERT_RUN(EXIT_ABORTED, "interrupted by SIGINT, before anything was changed");
     sim_check_orderly();
 }
 END_TEST
@@ -291,6 +300,7 @@ TEST_MAIN("undo", 60, NULL, sim_remove, a_failed_injection_is_undone,
           an_agent_that_hangs_while_it_injects_is_reported,
           a_node_that_does_not_answer_leaves_no_other_out,
           an_abort_during_the_injection_undoes_the_fault,
+          an_abort_in_the_preflight_leaves_no_saved_state,
           a_journal_that_cannot_be_synced_ends_the_run, an_emergency_stop_ends_the_run,
           a_stop_condition_undoes_the_fault, a_query_that_fires_undoes_the_fault,
           a_silent_prometheus_stops_the_run, a_query_must_work_and_be_quiet_before_the_run,
