@@ -34,10 +34,13 @@ void run_complete_object(const struct schema *schema, json_t *object)
     bool failed = json_object_get(object, "error") || json_object_get(object, "skipped");
 
     for (const struct schema_field *field = schema->fields; field->key != NULL; field++) {
-        if (json_object_get(object, field->key) == NULL && field->presence != SCHEMA_OPTIONAL &&
-            !(failed && field->presence == SCHEMA_ON_SUCCESS))
-            json_object_set_new(object, field->key, blank(field));
         json_t *value = json_object_get(object, field->key);
+
+        if (value == NULL && field->presence != SCHEMA_OPTIONAL &&
+            !(failed && field->presence == SCHEMA_ON_SUCCESS)) {
+            value = blank(field);
+            json_object_set_new_nocheck(object, field->key, value);
+        }
         if (field->type == SCHEMA_A && json_is_object(value))
             run_complete_object(field->of(), value);
         for (size_t i = 0; field->type == SCHEMA_LIST && i < json_array_size(value); i++)

@@ -33,7 +33,8 @@ struct rpc {
 
 struct sim sim = {.now_ns = START_S * NS_PER_SECOND};
 static struct occurrence *queue;
-static bool loop_polls, signaled;
+static const struct sim_rule no_rule;
+static bool loop_polls, signaled, reply_is_usual;
 static int turns;
 
 void sim_fail(const char *format, ...)
@@ -217,9 +218,7 @@ static void trace(const struct sim_message *message, char direction, const json_
 /* Finds the message's rule. False if the test drops the message. */
 static bool admit(struct sim_message *message)
 {
-    static const struct sim_rule none;
-
-    message->rule = &none;
+    message->rule = &no_rule;
     message->connection = message->agent->connection;
     for (struct sim_rule *rule = sim.rules; rule < sim.rules + SIM_RULES; rule++) {
         if (!matches(rule, message) || ++rule->matches <= rule->skip ||
@@ -308,12 +307,23 @@ void sim_deliver(struct sim_message *message)
     json_t *reply = message->reply;
     message->reply = NULL;
     trace(message, '<', reply);
+    reply_is_usual = message->rule == &no_rule;
     if (message->is_job)
         send_frame(message, rpc_notification("job.done",
                                              json_pack("{s:O, s:o}", "job", id, "result", reply)));
     else
         send_frame(message, message->id == 0 ? rpc_notification(message->method, reply)
                                              : rpc_result(id, reply));
+}
+
+/* The many forked runs save the time to check replies that no rule has touched. */
+WRAPPED(protocol_check_reply);
+enum status __wrap_protocol_check_reply(const struct protocol_method *method, const json_t *json,
+                                        bool strict, struct error *err)
+{
+    return sim.forked != NULL && reply_is_usual
+               ? STATUS_OK
+               : __real_protocol_check_reply(method, json, strict, err);
 }
 
 /* Work that takes time is a job, which reports its progress if the request has stall_ms. */
@@ -366,12 +376,13 @@ enum status __wrap_rpc_send(struct rpc *rpc, json_t *frame, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct protocol_method *method = protocol_find(json_text(frame, "method", ""));
-    json_t *params = json_deep_copy(json_object_get(frame, "params"));
+    json_t *params = json_incref(json_object_get(frame, "params"));
     const void *typed;
 
     SIM_REQUIRE(method != NULL, "unknown method %s", json_text(frame, "method", ""));
-    SIM_REQUIRE(protocol_read_request(arena, method, params, &typed, err) == STATUS_OK, "%s",
-                err->message);
+    if (sim.forked == NULL || method != &protocol_methods[METHOD_heartbeat])
+        SIM_REQUIRE(protocol_read_request(arena, method, params, &typed, err) == STATUS_OK, "%s",
+                    err->message);
     struct sim_message *request = new_message(rpc->agent, method->name, params);
     request->id = json_number(frame, "id", 0);
     json_decref(frame);

@@ -175,7 +175,8 @@ const struct sim_fault *sim_open_fault(const char *name, const char *params)
 static void inject(struct sim_message *request)
 {
     const struct fault *kind = fault_find(json_text(request->params, "fault", ""));
-    json_t *params = json_own(sim.arena, json_incref(json_object_get(request->params, "params")));
+    json_t *params =
+        json_own(sim.arena, json_deep_copy(json_object_get(request->params, "params")));
     const char *uid = json_text(request->params, "uid", "");
     json_int_t now_ns = sim_clock(request->agent);
 

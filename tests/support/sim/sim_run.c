@@ -205,9 +205,10 @@ static bool on_send(const struct sim_message *message)
     sim_check_message(message);
     if (sim.forked == NULL)
         json_array_append_new(sim_run.messages,
-                              json_pack("{s:I, s:s, s:s, s:s, s:O}", "t", (json_int_t) sim.now_ns,
+                              json_pack("{s:I, s:s, s:s, s:s, s:o}", "t", (json_int_t) sim.now_ns,
                                         "phase", sim.phase, "node", message->agent->name, "method",
-                                        message->method, "params", message->params));
+                                        message->method, "params",
+                                        json_deep_copy(message->params)));
     return true;
 }
 

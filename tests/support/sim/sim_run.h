@@ -25,7 +25,8 @@
 #define WITH_SLOTS "promise: { durability: quorum, failover: 10s, slots: native }\n"
 #define WITH_LOAD "load: { wal-rate: 10MB/s }\n"
 #define WITH_ACTION                                                                                \
-    "actions: [{ name: move, run: [touch, moved], undo: [rm, moved], watch-for: 1s }]\n"
+    "actions: [{ name: move, run: [touch, moved], undo: [rm, moved],\n"                            \
+    "            wait-for-failover: 5s, watch-for: 1s, watch-limit: 12s }]\n"
 #define SIM_NODES(more)                                                                            \
     "nodes:\n"                                                                                     \
     "  - { name: n1, address: 10.0.0.1, zone: a, roles: [database] }\n"                            \

@@ -40,7 +40,9 @@ static const struct subject {
      "method: [{ fault: node.power-loss, target: primary, for: until-failover,\n"
      "           expect: { failover: yes } }]\n",
      "@(method|recovery) @(fault.*|node.*|power|session.open)", NULL},
-    {"archive", WITH_ARCHIVE,
+    {"archive",
+     "archive: { tool: wal-g, program: /wal-g, config: /w.yaml,\n"
+     "           backup-within: 10s, restore-within: 10s }\n",
      "method: [{ fault: archive.command, target: primary, with: { kind: fail }, for: 1500ms }]\n"
      "checks: { archive: {}, restore: {} }\n",
      "* archive.*", NULL},
@@ -135,11 +137,14 @@ static void expect_undone(int code)
         SIM_REQUIRE(!fault->open, "%s is active after two signals", fault->name);
 }
 
+/* It leaves the consumers to the end of the session. */
 static void expect_recovered(int code)
 {
     SIM_REQUIRE(code == EXIT_ABORTED && sim_says("`ordeal recover` finished the run"),
                 "exit code %d after `ordeal recover`: %s", code, sim_run.reason);
     SIM_REQUIRE(model_is_healthy(), "the cluster is not healthy after `ordeal recover`");
+    SIM_REQUIRE((sim.unstopped & ~SIM_CONSUMERS) == 0,
+                "`ordeal recover` did not stop the services %#x", sim.unstopped);
 }
 
 #define OF_AGENTS "* !(journal.sync|action.start)"
@@ -201,7 +206,7 @@ static _Noreturn void run_disturbed(const char *name)
     rule->method = method;
     rule->skip = number - 1;
     rule->times = 1;
-    rule->delay_ms <<= choose(4);
+    rule->delay_ms *= choose(4) == 0 ? 10 : 1;
     if (rule->after_ms == 0)
         rule->after_ms = choose(3) == 0 ? SIM_BEFORE_ARRIVAL_MS : SIM_BEFORE_REPLY_MS;
     sim_run.dead_ms = choose(2) == 0 ? 500 : 35000; /* within the leases, or after the sessions */

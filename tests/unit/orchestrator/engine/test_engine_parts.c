@@ -215,7 +215,6 @@ END_TEST
 START_TEST(an_action_without_a_failover_is_no_pass)
 {
     sim_prepare(OBSERVED WITH_ACTION, MOVE);
-    sim_run.topology->actions.items[0].begin_ms = 5000;
     ASSERT_RUN(EXIT_INCONCLUSIVE, "no failover began within 5s of the action");
 }
 END_TEST

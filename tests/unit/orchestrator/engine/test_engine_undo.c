@@ -125,7 +125,7 @@ static void delay_heartbeats(void *unused)
     (void) unused;
     SIM_RULE(.method = "heartbeat", .node = "n3", .times = 1, .delay_ms = 2000,
              .reply = "{'guardian_ns':7000000000}");
-    SIM_RULE(.method = "heartbeat", .node = "n3", .skip = 2,
+    SIM_RULE(.method = "heartbeat", .node = "n3", .skip = 3,
              .reply = "{'guardian_ns':30000000000}");
     SIM_RULE(.method = "heartbeat", .node = "n2", .reply = "{'guardian_ns':20000000000}");
 }
@@ -134,10 +134,10 @@ static void delay_heartbeats(void *unused)
 START_TEST(an_agent_that_hangs_while_it_injects_is_reported)
 {
     sim_prepare("", "method: [{ fault: memory.oom, target: n3, with: { process: backend } }]\n");
-    SIM_RULE(.method = "fault.inject", .delay_ms = 2600, .then = delay_heartbeats);
+    SIM_RULE(.method = "fault.inject", .delay_ms = 2900, .then = delay_heartbeats);
     ASSERT_RUN(EXIT_INCONCLUSIVE, "the guardian did not answer for 7.0 s during memory.oom on n3");
     ASSERT_EVENTS(1, "fault.heartbeats",
-                  "{'answered':2, 'slowest_ns':2004000000, 'bound_ns':3000000000}");
+                  "{'answered':3, 'slowest_ns':2004000000, 'bound_ns':3000000000}");
 }
 END_TEST
 
@@ -172,6 +172,16 @@ START_TEST(an_abort_in_the_preflight_leaves_no_saved_state)
     SIM_RULE(.method = "node.fingerprint", .times = 1, .then = sim_interrupt);
     ASSERT_RUN(EXIT_ABORTED, "interrupted by SIGINT, before anything was changed");
     sim_check_orderly();
+}
+END_TEST
+
+START_TEST(no_action_starts_after_an_abort)
+{
+    sim_prepare(OBSERVED WITH_ACTION, MOVE);
+    SIM_RULE(.method = "postgres.state", .phase = "method", .node = "n1", .then = sim_interrupt,
+             .after_ms = SIM_BEFORE_REPLY_MS);
+    ASSERT_RUN(EXIT_ABORTED, "interrupted by SIGINT");
+    ASSERT_EVENTS(0, "step.start", NULL);
 }
 END_TEST
 
@@ -300,7 +310,7 @@ TEST_MAIN("undo", 60, NULL, sim_remove, a_failed_injection_is_undone,
           an_agent_that_hangs_while_it_injects_is_reported,
           a_node_that_does_not_answer_leaves_no_other_out,
           an_abort_during_the_injection_undoes_the_fault,
-          an_abort_in_the_preflight_leaves_no_saved_state,
+          an_abort_in_the_preflight_leaves_no_saved_state, no_action_starts_after_an_abort,
           a_journal_that_cannot_be_synced_ends_the_run, an_emergency_stop_ends_the_run,
           a_stop_condition_undoes_the_fault, a_query_that_fires_undoes_the_fault,
           a_silent_prometheus_stops_the_run, a_query_must_work_and_be_quiet_before_the_run,
