@@ -15,7 +15,7 @@
 #include "tests/support/runs/run_parts.h"
 #include "tests/support/sim/sim_inside.h"
 
-enum { START_S = 1000, END_S = START_S + 4 * 3600, EPOCH_S = 1767225600, TURNS_MAX = 2000000 };
+enum { START_S = 1000, EPOCH_S = 1767225600, TURNS_MAX = 2000000 };
 enum { PROGRESS_MS = 1000 };
 
 struct occurrence {
@@ -177,7 +177,7 @@ int __wrap_poll(struct pollfd *fds, nfds_t count, int timeout_ms)
 WRAPPED(loop_turn);
 enum status __wrap_loop_turn(struct loop *loop, int timeout_ms, struct error *err)
 {
-    SIM_REQUIRE(sim.now_ns < END_S * NS_PER_SECOND && turns++ < TURNS_MAX, "the run does not end");
+    SIM_REQUIRE(turns++ < TURNS_MAX, "the loop does not end");
     loop_polls = true;
     TRY(__real_loop_turn(loop, timeout_ms, err));
     sim_pass(0);

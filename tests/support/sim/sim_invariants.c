@@ -5,7 +5,9 @@
 #include "tests/support/sim/sim_inside.h"
 #include "tests/support/sim/sim_run.h"
 
-/* --set, the consumer's slot and the stated load are no steps; the event run.start has them. */
+enum { LONGEST_RUN_S = 900 };
+
+/* --set, the consumer's slot and the stated load are no steps, and have no such event. */
 static void check_journaled(const char *uid)
 {
     const json_t *event = sim_event("fault.inject", arena_printf(sim.arena, "{'uid':'%s'}", uid));
@@ -21,6 +23,9 @@ void sim_check_message(const struct sim_message *message)
 {
     bool injects = same(message->method, "fault.inject");
 
+    SIM_REQUIRE(!deadline_passed(json_number(json_array_get(sim_run.events, 0), "t", 0) +
+                                 LONGEST_RUN_S * NS_PER_SECOND),
+                "the run does not end");
     if (!injects && !same(message->method, "action.start"))
         return;
     SIM_REQUIRE(!sim_run.aborted, "%s follows an abort", message->method);
