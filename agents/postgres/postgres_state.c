@@ -47,7 +47,7 @@ static const char state_query[] =
     " OR wait_event_type IN ('Lock', 'BufferPin')))),"
     "'current_lsn', CASE WHEN NOT r THEN pg_current_wal_lsn()::text END,"
     "'time', clock_timestamp()," /* not before the position: see
-                                    orchestrator/engine/engine_archive.c */
+                                    orchestrator/engine/parts/archive.c */
     "'wal_file', CASE WHEN NOT r THEN pg_walfile_name(pg_current_wal_lsn()) END,"
     "'checkpoint_timeline', (SELECT timeline_id FROM pg_control_checkpoint()),"
     "'recovery_timeline', (SELECT min_recovery_end_timeline FROM pg_control_recovery()),"

@@ -17,8 +17,9 @@
 #include "lib/os/program_output.h"
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/base/hint.h"
-#include "orchestrator/engine/engine_logs.h"
-#include "orchestrator/engine/engine_state.h"
+#include "orchestrator/engine/conditions.h"
+#include "orchestrator/engine/gameday/gameday.h"
+#include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/record/topology_json.h"
 #include "orchestrator/reports/junit.h"
 
@@ -28,9 +29,12 @@ enum { UNPLANNED_MS = 10000 };
 
 /* ---- small things ---- */
 
-void engine_phase(struct engine *engine, const char *phase)
+void engine_phase(struct engine *engine, enum run_phase phase)
 {
-    journal_event(engine->journal, EVENT_phase, json_pack("{s:s}", "phase", phase));
+    assert(phase > engine->phase);
+    engine->phase = phase;
+    journal_event(engine->journal, EVENT_phase,
+                  json_pack("{s:s}", "phase", run_phase_words[phase]));
 }
 
 void engine_routine_note(struct engine *engine, const char *format, ...)
@@ -54,7 +58,7 @@ json_t *engine_params(const struct engine *engine)
 int64_t engine_data_limit_ms(const struct engine *engine, int64_t base_ms)
 {
     enum { MS_PER_GIB = 100000, LONGEST_MS = 6 * 24 * 3600 * 1000 };
-    int64_t limit_ms = base_ms + engine->data_mib / 1024 * MS_PER_GIB;
+    int64_t limit_ms = base_ms + engine->preflight.data_mib / 1024 * MS_PER_GIB;
 
     return limit_ms < LONGEST_MS ? limit_ms : LONGEST_MS;
 }
@@ -73,11 +77,11 @@ int64_t engine_limit_job(const struct engine *engine, json_t *params, int64_t st
 
 void engine_fail(struct engine *engine, const struct error *reason)
 {
-    if (engine->failed.code == STATUS_OK)
-        engine->failed = *reason;
+    if (engine->method.failed.code == STATUS_OK)
+        engine->method.failed = *reason;
 }
 
-/* Journal who is what: all of them, or those that changed since the last event. */
+/* Journals the roles of all members, or those that changed since the last event. */
 void engine_journal_members(struct engine *engine, const struct ha_state *state, bool all)
 {
     for (size_t i = 0; i < state->count; i++) {
@@ -106,10 +110,9 @@ enum status engine_members(struct engine *engine, struct arena *arena, struct ha
     return STATUS_OK;
 }
 
-/* ---- what the run is told ---- */
+/* ---- events of the cluster ---- */
 
-/* Undone by then; nothing new begins on any node. The first reason counts, each node is told once.
- */
+/* An emergency stop. The node has undone its faults, and repeats this notification. */
 static void on_halted(struct engine *engine, const struct topology_node *node, const json_t *halted)
 {
     struct error reason = {0};
@@ -138,10 +141,8 @@ static void on_notification(void *argument, const struct topology_node *node, co
         logs_keep_output(engine, node->name, output != NULL ? output : "");
     else if (strcmp(method, "job.progress") == 0)
         progress_work(engine->progress, node->name, values_text((struct values){params}, "text"));
-    else if (strcmp(method, "user-load.status") == 0)
-        user_loads_notified(engine, node, params);
-    else
-        load_notified(engine, node, method, params);
+    EACH_PART_WITH (part, engine, notified)
+        part->notified(engine, node, method, params);
 }
 
 /* Whatever its caller makes of the error, the run's evidence is incomplete. */
@@ -157,7 +158,8 @@ static void on_connection(void *argument, const struct topology_node *node, bool
 
     if (connected) {
         engine_routine_note(engine, "connected to %s", node->name);
-        samples_connected(engine, node);
+        EACH_PART_WITH (part, engine, connected)
+            part->connected(engine, node);
         injections_connected(engine, node);
     } else {
         journal_note(engine->journal, "lost the connection to %s: %s", node->name, reason->message);
@@ -170,7 +172,7 @@ static void on_clock(void *argument, const struct topology_node *node, int64_t o
     struct engine *engine = argument;
 
     if (engine->resumed)
-        return; /* another boot may be behind us: its estimates would be taken for the run's */
+        return; /* after a reboot of this host, new offsets would not fit the earlier events */
     journal_event(engine->journal, EVENT_clock,
                   json_pack("{s:s, s:I, s:I, s:I}", "node", node->name, "offset_ns",
                             (json_int_t) offset_ns, "error_ns", (json_int_t) error_ns,
@@ -244,7 +246,7 @@ bool engine_completed(const struct engine *engine)
     return engine->outcome == OUTCOME_COMPLETED;
 }
 
-void engine_leavable(struct engine *engine, bool yes)
+void engine_allow_interrupt(struct engine *engine, bool yes)
 {
     assert(engine->stage == (yes ? STAGE_CLEANUP : STAGE_OPTIONAL_CLEANUP));
     engine->stage = yes ? STAGE_OPTIONAL_CLEANUP : STAGE_CLEANUP;
@@ -252,6 +254,12 @@ void engine_leavable(struct engine *engine, bool yes)
         cluster_unshield(engine->cluster);
     else if (!yes)
         cluster_shield(engine->cluster);
+}
+
+static void abort_parts(struct engine *engine)
+{
+    EACH_PART_WITH (part, engine, abort)
+        part->abort(engine);
 }
 
 static const char *signal_words(const struct engine *engine)
@@ -282,7 +290,7 @@ static void on_signal(void *argument, int signal)
     journal_note(engine->journal, "%s; %s", reason.message, signal_words(engine));
     engine_outcome(engine, OUTCOME_ABORTED, &reason);
     if (engine->stage != STAGE_UNTOUCHED)
-        load_abort(engine);
+        abort_parts(engine);
     cluster_abort(engine->cluster, &reason);
     if (engine_hurried(engine) && engine->stage == STAGE_OPTIONAL_CLEANUP)
         cluster_unshield(engine->cluster);
@@ -331,20 +339,6 @@ static void journal_start(struct engine *engine)
     journal_event(engine->journal, EVENT_run_start, start);
 }
 
-static void list_loads(struct engine *engine)
-{
-    const struct topology *topology = engine->topology;
-
-    size_t clients =
-        (size_t) values_int((struct values){engine->scenario->workload}, "clients").value;
-
-    /* a node without a client would have no load to carry */
-    engine->loads = arena_array(engine->arena, topology->node_count, sizeof *engine->loads);
-    for (size_t i = 0; i < topology->node_count && engine->load_count < MAX(clients, 1); i++)
-        if ((topology->nodes[i].roles & ROLE_CLIENT) != 0)
-            engine->loads[engine->load_count++].node = &topology->nodes[i];
-}
-
 struct engine *engine_new(const struct engine_options *options)
 {
     struct arena *arena = arena_new();
@@ -355,9 +349,8 @@ struct engine *engine_new(const struct engine_options *options)
     engine->topology = options->topology;
     engine->scenario = scenario_resolve(arena, options->scenario, options->topology, NULL);
     engine->limits = limits_of(options->topology, NULL);
-    engine->random = options->seed;
+    engine->method.random = options->seed;
     engine->members = json_object();
-    engine->fingerprints = json_object();
     engine->halted = json_object();
     engine->outcome = OUTCOME_COMPLETED;
     engine->clean = true;
@@ -375,19 +368,17 @@ struct engine *engine_new(const struct engine_options *options)
                              .last_ack = on_last_ack,
                              .progress = on_member_progress};
     name_run(engine);
-    list_loads(engine);
-    engine->ledgers = json_array();
+    engine->recovery = recovery_new(arena);
+    run_parts_new(engine);
+    load_new(engine);
     return engine;
 }
 
 void engine_free(struct engine *engine)
 {
     program_output_keeper((struct program_keeper){0});
-    exercise_free(engine->exercise);
-    json_decref(engine->standbys);
+    gameday_free(engine->gameday);
     json_decref(engine->members);
-    json_decref(engine->ledgers);
-    json_decref(engine->fingerprints);
     json_decref(engine->halted);
     journal_close(engine->journal);
     progress_free(engine->progress);
@@ -417,8 +408,8 @@ enum status engine_connect(struct engine *engine, struct error *err)
     loop_on_signal(cluster_loop(engine->cluster), SIGHUP, on_signal, engine);
     if (progress_is_live(engine->progress))
         loop_every(cluster_loop(engine->cluster), PROGRESS_TICK_MS, on_progress_tick, engine);
-    if (engine->exercise != NULL)
-        exercise_connected(engine->exercise);
+    if (engine->gameday != NULL)
+        gameday_connected(engine->gameday);
     engine->ha.cluster = engine->cluster;
     return cluster_wait_connected(engine->cluster, NULL, deadline_in_ms(patience_ms), err);
 }
@@ -460,8 +451,9 @@ static void expect_duration(struct engine *engine)
 /* Before anything is changed. Every failure here is a refusal, not an abort. */
 static enum status begin(struct engine *engine, struct error *err)
 {
+    assert(engine->stage == STAGE_UNTOUCHED && engine->journal != NULL);
     expect_duration(engine);
-    engine_phase(engine, "preflight");
+    engine_phase(engine, PHASE_PREFLIGHT);
     TRY(fit_topology(engine, err));
     enum status status = engine_connect(engine, err);
     if (status != STATUS_OK) {
@@ -471,32 +463,19 @@ static enum status begin(struct engine *engine, struct error *err)
     TRY(cluster_wait(engine->cluster, clocks_known, engine, deadline_in_ms(CONNECT_MS), err));
     TRY(preflight_run(engine, err));
     TRY(fit_settings(engine, err));
-    TRY(settings_check(engine, err));
     TRY(stop_queries_check(engine, err));
-    return engine->topology->url != NULL ? STATUS_OK : residue_before(engine, err);
+    EACH_PART_WITH (part, engine, confirm)
+        TRY(part->confirm(engine, err));
+    return STATUS_OK;
 }
 
 static enum status work(struct engine *engine, struct error *err)
 {
+    assert(engine->stage == STAGE_WORKING && engine->preflight.refusals == 0);
     expect_duration(engine); /* again: the preflight has resolved the named durations */
-    engine_phase(engine, "prepare");
-    if (engine->topology->url != NULL)
-        url_begin(engine);
-    else
-        units_watch(engine);
-    samples_begin(engine);
-    TRY(collect_slots(engine, err));
-    TRY(settings_begin(engine, err));
-    /* Before the load: while all of its clients log in, a server answers nobody else in time. A
-       driver that routes opens the endpoint here, and the load finds it open. */
-    TRY(engine->ha.driver->begin(&engine->ha, err));
-    engine->ha_begun = true;
-    TRY(load_prepare(engine, engine->first_writer, err));
-    TRY(archive_begin(engine, err)); /* with the tables, since no later WAL may reach the archive */
-    TRY(consumers_begin(engine, err));
-    TRY(load_begin(engine, engine->first_writer, err));
-    TRY(user_loads_begin(engine, err));
-    TRY(stated_load_begin(engine, err));
+    engine_phase(engine, PHASE_PREPARE);
+    EACH_PART_WITH (part, engine, begin)
+        TRY(part->begin(engine, err));
     TRY(load_baseline(engine, err));
     TRY(user_loads_working(engine, err));
     return method_run(engine, err);
@@ -515,14 +494,14 @@ static void conduct(struct engine *engine)
         stop_queries_begin(engine);
         if (work(engine, &error) != STATUS_OK) {
             engine_outcome(engine, OUTCOME_ABORTED, &error);
-            load_abort(engine);
+            abort_parts(engine);
         }
         stop_queries_end(engine);
         engine_wind_up(engine);
     }
     engine_close(engine);
-    if (engine->exercise != NULL)
-        exercise_close(engine->exercise);
+    if (engine->gameday != NULL)
+        gameday_close(engine->gameday);
 }
 
 /* ---- signals outside the loop ---- */
@@ -568,15 +547,15 @@ static bool all_skipped(const struct engine *engine)
     EACH_INJECTION (injection, engine)
         if (injection->state != INJECTION_SKIPPED)
             return false;
-    return engine->skipped && engine->switchovers == 0 && engine->actions == NULL &&
-           engine_completed(engine);
+    return engine->method.skipped && engine->method.switchovers == 0 &&
+           engine->method.actions == NULL && engine_completed(engine);
 }
 
 /* A verdict that says more than "could not be done" stands: fail, aborted, not recovered. */
 bool engine_unsupported(const struct engine *engine, int exit_code)
 {
     if (exit_code == EXIT_REFUSED)
-        return engine->refused_lack;
+        return engine->preflight.refused_lack;
     return exit_code == EXIT_INCONCLUSIVE && all_skipped(engine);
 }
 
@@ -585,7 +564,7 @@ static enum status run_blocked(const struct engine_options *options,
 {
     junit_write_unfinished(options->folder, options->scenario->name, "the run did not finish");
     struct engine *engine = engine_new(options);
-    enum status status = options->gameday ? exercise_new(engine, err) : STATUS_OK;
+    enum status status = options->gameday ? gameday_new(engine, err) : STATUS_OK;
 
     if (status == STATUS_OK)
         status =
@@ -604,7 +583,7 @@ static enum status run_blocked(const struct engine_options *options,
     *ret_result = (struct engine_result){.exit_code = exit_code,
                                          .interrupted = engine->signals > 0,
                                          .unsupported = engine_unsupported(engine, exit_code),
-                                         .unrecoverable = engine->unrecoverable};
+                                         .unrecoverable = engine->preflight.unrecoverable};
     engine_free(engine);
     return STATUS_OK;
 }

@@ -13,11 +13,9 @@
 #include "lib/base/utf8.h"
 #include "lib/data/json.h"
 #include "orchestrator/audit/audit.h"
-#include "orchestrator/audit/costs.h"
 #include "orchestrator/audit/rebuild.h"
 #include "orchestrator/base/hint.h"
-#include "orchestrator/checks/check.h"
-#include "orchestrator/engine/engine_state.h"
+#include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/scenario/plan.h"
 
 enum { LOCAL_MIB_MIN = 64 }; /* under the run directory */
@@ -52,77 +50,76 @@ void preflight_warn(struct engine *engine, const char *finding, const char *node
 void preflight_refuse(struct engine *engine, const char *finding, const char *node,
                       const char *hint, const char *format, ...)
 {
-    char text[sizeof engine->refusal.message];
+    char text[sizeof engine->preflight.refusal.message];
     va_list args;
 
     va_start(args, format);
     utf8_format(text, sizeof text, format, args);
     va_end(args);
     journal_finding(engine, "refuse", finding, node, text, hint);
-    engine->refusals_of_scenario +=
+    engine->preflight.refusals_of_scenario +=
         audit_rule_find(finding) == NULL && strcmp(finding, no_room) != 0;
-    if (engine->refusals++ > 0)
+    if (engine->preflight.refusals++ > 0)
         return;
-    error_set(&engine->refusal, STATUS_REFUSED, "%s", text);
+    error_set(&engine->preflight.refusal, STATUS_REFUSED, "%s", text);
     if (node != NULL &&
         strncmp(text, arena_printf(engine->arena, "%s: ", node), strlen(node) + 2) != 0)
-        error_context(&engine->refusal, "%s", node);
-    error_hint(&engine->refusal, "%s", hint != NULL ? hint : "");
+        error_context(&engine->preflight.refusal, "%s", node);
+    error_hint(&engine->preflight.refusal, "%s", hint != NULL ? hint : "");
 }
 
 enum status preflight_outcome(const struct engine *engine, struct error *err)
 {
-    if (engine->refusals == 0)
+    if (engine->preflight.refusals == 0)
         return STATUS_OK;
-    *err = engine->refusal;
-    if (engine->refusals > 1)
-        error_detail(err, "the preflight found %zu problems", engine->refusals);
+    *err = engine->preflight.refusal;
+    if (engine->preflight.refusals > 1)
+        error_detail(err, "the preflight found %zu problems", engine->preflight.refusals);
     return STATUS_REFUSED;
 }
 
-struct looking {
+struct inspection {
     struct engine *engine;
     struct arena *arena;
     struct facts *facts;
-    size_t refusals_lack;
 };
 
 /* The journal has an event for each node, and the user sees one line for all. */
-static void warn_once(const struct looking *looking, const struct audit_findings *findings,
+static void warn_once(const struct inspection *inspection, const struct audit_findings *findings,
                       const struct audit_finding *found)
 {
-    struct engine *engine = looking->engine;
-    const char *text = audit_joint_text(looking->arena, findings, found);
+    struct engine *engine = inspection->engine;
+    const char *text = audit_joint_text(inspection->arena, findings, found);
 
     progress_next_is(engine->progress, EVENT_HIDDEN);
     preflight_warn(engine, found->rule->id, found->node, found->text, NULL);
     if (text != NULL)
-        progress_say(engine->progress, arena_printf(looking->arena, "warning: %s", text));
+        progress_say(engine->progress, arena_printf(inspection->arena, "warning: %s", text));
 }
 
-static void apply_rules(const struct looking *looking, enum fact_source source)
+static void apply_rules(const struct inspection *inspection, enum fact_source source)
 {
-    const struct audit_findings findings = audit_preflight(looking->facts, source);
+    const struct audit_findings findings = audit_preflight(inspection->facts, source);
 
     for (size_t i = 0; i < findings.count; i++) {
         const struct audit_finding *found = &findings.items[i];
 
-        if (audit_refuses(found, looking->engine->asynchronous))
-            preflight_refuse(looking->engine, found->rule->id, found->node, found->fix, "%s",
+        if (audit_refuses(found, inspection->engine->preflight.asynchronous))
+            preflight_refuse(inspection->engine, found->rule->id, found->node, found->fix, "%s",
                              found->text);
         else
-            warn_once(looking, &findings, found);
+            warn_once(inspection, &findings, found);
         if (found->lines != NULL)
-            progress_quote(looking->engine->progress, found->lines);
+            progress_quote(inspection->engine->progress, found->lines);
     }
 }
 
 /* ---- what the topology lacks for this scenario ---- */
 
 /* Optional steps are skipped when their time comes, as long as something else is done at all. */
-static void look_at_power(struct looking *looking)
+static void check_power(struct inspection *inspection)
 {
-    const struct engine *engine = looking->engine;
+    const struct engine *engine = inspection->engine;
     const struct scenario *scenario = engine->scenario;
     bool rest = false;
 
@@ -136,44 +133,13 @@ static void look_at_power(struct looking *looking)
 
         if (!plan_needs_power(step) || (step->optional && rest))
             continue;
-        looking->refusals_lack++;
-        preflight_refuse(looking->engine, "no-power", NULL,
+        inspection->engine->preflight.lacks++;
+        preflight_refuse(inspection->engine, "no-power", NULL,
                          "Add a power section and a node with the role power to the topology.",
                          "step %s needs a power driver (%s)%s", step->name,
                          step->kind == STEP_POWER ? "power" : step->fault->name,
                          step->optional ? ", and without it the scenario does nothing" : "");
     }
-}
-
-/* Without one the checks that are there for it could say nothing. */
-static void look_at_archive(struct looking *looking)
-{
-    const struct engine *engine = looking->engine;
-    const struct check *check = check_needing(engine->scenario->checks, CHECK_NEEDS_ARCHIVE);
-
-    if (check == NULL || engine->topology->archive.tool != NULL || engine->topology->url != NULL)
-        return;
-    looking->refusals_lack++;
-    preflight_refuse(looking->engine, "no-archive", NULL, "Add an archive section to the topology.",
-                     "the check %s needs an archive", check->name);
-}
-
-static void look_at_restore(struct looking *looking)
-{
-    const struct values check =
-        values_in((struct values){looking->engine->scenario->checks}, "restore");
-    const char *from = values_text(check, "from"), *at = values_text(check, "at");
-
-    if (values_has(check, "rate") && looking->engine->topology->archive.files != NULL) {
-        looking->refusals_lack++;
-        preflight_refuse(
-            looking->engine, "no-archive", NULL, "Remove `rate` from the restore check.",
-            "only S3 object storage can be throttled, and this archive is a directory");
-    }
-    if (from != NULL && strcmp(from, "latest") == 0 && at != NULL && strcmp(at, "end") != 0)
-        preflight_refuse(looking->engine, "restore-point", NULL,
-                         "Set `from: own` or `at: end` in the restore check.",
-                         "the latest base backup may be newer than the recovery target");
 }
 
 /* ---- the HA manager ---- */
@@ -191,17 +157,15 @@ static void journal_settings(struct engine *engine)
                   settings->durability_advice, "failover_advice", settings->failover_advice));
 }
 
-static enum status inspect_manager(struct looking *looking, struct error *err)
+static enum status inspect_manager(struct inspection *inspection, struct error *err)
 {
-    struct engine *engine = looking->engine;
-    enum status status = facts_ask_manager(looking->facts, engine->arena, err);
+    struct engine *engine = inspection->engine;
 
-    if (status != STATUS_OK)
-        return status;
-    apply_rules(looking, FACT_MANAGER);
+    TRY(facts_ask_manager(inspection->facts, engine->arena, err));
+    apply_rules(inspection, FACT_MANAGER);
     if (engine->ha.settings.values != NULL)
         journal_settings(engine);
-    apply_rules(looking, FACT_MANAGER_SETTINGS);
+    apply_rules(inspection, FACT_MANAGER_SETTINGS);
     return STATUS_OK;
 }
 
@@ -221,7 +185,7 @@ void preflight_not_permitted(void *argument, const struct owner_refusal *refusal
         preflight_warn(engine, "not-permitted", refusal->node, text, NULL);
         return;
     }
-    engine->refusals_of_scenario += step != NULL;
+    engine->preflight.refusals_of_scenario += step != NULL;
     preflight_refuse(engine, "not-permitted", refusal->node, refusal->hint, "%s", text);
 }
 
@@ -263,19 +227,18 @@ void preflight_check_revisions(struct engine *engine)
 
 /* ---- the cluster ---- */
 
-static enum status look_at_cluster(struct looking *looking, struct error *err)
+static enum status check_cluster(struct inspection *inspection, struct error *err)
 {
-    struct engine *engine = looking->engine;
-    const struct ha_state *state = &looking->facts->state;
-    enum status status = facts_ask_members(looking->facts, err);
+    struct engine *engine = inspection->engine;
+    const struct ha_state *state = &inspection->facts->state;
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(facts_ask_members(inspection->facts, err));
     engine_journal_members(engine, state, true);
-    apply_rules(looking, FACT_PAUSE);
-    apply_rules(looking, FACT_MEMBERS);
+    apply_rules(inspection, FACT_PAUSE);
+    apply_rules(inspection, FACT_MEMBERS);
     if (state->primary != NULL)
-        snprintf(engine->first_writer, sizeof engine->first_writer, "%s", state->primary->name);
+        snprintf(engine->preflight.primary, sizeof engine->preflight.primary, "%s",
+                 state->primary->name);
     return STATUS_OK;
 }
 
@@ -284,15 +247,15 @@ static json_t *size_json(int64_t size)
     return size > 0 ? json_integer(size) : NULL;
 }
 
-static void journal_sizes(const struct looking *looking)
+static void journal_sizes(const struct inspection *inspection)
 {
-    for (size_t i = 0; i < looking->facts->topology->node_count; i++) {
-        const struct topology_node *node = looking->facts->nodes[i].node;
-        const struct postgres_preflight_reply *server = facts_preflight(looking->facts, node);
+    for (size_t i = 0; i < inspection->facts->topology->node_count; i++) {
+        const struct topology_node *node = inspection->facts->nodes[i].node;
+        const struct postgres_preflight_reply *server = facts_preflight(inspection->facts, node);
 
         if (server != NULL)
             journal_event(
-                looking->engine->journal, EVENT_server_size,
+                inspection->engine->journal, EVENT_server_size,
                 json_pack("{s:s, s:o*, s:o*, s:o*, s:o*}", "node", node->name, "data_bytes",
                           size_json(server->data_bytes), "cores", size_json(server->cores.value),
                           "memory_limit_bytes", size_json(server->memory_limit_bytes.value),
@@ -308,33 +271,33 @@ void preflight_accept_asynchronous(struct engine *engine)
     *weaker = *engine->topology;
     weaker->promise.durability = "local";
     engine->ha.topology = weaker;
-    engine->asynchronous = true;
+    engine->preflight.asynchronous = true;
 }
 
-static void look_at_replication(struct looking *looking)
+static void check_replication(struct inspection *inspection)
 {
-    struct engine *engine = looking->engine;
-    const char *why = facts_asynchronous(looking->facts);
+    struct engine *engine = inspection->engine;
+    const char *why = facts_asynchronous(inspection->facts);
 
     if (!engine->options->certifying || why == NULL)
         return;
     preflight_warn(engine, FINDING_ASYNCHRONOUS, NULL,
-                   arena_printf(looking->arena, "replication is asynchronous: %s", why), NULL);
+                   arena_printf(inspection->arena, "replication is asynchronous: %s", why), NULL);
     preflight_accept_asynchronous(engine);
 }
 
 /* ---- this host ---- */
 
-static void look_at_folder(struct looking *looking)
+static void check_run_directory(struct inspection *inspection)
 {
-    const char *folder = looking->engine->options->folder;
+    const char *folder = inspection->engine->options->folder;
     struct statvfs info;
 
     if (statvfs(folder, &info) != 0)
         return;
     int64_t free_mib = (int64_t) info.f_bavail * (int64_t) info.f_frsize / MIB;
     if (free_mib < LOCAL_MIB_MIN)
-        preflight_refuse(looking->engine, no_room, NULL,
+        preflight_refuse(inspection->engine, no_room, NULL,
                          "Free some space, or choose another directory with -o.",
                          "the run directory's file system has %" PRId64 " MiB free, %d are needed",
                          free_mib, LOCAL_MIB_MIN);
@@ -346,17 +309,17 @@ static void look_at_folder(struct looking *looking)
  * On a healthy cluster every target has nodes and no two faults exclude each other; a step that
  * will not find its target is better known now.
  */
-static void look_at_plan(struct looking *looking)
+static void check_plan(struct inspection *inspection)
 {
     OWNED_BUFFER struct buffer text = BUFFER(1024 * 1024);
-    struct engine *engine = looking->engine;
+    struct engine *engine = inspection->engine;
     struct error error = {0};
 
-    if (looking->facts->state.primary == NULL ||
-        plan_text(looking->arena, engine->scenario, engine->topology, &looking->facts->state,
+    if (inspection->facts->state.primary == NULL ||
+        plan_text(inspection->arena, engine->scenario, engine->topology, &inspection->facts->state,
                   engine->options->seed, &text, &error) == STATUS_OK)
         return;
-    preflight_refuse(looking->engine, "plan", NULL,
+    preflight_refuse(inspection->engine, "plan", NULL,
                      "`ordeal plan` shows what each step would act on.", "%s", error.message);
 }
 
@@ -372,11 +335,11 @@ static bool may_fail_over(const struct scenario *scenario)
     return false;
 }
 
-static void look_at_failover(struct looking *looking)
+static void check_failover(struct inspection *inspection)
 {
-    struct engine *engine = looking->engine;
+    struct engine *engine = inspection->engine;
     const struct ha_driver *driver = engine->ha.driver;
-    const struct ha_state *state = &looking->facts->state;
+    const struct ha_state *state = &inspection->facts->state;
     struct error error = {0};
 
     if (driver->check_failover != NULL && may_fail_over(engine->scenario) &&
@@ -386,37 +349,18 @@ static void look_at_failover(struct looking *looking)
 
 /* ---- members that may have to be rebuilt ---- */
 
-static void look_at_rebuild(struct looking *looking)
+static void check_rebuild(struct inspection *inspection)
 {
-    struct engine *engine = looking->engine;
-    const struct scenario *scenario = scenario_resolve(looking->arena, engine->options->scenario,
+    struct engine *engine = inspection->engine;
+    const struct scenario *scenario = scenario_resolve(inspection->arena, engine->options->scenario,
                                                        engine->topology, &engine->ha.settings);
-    const struct rebuild_obstacle found = rebuild_obstacle(looking->facts, scenario);
+    const struct rebuild_obstacle found = rebuild_obstacle(inspection->facts, scenario);
 
     if (found.text != NULL)
         preflight_refuse(engine, found.id, found.node, found.hint, "%s", found.text);
 }
 
 /* ---- checks that read all data ---- */
-
-static void check_costs(struct looking *looking)
-{
-    enum { NOTABLE_MIB = 1024 };
-    struct engine *engine = looking->engine;
-    const struct values checks = {engine->scenario->checks};
-
-    if (values_has(checks, "restore"))
-        facts_ask_scratch(looking->facts);
-    const char *text = costs_text(looking->facts, checks);
-    engine->archive.spare_mib = costs_spare_mib(looking->facts);
-    if (engine->archive.spare_mib.value < 0) {
-        preflight_refuse(engine, "no-scratch", NULL, COSTS_SCRATCH_HINT, "%s",
-                         costs_scratch_text(looking->facts));
-    } else if (text != NULL && engine->data_mib >= NOTABLE_MIB) {
-        progress_next_is(engine->progress, EVENT_MILESTONE);
-        journal_note(engine->journal, "%s", text);
-    }
-}
 
 /* An older agent would refuse the request only at the end of the run. */
 static void check_scopes(struct engine *engine)
@@ -438,26 +382,28 @@ static void check_scopes(struct engine *engine)
 }
 
 /* A node whose policy lacks an entry would refuse nearly every further question. */
-static enum status look_at_policies(const struct looking *looking, struct error *err)
+static enum status check_policies(const struct inspection *inspection, struct error *err)
 {
-    size_t before = looking->engine->refusals;
+    size_t before = inspection->engine->preflight.refusals;
 
-    facts_ask_nodes(looking->facts, FACT_GREETING, "hello");
-    apply_rules(looking, FACT_GREETING);
-    return looking->engine->refusals > before ? preflight_outcome(looking->engine, err) : STATUS_OK;
+    facts_ask_nodes(inspection->facts, FACT_GREETING, "hello");
+    apply_rules(inspection, FACT_GREETING);
+    return inspection->engine->preflight.refusals > before
+               ? preflight_outcome(inspection->engine, err)
+               : STATUS_OK;
 }
 
-static void check_remote_apply(struct looking *looking)
+static void check_remote_apply(struct inspection *inspection)
 {
     const struct postgres_preflight_reply *server =
-        facts_preflight(looking->facts, looking->facts->state.primary);
+        facts_preflight(inspection->facts, inspection->facts->state.primary);
 
-    if (!scenario_waits_for(looking->engine->scenario, BACKLOG_REPLAY) || server == NULL ||
+    if (!scenario_waits_for(inspection->engine->scenario, BACKLOG_REPLAY) || server == NULL ||
         server->workload == NULL ||
         strcmp(server->workload->synchronous_commit, "remote_apply") != 0)
         return;
-    looking->refusals_lack++;
-    preflight_refuse(looking->engine, "remote-apply", NULL, NULL,
+    inspection->engine->preflight.lacks++;
+    preflight_refuse(inspection->engine, "remote-apply", NULL, NULL,
                      "the scenario does not apply: with synchronous_commit = remote_apply, "
                      "replay cannot fall behind the commits");
 }
@@ -465,46 +411,35 @@ static void check_remote_apply(struct looking *looking)
 enum status preflight_run(struct engine *engine, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    struct looking looking = {
+    struct inspection inspection = {
         .engine = engine, .arena = arena, .facts = facts_new(arena, &engine->ha)};
 
-    look_at_folder(&looking);
-    apply_rules(&looking, FACT_TOPOLOGY);
-    look_at_power(&looking);
-    look_at_archive(&looking);
-    look_at_restore(&looking);
-    enum status status = look_at_policies(&looking, err);
-    if (status == STATUS_OK)
-        status = inspect_manager(&looking, err);
-    if (status != STATUS_OK)
-        return status;
-    facts_ask_nodes(looking.facts, FACT_FAULTS, "fault.list");
-    apply_rules(&looking, FACT_FAULTS);
+    check_run_directory(&inspection);
+    apply_rules(&inspection, FACT_TOPOLOGY);
+    check_power(&inspection);
+    archive_check_topology(engine);
+    TRY(check_policies(&inspection, err));
+    TRY(inspect_manager(&inspection, err));
+    facts_ask_nodes(inspection.facts, FACT_FAULTS, "fault.list");
+    apply_rules(&inspection, FACT_FAULTS);
     preflight_check_revisions(engine);
     owners_ask(arena, engine->cluster, engine->topology, engine->scenario, preflight_not_permitted,
                engine);
-    user_loads_check(engine);
-    status = look_at_cluster(&looking, err);
-    if (status != STATUS_OK)
-        return status;
-    look_at_plan(&looking);
-    look_at_failover(&looking);
-    facts_ask_servers(looking.facts);
-    journal_sizes(&looking);
-    look_at_replication(&looking);
-    apply_rules(&looking, FACT_SERVER);
-    if (engine->topology->url != NULL)
-        url_preflight(engine, REPLY_OF(engine->arena, postgres_preflight,
-                                       looking.facts->nodes[0].facts[FACT_SERVER].json));
-    look_at_rebuild(&looking);
-    consumers_check(engine, looking.facts);
-    check_remote_apply(&looking);
-    stated_load_check(engine);
-    engine->data_mib = rebuild_largest_mib(looking.facts);
-    check_costs(&looking);
+    TRY(check_cluster(&inspection, err));
+    check_plan(&inspection);
+    check_failover(&inspection);
+    facts_ask_servers(inspection.facts);
+    journal_sizes(&inspection);
+    check_replication(&inspection);
+    apply_rules(&inspection, FACT_SERVER);
+    check_rebuild(&inspection);
+    check_remote_apply(&inspection);
+    engine->preflight.data_mib = rebuild_largest_mib(inspection.facts);
+    EACH_PART_WITH (part, engine, check)
+        part->check(engine, inspection.facts);
     check_scopes(engine);
-    if (engine->refusals == 0)
+    if (engine->preflight.refusals == 0)
         return journal_failure(engine->journal, err);
-    engine->refused_lack = engine->refusals == looking.refusals_lack;
+    engine->preflight.refused_lack = engine->preflight.refusals == engine->preflight.lacks;
     return preflight_outcome(engine, err);
 }

@@ -5,7 +5,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "orchestrator/engine/control/backlog.h"
+#include "orchestrator/engine/parts/backlog.h"
 #include "tests/support/suite.h"
 
 enum { MIB = 1 << 20 };

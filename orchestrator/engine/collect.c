@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: MIT */
+/* Brings evidence from the nodes into the run directory: files of their spools, and table rows. */
+#include <fcntl.h>
+#include <openssl/evp.h>
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
+#include "orchestrator/engine/engine_state.h"
+
+enum { FILE_MS = 20000, TOKENS_STALL_MS = 120000, CHUNK_MAX = 1024 * 1024 };
+
+/* ---- files of the spool ---- */
+
+static enum status write_chunk(int fd, const char *text, const char *path, size_t *ret_length,
+                               struct error *err)
+{
+    size_t length = strlen(text);
+
+    if (length % 4 != 0 || length > CHUNK_MAX * 4 / 3 + 8)
+        return error_set(err, STATUS_PROTOCOL, "received invalid base64 data for %s", path);
+    OWNED_ARENA struct arena *arena = arena_new();
+    unsigned char *bytes = arena_alloc(arena, length / 4 * 3 + 4);
+    int count = EVP_DecodeBlock(bytes, (const unsigned char *) text, (int) length);
+    if (count < 0)
+        return error_set(err, STATUS_PROTOCOL, "received invalid base64 data for %s", path);
+    for (size_t i = length; i > 0 && text[i - 1] == '='; i--)
+        count--;
+    if (write(fd, bytes, (size_t) count) != count)
+        return error_system(err, "could not write %s", path);
+    *ret_length = (size_t) count;
+    return STATUS_OK;
+}
+
+enum status collect_into(struct engine *engine, const char *node, const char *name, int fd,
+                         const char *path, struct error *err)
+{
+    for (int64_t offset = 0;;) {
+        OWNED_ARENA struct arena *arena = arena_new();
+        json_t *params = json_pack("{s:s, s:s, s:I}", "run", engine->run, "name", name, "offset",
+                                   (json_int_t) offset);
+        const struct file_read_reply *chunk = NULL;
+        size_t length = 0;
+
+        TRY(CLUSTER_CALL(arena, engine->cluster, node, file_read, params, FILE_MS, &chunk, err));
+        TRY(write_chunk(fd, chunk->data, path, &length, err));
+        offset += (int64_t) length;
+        if (chunk->end || offset >= chunk->size)
+            return STATUS_OK;
+        if (length == 0)
+            return error_set(err, STATUS_PROTOCOL, "file %s from %s is truncated", name, node);
+    }
+}
+
+enum status collect_file(struct engine *engine, const char *node, const char *name,
+                         const char *folder, struct error *err)
+{
+    OWNED_BUFFER struct buffer path = BUFFER(8192);
+
+    buffer_printf(&path, "%s/%s/%s", engine->options->folder, folder, path_base(name));
+    OWNED_FD int fd = open(buffer_text(&path), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    if (fd < 0)
+        return error_system(err, "could not create %s", buffer_text(&path));
+    return collect_into(engine, node, name, fd, buffer_text(&path), err);
+}
+
+static bool has_suffix(const char *name, const char *suffix)
+{
+    const char *dot = strrchr(name, '.');
+
+    return dot != NULL && strcmp(dot, suffix) == 0;
+}
+
+static void journal_missing(struct engine *engine, enum event_kind kind, const char *node,
+                            const char *file, const struct error *error)
+{
+    journal_event(engine->journal, kind,
+                  json_pack("{s:s, s:s, s:s}", "node", node, "file", file, "text", error->message));
+}
+
+void collect_files(struct engine *engine, const char *node, const char *suffix, const char *folder,
+                   enum event_kind missing)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct file_list_reply *spool = NULL;
+    struct error error = {0};
+
+    if (CLUSTER_CALL(arena, engine->cluster, node, file_list, engine_params(engine), FILE_MS,
+                     &spool, &error) != STATUS_OK) {
+        journal_missing(engine, missing, node, "all", &error);
+        return;
+    }
+    EACH (file, spool->files)
+        if (has_suffix(file->name, suffix) &&
+            collect_file(engine, node, file->name, folder, &error) != STATUS_OK)
+            journal_missing(engine, missing, node, file->name, &error);
+}
+
+/* ---- present sets ---- */
+
+/* A table that takes longer to read than the check allows is not evaluated. */
+static enum status read_tokens(struct engine *engine, const char *node,
+                               const struct postgres_tokens_reply **ret_reply, struct error *err)
+{
+    struct opt_int budget =
+        values_int((struct values){engine->scenario->checks}, "durability.budget");
+    json_t *params = engine_params(engine);
+    int64_t timeout_ms = engine_limit_job(engine, params, TOKENS_STALL_MS, budget.value);
+    char words[32];
+    enum status status = CLUSTER_CALL(engine->arena, engine->cluster, node, postgres_tokens, params,
+                                      timeout_ms, ret_reply, err);
+
+    if (status == STATUS_TIMEOUT && budget.known)
+        return error_context(err, "exceeded the time limit of %s",
+                             units_duration_text(budget.value, words, sizeof words));
+    return status;
+}
+
+bool collect_rows(struct engine *engine, const struct ha_member *member)
+{
+    const char *node = member->node->name, *role = member->primary ? "primary" : "standby";
+    const struct postgres_tokens_reply *reply = NULL;
+    struct error error = {0};
+
+    if (read_tokens(engine, node, &reply, &error) != STATUS_OK ||
+        collect_file(engine, node, reply->file, "ledger", &error) != STATUS_OK) {
+        journal_event(engine->journal, EVENT_present,
+                      json_pack("{s:s, s:s, s:o}", "node", node, "role", role, "error",
+                                json_from_error(&error)));
+        return false;
+    }
+    const char *file = arena_printf(engine->arena, "ledger/%s", path_base(reply->file));
+    journal_event(engine->journal, EVENT_present,
+                  json_pack("{s:s, s:s, s:I, s:s, s:I, s:b}", "node", node, "role", role,
+                            "timeline", (json_int_t) member->timeline, "file", file, "tokens",
+                            (json_int_t) reply->tokens, "agree", reply->agree));
+    return true;
+}
+
+const struct ha_member *collect_primary(struct engine *engine)
+{
+    struct ha_state state;
+    struct error error = {0};
+
+    if (engine_members(engine, engine->arena, &state, &error) != STATUS_OK) {
+        journal_note(engine->journal, "could not get the state of the members: %s", error.message);
+        return NULL;
+    }
+    const struct ha_member *primary = ha_primary(&state);
+    if (primary == NULL)
+        journal_note(engine->journal, "no data was compared: there is no single primary");
+    else /* even if it came too late for the recovery, the workload's tables are dropped there */
+        snprintf(engine->final_primary, sizeof engine->final_primary, "%s", primary->node->name);
+    return primary;
+}

@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The end of a run: everything put back, the last event, the report. The same for a run that went
+ * its way and for one whose orchestrator died (resume.c).
+ */
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/base/exit_code.h"
+#include "orchestrator/engine/parts/parts.h"
+#include "orchestrator/reports/report.h"
+
+enum { CLOSE_MS = 5000 };
+
+/* ---- putting back ---- */
+
+/* The exit code of an abort promises a healthy cluster, so a failed recovery overrules it. */
+static void recover(struct engine *engine)
+{
+    struct error error = {0};
+
+    if (recovery_run(engine, &error) == STATUS_OK)
+        return;
+    journal_note(engine->journal, "recovery: %s", error.message);
+    if (engine->outcome == OUTCOME_ABORTED)
+        engine->clean = false;
+}
+
+static void collect_evidence(struct engine *engine)
+{
+    assert(!load_is_running(engine));
+    EACH_INJECTION (injection, engine)
+        assert(!life_cycle_may_be_active(injection->state) || !engine->clean);
+    engine_phase(engine, PHASE_CHECKS);
+    engine_allow_interrupt(engine, true);
+    if (!engine_hurried(engine)) {
+        run_part_collect(engine, &part_workload);
+        run_part_collect(engine, &part_members);
+        run_part_collect(engine, &part_url);
+        run_part_collect(engine, &part_archive);
+        run_part_collect(engine, &part_samples);
+    }
+    engine_allow_interrupt(engine, false);
+    run_part_collect(engine, &part_integrity); /* its jobs must end before the tables are dropped */
+}
+
+/* From here on nothing stops before every node is as it was. */
+void engine_wind_up(struct engine *engine)
+{
+    struct error error = {0};
+
+    engine->stage = STAGE_CLEANUP;
+    cluster_shield(engine->cluster);
+    recover(engine);
+    run_part_end(engine, &part_manager);
+    run_part_end(engine, &part_samples);
+    collect_evidence(engine);
+    run_part_end(engine, &part_tables);
+    run_part_end(engine, &part_url);
+    run_part_end(engine, &part_leftovers);
+    engine_allow_interrupt(engine, true);
+    /* on a full disk the room that the journal has freed is for its last event */
+    if (!engine_hurried(engine) && journal_failure(engine->journal, &error) == STATUS_OK) {
+        run_part_collect(engine, &part_logs);
+        run_part_collect(engine, &part_member_errors);
+    }
+    engine_allow_interrupt(engine, false);
+}
+
+/* ---- closing ---- */
+
+static void close_sessions(struct engine *engine)
+{
+    struct cluster_request requests[64];
+    size_t count = 0;
+
+    for (size_t i = 0; i < engine->topology->node_count && count < 64; i++) {
+        const char *name = engine->topology->nodes[i].name;
+
+        if (cluster_connected(engine->cluster, name))
+            requests[count++] = (struct cluster_request){
+                .node = name,
+                .method = "session.close",
+                .params = json_pack("{s:s, s:b}", "run", engine->run, "purge", true),
+                .timeout_ms = CLOSE_MS};
+    }
+    cluster_call_all(engine->cluster, requests, count);
+    for (size_t i = 0; i < count; i++) {
+        if (requests[i].status != STATUS_OK)
+            journal_note(engine->journal, "could not close the session on %s: %s", requests[i].node,
+                         requests[i].error.message);
+        json_decref(requests[i].result);
+    }
+}
+
+static void journal_end(struct engine *engine)
+{
+    json_t *end = json_pack("{s:s, s:b, s:b}", "outcome", run_outcome_words[engine->outcome],
+                            "clean", engine->clean, "changed", engine->stage != STAGE_UNTOUCHED);
+
+    if (engine->preflight.refusals > 0 &&
+        engine->preflight.refusals == engine->preflight.refusals_of_scenario)
+        json_object_set_new(end, "unsupported", json_true());
+    if (engine->reason.message[0] != '\0')
+        json_object_set_new(end, "reason", json_string(engine->reason.message));
+    if (engine->reason.hint[0] != '\0')
+        json_object_set_new(end, "hint", json_string(engine->reason.hint));
+    journal_event(engine->journal, EVENT_run_end, end);
+}
+
+/* Writes the last event, and closes all connections. */
+void engine_close(struct engine *engine)
+{
+    struct error error = {0};
+
+    if (engine->cluster != NULL) {
+        cluster_shield(engine->cluster);
+        close_sessions(engine);
+    }
+    if (engine->stage != STAGE_UNTOUCHED && engine->clean &&
+        journal_failure(engine->journal, &error) != STATUS_OK)
+        engine_outcome(engine, OUTCOME_ABORTED, &error);
+    journal_end(engine);
+    progress_end(engine->progress);
+    journal_leave_loop(engine->journal);
+    cluster_free(engine->cluster);
+    engine->cluster = NULL;
+}
+
+/* ---- the report ---- */
+
+static int code_of(const struct engine *engine)
+{
+    if (!engine->clean)
+        return EXIT_NOT_RECOVERED;
+    if (engine->outcome == OUTCOME_REFUSED)
+        return EXIT_REFUSED;
+    return engine->outcome == OUTCOME_ABORTED ? EXIT_ABORTED : EXIT_PASS;
+}
+
+/* The engine may know more than a journal that could not be written to its end. */
+static enum status report(const struct engine *engine, struct result *result, struct error *err)
+{
+    const struct engine_options *options = engine->options;
+    const struct report_format *format = options->json      ? &report_json
+                                         : options->verbose ? &report_full
+                                                            : &report_summary;
+
+    if (!engine->clean && result->verdict != RUN_NOT_RECOVERED)
+        result_overrule(result, RUN_NOT_RECOVERED,
+                        "the run ended without every node confirmed clean");
+    if (options->take_result != NULL)
+        options->take_result(options->argument, result);
+    return report_deliver(result, options->quiet ? NULL : format, err);
+}
+
+int engine_report(const struct engine *engine)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct result *result = NULL;
+    struct error error = {0};
+    int exit_code = code_of(engine);
+
+    /* a refusal by the preflight has been printed with its hint already */
+    if (engine->reason.message[0] != '\0' &&
+        strcmp(engine->reason.message, engine->preflight.refusal.message) != 0) {
+        fprintf(stderr, "ordeal: %s: %s\n", run_outcome_words[engine->outcome],
+                engine->reason.message);
+        if (engine->reason.hint[0] != '\0')
+            fprintf(stderr, "  hint: %s\n", engine->reason.hint);
+    }
+    enum status status = result_evaluate(arena, engine->options->folder, &result, &error);
+    if (status == STATUS_OK)
+        status = report(engine, result, &error);
+    if (status == STATUS_OK)
+        return result->exit_code;
+    command_fail(&error);
+    return exit_code == EXIT_PASS ? EXIT_INTERNAL : exit_code;
+}

@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Does the scenario fit this cluster? What the topology lacks is known before the preflight; the
+ * limits, and what they ask of the nodes' policies, are known after it.
+ */
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
+#include "orchestrator/engine/engine_state.h"
+#include "orchestrator/scenario/step_outlook.h"
+
+/* ---- before the preflight ---- */
+
+/* An optional step is skipped when its time comes, as long as something else is done at all. */
+static void refuse_lacks(struct engine *engine)
+{
+    const struct scenario *scenario = engine->scenario;
+    bool rest = false;
+
+    for (size_t i = 0; i < scenario->step_count; i++)
+        rest = rest ||
+               (scenario->steps[i].kind != STEP_PAUSE &&
+                outlook_lack(&scenario->steps[i], engine->topology, engine->ha.driver) == NULL);
+    for (size_t i = 0; i < scenario->step_count; i++) {
+        const struct step *step = &scenario->steps[i];
+        const char *lack = outlook_lack(step, engine->topology, engine->ha.driver);
+
+        if (lack != NULL && !(step->optional && rest))
+            preflight_refuse(engine, step->kind == STEP_SWITCHOVER ? "no-switchover" : "no-role",
+                             NULL, step->action != NULL ? NULL : engine->access->lack_hint,
+                             "step %s: %s", step->name, lack);
+    }
+}
+
+enum status fit_topology(struct engine *engine, struct error *err)
+{
+    const char *loss =
+        outlook_unrecoverable(engine->arena, engine->scenario, engine->topology, engine->ha.driver);
+
+    if (loss != NULL)
+        preflight_refuse(
+            engine, "no-restore", NULL,
+            "This scenario needs an archive, and an HA driver that lets Ordeal restore from it.",
+            "%s", loss);
+    refuse_lacks(engine);
+    EACH_PART_WITH (part, engine, fit)
+        part->fit(engine);
+    engine->preflight.unrecoverable = loss != NULL;
+    engine->preflight.refused_lack = engine->preflight.refusals > 0;
+    return preflight_outcome(engine, err);
+}
+
+/* ---- after the preflight ---- */
+
+static void on_reset_refused(void *argument, const struct owner_refusal *refusal)
+{
+    struct engine *engine = argument;
+    char after[32];
+
+    if (refusal->step == NULL) {
+        preflight_not_permitted(argument, refusal);
+        return;
+    }
+    preflight_refuse(engine, "watchdog", refusal->node, refusal->hint,
+                     "step %s may make the watchdog reset this host within %s, so its policy "
+                     "must allow node.reboot: %s",
+                     refusal->step->name,
+                     units_duration_text(engine->ha.settings.watchdog_ms, after, sizeof after),
+                     refusal->text);
+}
+
+static struct scenario no_steps(const struct engine *engine)
+{
+    return (struct scenario){
+        .steps = arena_array(engine->arena, engine->scenario->step_count + 1, sizeof(struct step))};
+}
+
+/* The preflight asked for the shortest holds that the manager's settings could lead to. */
+static void ask_longer_holds(struct engine *engine, const struct scenario *asked)
+{
+    struct scenario longer = no_steps(engine);
+
+    for (size_t i = 0; i < asked->step_count; i++)
+        if (engine->scenario->steps[i].hold_ms > asked->steps[i].hold_ms)
+            longer.steps[longer.step_count++] = engine->scenario->steps[i];
+    if (longer.step_count > 0)
+        owners_ask(engine->arena, engine->cluster, engine->topology, &longer,
+                   preflight_not_permitted, engine);
+}
+
+/* Each database node that such a step may hit is asked as if the step rebooted it. */
+static void ask_resets(struct engine *engine)
+{
+    const struct topology *topology = engine->topology;
+    struct scenario resets = no_steps(engine);
+
+    for (size_t i = 0; i < engine->scenario->step_count; i++) {
+        const struct step *step = &engine->scenario->steps[i];
+        const char **nodes = arena_array(engine->arena, topology->node_count + 1, sizeof *nodes);
+        size_t count = 0;
+
+        for (size_t j = 0; j < topology->node_count; j++)
+            if ((topology->nodes[j].roles & ROLE_DATABASE) != 0 &&
+                target_may_be(&step->target, &topology->nodes[j]))
+                nodes[count++] = topology->nodes[j].name;
+        if (count > 0 && outlook_resets(step, &engine->ha.settings))
+            resets.steps[resets.step_count++] =
+                (struct step){.name = step->name,
+                              .kind = STEP_FAULT,
+                              .fault = fault_find("node.reboot"),
+                              .params = scenario_own(engine->arena, json_object()),
+                              .target = {.nodes = nodes}};
+    }
+    if (resets.step_count > 0)
+        owners_ask(engine->arena, engine->cluster, topology, &resets, on_reset_refused, engine);
+}
+
+/* Such as HAProxy where the proxies are poolers, or etcd where the DCS is ZooKeeper. */
+static void refuse_missing_daemons(struct engine *engine)
+{
+    struct target_scope scope = {.topology = engine->topology};
+
+    for (size_t i = 0; i < engine->scenario->step_count && engine->preflight.refusals == 0; i++) {
+        const struct step *step = &engine->scenario->steps[i];
+        bool runs = step->optional || !usage_matters(&step->target);
+
+        if (!runs && scope.connections == NULL)
+            scope.connections = usage_ask(engine->arena, engine->cluster, engine->topology);
+        for (size_t j = 0; !runs && j < engine->topology->node_count; j++)
+            runs = target_may_be(&step->target, &engine->topology->nodes[j]) &&
+                   usage_of(&step->target, &scope, &engine->topology->nodes[j]) != USAGE_NO_DAEMON;
+        const char *process = values_text((struct values){step->params}, "process");
+        engine->preflight.refused_lack = !runs;
+        if (!runs)
+            preflight_refuse(engine, "no-daemon", NULL,
+                             "Name the process that this cluster uses, or leave the scenario out.",
+                             "step %s: %s does not run on any node that it may hit", step->name,
+                             process != NULL ? process : "the daemon");
+    }
+}
+
+/* "checks.recovery", "checks.recovery.max" ... */
+static json_t *given_keys(const struct scenario *scenario)
+{
+    const struct values checks = {scenario->checks};
+    json_t *keys =
+        scenario->has_minimum_exposure ? json_pack("[s]", "minimum-exposure") : json_array();
+
+    if (scenario->loads != NULL)
+        json_array_append_new(keys, json_string("loads"));
+    for (const char *check = NULL; (check = values_next_key(checks, check)) != NULL;) {
+        json_array_append_new(keys, json_sprintf("checks.%s", check));
+        for (const char *key = NULL;
+             (key = values_next_key(values_in(checks, check), key)) != NULL;)
+            json_array_append_new(keys, json_sprintf("checks.%s.%s", check, key));
+    }
+    return keys;
+}
+
+/* The resolved values replace those of the scenario in run.start, where the evaluation reads them.
+ */
+static enum status record_limits(struct engine *engine, const struct scenario *recorded,
+                                 struct error *err)
+{
+    OWNED_JSON json_t *before = scenario_json(recorded);
+    OWNED_JSON json_t *now = scenario_json(engine->scenario);
+
+    journal_event(
+        engine->journal, EVENT_limits,
+        json_pack("{s:I, s:I, s:I, s:o}", "promise_ms", (json_int_t) engine->limits.promise_ms,
+                  "failover_ms", (json_int_t) engine->limits.failover_ms, "recovery_ms",
+                  (json_int_t) engine->limits.recovery_ms, "given", given_keys(engine->scenario)));
+    if (json_equal(before, now))
+        return STATUS_OK;
+    return journal_amend_start(engine->journal, engine->options->folder, "scenario", now, err);
+}
+
+enum status fit_settings(struct engine *engine, struct error *err)
+{
+    const struct scenario *before = engine->scenario;
+
+    engine->limits = limits_of(engine->topology, &engine->ha.settings);
+    struct scenario *scenario = scenario_resolve(engine->arena, engine->options->scenario,
+                                                 engine->topology, &engine->ha.settings);
+    outlook_ask_hosts(engine->arena, &engine->ha, scenario);
+    engine->scenario = scenario;
+    TRY(record_limits(engine, before, err));
+    ask_longer_holds(engine, before);
+    ask_resets(engine);
+    refuse_missing_daemons(engine);
+    return preflight_outcome(engine, err);
+}

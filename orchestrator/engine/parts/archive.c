@@ -1,0 +1,639 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The evidence around an archive, for scenarios that name the checks `archive` or `restore`: a base
+ * backup before the load; after it a restore from the archive alone, and a scan of every segment.
+ */
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+#include <time.h>
+
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg.h"
+#include "lib/pg/wal_segment.h"
+#include "orchestrator/engine/parts/archive.h"
+#include "orchestrator/scenario/step_outlook.h"
+#include "topologies/archive/backup_list.h"
+#include "topologies/archive/requests.h"
+
+enum { LIST_MS = 30000, BACKLOG_MS = 10000, CLEAN_MS = 20000 };
+enum { RESTORE_END_MS = 10000 /* to stop the restored server */ };
+enum { RESTORE_STALL_MS = 10 * 60000 /* archivers pause for minutes between retries */ };
+enum { RESTORE_CHECKS = 4 /* write, amcheck, backup and checksums */ };
+enum { RESTORE_MS = 30 * 60000 };
+
+struct archive_run *archive_of(const struct engine *engine)
+{
+    return run_part_state(engine, &part_archive);
+}
+
+static struct values params_of(const struct engine *engine, const char *check)
+{
+    return values_in((struct values){engine->scenario->checks}, check);
+}
+
+static bool names(const struct engine *engine, const char *check)
+{
+    return values_has((struct values){engine->scenario->checks}, check);
+}
+
+/* False without the check `restore`. */
+static bool restore_has(const struct engine *engine, const char *param, const char *value)
+{
+    const char *given = values_text(params_of(engine, "restore"), param);
+
+    return given != NULL && strcmp(given, value) == 0;
+}
+
+static bool is_asked(const struct engine *engine)
+{
+    return names(engine, "archive") || names(engine, "restore");
+}
+
+int64_t archive_restore_ms(const struct engine *engine)
+{
+    int64_t given_ms = engine->topology->archive.restore_ms;
+
+    return given_ms > 0 ? given_ms : engine_data_limit_ms(engine, RESTORE_MS);
+}
+
+/* Of a restored copy: about a second more for each GiB. */
+static int64_t removal_ms(const struct engine *engine)
+{
+    return CLEAN_MS + engine->preflight.data_mib;
+}
+
+uint64_t archive_segment_bytes(const struct ha_member *primary)
+{
+    return (uint64_t) MAX(primary->answer.segment_bytes, WAL_SEGMENT_LEAST);
+}
+
+void archive_name_at(const struct ha_member *primary, uint64_t lsn, char name[WAL_NAME_SIZE])
+{
+    wal_name(primary->timeline, lsn, archive_segment_bytes(primary), name);
+}
+
+const struct topology_node *archive_reader(const struct engine *engine)
+{
+    return archiver_reader(engine->topology);
+}
+
+void archive_journal(struct engine *engine, enum event_kind event, const char *node,
+                     enum status status, json_t *result, const struct error *error)
+{
+    json_t *members = json_pack("{s:s}", "node", node);
+
+    if (status == STATUS_OK)
+        json_object_update(members, result);
+    else
+        json_object_set_new(members, "error", json_from_error(error));
+    json_decref(result);
+    journal_event(engine->journal, event, members);
+}
+
+void archive_announce(struct engine *engine, const char *what, const char *node, int64_t within_ms)
+{
+    char duration[32];
+
+    progress_next_is(engine->progress, EVENT_MILESTONE);
+    if (within_ms == 0)
+        journal_note(engine->journal, "%s %s", what, node);
+    else
+        journal_note(engine->journal, "%s %s, within %s", what, node,
+                     units_duration_text(within_ms, duration, sizeof duration));
+}
+
+enum status archive_ask(struct engine *engine, struct arena *arena, const char *node, json_t *argv,
+                        int64_t timeout_ms, const char **ret_text, struct error *err)
+{
+    return archive_query(engine, arena, node, argv, timeout_ms, timeout_ms, ret_text, err);
+}
+
+enum status archive_query(struct engine *engine, struct arena *arena, const char *node,
+                          json_t *argv, int64_t stall_ms, int64_t user_limit_ms,
+                          const char **ret_text, struct error *err)
+{
+    const struct archive_ask_reply *reply = NULL;
+    json_t *params = json_pack("{s:s, s:o}", "run", engine->run, "argv", argv);
+    int64_t timeout_ms = engine_limit_job(engine, params, stall_ms, user_limit_ms);
+
+    TRY(CLUSTER_CALL(arena, engine->cluster, node, archive_ask, params, timeout_ms, &reply, err));
+    *ret_text = reply->text;
+    return STATUS_OK;
+}
+
+void archive_clean(struct engine *engine, const char *node, const char *folder)
+{
+    struct error error = {0};
+
+    if (cluster_call(engine->cluster, node, "archive.clean",
+                     json_pack("{s:s, s:s, s:I}", "run", engine->run, "folder", folder,
+                               "timeout_ms", (json_int_t) removal_ms(engine)),
+                     removal_ms(engine) + ARCHIVE_ANSWER_MS, NULL, &error) != STATUS_OK)
+        journal_note(engine->journal, "could not remove %s on %s: %s", folder, node, error.message);
+}
+
+/* ---- before ---- */
+
+static enum status ask_backups(struct engine *engine, const struct archiver *archiver,
+                               json_t *backups, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct archive_use use = archiver_use(engine->topology);
+    const char *node = archive_reader(engine)->name, *text = NULL;
+    int64_t given_ms = engine->topology->archive.backup_ms;
+    int64_t within_ms = given_ms <= LIST_MS ? given_ms : 0;
+
+    archive_announce(engine, "listing base backups on", node, within_ms);
+    TRY(archive_query(engine, arena, node, archiver_argv(archiver->list, &use), LIST_MS, within_ms,
+                      &text, err));
+    return backup_list_read(archiver, text, backups, err);
+}
+
+/* Before this run adds one of its own; the caller owns them. NULL: the listing failed. */
+static json_t *list_backups(struct engine *engine, const struct archiver *archiver)
+{
+    json_t *backups = json_array();
+    struct error error = {0};
+    enum status status = ask_backups(engine, archiver, backups, &error);
+
+    archive_journal(engine, EVENT_backups, archive_reader(engine)->name, status,
+                    json_pack("{s:O, s:I}", "backups", backups, "now_s", (json_int_t) time(NULL)),
+                    &error);
+    if (status == STATUS_OK)
+        return backups;
+    journal_note(engine->journal, "%s", error.message);
+    json_decref(backups);
+    return NULL;
+}
+
+static void journal_version(struct engine *engine, const struct archiver *archiver)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct archive_use use = archiver_use(engine->topology);
+    const char *said = NULL;
+
+    if (archive_ask(engine, arena, archive_reader(engine)->name,
+                    archiver_argv(archiver->version, &use), LIST_MS, &said, NULL) != STATUS_OK)
+        said = "";
+    journal_event(engine->journal, EVENT_archiver,
+                  json_pack("{s:s, s:s, s:s*}", "name", archiver->name, "version",
+                            archiver_version(arena, said), "files",
+                            engine->topology->archive.files));
+}
+
+/* A member of the newest backup (rank 1) or an older one; NULL if there are not so many. */
+static const char *backup_text(const json_t *backups, size_t rank, const char *key)
+{
+    return values_text((struct values){archiver_newest(backups, rank)}, key);
+}
+
+/* Chooses the backups from before the run at which the scan and the restore begin. */
+static enum status take_earlier(struct engine *engine, const json_t *backups,
+                                char first[WAL_NAME_SIZE], struct error *err)
+{
+    size_t looked = (size_t) values_int(params_of(engine, "archive"), "earlier").value;
+    size_t wanted = looked == 0 && restore_has(engine, "from", "earlier") ? 1 : looked;
+
+    if (wanted == 0)
+        return STATUS_OK;
+    if (backups == NULL)
+        return error_set(err, STATUS_UNREACHABLE, "could not list the earlier base backups");
+    if (json_array_size(backups) < wanted) {
+        error_set(err, STATUS_NOT_FOUND,
+                  "the checks need %zu base backups from before the run, but %zu were found",
+                  wanted, json_array_size(backups));
+        error_hint(err,
+                   "Take a base backup, or remove `earlier` from the archive and restore checks.");
+        return STATUS_NOT_FOUND;
+    }
+    snprintf(archive_of(engine)->oldest, sizeof archive_of(engine)->oldest, "%s",
+             backup_text(backups, wanted, "name"));
+    if (restore_has(engine, "from", "earlier"))
+        snprintf(archive_of(engine)->backup, sizeof archive_of(engine)->backup, "%s",
+                 backup_text(backups, 1, "name"));
+    if (looked == 0)
+        return STATUS_OK;
+    const char *begin = backup_text(backups, looked, "first");
+    if (strlen(begin) != WAL_NAME_SIZE - 1)
+        return error_set(err, STATUS_PROTOCOL,
+                         "the archiver does not report the first WAL segment of its backups");
+    memcpy(first, begin, WAL_NAME_SIZE);
+    return STATUS_OK;
+}
+
+static bool is_among(const json_t *backups, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(backups); i++)
+        if (strcmp(values_text(values_at((struct values){backups}, i), "name"), name) == 0)
+            return true;
+    return false;
+}
+
+/*
+ * The restore needs the name of this very backup. A later one, such as a scheduled backup, may
+ * begin after the recovery target, and an earlier one would hide that this one was lost.
+ */
+static enum status keep_name(struct engine *engine, const struct archiver *archiver,
+                             const json_t *earlier, struct error *err)
+{
+    OWNED_JSON json_t *backups = json_array();
+
+    TRY(ask_backups(engine, archiver, backups, err));
+    const char *name = backup_text(backups, 1, "name");
+    if (name == NULL || is_among(earlier, name))
+        return error_set(err, STATUS_FAILED,
+                         "%s reported a successful base backup, but lists no new complete backup",
+                         archiver->name);
+    snprintf(archive_of(engine)->shared.name, sizeof archive_of(engine)->shared.name, "%s", name);
+    return STATUS_OK;
+}
+
+static enum status take_backup(struct engine *engine, const struct archiver *archiver,
+                               const struct ha_member *primary, const json_t *earlier,
+                               json_t **ret_result, struct error *err)
+{
+    const struct archive_use use = archiver_use(engine->topology);
+    const char *node = primary->node->name;
+    int64_t within_ms = engine->topology->archive.backup_ms;
+    json_t *params = json_pack("{s:s, s:i, s:o}", "run", engine->run, "busy", archiver->busy,
+                               "argv", archiver_argv(archiver->backup, &use));
+    /* The program may be a wrapper that runs the backup on another host, and shows no progress. */
+    int64_t timeout_ms =
+        engine_limit_job(engine, params, engine_data_limit_ms(engine, ARCHIVE_STALL_MS), within_ms);
+    struct error unnamed = {0};
+
+    archive_announce(engine, "taking a base backup of", node, within_ms);
+    enum status status =
+        cluster_call(engine->cluster, node, "archive.backup", params, timeout_ms, ret_result, err);
+    if (status == STATUS_FAILED && archiver->advise != NULL)
+        archiver->advise(err);
+    if (status != STATUS_OK)
+        return status;
+    archive_of(engine)->shared =
+        (struct shared_backup){.lsn = primary->lsn, .timeline = primary->timeline};
+    if (restore_has(engine, "from", "own"))
+        return keep_name(engine, archiver, earlier, err);
+    if (engine->options->backup != NULL &&
+        keep_name(engine, archiver, earlier, &unnamed) != STATUS_OK)
+        engine_routine_note(engine, "%s", unnamed.message);
+    return STATUS_OK;
+}
+
+/* More WAL than data takes longer to read than a new backup, and the restore may keep all of it. */
+static bool is_recent(const struct engine *engine, const struct ha_member *primary)
+{
+    enum { MIB = 1024 * 1024, WAL_MIB_MIN = 4096 };
+    const struct opt_int spare = archive_of(engine)->spare_mib;
+    int64_t wal_mib = (int64_t) ((primary->lsn - archive_of(engine)->shared.lsn) / MIB);
+
+    return wal_mib <= MAX(engine->preflight.data_mib, WAL_MIB_MIN) &&
+           (!spare.known || wal_mib <= spare.value / 2);
+}
+
+/* It depends on a backup, or may damage the newest one. */
+static bool needs_own_backup(const struct step *step)
+{
+    return outlook_erases(step) ||
+           (step->kind == STEP_FAULT && step->fault->application_data != NULL &&
+            (step->fault->needs & NEEDS_ARCHIVE) != 0);
+}
+
+/* A backup that makes a new one needless, or NULL. A timed restore must not replay other runs. */
+static const char *serving_backup(const struct engine *engine, const struct ha_member *primary,
+                                  const json_t *earlier)
+{
+    const char *newest = backup_text(earlier, 1, "name");
+
+    for (size_t i = 0; i < engine->scenario->step_count; i++)
+        if (needs_own_backup(&engine->scenario->steps[i]))
+            return NULL;
+    if (newest == NULL || restore_has(engine, "from", "earlier"))
+        return newest;
+    bool serves = strcmp(newest, archive_of(engine)->shared.name) == 0 &&
+                  is_recent(engine, primary) && !values_has(params_of(engine, "restore"), "max");
+    return serves ? newest : NULL;
+}
+
+/* The run's tables reach the archive first, as they would at the end of a backup. */
+static bool reuse_backup(struct engine *engine, const struct ha_member *primary, const char *name,
+                         char first[WAL_NAME_SIZE])
+{
+    struct archive_run *archive = archive_of(engine);
+    char last[WAL_NAME_SIZE];
+
+    if (!archive_switch_segment(engine, primary, last) ||
+        !archive_await(engine, primary, last).complete)
+        return false;
+    if (archive->oldest[0] == '\0') {
+        snprintf(archive->oldest, sizeof archive->oldest, "%s", name);
+        wal_name(archive->shared.timeline, archive->shared.lsn, archive_segment_bytes(primary),
+                 first);
+    }
+    progress_next_is(engine->progress, EVENT_MILESTONE);
+    journal_note(engine->journal, "using base backup %s", name);
+    return true;
+}
+
+void archive_share_backup(const struct engine *engine, bool passed)
+{
+    bool no_gap = passed && (names(engine, "archive") || restore_has(engine, "at", "end"));
+
+    if (engine->options->backup != NULL && archive_of(engine) != NULL)
+        *engine->options->backup = no_gap ? archive_of(engine)->shared : (struct shared_backup){0};
+}
+
+static enum status back_up(struct engine *engine, const struct archiver *archiver,
+                           const struct ha_member *primary, const json_t *earlier,
+                           char first[WAL_NAME_SIZE], struct error *err)
+{
+    const char *node = primary->node->name, *serving = serving_backup(engine, primary, earlier);
+    const char *timeout_s = primary->answer.settings.archive_timeout;
+    json_t *result = NULL;
+    enum status status = STATUS_OK;
+
+    if (serving != NULL && reuse_backup(engine, primary, serving, first))
+        result = json_pack("{s:i, s:s}", "took_ms", 0, "reused", serving);
+    else
+        status = take_backup(engine, archiver, primary, earlier, &result, err);
+    if (restore_has(engine, "from", "own"))
+        memcpy(archive_of(engine)->backup, archive_of(engine)->shared.name,
+               sizeof archive_of(engine)->backup);
+    if (status == STATUS_OK) { /* without a backup there is nothing to look at in the end */
+        json_object_set_new(result, "first", json_string(first));
+        memcpy(archive_of(engine)->first, first, WAL_NAME_SIZE);
+    }
+    if (status == STATUS_OK && timeout_s != NULL)
+        json_object_set_new(result, "archive_timeout_ms",
+                            json_integer(1000 * strtoll(timeout_s, NULL, 10)));
+    archive_journal(engine, EVENT_backup, node, status, result, err);
+    return status;
+}
+
+/* The checks need a base backup, and without one a fault might erase the data for good. */
+static enum status archive_begin(struct engine *engine, struct error *err)
+{
+    const char *tool = engine->topology->archive.tool;
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct ha_state state;
+    char first[WAL_NAME_SIZE];
+
+    if (tool == NULL || !(is_asked(engine) || names(engine, "backup")))
+        return STATUS_OK;
+    const struct archiver *archiver = archiver_find(tool);
+    journal_version(engine, archiver);
+    OWNED_JSON json_t *earlier = list_backups(engine, archiver);
+    if (!is_asked(engine))
+        return STATUS_OK;
+    TRY(engine_members(engine, arena, &state, err));
+    const struct ha_member *primary = ha_primary(&state);
+    if (primary == NULL)
+        return error_set(err, STATUS_FAILED, "there is no single primary to back up");
+    archive_name_at(primary, primary->lsn, first);
+    if (engine->options->backup != NULL)
+        archive_of(engine)->shared = *engine->options->backup;
+    if (take_earlier(engine, earlier, first, err) != STATUS_OK ||
+        back_up(engine, archiver, primary, earlier, first, err) != STATUS_OK)
+        return error_context(err, "no fault was injected");
+    return STATUS_OK;
+}
+
+/* ---- during ---- */
+
+/*
+ * A point in time that is worth going back to: in the middle of a fault that holds, right behind
+ * the failover after one that does not.
+ */
+void archive_note_target(struct engine *engine, const struct ha_state *state, size_t faults)
+{
+    const struct ha_member *primary = ha_primary(state);
+    struct archive_run *point = archive_of(engine);
+
+    if (primary == NULL || faults <= point->faults)
+        return;
+    point->faults = faults;
+    point->timeline = primary->timeline;
+    point->lsn = primary->server.lsn;
+    snprintf(point->time, sizeof point->time, "%s", primary->answer.time);
+}
+
+/* ---- after ---- */
+
+/* Of a primary that was cut off and replaced, only what lies before the fork can be restored. */
+static uint64_t reachable(const struct archive_run *point, const struct ha_member *primary)
+{
+    EACH (earlier, primary->server.history)
+        if (earlier->timeline == point->timeline && earlier->lsn < point->lsn)
+            return earlier->lsn;
+    return point->lsn;
+}
+
+/* NULL for the archive's end. */
+static enum status find_target(const struct engine *engine, const struct ha_member *primary,
+                               json_t **ret_target, struct error *err)
+{
+    const struct archive_run *point = archive_of(engine);
+    char at[PG_LSN_TEXT_SIZE];
+
+    *ret_target = NULL;
+    if (restore_has(engine, "at", "end"))
+        return STATUS_OK;
+    if (point->time[0] == '\0')
+        return error_set(
+            err, STATUS_NOT_FOUND,
+            "no primary was seen after the last fault started, so there is no recovery target");
+    /* "at": what the end is held against. By its time, the server stops before the first commit
+       that is later; its clock was read after its position. */
+    pg_lsn_text(reachable(point, primary), at);
+    *ret_target = restore_has(engine, "at", "time")
+                      ? json_pack("{s:s, s:s}", "time", point->time, "at", at)
+                      : json_pack("{s:s, s:s}", "lsn", at, "at", at);
+    return STATUS_OK;
+}
+
+/*
+ * Where the primary stands, and up to where it takes its WAL for archived: every finished segment
+ * before the oldest one that waits. Its position was read first, so none was finished in between.
+ */
+static json_t *server_before(struct engine *engine, const struct ha_member *primary)
+{
+    uint64_t bytes = archive_segment_bytes(primary);
+    uint64_t archived = primary->lsn - primary->lsn % bytes, waiting;
+    uint32_t timeline;
+    char lsn[PG_LSN_TEXT_SIZE], archived_lsn[PG_LSN_TEXT_SIZE], late_lsn[PG_LSN_TEXT_SIZE];
+    const struct archive_backlog_reply *backlog = NULL;
+    enum status status =
+        CLUSTER_CALL(engine->arena, engine->cluster, primary->node->name, archive_backlog,
+                     json_pack("{s:s, s:i}", "run", engine->run, "timeout_ms", (int) BACKLOG_MS),
+                     BACKLOG_MS + ARCHIVE_ANSWER_MS, &backlog, NULL);
+
+    if (status == STATUS_OK && wal_name_parse(backlog->oldest, bytes, &timeline, &waiting) &&
+        waiting < archived)
+        archived = waiting;
+    pg_lsn_text(primary->lsn, lsn);
+    pg_lsn_text(archived, archived_lsn);
+    pg_lsn_text(archive_of(engine)->late_lsn, late_lsn);
+    bool late = archive_of(engine)->late_lsn != 0;
+    return json_pack("{s:s*, s:o*, s:b, s:s, s:I, s:s*}", "late_lsn", late ? late_lsn : NULL,
+                     "late_ms", late ? json_integer(archive_of(engine)->late_ms) : NULL, "switched",
+                     archive_of(engine)->traffic.next_switch_ns != 0, "server_lsn", lsn,
+                     "segment_bytes", (json_int_t) bytes, "archived_lsn",
+                     status == STATUS_OK ? archived_lsn : NULL);
+}
+
+/* WAL-G fetches what there is of a file that is still being archived, which ends a recovery. */
+static bool met_partial_file(enum status status, const struct error *error)
+{
+    return status == STATUS_FAILED && strstr(error->message, "has wrong size") != NULL;
+}
+
+static enum status ask_reader(void *argument, struct arena *arena, json_t *argv,
+                              const char **ret_text, struct error *err)
+{
+    struct engine *engine = argument;
+
+    return archive_ask(engine, arena, archive_reader(engine)->name, argv,
+                       archive_restore_ms(engine), ret_text, err);
+}
+
+enum status archive_check_restored(const struct archive_restore_reply *reply, bool examined,
+                                   bool slowed, struct error *err)
+{
+    const char *missing = reply->file == NULL && reply->tokens.known           ? "file"
+                          : reply->file != NULL && !reply->tokens.known        ? "tokens"
+                          : examined && reply->examined.count < RESTORE_CHECKS ? "examined"
+                          : slowed && !reply->slowed_bytes.known               ? "slowed_bytes"
+                                                                               : NULL;
+
+    if (missing != NULL)
+        return error_set(err, STATUS_PROTOCOL, "archive.restore: invalid reply: \"%s\" is missing",
+                         missing);
+    return STATUS_OK;
+}
+
+/* One segment more than the primary has begun, since a record may continue there. */
+static void limit_replay(const struct ha_member *primary, json_t *params)
+{
+    char last[WAL_NAME_SIZE];
+
+    archive_name_at(primary, primary->lsn + archive_segment_bytes(primary), last);
+    json_object_set_new(params, "last_segment", json_string(last));
+}
+
+static enum status ask_restore(struct engine *engine, const struct ha_member *primary,
+                               const struct archive_use *use, json_t *target,
+                               const struct archive_restore_reply **ret_reply, struct error *err)
+{
+    int64_t timeout_ms = archive_restore_ms(engine) + RESTORE_END_MS + removal_ms(engine);
+    bool examine = values_is_true(params_of(engine, "restore"), "examine");
+    struct opt_int rate = values_int(params_of(engine, "restore"), "rate");
+    OWNED_JSON json_t *params = archiver_restore(engine->topology, use);
+    const char *scope = values_text(params_of(engine, "restore"), "scope");
+
+    if (scope != NULL)
+        json_object_set_new(params, "scope", json_string(scope));
+    if (cluster_reports_progress(engine->cluster, archive_reader(engine)->name))
+        limit_replay(primary, params);
+    engine_limit_job(engine, params, RESTORE_STALL_MS, engine->topology->archive.restore_ms);
+    /* where a fixed limit applies, the removal of the copy comes on top of it */
+    json_object_update_new(params, json_pack("{s:s, s:I, s:I, s:b, s:O*, s:o*}", "run", engine->run,
+                                             "within_ms", (json_int_t) archive_restore_ms(engine),
+                                             "timeout_ms", (json_int_t) timeout_ms, "examine",
+                                             examine, "target", target, "rate",
+                                             rate.known ? json_integer(rate.value) : NULL));
+    TRY(archiver_fetch_aside(use, &(struct archiver_asker){ask_reader, engine}, params, err));
+    TRY(CLUSTER_CALL(engine->arena, engine->cluster, archive_reader(engine)->name, archive_restore,
+                     json_incref(params), timeout_ms + ARCHIVE_ANSWER_MS, ret_reply, err));
+    return archive_check_restored(*ret_reply, examine, rate.known, err);
+}
+
+/* False, and nothing is journaled, if `may_repeat` and it may have overtaken the archiver. */
+static bool try_restore(struct engine *engine, const struct ha_member *primary, bool may_repeat)
+{
+    const char *node = archive_reader(engine)->name;
+    const struct archive_restore_reply *reply = NULL;
+    struct error error = {0};
+    OWNED_JSON json_t *target = NULL, *server = server_before(engine, primary);
+    const struct archive_use use =
+        archiver_use_aside(engine->arena, engine->topology, archive_of(engine)->backup);
+    enum status status = find_target(engine, primary, &target, &error);
+
+    archive_announce(engine, "restoring a backup on", node, engine->topology->archive.restore_ms);
+    if (status == STATUS_OK)
+        status = ask_restore(engine, primary, &use, target, &reply, &error);
+    if (status != STATUS_OK)
+        archive_clean(engine, node, use.data);
+    if (may_repeat && met_partial_file(status, &error))
+        return false;
+    /* STATUS_FAILED would say that the restore failed, not the copy of its result */
+    if (status == STATUS_OK && reply->file != NULL &&
+        collect_file(engine, node, reply->file, "ledger", &error) != STATUS_OK)
+        status = error.code = STATUS_UNREACHABLE;
+    json_t *result = status == STATUS_OK ? values_json(reply->source) : json_object();
+    json_object_update(result, server);
+    if (target != NULL)
+        json_object_set(result, "target", target);
+    archive_journal(engine, EVENT_restore, node, status, result, &error);
+    return true;
+}
+
+static void restore(struct engine *engine, const struct ha_member *primary)
+{
+    char last[WAL_NAME_SIZE];
+
+    if (try_restore(engine, primary, true))
+        return;
+    journal_note(engine->journal, "the restore met an incomplete WAL file; repeating it once the "
+                                  "server has archived its backlog");
+    archive_name_at(primary, primary->lsn, last);
+    archive_await(engine, primary, last);
+    try_restore(engine, primary, false);
+}
+
+/* The owner's retention goes on during a run: what it removes is no WAL gap. */
+static bool has_expired(struct engine *engine, const struct archiver *archiver)
+{
+    const char *oldest = archive_of(engine)->oldest, *node = archive_reader(engine)->name;
+    OWNED_JSON json_t *backups = json_array();
+    struct error error = {0};
+
+    if (oldest[0] == '\0' || ask_backups(engine, archiver, backups, NULL) != STATUS_OK ||
+        is_among(backups, oldest))
+        return false;
+    error_set(&error, STATUS_NOT_FOUND, "base backup %s was removed during the run", oldest);
+    archive_journal(engine, EVENT_archive, node, error.code, NULL, &error);
+    archive_journal(engine, EVENT_restore, node, error.code, NULL, &error);
+    return true;
+}
+
+static void archive_collect(struct engine *engine)
+{
+    const struct ha_member *primary = members_compared_primary(engine);
+    const char *first = archive_of(engine)->first;
+
+    if (primary == NULL || first[0] == '\0' || archive_reader(engine) == NULL)
+        return;
+    const struct archiver *archiver = archiver_find(engine->topology->archive.tool);
+    if (has_expired(engine, archiver))
+        return;
+    bool to_a_point = names(engine, "restore") && !restore_has(engine, "at", "end");
+    /* To its end, without a switch: what the archive lacks now is what a disaster costs. */
+    if (names(engine, "restore") && !to_a_point) {
+        archive_await_backlog(engine, primary);
+        restore(engine, primary);
+    }
+    if (names(engine, "archive") || to_a_point)
+        archive_read(engine, archiver, primary);
+    /* To a point: once all that was finished has had its time to come. */
+    if (to_a_point)
+        restore(engine, primary);
+}
+
+const struct run_part part_archive = {
+    .size = sizeof(struct archive_run),
+    .check = archive_check_costs,
+    .begin = archive_begin,
+    .collect = archive_collect,
+};

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: MIT */
+/* Refuses a run whose checks of the archive could not be done. */
+#include <string.h>
+
+#include "orchestrator/audit/costs.h"
+#include "orchestrator/checks/check.h"
+#include "orchestrator/engine/parts/archive.h"
+
+static void check_archive(struct engine *engine)
+{
+    const struct check *check = check_needing(engine->scenario->checks, CHECK_NEEDS_ARCHIVE);
+
+    if (check == NULL || engine->topology->archive.tool != NULL)
+        return;
+    engine->preflight.lacks++;
+    preflight_refuse(engine, "no-archive", NULL, "Add an archive section to the topology.",
+                     "the check %s needs an archive", check->name);
+}
+
+static void check_restore(struct engine *engine)
+{
+    const struct values check = values_in((struct values){engine->scenario->checks}, "restore");
+    const char *from = values_text(check, "from"), *at = values_text(check, "at");
+
+    if (values_has(check, "rate") && engine->topology->archive.files != NULL) {
+        engine->preflight.lacks++;
+        preflight_refuse(
+            engine, "no-archive", NULL, "Remove `rate` from the restore check.",
+            "only S3 object storage can be throttled, and this archive is a directory");
+    }
+    if (from != NULL && strcmp(from, "latest") == 0 && at != NULL && strcmp(at, "end") != 0)
+        preflight_refuse(engine, "restore-point", NULL,
+                         "Set `from: own` or `at: end` in the restore check.",
+                         "the latest base backup may be newer than the recovery target");
+}
+
+void archive_check_topology(struct engine *engine)
+{
+    if (archive_of(engine) == NULL)
+        return;
+    check_archive(engine);
+    check_restore(engine);
+}
+
+void archive_check_costs(struct engine *engine, struct facts *facts)
+{
+    enum { NOTABLE_MIB = 1024 };
+    const struct values checks = {engine->scenario->checks};
+
+    if (values_has(checks, "restore"))
+        facts_ask_scratch(facts);
+    const char *text = costs_text(facts, checks);
+    archive_of(engine)->spare_mib = costs_spare_mib(facts);
+    if (archive_of(engine)->spare_mib.value < 0) {
+        preflight_refuse(engine, "no-scratch", NULL, COSTS_SCRATCH_HINT, "%s",
+                         costs_scratch_text(facts));
+    } else if (text != NULL && engine->preflight.data_mib >= NOTABLE_MIB) {
+        progress_next_is(engine->progress, EVENT_MILESTONE);
+        journal_note(engine->journal, "%s", text);
+    }
+}

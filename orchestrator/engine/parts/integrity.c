@@ -1,0 +1,205 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Examines the data itself: amcheck on the primary, and page checksums on every member by a base
+ * backup that is discarded. No server is stopped. Each step runs while it makes progress, or for
+ * the check's budget; one that does not finish is recorded as such.
+ */
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/checks/check.h"
+#include "orchestrator/engine/parts/parts.h"
+
+/* A standby refuses a base backup with this SQLSTATE if full_page_writes was off. */
+#define NOT_IN_PREREQUISITE_STATE "55000"
+
+enum { STALL_MS = 120000 };
+
+struct examination {
+    struct engine *engine;
+    struct values params; /* of the check */
+    int64_t budget_ms;    /* 0: none */
+    bool own_tables;
+};
+
+/* One step on one node. */
+struct finding {
+    json_t *request, *event; /* the call and the journal take them */
+    int64_t began_ns, timeout_ms, examined;
+    json_t *problems; /* NULL if it ended with `error` */
+    struct error error;
+};
+
+static struct finding begin(const struct examination *all, const char *node, const char *method,
+                            const char *scope)
+{
+    struct finding found = {.request = engine_params(all->engine), .began_ns = clock_boot_ns()};
+
+    found.timeout_ms = engine_limit_job(all->engine, found.request, STALL_MS, all->budget_ms);
+    found.event =
+        json_pack("{s:s, s:s, s:s, s:o}", "node", node, "method", method, "scope", scope,
+                  "budget_ms", values_member_json((struct values){found.request}, "timeout_ms"));
+    if (all->budget_ms == 0 && cluster_reports_progress(all->engine->cluster, node))
+        json_object_set_new(found.event, "stall_ms", json_integer(STALL_MS));
+    return found;
+}
+
+static void journal_finding(const struct examination *all, const struct finding *found)
+{
+    bool ended = found->problems != NULL;
+
+    json_object_update_new(found->event,
+                           json_pack("{s:b, s:I, s:o, s:I, s:o*}", "ok",
+                                     ended && json_array_size(found->problems) == 0, "examined",
+                                     (json_int_t) found->examined, "problems",
+                                     ended ? found->problems : json_array(), "ms",
+                                     (json_int_t) ((clock_boot_ns() - found->began_ns) / NS_PER_MS),
+                                     "error", ended ? NULL : json_from_error(&found->error)));
+    journal_event(all->engine->journal, EVENT_integrity, found->event);
+}
+
+/* Agents up to 1.0 refuse `all_databases`, and check a whole database instead of `own_tables`. */
+static void amcheck(const struct examination *all, const char *node)
+{
+    struct engine *engine = all->engine;
+    const char *scope = all->own_tables ? NULL : values_text(all->params, "scope");
+    const char *workload = engine->topology->database.workload.database;
+    bool everywhere = scope != NULL && strcmp(scope, "all") == 0;
+    const char *database = scope != NULL && !everywhere ? scope
+                           : workload != NULL           ? workload
+                                                        : "postgres";
+    struct finding found = begin(all, node, "amcheck", everywhere ? scope : database);
+    const struct postgres_amcheck_reply *reply = NULL;
+
+    json_object_set_new(found.request, "database", json_string(database));
+    if (everywhere)
+        json_object_set_new(found.request, "all_databases", json_true());
+    if (all->own_tables && cluster_reports_progress(engine->cluster, node)) {
+        json_object_set_new(found.request, "own_tables", json_true());
+        json_object_set_new(found.event, "own_tables", json_true());
+    }
+    if (CLUSTER_CALL(engine->arena, engine->cluster, node, postgres_amcheck, found.request,
+                     found.timeout_ms, &reply, &found.error) == STATUS_OK) {
+        found.examined = reply->relations;
+        found.problems = values_member_json(reply->source, "problems");
+        if (reply->omitted.count > 0)
+            json_object_set_new(found.event, "omitted",
+                                values_member_json(reply->source, "omitted"));
+        if (values_has(reply->source, "unchecked_databases"))
+            json_object_set_new(found.event, "unchecked_databases",
+                                values_member_json(reply->source, "unchecked_databases"));
+    }
+    journal_finding(all, &found);
+}
+
+static void skip_checksums(const struct examination *all, const char *node, const char *reason)
+{
+    journal_event(
+        all->engine->journal, EVENT_integrity,
+        json_pack("{s:s, s:s, s:s}", "node", node, "method", "checksums", "skipped", reason));
+}
+
+static void verify(const struct examination *all, const char *node, bool standby)
+{
+    struct finding found = begin(all, node, standby ? "checksums" : "verify", "all");
+    const struct postgres_verify_reply *reply = NULL;
+
+    if (CLUSTER_CALL(all->engine->arena, all->engine->cluster, node, postgres_verify, found.request,
+                     found.timeout_ms, &reply, &found.error) == STATUS_OK) {
+        const char *text = reply->text != NULL ? reply->text : "backup verification failed";
+
+        found.examined = reply->examined;
+        found.problems = reply->ok ? json_array() : json_pack("[s]", text);
+    } else if (standby && strcmp(found.error.detail, NOT_IN_PREREQUISITE_STATE) == 0) {
+        json_decref(found.event);
+        skip_checksums(all, node, found.error.message);
+        return;
+    }
+    journal_finding(all, &found);
+}
+
+/* A standby's backup verifies only pages from before the last checkpoint that it has replayed. */
+static enum status replay_checkpoint(const struct examination *all, const char *primary,
+                                     struct error *err)
+{
+    struct engine *engine = all->engine;
+    const struct postgres_checkpoint_reply *reply = NULL;
+
+    if (!cluster_reports_progress(engine->cluster, primary))
+        return STATUS_OK;
+    json_t *params = engine_params(engine);
+    int64_t timeout_ms = engine_limit_job(engine, params, STALL_MS, all->budget_ms);
+    TRY(CLUSTER_CALL(engine->arena, engine->cluster, primary, postgres_checkpoint, params,
+                     timeout_ms, &reply, err));
+    return members_await_replay(engine, reply->lsn, err);
+}
+
+/* A base backup succeeds without checksums too, so the server must say that it has them. */
+static void check_standbys(const struct examination *all, const char *primary)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct engine *engine = all->engine;
+    struct ha_state state;
+    struct error error = {0};
+
+    if (replay_checkpoint(all, primary, &error) != STATUS_OK ||
+        ha_await(&engine->ha, arena, &state, &error) != STATUS_OK) {
+        journal_note(engine->journal, "could not verify the pages of the standbys: %s",
+                     error.message);
+        return;
+    }
+    for (size_t i = 0; i < state.count && engine_completed(engine); i++) {
+        const struct ha_member *member = &state.members[i];
+        const char *node = member->node->name;
+
+        if (!member->running && member->delayed)
+            skip_checksums(all, node, "the delayed standby does not accept connections");
+        else if (!member->running)
+            journal_note(engine->journal, "could not verify the pages of %s: it does not answer",
+                         node);
+        else if (strcmp(member->answer.settings.data_checksums, "off") == 0)
+            skip_checksums(all, node, "data_checksums is off, so damaged pages cannot be detected");
+        else if (strcmp(node, primary) == 0)
+            continue;
+        else if (!cluster_reports_progress(engine->cluster, node) ||
+                 !cluster_reports_progress(engine->cluster, primary))
+            skip_checksums(
+                all, node,
+                "an agent up to 1.0 would copy all data; upgrade it with `ordeal deploy`");
+        else
+            verify(all, node, true);
+    }
+}
+
+static bool is_wanted(const struct examination *all, const char *part)
+{
+    return !values_has(all->params, part) || values_is_true(all->params, part);
+}
+
+static void examine(struct engine *engine)
+{
+    const char *primary = engine->final_primary;
+    const struct values params = values_in((struct values){engine->scenario->checks}, "integrity");
+    const struct opt_int budget = values_int(params, "budget");
+    const struct examination all = {.engine = engine,
+                                    .params = params,
+                                    .budget_ms = budget.known ? budget.value : 0,
+                                    .own_tables = values_is_true(params, "own-tables")};
+
+    if (!engine_completed(engine) || primary[0] == '\0' ||
+        check_needing(engine->scenario->checks, CHECK_NEEDS_INTEGRITY) == NULL)
+        return;
+    if (is_wanted(&all, "amcheck"))
+        amcheck(&all, primary);
+    if (all.own_tables)
+        return;
+    if (is_wanted(&all, "verify") && engine_completed(engine))
+        verify(&all, primary, false);
+    if (is_wanted(&all, "checksums") && engine_completed(engine))
+        check_standbys(&all, primary);
+}
+
+const struct run_part part_integrity = {
+    .collect = examine,
+};

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/engine/parts/log_cause.h"
+
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "faults/manager.h"
+
+static const char correct[] = "correct that";
+
+/* Causes come before their consequences: a server that was not rewound cannot stream. */
+static const struct log_sign {
+    const char *line;   /* what the line contains; NULL: an HA manager's login_failure */
+    const char *quote;  /* where the quotation begins */
+    const char *repair; /* NULL: the line is about a client */
+} signs[] = {
+    {"", "pg_basebackup: error: ", correct},
+    {"", "pg_rewind: error: ", correct},
+    {"", "pg_rewind: fatal: ", correct},
+    {NULL, "FATAL: ", NULL},
+    {NULL, "fe_sendauth: ", NULL},
+    {"No space left on device", "could not ", "free some space"},
+    {"", "PANIC: ", correct},
+    {"is not a child of", "requested timeline ", "rewind it"},
+    {"forked off", "new timeline ", "rewind it"},
+    {"has already been removed", "requested WAL segment ", "give it that WAL from the archive"},
+    {"", "FATAL:  could not ", correct},
+    {"authentication failed", "FATAL: ", NULL},
+    {"pg_hba.conf", "FATAL: ", NULL},
+    {"", "FATAL: ", correct},
+};
+
+/* Every restart of a healthy member logs these. */
+static bool is_routine(const char *line)
+{
+    static const char *const routine[] = {"the database system is ", "terminating ",
+                                          "connection to client lost", "postmaster exited",
+                                          "too many clients"};
+
+    for (size_t i = 0; i < sizeof routine / sizeof routine[0]; i++)
+        if (strstr(line, routine[i]) != NULL)
+            return true;
+    return false;
+}
+
+static bool matches(const struct log_sign *sign, const char *line, const char **ret_repair)
+{
+    *ret_repair = sign->repair;
+    if (sign->line != NULL)
+        return strstr(line, sign->line) != NULL;
+    EACH_MANAGER (manager)
+        if (manager->login_failure != NULL && strstr(line, manager->login_failure) != NULL)
+            *ret_repair = manager->login_repair;
+    return *ret_repair != NULL;
+}
+
+void log_cause_read(struct log_cause *cause, const char *file, const char *line)
+{
+    const struct log_sign *end =
+        cause->sign != NULL ? cause->sign + 1 : signs + sizeof signs / sizeof signs[0];
+
+    for (const struct log_sign *sign = signs; sign < end; sign++) {
+        const char *quote = strstr(line, sign->quote), *repair;
+
+        if (quote == NULL || !matches(sign, line, &repair) || is_routine(line))
+            continue;
+        if (repair == NULL)
+            return;
+        *cause = (struct log_cause){.sign = sign, .repair = repair, .file = file};
+        snprintf(cause->text, sizeof cause->text, "%.*s", (int) strcspn(quote, "\r\n"), quote);
+        return;
+    }
+}
+
+const char *log_cause_repair(const struct log_cause *cause)
+{
+    return cause->sign != NULL ? cause->repair : "see that its services run";
+}

@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: MIT */
+/* Why a member has not recovered, in the words of its logs, and how to repair it. */
+#include <stdio.h>
+#include <string.h>
+
+#include "faults/manager.h"
+#include "lib/base/owned.h"
+#include "lib/base/quote.h"
+#include "lib/data/json.h"
+#include "orchestrator/engine/parts/log_cause.h"
+#include "orchestrator/engine/parts/parts.h"
+
+struct member_errors_run {
+    json_t *rebuilds; /* for each member that did not recover: how to rebuild it */
+    json_t *rebuilt;  /* has a key for each member that was rebuilt */
+};
+
+static struct member_errors_run *state_of(const struct engine *engine)
+{
+    return run_part_state(engine, &part_member_errors);
+}
+
+/* Without a primary, a member's data may be the only copy. */
+static const char *rebuild_text(struct engine *engine, const struct ha_state *state,
+                                const struct topology_node *node)
+{
+    const struct ha_member *primary = ha_primary(state);
+    const char *command = engine->ha.driver->rebuild_command;
+
+    if (primary == NULL)
+        return "";
+    const char *scope = values_text(primary->server.settings, "cluster_name");
+    if (command == NULL)
+        return arena_printf(engine->arena,
+                            ", or keep a copy of its data and rebuild it from a base backup of %s",
+                            primary->node->name);
+    return arena_printf(engine->arena,
+                        ", or keep a copy of its data and rebuild it with `%s %s %s`", command,
+                        quote_shell(engine->arena, scope != NULL ? scope : "CLUSTER"),
+                        quote_shell(engine->arena, node->application_name));
+}
+
+void member_errors_note(struct engine *engine, const struct ha_state *state, const json_t *missing)
+{
+    struct member_errors_run *self = state_of(engine);
+
+    if (self == NULL)
+        return;
+    self->rebuilds = json_own(engine->arena, json_object());
+    for (size_t i = 0; i < json_array_size(missing); i++) {
+        const struct topology_node *node = topology_node(
+            engine->topology, values_text(values_at((struct values){missing}, i), "node"));
+
+        if (node != NULL && cluster_connected(engine->cluster, node->name))
+            json_object_set_new(self->rebuilds, node->name,
+                                json_string(rebuild_text(engine, state, node)));
+    }
+}
+
+static void read_log(struct engine *engine, const char *node, const char *source,
+                     struct log_cause *cause)
+{
+    const char *file = arena_printf(engine->arena, "logs/%s-%s.log", node, source);
+    OWNED_FILE FILE *log =
+        fopen(arena_printf(engine->arena, "%s/%s", engine->options->folder, file), "re");
+    OWNED_MEMORY char *line = NULL;
+
+    for (size_t size = 0; log != NULL && getline(&line, &size, log) > 0;)
+        log_cause_read(cause, file, line);
+}
+
+static struct log_cause cause_on(struct engine *engine, const char *node)
+{
+    struct log_cause cause = {0};
+
+    read_log(engine, node, "postgresql", &cause);
+    EACH_MANAGER (manager)
+        read_log(engine, node, manager->name, &cause);
+    read_log(engine, node, "programs", &cause);
+    return cause;
+}
+
+void member_errors_note_rejoin(struct engine *engine, const char *node, const char *how)
+{
+    struct member_errors_run *self = state_of(engine);
+
+    if (self == NULL)
+        return;
+    if (self->rebuilt == NULL)
+        self->rebuilt = json_own(engine->arena, json_object());
+    if (strcmp(how, "rebuild") == 0)
+        json_object_set_new(self->rebuilt, node, json_true());
+}
+
+/* After the logs were fetched. */
+static void journal_causes(struct engine *engine)
+{
+    const struct member_errors_run *self = state_of(engine);
+    const struct values rebuilds = {self->rebuilds}, rebuilt = {self->rebuilt};
+
+    EACH_KEY (node, rebuilt) {
+        struct log_cause cause = cause_on(engine, node);
+
+        if (cause.file != NULL)
+            journal_event(engine->journal, EVENT_member_rebuilt,
+                          json_pack("{s:s, s:s, s:o}", "node", node, "file", cause.file, "text",
+                                    json_lossy_string(cause.text)));
+    }
+    EACH_KEY (node, rebuilds) {
+        struct log_cause cause = cause_on(engine, node);
+
+        journal_event(
+            engine->journal, EVENT_member_error,
+            json_pack("{s:s, s:s*, s:o*, s:o}", "node", node, "file", cause.file, "text",
+                      cause.file != NULL ? json_lossy_string(cause.text) : NULL, "repair",
+                      json_sprintf("%s%s", log_cause_repair(&cause), values_text(rebuilds, node))));
+    }
+}
+
+const struct run_part part_member_errors = {
+    .size = sizeof(struct member_errors_run),
+    .collect = journal_causes,
+};

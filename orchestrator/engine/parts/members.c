@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The members as their agents see them. During the method they are surveyed about once a second.
+ * At the end, the standbys get the time to replay what the primary has. Then the state of the
+ * replication is journaled, from both of its ends, and the rows of every member are fetched.
+ */
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/engine/parts/archive.h"
+#include "topologies/ha/layout.h"
+
+enum { SURVEY_MS = 2000, QUORUM_MS = 20000, REPLAY_POLL_MS = 100 };
+
+struct members_run {
+    bool surveying;
+    size_t faults_before_survey;
+    json_t *standby_lag;
+    const struct ha_member *compared;
+};
+
+static struct members_run *state_of(const struct engine *engine)
+{
+    return run_part_state(engine, &part_members);
+}
+
+/* ---- during the method ---- */
+
+static void on_survey(void *argument, const struct ha_state *state)
+{
+    struct engine *engine = argument;
+    struct members_run *self = state_of(engine);
+    OWNED_JSON json_t *lag = step_standbys_json(state);
+
+    self->surveying = false;
+    if (self->standby_lag == NULL)
+        self->standby_lag = json_own(engine->arena, json_array());
+    json_array_clear(self->standby_lag);
+    json_array_extend(self->standby_lag, lag);
+    engine_journal_members(engine, state, false);
+    waits_poll(engine, state);
+    archive_traffic_poll(engine, state);
+    archive_note_target(engine, state, self->faults_before_survey);
+}
+
+static void survey(struct engine *engine)
+{
+    struct members_run *self = state_of(engine);
+
+    if (self->surveying)
+        return;
+    self->surveying = true;
+    self->faults_before_survey = method_faults_injected(engine);
+    survey_start(engine->cluster, engine->topology, SURVEY_MS, on_survey, engine);
+}
+
+json_t *members_standby_lag(const struct engine *engine)
+{
+    const struct members_run *self = state_of(engine);
+
+    return self != NULL ? self->standby_lag : NULL;
+}
+
+/* ---- replication ---- */
+
+static bool all_replayed(const struct ha_state *state, uint64_t lsn)
+{
+    for (size_t i = 0; i < state->count; i++) {
+        const struct ha_member *member = &state->members[i];
+
+        if (!member->primary && member->running && !member->delayed &&
+            member->server.replay_lsn.value < lsn)
+            return false;
+    }
+    return true;
+}
+
+/* Absence on a standby means something only once it has replayed what the primary had. */
+enum status members_await_replay(struct engine *engine, uint64_t lsn, struct error *err)
+{
+    OWNED_WAIT struct ha_wait *wait = ha_wait_begin(&engine->ha, HA_STALL_MS);
+    int64_t deadline_ns = deadline_in_ms(HA_STALL_MS);
+
+    for (;;) {
+        OWNED_ARENA struct arena *arena = arena_new();
+        struct ha_state state;
+        enum status status = engine->ha.driver->state(&engine->ha, arena, &state, err);
+
+        if (status == STATUS_OK && all_replayed(&state, lsn))
+            return STATUS_OK;
+        if (status == STATUS_OK && ha_wait_over(&engine->ha, deadline_ns))
+            return error_set(err, STATUS_TIMEOUT,
+                             "a standby's replay stands still before the primary's WAL position");
+        if (status == STATUS_OK)
+            status = cluster_pause(engine->cluster, REPLAY_POLL_MS, err);
+        if (status != STATUS_OK)
+            return status;
+    }
+}
+
+/* "" if it is unknown. */
+static json_t *lsn_json(struct opt_lsn lsn)
+{
+    char text[PG_LSN_TEXT_SIZE] = "";
+
+    if (lsn.known)
+        pg_lsn_text(lsn.value, text);
+    return json_string(text);
+}
+
+/* The slots that outlive a session. Idle ones keep WAL until the disk is full. */
+static json_t *permanent_slots(const struct ha_member *member, bool only_idle)
+{
+    json_t *slots = json_array();
+
+    EACH (slot, member->server.slots)
+        if (!slot->temporary && (!only_idle || (!slot->active && slot->restart_lsn.known)))
+            json_array_append_new(
+                slots, json_pack("{s:s, s:b, s:o?}", "name", slot->name, "active", slot->active,
+                                 "restart_lsn",
+                                 slot->restart_lsn.known ? lsn_json(slot->restart_lsn) : NULL));
+    return slots;
+}
+
+enum status members_journal_slots(struct engine *engine, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct ha_state state;
+    enum status status = ha_await(&engine->ha, arena, &state, err);
+
+    for (size_t i = 0; status == STATUS_OK && i < state.count; i++)
+        if (state.members[i].running)
+            journal_event(engine->journal, EVENT_slots,
+                          json_pack("{s:s, s:o}", "node", state.members[i].node->name, "slots",
+                                    permanent_slots(&state.members[i], false)));
+    return status;
+}
+
+static bool is_past_fork(const struct ha_member *primary, const struct ha_member *member)
+{
+    EACH (ended, primary->server.history)
+        if (ended->timeline == member->timeline)
+            return member->lsn > ended->lsn;
+    return false;
+}
+
+static json_t *layout_json(const struct ha_member *primary, const struct ha_member *member)
+{
+    json_t *names = json_array();
+
+    EACH (slot, member->server.slots)
+        json_array_append_new(names, json_string(slot->name));
+    return json_pack("{s:s*, s:s*, s:o, s:b, s:b, s:b}", "upstream",
+                     member->cascading ? member->upstream->node->name : NULL, "slot",
+                     layout_slot(member), "slots", names, "delayed", member->delayed, "holding",
+                     member->holding, "past_fork", is_past_fork(primary, member));
+}
+
+/* What the primary says of a standby, and what the standby says of itself. */
+static json_t *standby_json(const struct ha_member *primary, const struct ha_member *member)
+{
+    static const struct server_standby unlisted = {.state = "", .sync_state = ""};
+    const struct server_standby *row = layout_sender_row(primary, member->node->application_name);
+
+    if (row == NULL)
+        row = &unlisted;
+    json_t *json = json_pack(
+        "{s:s, s:s, s:s, s:o, s:o, s:o, s:b, s:I, s:o}", "node", member->node->name, "state",
+        row->state, "sync_state", row->sync_state, "flush_lsn", lsn_json(row->flush_lsn),
+        "own_receive_lsn", lsn_json(member->server.receive_lsn), "own_replay_lsn",
+        lsn_json(member->server.replay_lsn), "streaming", member->streaming, "timeline",
+        (json_int_t) member->timeline, "idle_slots", permanent_slots(member, true));
+
+    json_object_update_new(json, layout_json(primary, member));
+    return json;
+}
+
+/* `lsn` is a position that every standby has had the time to reach. */
+static void journal_replication(struct engine *engine, const struct ha_state *state,
+                                const struct ha_member *primary, uint64_t reached)
+{
+    json_t *standbys = json_array();
+    char lsn[PG_LSN_TEXT_SIZE];
+
+    pg_lsn_text(reached, lsn);
+    for (size_t i = 0; i < state->count; i++)
+        if (&state->members[i] != primary)
+            json_array_append_new(standbys, standby_json(primary, &state->members[i]));
+    journal_event(engine->journal, EVENT_replication,
+                  json_pack("{s:s, s:s, s:s, s:o, s:o, s:I}", "primary", primary->node->name, "lsn",
+                            lsn, "sync_set", state->sync_set, "standbys", standbys, "slots",
+                            permanent_slots(primary, false), "foreign_sync",
+                            (json_int_t) layout_foreign_sync(state, primary)));
+}
+
+static void journal_timeline(struct engine *engine, const struct ha_member *primary)
+{
+    journal_event(engine->journal, EVENT_timeline,
+                  json_pack("{s:s, s:I, s:o}", "node", primary->node->name, "timeline",
+                            (json_int_t) primary->timeline, "history",
+                            values_member_json(primary->server.source, "history")));
+}
+
+static void journal_quorum_wait(struct engine *engine, const char *primary)
+{
+    json_t *params = json_pack("{s:s, s:i}", "run", engine->run, "timeout_ms", (int) QUORUM_MS);
+    json_t *result = NULL;
+    struct error error = {0};
+
+    if (cluster_call(engine->cluster, primary, "postgres.quorum-wait", params, QUORUM_MS + STATE_MS,
+                     &result, &error) != STATUS_OK) {
+        journal_note(engine->journal, "could not verify that a commit waits for a standby: %s",
+                     error.message);
+        return;
+    }
+    json_t *event = json_pack("{s:s}", "node", primary);
+    json_object_del(result, "event"); /* PostgreSQL's wait event; the journal has its own `event` */
+    json_object_update_missing(event, result);
+    json_decref(result);
+    journal_event(engine->journal, EVENT_quorum_wait, event);
+}
+
+/* ---- all of it ---- */
+
+static void compare_members(struct engine *engine)
+{
+    const struct ha_member *primary = collect_primary(engine);
+    struct ha_state state;
+    struct error error = {0};
+
+    if (primary == NULL)
+        return;
+    uint64_t reached = primary->lsn;
+    journal_timeline(engine, primary);
+    journal_quorum_wait(engine, primary->node->name);
+    if (members_await_replay(engine, reached, &error) != STATUS_OK)
+        journal_note(engine->journal, "%s", error.message);
+    if (ha_await(&engine->ha, engine->arena, &state, &error) != STATUS_OK ||
+        (primary = ha_primary(&state)) == NULL) {
+        journal_note(engine->journal, "lost the primary during the checks");
+        return;
+    }
+    journal_replication(engine, &state, primary, reached);
+    for (size_t i = 0; i < state.count; i++)
+        if (state.members[i].running && !state.members[i].delayed)
+            collect_rows(engine, &state.members[i]);
+    state_of(engine)->compared = primary;
+}
+
+const struct ha_member *members_compared_primary(const struct engine *engine)
+{
+    const struct members_run *self = state_of(engine);
+
+    return self != NULL ? self->compared : NULL;
+}
+
+const struct run_part part_members = {
+    .size = sizeof(struct members_run),
+    .begin = members_journal_slots,
+    .poll = survey,
+    .collect = compare_members,
+};

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The descriptors of the parts (run_part.h), and what the phases and steps may ask of each. These
+ * functions do nothing, or return nothing, in a run that does not have the part.
+ */
+#ifndef ORDEAL_ORCHESTRATOR_ENGINE_PARTS_PARTS_H
+#define ORDEAL_ORCHESTRATOR_ENGINE_PARTS_PARTS_H
+
+#include "orchestrator/engine/engine_state.h"
+
+extern const struct run_part part_integrity, part_settings;
+
+extern const struct run_part part_leftovers;
+/* Instead of its end(), if the run ends before any change: the agents drop the saved state. */
+void leftovers_discard(struct engine *engine);
+
+extern const struct run_part part_units;
+/* A fault goes to that node, whose effect is measured from now on. */
+void units_hit(struct engine *engine, const struct topology_node *node);
+/* From now on any unit is started that stays down on that node (NULL: on all nodes). */
+void units_release(struct engine *engine, const struct topology_node *node);
+
+extern const struct run_part part_logs;
+/* In any run: appends the output of programs that failed on that node to logs/NODE-programs.log. */
+void logs_keep_output(struct engine *engine, const char *node, const char *text);
+/* From now on the same for the orchestrator's own programs, in logs/programs.log. */
+void logs_keep_own_output(struct engine *engine);
+
+extern const struct run_part part_samples;
+void samples_keep_now(struct engine *engine); /* a step begins or ends */
+
+extern const struct run_part part_members;
+/* The standbys' lag at the last survey of the method, or NULL. */
+json_t *members_standby_lag(const struct engine *engine);
+/* After its collect(): the primary that the standbys were compared with, or NULL. */
+const struct ha_member *members_compared_primary(const struct engine *engine);
+MUST_CHECK enum status members_await_replay(struct engine *engine, uint64_t lsn, struct error *err);
+/* In any run, before the load: lets the checks tell which slots the run has left behind. */
+MUST_CHECK enum status members_journal_slots(struct engine *engine, struct error *err);
+
+extern const struct run_part part_manager;
+bool manager_has_begun(const struct engine *engine);
+
+extern const struct run_part part_tables;
+MUST_CHECK enum status tables_create(struct engine *engine, struct error *err); /* in any run */
+
+extern const struct run_part part_archive;
+/* Early in the preflight: refuses checks that the topology's archive cannot serve. */
+void archive_check_topology(struct engine *engine);
+/* At its undo: journals that a fault on the store had no effect, if the archiver never waited. */
+void archive_traffic_evaluate(struct injection *injection);
+/* After the verdict: leaves the base backup to the next run, if this one found no gap after it. */
+void archive_share_backup(const struct engine *engine, bool passed);
+
+extern const struct run_part part_consumers;
+/* In any run: the first of the scenario's checks that needs this part, or NULL. */
+const char *consumers_needed_by(const struct engine *engine);
+bool consumers_have_slots(const struct engine *engine);
+/* Also that of the publication; NULL if the run has no consumer. */
+const char *consumer_slot_name(const struct engine *engine);
+/* Within a step, a missing copy is a finding. With `step` NULL it is an error. */
+MUST_CHECK enum status consumer_slot_await_copies(struct engine *engine, const char *step,
+                                                  struct error *err);
+
+extern const struct run_part part_user_loads;
+/* After the baseline: STATUS_FAILED if a load keeps failing without doing any work. */
+MUST_CHECK enum status user_loads_working(struct engine *engine, struct error *err);
+
+extern const struct run_part part_stated_load;
+bool stated_load_is_needed(const struct engine *engine); /* in any run */
+bool stated_load_is_measured(const struct engine *engine);
+/* Skips all steps if the load is not reached. */
+MUST_CHECK enum status stated_load_await(struct engine *engine, struct error *err);
+/* Whether the step holds up replay under the guard; and whether it must let go now. */
+bool guard_watches(const struct step_run *run);
+bool guard_releases(const struct step_run *run);
+void stated_load_require(struct engine *engine); /* as a step begins */
+void stated_load_stop(struct engine *engine);    /* does not block */
+void stated_load_method_ended(struct engine *engine);
+
+extern const struct run_part part_member_errors;
+/* `missing` is that of the event recovery.timeout. */
+void member_errors_note(struct engine *engine, const struct ha_state *state, const json_t *missing);
+void member_errors_note_rejoin(struct engine *engine, const char *node, const char *how);
+
+extern const struct run_part part_url;
+void url_survey(struct step_run *run); /* these two are for its struct run_access */
+void url_fit_load(struct engine *engine);
+
+#endif

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The settings of --set, on every database node, from before the load until the recovery. They are
+ * a condition of the run, and explain no outage. If a node loses them, the run has tested something
+ * else and says so. The fault postgres.settings gives them a lease and an undo record.
+ */
+#include <string.h>
+
+#include "faults/fault.h"
+#include "lib/data/json.h"
+#include "orchestrator/engine/parts/parts.h"
+
+enum { OBSERVE_MS = 60000 };
+
+#define FAULT "postgres.settings"
+#define EACH_SETTING(each, engine)                                                                 \
+    for (struct injection *each = state_of(engine)->injections; each != NULL; each = each->next)
+
+struct settings_run {
+    struct injection *injections; /* one for each database node */
+};
+
+static struct settings_run *state_of(const struct engine *engine)
+{
+    return run_part_state(engine, &part_settings);
+}
+
+static json_t *params_json(const struct engine *engine)
+{
+    json_t *params = json_pack("{s:s}", "settings", engine->options->settings);
+    struct error error = {0};
+
+    if (fault_validate(fault_find(FAULT), params, &error) != STATUS_OK)
+        journal_note(engine->journal, "%s", error.message); /* the agent refuses it */
+    return params;
+}
+
+/* ---- may it be done? ---- */
+
+static enum status check_steps(const struct engine *engine, struct error *err)
+{
+    const struct fault *fault = fault_find(FAULT);
+
+    for (size_t i = 0; i < engine->scenario->step_count; i++) {
+        const struct step *step = &engine->scenario->steps[i];
+
+        if (step->kind == STEP_FAULT && step->fault == fault) {
+            error_set(err, STATUS_REFUSED, "step %s also changes settings", step->name);
+            error_hint(err, "Remove either --set or that step.");
+            return STATUS_REFUSED;
+        }
+    }
+    return STATUS_OK;
+}
+
+static enum status check_node(struct injection *injection, struct error *err)
+{
+    injection_ask(injection, true);
+    TRY(injection_await(injection, INJECTION_ASKING, INT64_MAX, err));
+    if (injection->state == INJECTION_READY)
+        return STATUS_OK;
+    *err = injection->error;
+    if (injection->state == INJECTION_SKIPPED && err->code == STATUS_UNSUPPORTED) {
+        err->code = STATUS_REFUSED;
+        error_hint(
+            err,
+            "--set cannot change settings that need a restart or that the HA manager depends on.");
+    }
+    return err->code;
+}
+
+static enum status settings_check(struct engine *engine, struct error *err)
+{
+    struct injection **last = &state_of(engine)->injections;
+    const char *name = NULL;
+
+    if (engine->options->settings == NULL)
+        return STATUS_OK;
+    enum status status = check_steps(engine, err);
+    for (size_t i = 0; status == STATUS_OK && i < engine->topology->node_count; i++) {
+        const struct topology_node *node = &engine->topology->nodes[i];
+
+        if ((node->roles & ROLE_DATABASE) == 0)
+            continue;
+        name = node->name;
+        *last = injection_new(engine_injector(engine), fault_find(FAULT),
+                              arena_printf(engine->arena, "%s-set-%zu", engine->prefix, i + 1),
+                              node, params_json(engine), method_longest_ms(engine));
+        status = check_node(*last, err);
+        last = &(*last)->next;
+    }
+    if (status == STATUS_OK)
+        return STATUS_OK;
+    preflight_refuse(engine, "settings", name, err->hint, "%s", err->message);
+    return error_context(err, name != NULL ? "--set, %s" : "--set", name);
+}
+
+/* ---- set and put back ---- */
+
+/* A value that the server had already is an error: the run would seem to test a change. */
+static enum status await_set(struct engine *engine, const struct injection *injection,
+                             struct error *err)
+{
+    TRY(injection_await(injection, INJECTION_SENT, INT64_MAX, err));
+    if (injection->result == NULL) {
+        *err = injection->error;
+        return err->code;
+    }
+    const struct fault_effect *effect = &injection->result->effect;
+    journal_event(engine->journal, EVENT_settings,
+                  json_pack("{s:s, s:s, s:s}", "node", injection->node->name, "state",
+                            effect->state, "text", effect->text));
+    if (strcmp(effect->state, "active") == 0)
+        return STATUS_OK;
+    return error_set(err, STATUS_FAILED, "%s, %s", effect->state, effect->text);
+}
+
+static enum status settings_begin(struct engine *engine, struct error *err)
+{
+    TRY(cluster_pause(engine->cluster, 0, err)); /* nothing is sent after an abort */
+    EACH_SETTING (injection, engine)
+        injection_send(injection, 0, 0);
+    EACH_SETTING (injection, engine)
+        if (await_set(engine, injection, err) != STATUS_OK)
+            return error_context(err, "--set, %s", injection->node->name);
+    return STATUS_OK;
+}
+
+/* A reboot or a rebuild of the node removes the settings. */
+static void journal_end(struct engine *engine, const struct injection *injection)
+{
+    const struct fault_observe_reply *seen = injection->observed;
+    bool held = seen != NULL &&
+                (strcmp(seen->state, "active") == 0 || !fault_last_look_counts(seen->source.json));
+
+    journal_event(engine->journal, EVENT_settings_end,
+                  json_pack("{s:s, s:b, s:s}", "node", injection->node->name, "held", held, "text",
+                            seen != NULL ? seen->text : injection->error.message));
+}
+
+/* After a failure here, recovery_run() asks each agent once more to undo all that the run did. */
+static void settings_end(struct engine *engine)
+{
+    EACH_SETTING (injection, engine)
+        if (injection->state == INJECTION_ACTIVE)
+            injection_observe(injection, OBSERVE_MS);
+    EACH_SETTING (injection, engine) {
+        if (injection_await(injection, INJECTION_OBSERVING, INT64_MAX, NULL) == STATUS_OK &&
+            injection->state == INJECTION_ACTIVE &&
+            cluster_connected(engine->cluster, injection->node->name))
+            journal_end(engine, injection);
+        injection_undo(injection);
+    }
+    EACH_SETTING (injection, engine)
+        if (injection_await(injection, INJECTION_UNDOING, INT64_MAX, NULL) == STATUS_OK &&
+            injection->state == INJECTION_UNDO_FAILED && injection->error.code != STATUS_NOT_FOUND)
+            journal_note(engine->journal, "could not restore the settings of %s: %s",
+                         injection->node->name, injection->error.message);
+}
+
+const struct run_part part_settings = {
+    .size = sizeof(struct settings_run),
+    .confirm = settings_check,
+    .begin = settings_begin,
+    .end = settings_end,
+};

@@ -1,0 +1,400 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The topology's `load`, and the guard. The load is a condition of the run and none of its faults,
+ * so it explains no outage; the fault postgres.write-load only gives its generator a lease and an
+ * undo record. The WAL rate is measured on the primary, and includes that of other clients.
+ */
+#include "orchestrator/engine/parts/stated_load.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/analysis/samples/conditions.h"
+#include "orchestrator/engine/parts/user_loads.h"
+
+enum { POLL_MS = 500, CALL_MS = 10000, FILL_MS = 600000, RELEASE_MS = 2000 };
+/* The rate counts after RAMP_MS, for MEASURE_MS; if it falls short, for up to PATIENCE_MS. */
+enum { RAMP_MS = 2000, MEASURE_MS = 8000, PATIENCE_MS = 30000 };
+enum { CLIENT_RATE = 8 << 20, CLIENTS_MIN = 4, CLIENTS_MAX = 16 };
+
+static const double reached_share = 0.85;
+
+struct backlog_poll {
+    struct engine *engine;
+    const char *node;
+    bool open;
+};
+
+struct stated_load *stated_load_of(const struct engine *engine)
+{
+    return run_part_state(engine, &part_stated_load);
+}
+
+bool stated_load_is_measured(const struct engine *engine)
+{
+    const struct stated_load *self = stated_load_of(engine);
+
+    return self != NULL && self->measured;
+}
+
+/* ---- the preflight ---- */
+
+static bool ask_generator(struct engine *engine, const struct topology_node *client,
+                          int64_t hold_ms, struct error *err)
+{
+    int64_t rate = engine->topology->load.wal_rate;
+    json_t *params = json_pack(
+        "{s:o*, s:I, s:I, s:s}", "rate", rate > 0 ? json_integer(rate) : NULL, "size",
+        (json_int_t) engine->topology->load.table_bytes, "clients",
+        (json_int_t) MIN(CLIENTS_MAX, MAX(CLIENTS_MIN, rate / CLIENT_RATE)), "tls", "topology");
+    struct injection *generator = injection_new(
+        engine_injector(engine), fault_find("postgres.write-load"),
+        arena_printf(engine->arena, "%s-load", engine->prefix), client, params, hold_ms);
+
+    stated_load_of(engine)->generator = generator;
+    injection_ask(generator, true);
+    if (injection_await(generator, INJECTION_ASKING, INT64_MAX, err) == STATUS_OK)
+        *err = generator->error;
+    return generator->state == INJECTION_READY;
+}
+
+/* The steps need the load. The recovery, or a game day, has it for as long as the policy allows. */
+static void prepare_generator(struct engine *engine, const struct topology_node *client)
+{
+    enum { DEFAULT_POLICY_MS = 3600000 };
+    int64_t needed_ms = method_longest_ms(engine);
+    int64_t wanted_ms = MAX(needed_ms + engine->scenario->recovery_ms, DEFAULT_POLICY_MS);
+    struct error error = {0};
+
+    if (!ask_generator(engine, client, wanted_ms, &error) &&
+        !ask_generator(engine, client, needed_ms, &error))
+        preflight_refuse(engine, "load", client->name, error.hint,
+                         "the load needs the fault %s: %s",
+                         stated_load_of(engine)->generator->fault->name, error.message);
+}
+
+bool stated_load_is_needed(const struct engine *engine)
+{
+    return engine->topology->load.stated || engine->scenario->needs_load ||
+           scenario_waits_for(engine->scenario, BACKLOG_REDO | BACKLOG_REPLAY);
+}
+
+static void stated_load_check(struct engine *engine, struct facts *facts)
+{
+    const struct topology *topology = engine->topology;
+    const struct topology_node *client = topology_first(topology, ROLE_CLIENT);
+    const struct scenario *scenario = engine->scenario;
+
+    (void) facts;
+    if (!stated_load_is_needed(engine))
+        return;
+    stated_load_of(engine)->measured = true;
+    for (size_t i = 0; i < topology->node_count; i++) {
+        const struct topology_node *node = &topology->nodes[i];
+
+        if ((node->roles & (ROLE_DATABASE | ROLE_CLIENT)) != 0 &&
+            !cluster_reports_progress(engine->cluster, node->name))
+            preflight_refuse(engine, "load", node->name, "Run `ordeal deploy`.",
+                             "measuring the WAL needs an agent newer than 1.0");
+    }
+    if (engine->preflight.refusals == 0 && client != NULL &&
+        scenario_generates_wal(scenario, topology))
+        prepare_generator(engine, client);
+}
+
+/* ---- the guard ---- */
+
+void stated_load_stop(struct engine *engine)
+{
+    if (!stated_load_is_measured(engine))
+        return;
+    if (stated_load_of(engine)->generator != NULL)
+        injection_undo(stated_load_of(engine)->generator);
+    user_loads_stop(engine);
+}
+
+static void guard(struct engine *engine, const char *node,
+                  const struct postgres_backlog_reply *reply)
+{
+    struct stated_load *self = stated_load_of(engine);
+    bool unfilled = self->generator != NULL && self->generator->state == INJECTION_READY;
+    const char *danger = backlog_danger(engine->arena, &self->backlog, reply,
+                                        unfilled ? (double) engine->topology->load.table_bytes : 0);
+
+    if (danger == NULL)
+        return;
+    self->guard = arena_printf(engine->arena, "on %s, %s", node, danger);
+    self->guard_ns = clock_boot_ns();
+    journal_event(engine->journal, EVENT_load_guard,
+                  json_pack("{s:o}", "text",
+                            json_sprintf("the guard stopped Ordeal's load: %s", self->guard)));
+    stated_load_stop(engine);
+}
+
+bool guard_watches(const struct step_run *run)
+{
+    const char *process = values_text((struct values){run->step->params}, "process");
+
+    return stated_load_is_measured(run->engine) && process != NULL &&
+           strcmp(process, "startup") == 0;
+}
+
+/* The guard has ended the wait, and the fault that follows it gets a moment to come first. */
+bool guard_releases(const struct step_run *run)
+{
+    const struct stated_load *self = stated_load_of(run->engine);
+
+    return guard_watches(run) && self->guard != NULL &&
+           deadline_passed(self->guard_ns + RELEASE_MS * NS_PER_MS);
+}
+
+static void on_backlog(void *argument, enum status status, const json_t *result,
+                       const struct error *error)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct backlog_poll *poll = argument;
+    struct engine *engine = poll->engine;
+    struct stated_load *self = stated_load_of(engine);
+
+    (void) error;
+    poll->open = false;
+    if (status != STATUS_OK || self->ended)
+        return;
+    const struct postgres_backlog_reply *reply = REPLY_OF(arena, postgres_backlog, result);
+    const struct backlog_server *server = reply->server;
+    if (server != NULL && server->primary)
+        backlog_add(&self->backlog, server, clock_boot_ns(),
+                    (double) engine->topology->load.wal_rate);
+    else if (server != NULL)
+        self->standby_delay_ms = server->standby_delay_ms.known
+                                     ? MAX(self->standby_delay_ms, server->standby_delay_ms.value)
+                                     : INT64_MAX;
+    if (self->guard == NULL)
+        guard(engine, poll->node, reply);
+    waits_poll(engine, NULL);
+}
+
+static void poll_nodes(void *argument)
+{
+    struct engine *engine = argument;
+    const struct topology *topology = engine->topology;
+
+    for (size_t i = 0; i < topology->node_count; i++) {
+        struct backlog_poll *poll = &stated_load_of(engine)->polls[i];
+
+        if (poll->open || (topology->nodes[i].roles & ROLE_DATABASE) == 0)
+            continue;
+        *poll = (struct backlog_poll){engine, topology->nodes[i].name, true};
+        cluster_post(engine->cluster, poll->node, "postgres.backlog", NULL, CALL_MS, on_backlog,
+                     poll);
+    }
+}
+
+/* ---- the start ---- */
+
+static bool all_answered(void *argument)
+{
+    const struct engine *engine = argument;
+
+    for (size_t i = 0; i < engine->topology->node_count; i++)
+        if (stated_load_of(engine)->polls[i].open)
+            return false;
+    return true;
+}
+
+/* Returns when its table is filled. */
+static enum status start_generator(struct engine *engine, struct error *err)
+{
+    struct injection *generator = stated_load_of(engine)->generator;
+
+    injection_send(generator, 0, FILL_MS);
+    TRY(injection_await(generator, INJECTION_SENT, INT64_MAX, err));
+    if (generator->result != NULL || stated_load_of(engine)->guard != NULL)
+        return STATUS_OK;
+    *err = generator->error;
+    return error_context(err, "could not start the load");
+}
+
+static enum status stated_load_begin(struct engine *engine, struct error *err)
+{
+    struct stated_load *self = stated_load_of(engine);
+
+    if (!stated_load_is_measured(engine))
+        return STATUS_OK;
+    self->polls = arena_array(engine->arena, engine->topology->node_count, sizeof *self->polls);
+    poll_nodes(engine);
+    TRY(cluster_wait(engine->cluster, all_answered, engine, INT64_MAX, err));
+    self->timer = loop_every(cluster_loop(engine->cluster), POLL_MS, poll_nodes, engine);
+    if (self->generator != NULL && self->guard == NULL)
+        TRY(start_generator(engine, err));
+    TRY(cluster_pause(engine->cluster, RAMP_MS, err));
+    if (self->guard == NULL)
+        self->backlog.totals = (struct backlog_totals){0};
+    EACH_USER_LOAD (load, engine)
+        load->counted_from = (struct load_mark){load->at_ns, load->transactions};
+    return STATUS_OK;
+}
+
+/* ---- was it reached? ---- */
+
+static double wal_rate(const struct stated_load *self)
+{
+    const struct backlog_totals *totals = &self->backlog.totals;
+
+    return totals->seconds > 0 ? totals->written / totals->seconds : 0;
+}
+
+static const char *program_shortfall(struct engine *engine, const struct user_load_run *load)
+{
+    struct opt_real stated = values_real((struct values){load->spec}, "pgbench.rate");
+    double rate = (double) (load->transactions - load->counted_from.acked) * NS_PER_SECOND /
+                  (double) MAX(1, load->at_ns - load->counted_from.at_ns);
+
+    if (stated.known && rate < reached_share * stated.value)
+        return arena_printf(engine->arena, "%s reached %.0f/s of %.0f/s", load->name, rate,
+                            stated.value);
+    if (rate <= 0 && engine->topology->load.wal_rate == 0)
+        return arena_printf(engine->arena, "%s reported no transaction, and no wal-rate is stated",
+                            load->name);
+    return NULL;
+}
+
+/* NULL if it was reached. */
+static const char *shortfall(struct engine *engine)
+{
+    const struct stated_load *self = stated_load_of(engine);
+    const char *text = NULL;
+    size_t index = 0;
+
+    if (self->guard != NULL && engine->method.started_ns == 0)
+        return self->guard;
+    if (self->backlog.totals.seconds <= 0)
+        return "the primary did not report its WAL position";
+    if (wal_rate(self) < reached_share * (double) engine->topology->load.wal_rate)
+        return "the WAL rate is more than 15% too low";
+    if (self->generator != NULL && engine->topology->load.wal_rate == 0 &&
+        wal_rate(self) < IDLE_WAL_MIB_PER_SECOND * 0x1p20)
+        return "the primary is nearly idle, since the standbys or the archiver do not follow";
+    EACH_USER_LOAD (load, engine)
+        if (index++ < engine->scenario->stated_loads && text == NULL)
+            text = program_shortfall(engine, load);
+    return text;
+}
+
+static void journal_rate(struct engine *engine, const char *problem)
+{
+    double stated = (double) engine->topology->load.wal_rate,
+           rate = wal_rate(stated_load_of(engine));
+    const char *source =
+        stated > 0 ? arena_printf(engine->arena, "%.1f MiB/s are stated", stated / 0x1p20)
+        : engine->topology->load.stated ? "from the stated programs"
+        : stated_load_of(engine)->generator != NULL
+            ? "no load is stated, so as fast as the standbys and the archiver follow"
+            : "no load is stated";
+
+    stated_load_of(engine)->missed |= problem != NULL;
+    journal_event(engine->journal, EVENT_load_rate,
+                  json_pack("{s:f, s:s?, s:o}", "wal_bytes_per_second", rate, "problem", problem,
+                            "text", json_sprintf("%.1f MiB/s of WAL (%s)", rate / 0x1p20, source)));
+}
+
+void stated_load_evaluate(struct engine *engine)
+{
+    journal_rate(engine, shortfall(engine));
+}
+
+/* After a wait for a backlog, the guard is expected to stop the load just before the fault. */
+void stated_load_require(struct engine *engine)
+{
+    const struct stated_load *self = stated_load_of(engine);
+
+    if (!stated_load_is_measured(engine) || self->missed)
+        return;
+    if (self->guard == NULL && self->generator != NULL &&
+        self->generator->state == INJECTION_UNDONE)
+        journal_rate(engine, "its generator had ended before a step began");
+    else if (self->guard != NULL &&
+             !scenario_waits_for(engine->scenario, BACKLOG_REDO | BACKLOG_REPLAY))
+        journal_rate(engine, "the guard had stopped it before a step began");
+}
+
+/* Without a stated rate, only the generator itself can tell that it does not work. */
+static enum status check_generator(struct engine *engine, const char **problem, struct error *err)
+{
+    struct injection *generator = stated_load_of(engine)->generator;
+
+    if (generator == NULL || generator->state != INJECTION_ACTIVE || *problem != NULL)
+        return STATUS_OK;
+    injection_observe(generator, CALL_MS);
+    TRY(injection_await(generator, INJECTION_OBSERVING, INT64_MAX, err));
+    if (generator->observed == NULL)
+        *problem = "its generator could not be observed";
+    else if (effect_from_name(generator->observed->state) != EFFECT_ACTIVE)
+        *problem = generator->observed->text;
+    return STATUS_OK;
+}
+
+enum status stated_load_await(struct engine *engine, struct error *err)
+{
+    const struct stated_load *self = stated_load_of(engine);
+    int64_t deadline_ns = deadline_in_ms(PATIENCE_MS);
+
+    if (!stated_load_is_measured(engine))
+        return STATUS_OK;
+    progress_activity(engine->progress, "measuring the load");
+    while (self->guard == NULL && !deadline_passed(deadline_ns) &&
+           (self->backlog.totals.seconds * 1000 < MEASURE_MS || shortfall(engine) != NULL))
+        TRY(cluster_pause(engine->cluster, POLL_MS, err));
+    const char *problem = shortfall(engine);
+    TRY(check_generator(engine, &problem, err));
+    journal_rate(engine, problem);
+    if (problem != NULL) {
+        stated_load_stop(engine);
+        steps_give_up(engine, "the load was not reached");
+    }
+    return STATUS_OK;
+}
+
+/* ---- the end ---- */
+
+/* A load that is not production's only builds the backlog, and must not decide the recovery. */
+void stated_load_method_ended(struct engine *engine)
+{
+    if (!engine->topology->load.stated && stated_load_is_measured(engine) &&
+        stated_load_of(engine)->generator != NULL)
+        injection_undo(stated_load_of(engine)->generator);
+}
+
+static void stated_load_end(struct engine *engine)
+{
+    struct stated_load *self = stated_load_of(engine);
+    struct error error = {0};
+
+    if (!stated_load_is_measured(engine))
+        return;
+    self->ended = true;
+    loop_remove(cluster_loop(engine->cluster), self->timer);
+    if (self->generator != NULL) {
+        injection_undo(self->generator);
+        if (injection_await_undo(self->generator, &error) != STATUS_OK) {
+            engine->clean = false;
+            journal_note(engine->journal, "could not remove the load: %s", error.message);
+        } else if (self->guard == NULL && !self->missed && !engine_aborted(engine) &&
+                   self->generator->state == INJECTION_UNDONE &&
+                   strcmp(self->generator->undo.by, "agent") != 0) {
+            journal_event(engine->journal, EVENT_warning,
+                          json_pack("{s:s}", "text", "the load ended before the recovery did"));
+        }
+    }
+    if (!consumers_have_slots(engine))
+        recovery_undo_unknown(engine);
+}
+
+const struct run_part part_stated_load = {
+    .size = sizeof(struct stated_load),
+    .check = stated_load_check,
+    .begin = stated_load_begin,
+    .end = stated_load_end,
+};

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: MIT */
+/* The state of the stated load, which steps/wait_for.c reads too. */
+#ifndef ORDEAL_ORCHESTRATOR_ENGINE_STATED_LOAD_H
+#define ORDEAL_ORCHESTRATOR_ENGINE_STATED_LOAD_H
+
+#include "orchestrator/engine/parts/backlog.h"
+#include "orchestrator/engine/parts/parts.h"
+
+struct stated_load {
+    struct injection *generator; /* NULL: Ordeal adds no WAL */
+    struct backlog backlog;
+    struct backlog_poll *polls; /* one for each node */
+    loop_handle timer;
+    int64_t standby_delay_ms; /* the largest max_standby_streaming_delay; INT64_MAX: no limit */
+    const char *guard;        /* why the guard has stopped the load, or NULL */
+    int64_t guard_ns;
+    bool measured; /* false: the run does not measure its WAL, and the rest is unused */
+    bool missed, ended;
+};
+
+struct stated_load *stated_load_of(const struct engine *engine);
+/* Journals whether the load has been reached so far. */
+void stated_load_evaluate(struct engine *engine);
+
+#endif

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: MIT */
+/* The scenario's `loads`, as the stated load and the logs see them. */
+#ifndef ORDEAL_ORCHESTRATOR_ENGINE_PARTS_USER_LOADS_H
+#define ORDEAL_ORCHESTRATOR_ENGINE_PARTS_USER_LOADS_H
+
+#include "orchestrator/engine/parts/parts.h"
+
+struct user_load_run {
+    struct user_load_run *next;
+    const char *name, *node;
+    const json_t *spec; /* what its agent is sent */
+    const struct user_load_check_reply *ready;
+    bool started, running;
+    int64_t at_ns, transactions, failed_exits; /* of its last status */
+    struct load_mark counted_from;             /* for the rate of a stated load */
+    char last_error[512];
+};
+
+struct user_load_run *user_loads_first(const struct engine *engine); /* NULL if there is none */
+#define EACH_USER_LOAD(each, engine)                                                               \
+    for (struct user_load_run *each = user_loads_first(engine); each != NULL; each = each->next)
+
+/* Tells those that are running to stop, and waits for nothing. */
+void user_loads_stop(struct engine *engine);
+
+#endif

@@ -1,0 +1,402 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The recovery phase. Actions and faults are undone, newest first, and the nodes get the time to
+ * boot. The HA driver then brings the members back, or waits for the manager to, and a poll of the
+ * members confirms it. The load goes on for a while on the healthy cluster, and is then ended.
+ */
+#include <assert.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/checks/check.h"
+#include "orchestrator/engine/conditions.h"
+#include "orchestrator/engine/parts/parts.h"
+
+/* A brownout is over after 10 s of ordinary service: a check that limits it must see them. */
+enum { AFTER_LOAD_MS = 3000, BROWNOUT_LOAD_MS = 11000 };
+enum { POLL_MS = 200 };
+enum { LATE_BEFORE_STOP_MS = 5000, LATE_POLLS = 4 };
+
+struct recovery_run {
+    int64_t polled_ns, deadline_ns;
+    int64_t late_ns; /* how long late answers have held it up */
+    bool booted;     /* it had to wait for a boot */
+    bool again;      /* after a further outage, which does not count as recovery time */
+};
+
+struct recovery_run *recovery_new(struct arena *arena)
+{
+    return arena_alloc(arena, sizeof(struct recovery_run));
+}
+
+/* ---- nodes ---- */
+
+static void say(void *argument, const char *line)
+{
+    progress_say(argument, line);
+}
+
+static void on_boot_awaited(void *argument, bool waiting)
+{
+    struct engine *engine = argument;
+
+    engine->recovery->booted = true;
+    engine_allow_interrupt(engine, waiting);
+}
+
+const struct injector *engine_injector(struct engine *engine)
+{
+    if (engine->injector.boots == NULL)
+        engine->injector =
+            (struct injector){.arena = engine->arena,
+                              .cluster = engine->cluster,
+                              .topology = engine->topology,
+                              .boots = boots_new(engine->arena, engine->cluster, engine->topology,
+                                                 say, engine->progress),
+                              .hurried = engine_hurried(engine),
+                              .awaits_boot = on_boot_awaited,
+                              .argument = engine};
+    return &engine->injector;
+}
+
+/*
+ * A node that this run took away is back with its fault's undo. One that is silent for another
+ * reason is powered on only if Ordeal manages the members: an HA manager may have fenced it,
+ * and it would come back as a second primary.
+ */
+static void power_on_silent(struct engine *engine)
+{
+    const struct topology *topology = engine->topology;
+    const struct topology_node *power = topology_first(topology, ROLE_POWER);
+
+    if (!ha_may(engine->ha.driver, HA_POWER_ON) || power == NULL || topology->power.on == NULL)
+        return;
+    for (size_t i = 0; i < topology->node_count; i++) {
+        const struct topology_node *node = &topology->nodes[i];
+        struct error error = {0};
+        json_t *params;
+
+        if (node == power || cluster_connected(engine->cluster, node->name))
+            continue;
+        params = json_pack("{s:s, s:s, s:s}", "run", engine->run, "node", node->name, "word", "on");
+        if (cluster_call(engine->cluster, power->name, "power", params, POWER_MS, NULL, &error) !=
+            STATUS_OK)
+            journal_note(engine->journal, "could not power on %s: %s", node->name, error.message);
+        boots_begin(engine_injector(engine)->boots, node);
+    }
+}
+
+void recovery_undo_unknown(struct engine *engine)
+{
+    for (size_t i = 0; i < engine->topology->node_count; i++) {
+        const char *name = engine->topology->nodes[i].name;
+        const struct recover_reply *reply;
+        struct error error = {0};
+
+        if (!cluster_connected(engine->cluster, name))
+            continue;
+        if (CLUSTER_CALL(engine->arena, engine->cluster, name, recover, engine_params(engine),
+                         UNDO_MS, &reply, &error) != STATUS_OK) {
+            journal_note(engine->journal, "could not undo the faults on %s: %s", name,
+                         error.message);
+            continue;
+        }
+        EACH (failed, reply->failed) {
+            engine->clean = false;
+            journal_note(engine->journal, "could not undo fault %s on %s: %s", failed->uid, name,
+                         failed->message);
+        }
+    }
+}
+
+/* ---- the cluster ---- */
+
+static json_t *missing_json(const struct ha_state *state, const struct error *why)
+{
+    json_t *missing = json_array();
+
+    if (state->primary_count != 1)
+        json_array_append_new(
+            missing, json_pack("{s:s, s:o}", "node", "cluster", "text",
+                               state->primary_count == 0
+                                   ? json_string(ha_no_primary_text(state))
+                                   : json_sprintf("%zu nodes are primary", state->primary_count)));
+    for (size_t i = 0; i < state->count; i++) {
+        const struct ha_member *member = &state->members[i];
+        const char *problem = ha_member_problem(state->arena, member, ha_primary(state));
+
+        if (problem != NULL)
+            json_array_append_new(
+                missing, json_pack("{s:s, s:s}", "node", member->node->name, "text", problem));
+    }
+    if (json_array_size(missing) == 0)
+        json_array_append_new(missing,
+                              json_pack("{s:s, s:s}", "node", "cluster", "text", why->message));
+    return missing;
+}
+
+static void keep_primary(struct engine *engine, const struct ha_state *state)
+{
+    if (state->primary == NULL)
+        return;
+    memset(engine->final_primary, 0, sizeof engine->final_primary);
+    memcpy(engine->final_primary, state->primary->name,
+           strnlen(state->primary->name, sizeof engine->final_primary - 1));
+}
+
+static void journal_recovered(struct engine *engine, int64_t began_ns, int64_t polled_ns)
+{
+    int64_t now_ns = clock_boot_ns();
+    json_int_t ms = (now_ns - began_ns) / NS_PER_MS;
+    json_int_t resolution_ms = (now_ns - polled_ns) / NS_PER_MS + POLL_MS + engine->ha.slow_poll_ms;
+
+    journal_event(engine->journal, EVENT_recovered,
+                  json_pack("{s:I, s:I}", "ms", ms, "resolution_ms", resolution_ms));
+}
+
+/* Both ends of a replication connection that is dead may still report it as streaming. */
+static bool is_recovered(const struct engine *engine, const struct ha_state *state,
+                         uint64_t *mark_lsn, struct error *why)
+{
+    if (!ha_healthy(state, why)) {
+        *mark_lsn = 0;
+        return false;
+    }
+    if (!ha_caught_up(state, mark_lsn, why))
+        return false;
+    if (engine->resumed || !load_stalled(engine))
+        return true;
+    if (state->count == 1)
+        error_set(why, STATUS_FAILED, "a primary answers, but acknowledges no write");
+    else
+        error_set(why, STATUS_FAILED,
+                  "no write through the endpoint is acknowledged, although %s is primary and its "
+                  "standbys are streaming",
+                  state->primary->name);
+    return false;
+}
+
+/* Stops the load when late answers hold the recovery up, and gives the members time to answer. */
+static bool relieve_late_members(void *argument, const struct ha_state *state)
+{
+    struct engine *engine = argument;
+    int64_t waited_ns = clock_boot_ns() - engine->recovery->polled_ns;
+    const struct ha_member *late = state->members;
+
+    engine->recovery->polled_ns += waited_ns;
+    if (!ha_awaits_answer(state) || engine_hurried(engine) || !load_is_running(engine))
+        return false;
+    engine->recovery->late_ns += waited_ns;
+    /* with rare polls, a single late answer would reach the limit */
+    if (engine->recovery->late_ns <
+            (LATE_BEFORE_STOP_MS + LATE_POLLS * engine->ha.slow_poll_ms) * NS_PER_MS &&
+        !ha_wait_over(&engine->ha, engine->recovery->deadline_ns))
+        return false;
+    while (!ha_late(late))
+        late++;
+    journal_event(engine->journal, EVENT_load_reduced,
+                  json_pack("{s:b, s:o}", "stopped", true, "text",
+                            json_sprintf("Ordeal stopped its load early: %s did not answer in time "
+                                         "during the recovery, and the load may be too much for it",
+                                         late->node->name)));
+    stated_load_stop(engine);
+    run_part_end(engine, &part_user_loads);
+    run_part_end(engine, &part_workload);
+    int64_t answered_ns = deadline_in_ms(HA_LATE_MS);
+    if (engine->recovery->deadline_ns < answered_ns)
+        engine->recovery->deadline_ns = answered_ns;
+    return true;
+}
+
+/* The check recovery still counts the time. A timeout that the user wrote is never extended. */
+static struct ha_wait *begin_wait(struct engine *engine)
+{
+    bool fixed = !engine->resumed && engine->scenario->recovery.name == LIMIT_NONE;
+
+    return ha_wait_begin(&engine->ha, fixed ? 0 : HA_STALL_MS);
+}
+
+/* Then writes cannot return. */
+static bool lost_schema(const struct ha_state *state, struct error *why)
+{
+    const struct ha_member *primary = ha_primary(state);
+
+    if (primary == NULL || primary->server.reached == NULL || primary->server.reached->has_schema)
+        return false;
+    error_set(why, STATUS_FAILED, "the primary does not have the run's schema");
+    return true;
+}
+
+/* The driver says that it is done; the poll that follows decides. `overdue`: why the driver gave
+ * up, which may be more than one poll shows. */
+static enum status confirm(struct engine *engine, int64_t began_ns, const struct error *overdue,
+                           struct error *err)
+{
+    OWNED_WAIT struct ha_wait *wait = begin_wait(engine); /* for the primary's position now */
+
+    for (uint64_t mark_lsn = 0;;) {
+        OWNED_ARENA struct arena *arena = arena_new();
+        struct ha_state state;
+        struct error why = {0};
+        int64_t polled_ns = clock_boot_ns();
+
+        TRY(engine->ha.driver->state(&engine->ha, arena, &state, err));
+        keep_primary(engine, &state);
+        bool recovered = is_recovered(engine, &state, &mark_lsn, &why);
+        if (recovered && overdue != NULL) {
+            why = *overdue;
+        } else if (recovered) {
+            engine_journal_members(engine, &state, true);
+            if (!engine->recovery->again)
+                journal_recovered(engine, began_ns, polled_ns);
+            return STATUS_OK;
+        }
+        if (relieve_late_members(engine, &state))
+            overdue = NULL;
+        if (lost_schema(&state, &why) || ha_wait_over(&engine->ha, engine->recovery->deadline_ns) ||
+            engine_hurried(engine)) {
+            json_t *missing = missing_json(&state, &why);
+
+            member_errors_note(engine, &state, missing);
+            engine_journal_members(engine, &state, true);
+            journal_event(engine->journal, EVENT_recovery_timeout,
+                          json_pack("{s:I, s:o, s:s, s:s}", "ms",
+                                    (json_int_t) ((clock_boot_ns() - began_ns) / NS_PER_MS),
+                                    "missing", missing, "text", why.message, "whose",
+                                    ha_awaits_answer(&state) ? "" : engine->ha.driver->whose));
+            return error_set(err, STATUS_TIMEOUT, "the cluster has not recovered: %s", why.message);
+        }
+        TRY(cluster_pause(engine->cluster, POLL_MS, err));
+    }
+}
+
+static enum status recover_cluster(struct engine *engine, int64_t began_ns, struct error *err)
+{
+    OWNED_WAIT struct ha_wait *wait = begin_wait(engine);
+    int64_t deadline_ns = 0;
+    struct error error = {0};
+    enum status status = STATUS_OK;
+
+    engine->recovery->deadline_ns = began_ns + engine->scenario->recovery_ms * NS_PER_MS;
+    engine->recovery->polled_ns = clock_boot_ns();
+    engine->ha.recovery_waits = relieve_late_members;
+    /* once more if the deadline has moved */
+    while (manager_has_begun(engine) && deadline_ns != engine->recovery->deadline_ns) {
+        deadline_ns = engine->recovery->deadline_ns;
+        status = engine->ha.driver->recover(&engine->ha, deadline_ns, &error);
+        if (status != STATUS_TIMEOUT)
+            break;
+    }
+    if (status != STATUS_OK)
+        journal_note(engine->journal, "HA manager %s: %s", engine->ha.driver->name, error.message);
+    bool overdue = status == STATUS_TIMEOUT && deadline_passed(deadline_ns);
+    return confirm(engine, began_ns, overdue ? &error : NULL, err);
+}
+
+void recovery_reach_nodes(struct engine *engine)
+{
+    struct error error = {0};
+
+    power_on_silent(engine);
+    engine_allow_interrupt(engine, true);
+    if (boots_await(engine_injector(engine)->boots, NULL, &error) != STATUS_OK)
+        journal_note(engine->journal, "%s", error.message);
+    engine_allow_interrupt(engine, false);
+}
+
+static bool all_connected(const struct engine *engine)
+{
+    for (size_t i = 0; i < engine->topology->node_count; i++)
+        if (!cluster_connected(engine->cluster, engine->topology->nodes[i].name))
+            return false;
+    return true;
+}
+
+/* Returns when the recovery began: now, or when the last node had booted. */
+static int64_t undo_everything(struct engine *engine)
+{
+    int64_t began_ns = clock_boot_ns();
+    bool booting = !all_connected(engine);
+
+    injections_undo_all(engine);
+    switchovers_end(engine);
+    booting = booting || engine->recovery->booted || !all_connected(engine);
+    units_release(engine, NULL);
+    recovery_reach_nodes(engine);
+    if (booting && all_connected(engine))
+        began_ns = clock_boot_ns();
+    run_part_end(engine, &part_settings);
+    /* It would also undo the consumer's slots and the stated load. */
+    if (!consumers_have_slots(engine) && (!stated_load_is_measured(engine) || !engine->clean))
+        recovery_undo_unknown(engine);
+    return began_ns;
+}
+
+int64_t recovery_load_ms(const struct scenario *scenario)
+{
+    const json_t *checks = scenario->checks;
+    bool percentiles = values_has((struct values){checks}, "failover-time.brownout-max") ||
+                       check_needing(checks, CHECK_NEEDS_LONG_LOAD) != NULL;
+
+    return percentiles ? BROWNOUT_LOAD_MS : AFTER_LOAD_MS;
+}
+
+/* A run that was aborted measures nothing more on the cluster that is back. */
+static enum status load_the_recovered(struct engine *engine, struct error *err)
+{
+    if (engine_aborted(engine) || !load_is_running(engine))
+        return STATUS_OK;
+    int64_t recovered_ns = clock_boot_ns();
+    enum status status = cluster_pause(engine->cluster, recovery_load_ms(engine->scenario), err);
+    if (status == STATUS_OK)
+        status = load_watch_failures(engine, recovered_ns, err);
+    journal_event(engine->journal, EVENT_calm_end, json_object());
+    return status;
+}
+
+/* After a second signal one poll says whether the cluster is back. */
+static enum status await_recovery(struct engine *engine, int64_t began_ns, struct error *err)
+{
+    struct error error = {0};
+
+    engine_allow_interrupt(engine, true);
+    enum status status = recover_cluster(engine, began_ns, err);
+    while (status == STATUS_OK && action_watch(engine)) {
+        engine->recovery->again = true;
+        status = recover_cluster(engine, clock_boot_ns(), err);
+    }
+    if (status == STATUS_OK)
+        status = load_the_recovered(engine, err);
+    if (!engine_hurried(engine) && !load_is_stopping(engine) &&
+        steady_state(engine, STEADY_AFTER, deadline_in_ms(STEADY_MS), &error) != STATUS_OK)
+        journal_note(engine->journal, "steady state: %s", error.message);
+    engine_allow_interrupt(engine, false);
+    return engine_hurried(engine) ? confirm(engine, began_ns, NULL, err) : status;
+}
+
+enum status recovery_run(struct engine *engine, struct error *err)
+{
+    assert(engine->stage == STAGE_CLEANUP);
+    for (size_t i = 0; engine->method.steps != NULL && i < engine->scenario->step_count; i++)
+        assert(engine->method.steps[i].state == STEP_ENDED);
+    engine_phase(engine, PHASE_RECOVERY);
+    if (engine_aborted(engine))
+        stated_load_stop(engine);
+    stated_load_method_ended(engine);
+    actions_undo(engine); /* first: the undo of a fault may need the server */
+    int64_t began_ns = undo_everything(engine);
+    if (engine_aborted(engine)) /* nothing more is measured, and they may slow the recovery */
+        run_part_end(engine, &part_user_loads);
+    enum status status = await_recovery(engine, began_ns, err);
+    engine->recovered = status == STATUS_OK;
+    action_watch_end(engine);
+    run_part_end(engine, &part_units);
+    injections_end(engine);
+    run_part_end(engine, &part_user_loads);
+    run_part_end(engine, &part_workload);
+    run_part_end(engine, &part_stated_load);
+    run_part_end(engine, &part_consumers);
+    return status;
+}

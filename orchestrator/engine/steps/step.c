@@ -1,0 +1,521 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * One step of a method: begins when its time has come, resolves its targets by a fresh survey of
+ * the cluster, acts, ends. Everything runs in callbacks of the loop.
+ */
+#include <assert.h>
+#include <sys/param.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/engine/parts/parts.h"
+#include "orchestrator/scenario/step_outlook.h"
+#include "topologies/ha/blast_radius.h"
+
+enum { SURVEY_MS = 1500, SURVEY_AGAIN_MS = 4000 };
+enum { TARGET_MS = 30000, TARGET_PAUSE_MS = 100 }; /* for a target that is still to come */
+
+/* The step from whose start or end it counts, or NULL. */
+static const struct step_run *predecessor(const struct step_run *run)
+{
+    if (run->step->timing == STEP_IN_TURN)
+        return run->index > 0 ? &run->engine->method.steps[run->index - 1] : NULL;
+    return run->step->timing == STEP_AT_START ? NULL
+                                              : &run->engine->method.steps[run->step->reference];
+}
+
+/* It waits for a step whose length the HA manager decides: no replay can pin it to an instant. */
+static bool is_relative(const struct step_run *run)
+{
+    const struct step_run *other = predecessor(run);
+
+    if (other == NULL)
+        return false;
+    bool open_ended = other->step->until_failover || other->step->until_healthy ||
+                      other->step->wait.probe != NULL || other->step->until != NULL ||
+                      other->step->kind == STEP_SWITCHOVER || other->step->kind == STEP_ACTION;
+    return (open_ended && run->step->timing != STEP_AT_STEP) || is_relative(other);
+}
+
+/*
+ * When it was to begin, from the start of the method: the same when the run is replayed. For a
+ * relative step that is the planned time, with every hold before it at its limit.
+ */
+static int64_t offset_ms(const struct step_run *run)
+{
+    const struct step_run *other = predecessor(run);
+
+    if (other == NULL || !is_relative(run))
+        return (run->due_ns - run->engine->method.started_ns) / NS_PER_MS;
+    int64_t length_ms =
+        run->step->timing == STEP_AT_STEP ? 0 : other->step->hold_ms + other->step->pause_ms;
+    return offset_ms(other) + length_ms + run->step->offset_ms;
+}
+
+/* What was resolved, before any of it is done. */
+static void schedule(const struct step_run *run, const char *node, const json_t *params)
+{
+    static const char *const actions[] = {[STEP_FAULT] = "inject",
+                                          [STEP_POWER] = "power",
+                                          [STEP_PAUSE] = "pause",
+                                          [STEP_SWITCHOVER] = "switchover",
+                                          [STEP_ACTION] = "action"};
+    const struct step *step = run->step;
+    struct journal *journal = run->engine->journal;
+    OWNED_JSON json_t *none = json_object();
+
+    journal_schedule(journal, offset_ms(run), step->name, actions[step->kind],
+                     step->kind == STEP_FAULT   ? step->fault->name
+                     : step->kind == STEP_POWER ? "on"
+                                                : "-",
+                     node, params != NULL ? params : none);
+    if (step->kind == STEP_FAULT && step->fault->holds)
+        journal_schedule(journal, offset_ms(run) + step->hold_ms, step->name, "undo",
+                         step->fault->name, node, none);
+}
+
+static void schedule_all(const struct step_run *run, const struct target_nodes *nodes,
+                         const json_t *params)
+{
+    for (size_t i = 0; i < nodes->count; i++)
+        schedule(run, nodes->nodes[i]->name, params);
+}
+
+/* The step's own nodes, and those on which a fault of another step is active or on its way. */
+static enum expect_writes expected_writes(const struct step_run *run,
+                                          const struct target_nodes *nodes,
+                                          const struct ha_state *state)
+{
+    const struct engine *engine = run->engine;
+    struct target_nodes taken = {.nodes =
+                                     arena_array(engine->arena, engine->topology->node_count + 1,
+                                                 sizeof(struct topology_node *))};
+
+    if (nodes == NULL)
+        return WRITES_ANY;
+    for (size_t i = 0; i < nodes->count; i++)
+        taken.nodes[taken.count++] = nodes->nodes[i];
+    bool certain = true;
+    EACH_INJECTION (other, engine) {
+        if (other->over || target_includes(&taken, other->node))
+            continue;
+        taken.nodes[taken.count++] = other->node;
+        certain = certain && outlook_stops_replication(other->run->step);
+    }
+    enum expect_writes writes = outlook_writes(run->step, &engine->ha, state, &taken);
+    return !certain && writes == WRITES_STALL ? WRITES_ANY : writes;
+}
+
+/* The survey for a step does not ask the HA manager, so its settings are those of the start. */
+static void copy_settings(const struct ha_state *at_start, struct ha_member *members, size_t count)
+{
+    for (size_t i = 0; at_start != NULL && i < count; i++) {
+        members[i].never_promoted = at_start->members[i].never_promoted;
+        members[i].never_synchronous = at_start->members[i].never_synchronous;
+    }
+}
+
+/* What earlier one-shot faults have left shows in `state`. */
+static json_t *blast_radius_json(const struct step_run *run, const struct target_nodes *nodes,
+                                 const json_t *params, const struct ha_state *state)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct engine *engine = run->engine;
+    struct active_fault *faults = arena_array(arena, nodes->count, sizeof *faults);
+    size_t count = 0;
+
+    for (; count < nodes->count; count++)
+        faults[count] = (struct active_fault){
+            nodes->nodes[count],
+            outlook_impact_on(run->step, engine->topology, nodes->nodes[count]), params};
+    EACH_INJECTION (other, engine) {
+        if (other->over)
+            continue;
+        faults = arena_grow(arena, faults, count, count + 1, sizeof *faults);
+        faults[count++] = (struct active_fault){
+            other->node, outlook_impact_on(other->run->step, engine->topology, other->node),
+            other->params};
+    }
+    copy_settings(engine->method.at_start, state->members, state->count);
+    struct blast_radius radius = blast_radius_of(arena, &engine->ha, state, faults, count);
+    for (size_t i = 0; i < nodes->count; i++) {
+        const struct forecast *forecast = outlook_on(run->step, engine->topology, nodes->nodes[i]);
+
+        if (forecast->impact != 0)
+            radius.reason = arena_printf(arena, "%s; on %s, %s", radius.reason,
+                                         nodes->nodes[i]->name, forecast->text);
+    }
+    return json_pack("{s:s, s:o*, s:s}", "writes", blast_writes_name(radius.writes), "data_at_risk",
+                     radius.writes != BLAST_UNKNOWN ? json_boolean(radius.data_at_risk) : NULL,
+                     "reason", radius.reason);
+}
+
+/* `nodes`, `params` and `state` are NULL for a step that acts on no node. */
+static void journal_begin(struct step_run *run, const struct target_nodes *nodes,
+                          const json_t *params, const struct ha_state *state)
+{
+    json_t *targets = json_array();
+
+    for (size_t i = 0; nodes != NULL && i < nodes->count; i++)
+        json_array_append_new(targets, json_string(nodes->nodes[i]->name));
+    json_t *event =
+        json_pack("{s:s, s:s, s:I, s:o, s:o}", "step", run->step->name, "fault",
+                  outlook_action(run->step), "offset_ms", (json_int_t) offset_ms(run), "targets",
+                  targets, "params", params != NULL ? json_deep_copy(params) : json_object());
+    if (run->step->kind == STEP_FAULT && nodes != NULL && run->engine->access->names_members)
+        json_object_set_new(event, "blast_radius", blast_radius_json(run, nodes, params, state));
+    if (is_relative(run))
+        json_object_set_new(event, "relative", json_true());
+    if (run->step->expect.writes == WRITES_AUTO)
+        json_object_set_new(
+            event, "expect",
+            json_pack("{s:s}", "writes", expect_writes_words[expected_writes(run, nodes, state)]));
+    journal_event(run->engine->journal, EVENT_step_start, event);
+    samples_keep_now(run->engine);
+}
+
+void step_ended(struct step_run *run)
+{
+    if (run->state == STEP_ENDED)
+        return;
+    run->state = STEP_ENDED;
+    run->ended_ns = clock_boot_ns();
+    journal_event(run->engine->journal, EVENT_step_end,
+                  json_pack("{s:s}", "step", run->step->name));
+    samples_keep_now(run->engine);
+    if (run->engine->method.failed.code == STATUS_OK) /* else nothing more is begun */
+        steps_advance(run->engine);
+}
+
+void step_skip(struct step_run *run, const char *node, const char *reason)
+{
+    struct engine *engine = run->engine;
+    bool optional = run->step->optional && !engine->options->strict && !run->declined;
+
+    engine->method.skipped = true;
+    journal_event(engine->journal, EVENT_step_skipped,
+                  json_pack("{s:s, s:s, s:s, s:b}", "step", run->step->name, "node", node, "reason",
+                            reason, "optional", optional));
+}
+
+static void skip_whole(struct step_run *run, const char *lack)
+{
+    journal_begin(run, NULL, NULL, NULL);
+    step_skip(run, "-", lack);
+    step_ended(run);
+}
+
+static void fail_step(struct step_run *run, const struct error *error)
+{
+    struct error reason = *error;
+
+    error_context(&reason, "step %s", run->step->name);
+    engine_fail(run->engine, &reason);
+    step_ended(run);
+}
+
+/* ---- the predicted failover time ---- */
+
+/* With the manager's daemon hung, nothing restarts PostgreSQL: the node is as good as lost. */
+static bool manager_hangs(const struct engine *engine, const struct topology_node *node)
+{
+    EACH_INJECTION (other, engine)
+        if (other->node == node && !other->over &&
+            outlook_failure(other->run->step, other->params, engine->topology, node) ==
+                FAILURE_MANAGER)
+            return true;
+    return false;
+}
+
+static void journal_prediction(const struct step_run *run, const struct target_nodes *nodes,
+                               const json_t *params, const struct ha_state *state)
+{
+    const struct engine *engine = run->engine;
+    struct ha_window window = {0};
+
+    if (engine->ha.driver->predict == NULL || !target_includes(nodes, state->primary))
+        return;
+    enum fault_failure failure =
+        outlook_failure(run->step, params, engine->topology, state->primary);
+    if (failure == FAILURE_POSTGRES && manager_hangs(engine, state->primary))
+        failure = FAILURE_NODE;
+    if (failure == FAILURE_OTHER || !engine->ha.driver->predict(&engine->ha, failure, &window))
+        return;
+    json_t *phases = json_array();
+    for (size_t i = 0; i < window.count; i++)
+        json_array_append_new(phases, json_pack("{s:s, s:I, s:I}", "name", window.phases[i].name,
+                                                "min_ms", (json_int_t) window.phases[i].min_ms,
+                                                "max_ms", (json_int_t) window.phases[i].max_ms));
+    journal_event(engine->journal, EVENT_ha_prediction,
+                  json_pack("{s:s, s:s, s:s, s:I, s:I, s:o}", "step", run->step->name, "node",
+                            state->primary->name, "failure", outlook_failure_name(failure),
+                            "min_ms", (json_int_t) window.min_ms, "max_ms",
+                            (json_int_t) window.max_ms, "phases", phases));
+}
+
+/* ---- faults and switchovers ---- */
+
+static void announce(struct step_run *run, const struct target_nodes *nodes, const json_t *params,
+                     const struct ha_state *state)
+{
+    run->writer = load_writer(run->engine, state);
+    journal_begin(run, nodes, params, state);
+    journal_prediction(run, nodes, params, state);
+    schedule_all(run, nodes, params);
+}
+
+static void inject_all(struct step_run *run, const struct target_nodes *nodes, json_t *params,
+                       const struct target_scope *scope)
+{
+    const struct target *target = &run->step->target;
+    const char *process = usage_process(target, scope->connections, nodes->nodes[0]);
+    const struct ha_state *state = scope->state;
+
+    if (process != NULL && usage_matters(target))
+        json_object_set_new(params, "process", json_string(process));
+    run->unused = usage_lack(target, scope, nodes);
+    /* with another member down, any member may decide the quorum */
+    EACH_INJECTION (other, run->engine)
+        if (!other->over && (other->node->roles & nodes->nodes[0]->roles & ROLE_DCS) != 0 &&
+            (outlook_impact(run->step) & outlook_impact(other->run->step) & IMPACT_DCS) != 0)
+            run->unused = NULL;
+    announce(run, nodes, params, state);
+    run->open = run->asking = nodes->count;
+    for (size_t i = 0; i < nodes->count; i++)
+        injection_start(run, nodes->nodes[i], target_without_self(params, nodes->nodes[i]), state);
+}
+
+static void switch_over(struct step_run *run, const struct target_nodes *nodes,
+                        const json_t *params, const struct ha_state *state)
+{
+    const char *to = values_first_text((struct values){params}, "to");
+    struct error error = {0};
+
+    if (state->primary == NULL) {
+        error_set(&error, STATUS_FAILED, "%zu nodes are primary", state->primary_count);
+        fail_step(run, &error);
+        return;
+    }
+    announce(run, nodes, params, state);
+    const struct topology_node *node = to != NULL ? topology_node(run->engine->topology, to) : NULL;
+    if ((run->step->action != NULL ? action_start(run, NULL, to, state, &error)
+                                   : switchover_start(run, node, state, &error)) != STATUS_OK)
+        fail_step(run, &error);
+}
+
+/* Without `nodes` it needs no primary: the command may be what promotes one. */
+static void act(struct step_run *run, const struct target_nodes *nodes,
+                const struct ha_state *state)
+{
+    const char *node = nodes != NULL ? nodes->nodes[0]->name : NULL;
+    struct error error = {0};
+
+    run->writer = load_writer(run->engine, state);
+    journal_begin(run, nodes, NULL, state);
+    schedule(run, node != NULL ? node : "-", NULL);
+    if (action_start(run, node, NULL, state, &error) != STATUS_OK)
+        fail_step(run, &error);
+}
+
+/* ---- power ---- */
+
+static void on_power(void *argument, enum status status, const json_t *result,
+                     const struct error *error)
+{
+    struct step_run *run = argument;
+
+    (void) result;
+    if (status != STATUS_OK)
+        engine_fail(run->engine, error);
+    if (--run->open == 0)
+        step_ended(run);
+}
+
+static void power_all(struct step_run *run, const struct target_nodes *nodes,
+                      const struct ha_state *state)
+{
+    struct engine *engine = run->engine;
+    const struct topology_node *power = topology_first(engine->topology, ROLE_POWER);
+
+    journal_begin(run, nodes, NULL, state);
+    if (!topology_has_power(engine->topology)) {
+        for (size_t i = 0; i < nodes->count; i++)
+            step_skip(run, nodes->nodes[i]->name, "the topology has no power driver");
+        step_ended(run);
+        return;
+    }
+    schedule_all(run, nodes, NULL);
+    run->open = nodes->count;
+    for (size_t i = 0; i < nodes->count; i++) {
+        json_t *params = json_pack("{s:s, s:s, s:s}", "run", engine->run, "node",
+                                   nodes->nodes[i]->name, "word", "on");
+
+        cluster_post(engine->cluster, power->name, "power", params, POWER_MS, on_power, run);
+    }
+}
+
+/* ---- beginning ---- */
+
+/* A member that has not answered yet may be the target. */
+static bool has_late_member(const struct ha_state *state)
+{
+    for (size_t i = 0; i < state->count; i++)
+        if (state->members[i].late)
+            return true;
+    return false;
+}
+
+bool step_may_wait(const struct ha_state *state, int64_t waited_ms)
+{
+    bool coming = state->primary == NULL;
+
+    for (size_t i = 0; i < state->count; i++)
+        coming = coming || ha_starting(&state->members[i]);
+    return coming && waited_ms < TARGET_MS;
+}
+
+void step_survey(struct step_run *run)
+{
+    survey_start(run->engine->cluster, run->engine->topology, SURVEY_MS, step_surveyed, run);
+}
+
+static void survey_anew(void *argument)
+{
+    struct step_run *run = argument;
+
+    run->timer = 0;
+    if (run->state == STEP_RUNNING)
+        step_survey(run);
+}
+
+static void survey_soon(struct step_run *run)
+{
+    run->timer = loop_at(cluster_loop(run->engine->cluster), deadline_in_ms(TARGET_PAUSE_MS),
+                         survey_anew, run);
+}
+
+/* `nodes`: its targets, or NULL if it has none yet. A step that overlaps another keeps its time. */
+static bool awaits_boot(struct step_run *run, const struct target_nodes *nodes)
+{
+    const struct boots *boots = engine_injector(run->engine)->boots;
+    bool booting = nodes == NULL && boots_pending(boots, NULL);
+
+    for (size_t i = 0; nodes != NULL && i < nodes->count; i++)
+        booting = booting || boots_pending(boots, nodes->nodes[i]);
+    if (!booting || run->step->kind == STEP_POWER || run->step->timing == STEP_AT_STEP)
+        return false;
+    run->booted_ns = clock_boot_ns();
+    return true;
+}
+
+static bool survey_again(struct step_run *run, const struct ha_state *state)
+{
+    struct engine *engine = run->engine;
+    int64_t waited_ms = (clock_boot_ns() - MAX(run->started_ns, run->booted_ns)) / NS_PER_MS;
+    bool just_booted = run->booted_ns != 0 && waited_ms < TARGET_MS;
+
+    if (waited_ms < TARGET_MS && has_late_member(state)) {
+        survey_start(engine->cluster, engine->topology, SURVEY_AGAIN_MS, step_surveyed, run);
+        return true;
+    }
+    if (!awaits_boot(run, NULL) && !just_booted && !step_may_wait(state, waited_ms))
+        return false;
+    survey_soon(run);
+    return true;
+}
+
+void step_surveyed(void *argument, const struct ha_state *state)
+{
+    struct step_run *run = argument;
+    struct engine *engine = run->engine;
+    uint64_t random = run->random;
+    struct target_scope scope = {.topology = engine->topology,
+                                 .state = state,
+                                 .at_start = engine->method.at_start,
+                                 .connections = engine->method.connections,
+                                 .random = run->has_random ? &random : &engine->method.random};
+    const char *lack = outlook_state_lack(run->step, state);
+    OWNED_JSON json_t *params = NULL;
+    struct target_nodes nodes = {0};
+    struct error error = {0};
+
+    if (run->state != STEP_RUNNING || engine_aborted(engine))
+        return; /* the run was wound up meanwhile */
+    engine_journal_members(engine, state, false);
+    /* after a fault, a member that does not answer may be its effect and must not delay the step */
+    if (engine->method.injections == NULL && ha_awaits_answer(state) && survey_again(run, state))
+        return;
+    if (run->step->kind == STEP_ACTION && !outlook_has_own_target(run->step)) {
+        act(run, NULL, state);
+    } else if (target_resolve(engine->arena, &run->step->target, &scope, &nodes, &error) !=
+                   STATUS_OK ||
+               outlook_params(engine->arena, run->step, &scope, &nodes, &params, &error) !=
+                   STATUS_OK) {
+        if (!survey_again(run, state))
+            fail_step(run, &error);
+    } else if (awaits_boot(run, &nodes)) {
+        survey_soon(run);
+    } else if (run->shown.count > 0 && !target_same_nodes(&nodes, &run->shown)) {
+        error_set(&error, STATUS_ABORTED, "its target has changed since the operator's go");
+        fail_step(run, &error);
+    } else if (lack != NULL) {
+        skip_whole(run, lack);
+    } else if (run->step->kind == STEP_ACTION) {
+        act(run, &nodes, state);
+    } else if (run->step->kind == STEP_POWER) {
+        power_all(run, &nodes, state);
+    } else if (run->step->kind == STEP_SWITCHOVER) {
+        switch_over(run, &nodes, params, state);
+    } else {
+        inject_all(run, &nodes, params, &scope);
+    }
+}
+
+static void on_pause_over(void *argument)
+{
+    step_ended(argument);
+}
+
+/* Else one fault after the other would take every member down. */
+static void release_earlier_units(const struct step_run *run)
+{
+    EACH_INJECTION (other, run->engine)
+        if (other->over && run->step->timing != STEP_AT_STEP)
+            units_release(run->engine, other->node);
+}
+
+void step_begin(void *argument)
+{
+    struct step_run *run = argument;
+    struct engine *engine = run->engine;
+    const char *lack = outlook_lack(run->step, engine->topology, engine->ha.driver);
+
+    assert(run->state == STEP_SCHEDULED);
+    run->state = STEP_RUNNING;
+    run->started_ns = clock_boot_ns();
+    if (run->step->kind == STEP_POWER || run->step->kind == STEP_PAUSE)
+        run->effective_ns = run->started_ns;
+    stated_load_require(engine);
+    if (run->declined) {
+        step_skip(run, "-",
+                  engine->method.given_up != NULL ? engine->method.given_up
+                                                  : "the operator said skip");
+        step_ended(run);
+    } else if (run->step->kind == STEP_PAUSE) {
+        OWNED_JSON json_t *params = json_pack("{s:I}", "for_ms", (json_int_t) run->step->pause_ms);
+
+        journal_begin(run, NULL, NULL, NULL);
+        schedule(run, "-", params);
+        if (run->step->wait.probe != NULL)
+            wait_begin(run);
+        else if (!run->step->until_healthy) /* healthy_attend() ends that */
+            run->timer = loop_at(cluster_loop(engine->cluster), deadline_in_ms(run->step->pause_ms),
+                                 on_pause_over, run);
+    } else if (lack != NULL) {
+        skip_whole(run, lack);
+    } else {
+        release_earlier_units(run);
+        engine->access->survey(run);
+    }
+    steps_advance(engine);
+}

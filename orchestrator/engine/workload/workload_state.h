@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: MIT */
+/* The state of the workload, for the files that fit, start and follow it. */
+#ifndef ORDEAL_ORCHESTRATOR_ENGINE_WORKLOAD_WORKLOAD_STATE_H
+#define ORDEAL_ORCHESTRATOR_ENGINE_WORKLOAD_WORKLOAD_STATE_H
+
+#include "orchestrator/engine/engine_state.h"
+
+enum { LOAD_SAMPLES = 16 };
+
+/* What one client node says about its load. */
+struct load_node {
+    const struct topology_node *node;
+    bool running, ended, complete;
+    int64_t workers;
+    int64_t reported_ns; /* of its last status, on the orchestrator's clock */
+    int64_t now_ns, acked, p50_us, p99_us, last_ack_ns; /* of load.status */
+    int64_t errors;           /* transactions that ended without counting as acknowledged */
+    int64_t weak;             /* the weak commits among them */
+    struct opt_int failed_ns; /* of load.status; unknown from agents up to 1.0 */
+    int64_t returned_ns;      /* the end of the last outage, on the same clock */
+    char refusal[200];        /* an error of the server, from before the first write */
+    double rate;
+    uint32_t timeline;
+    char writer[TOPOLOGY_NAME_MAX + 1];
+};
+
+struct load_sample {
+    int64_t at_ns, acked;
+};
+
+struct workload_run {
+    size_t count;
+    struct load_node *nodes; /* the first one runs the probes */
+
+    /* The scenario's load, as fitted to the cluster. */
+    json_t *workload, *probes;
+    json_t *direct;     /* the targets of the direct probes */
+    const char *hidden; /* catalogs that the workload's role may not read, or NULL */
+    int64_t login_ms;   /* 0: not measured */
+
+    struct load_sample samples[LOAD_SAMPLES];
+    size_t sample_count;
+    struct writer writer; /* the newest that the load has reported */
+    struct writer left;   /* by the failover that is expected last */
+
+    /* For the event load.end. */
+    int64_t watched_ns;
+    json_t *ledgers, *messages, *servers;
+
+    bool slow;      /* logins need more than their usual timeout */
+    bool may_yield; /* the endpoint is a pooler, and the load still keeps connections there */
+    bool moved;     /* the failover that is expected last was seen */
+    bool stopping;  /* the workload has been told to stop */
+};
+
+struct workload_run *workload_of(const struct engine *engine);
+/* Sets the workload and the probes: the scenario's, or less. */
+void load_fit_to_members(struct engine *engine, const char *primary);
+void pooler_fit_load(struct engine *engine);
+/* When a client node reports a full pool. */
+void pooler_make_room(struct engine *engine);
+
+#endif
