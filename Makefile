@@ -16,7 +16,7 @@
 # make lint-advance   lint what CI would, and record HEAD as the commit that CI compares with
 # make actionlint     lint the GitHub workflow; requires micromamba
 # make bench          run the benchmarks
-# make mutate         run the mutation tests: every mutant of the checks must fail a test
+# make mutate         run the mutation tests: every mutant must fail a test; accepts T=
 # make fuzz           run each fuzz target for FUZZ_SECONDS=180, with sanitizers; accepts T=
 # make vm             test in a virtual machine with cgroup v2, device-mapper and NVMe; accepts CASES=
 # make soak N=20      test healthy clusters N times, and run every calibration on a live cluster
@@ -402,9 +402,8 @@ s3:
 
 # a mutant is compiled without the optimiser, which takes longer than its tests
 mutate: deps
-	@$(MAKE) --no-print-directory $(ARCHIVE) test-programs
-	@COMPILE="$(CC) $(CPPFLAGS) $(MODULE_CFLAGS) $(CFLAGS) -O0 -U_FORTIFY_SOURCE" LINK_FLAGS="$(LDFLAGS)" \
-		LINK_LIBS="$(CHECK_LIBS) $(MODULE_LIBS)" tests/mutation/run $(BUILD)
+	@$(MAKE) --no-print-directory all test-programs
+	+@COMPILE="$(CC) $(CPPFLAGS) $(MODULE_CFLAGS) $(CFLAGS) -O0 -U_FORTIFY_SOURCE" tests/mutation/run $(BUILD) '$(T)'
 
 include packaging/install.mk tests/portability/builds.mk tests/fuzz/fuzz.mk
 

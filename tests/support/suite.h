@@ -15,14 +15,16 @@ static inline int run_suite(const char *name, double timeout_s, void (*setup)(vo
                             void (*teardown)(void), const TTest *const *tests, size_t count)
 {
     Suite *suite = suite_create(name);
-    TCase *cases = tcase_create(name);
 
-    tcase_set_timeout(cases, timeout_s);
-    if (setup != NULL || teardown != NULL)
-        tcase_add_checked_fixture(cases, setup, teardown);
-    for (size_t i = 0; i < count; i++)
-        tcase_add_test(cases, tests[i]);
-    suite_add_tcase(suite, cases);
+    for (size_t i = 0; i < count; i++) {
+        TCase *one = tcase_create(tests[i]->name); /* so that CK_RUN_CASE selects it */
+
+        tcase_set_timeout(one, timeout_s);
+        if (setup != NULL || teardown != NULL)
+            tcase_add_checked_fixture(one, setup, teardown);
+        tcase_add_test(one, tests[i]);
+        suite_add_tcase(suite, one);
+    }
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);
     int failed = srunner_ntests_failed(runner);
