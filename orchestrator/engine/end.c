@@ -33,8 +33,6 @@ static void recover(struct engine *engine)
 static void collect_evidence(struct engine *engine)
 {
     assert(!load_is_running(engine));
-    EACH_INJECTION (injection, engine)
-        assert(!life_cycle_may_be_active(injection->state) || !engine->clean);
     engine_phase(engine, PHASE_CHECKS);
     engine_allow_interrupt(engine, true);
     if (!engine_hurried(engine)) {
