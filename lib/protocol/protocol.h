@@ -59,6 +59,13 @@ const struct schema *protocol_reply_schema(const struct protocol_method *method,
 MUST_CHECK enum status protocol_check_reply(const struct protocol_method *method,
                                             const json_t *json, bool strict, struct error *err);
 
+/*
+ * Two arguments, or two members of a struct: the name of a method, and its request as JSON from
+ * these designated initializers.
+ */
+#define REQUEST_OF(method, ...)                                                                    \
+    protocol_methods[METHOD_##method].name, JSON_OF(method##_request, __VA_ARGS__)
+
 /* A reply that has passed the check, as its struct; NULL for NULL. The arena keeps `json`. */
 #define REPLY_OF(arena, name, json)                                                                \
     ((const struct name##_reply *) protocol_reply(arena, &protocol_methods[METHOD_##name], json))

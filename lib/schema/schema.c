@@ -96,17 +96,22 @@ static bool has_type(const json_t *json, enum schema_type type)
     return false;
 }
 
+unsigned schema_word(const char *const *words, const char *text)
+{
+    for (unsigned i = 1; words[i] != NULL; i++)
+        if (strcmp(words[i], text) == 0)
+            return i;
+    return 0;
+}
+
 static bool read_word(const char *const *words, const json_t *json, unsigned *ret_value,
                       const struct place *place, const struct schema_reader *reader)
 {
     if (!json_is_string(json))
         return mistyped(reader, place, SCHEMA_TEXT);
-    for (unsigned i = 1; words[i] != NULL; i++) {
-        if (strcmp(words[i], json_string_value(json)) == 0) {
-            *ret_value = i;
-            return true;
-        }
-    }
+    *ret_value = schema_word(words, json_string_value(json));
+    if (*ret_value != 0)
+        return true;
     return unreadable(
         reader, place,
         arena_printf(reader->arena, "has the unknown value \"%.40s\"", json_string_value(json)));
@@ -221,7 +226,10 @@ static bool read_value(const struct schema_field *field, const json_t *json, voi
             *(double *) out = json_number_value(json);
         return true;
     case SCHEMA_FLAG:
-        *(bool *) out = json_is_true(json);
+        if (field->tristate)
+            *(struct opt_flag *) out = (struct opt_flag){json_is_true(json), true};
+        else
+            *(bool *) out = json_is_true(json);
         return true;
     case SCHEMA_LSN:
         return read_lsn(field, json_string_value(json), out, place, reader);

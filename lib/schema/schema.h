@@ -15,6 +15,7 @@
  *     BITS(n)    the same, for a magnitude of n bits
  *     REAL       double                                struct opt_real
  *     FLAG       bool                                  false
+ *     TRISTATE   only if it may be absent              struct opt_flag
  *     LSN        uint64_t                              struct opt_lsn; "" is absent, too
  *     ONE_OF(w)  enum w                                0, which is none of the words
  *     SET_OF(w)  unsigned, 1 << word for each one      0
@@ -31,6 +32,7 @@
  *
  * REQUIRED: has a value. NULLABLE: the key is there, and may be null. OPTIONAL: may be absent or
  * null. ON_SUCCESS: required, unless the object has `error` or `skipped`; test those first.
+ * EXPLICIT: is read as OPTIONAL, but always written, if only as null or false.
  * FIELD(presence, type, member, key, help) is for a key that is no C name.
  */
 #ifndef ORDEAL_LIB_SCHEMA_SCHEMA_H
@@ -51,6 +53,20 @@ struct texts {
 #define EACH(item, list)                                                                           \
     for (__typeof__((list).items[0]) *item = (list).items;                                         \
          item != NULL && item < (list).items + (list).count; item++)
+
+/* Appends an item, by its initializers, to a LIST or TEXTS that only this macro has filled. */
+#define LIST_ADD(arena, list, ...)                                                                 \
+    ((list).items =                                                                                \
+         schema_append(arena, (list).items, (list).count++, sizeof(__typeof__(*(list).items)),     \
+                       &(__typeof__(*(list).items)){__VA_ARGS__}))
+const void *schema_append(struct arena *arena, const void *items, size_t count, size_t size,
+                          const void *item);
+/* The `items` of a list that is present, but empty. */
+extern const void *const schema_no_items;
+/* `argv` ends with NULL. The result is absent if `argv` is NULL. */
+struct texts texts_of_argv(const char *const *argv);
+/* The arena takes `array`, whose items are strings. */
+struct texts texts_of_json(struct arena *arena, json_t *array);
 
 enum schema_type {
     SCHEMA_TEXT,
@@ -79,6 +95,8 @@ struct schema_field {
     const char *key, *help; /* a NULL key ends the table */
     enum schema_type type;
     enum schema_presence presence;
+    bool is_explicit; /* OPTIONAL: it is EXPLICIT */
+    bool tristate;    /* FLAG: it is TRISTATE */
     size_t offset;
     int64_t most;                     /* INT: the range is from -most - 1 to most */
     const struct schema *(*of)(void); /* A, LIST */
@@ -120,8 +138,13 @@ MUST_CHECK enum status schema_load(struct arena *arena, const struct schema *sch
  * OPTIONAL, and null if it is NULLABLE. A list is absent if its `items` is NULL.
  */
 json_t *schema_write(const struct schema *schema, const void *in);
-/* The same for a struct NAME with these designated initializers. */
+/* The same for a pointer to a struct NAME, and for its designated initializers. */
+#define JSON_FROM(name, pointer) schema_write(name##_schema(), (const struct name *){pointer})
 #define JSON_OF(name, ...) schema_write(name##_schema(), &(const struct name){__VA_ARGS__})
+/* Sets a member that is JSON already, in its place; returns `object`. Takes `value` or NULL. */
+json_t *schema_with(json_t *object, const char *key, json_t *value);
+/* The value of a ONE_OF for this text; 0 if it is none of the words. */
+unsigned schema_word(const char *const *words, const char *text);
 bool schema_in_range(int64_t value, int64_t most);
 /* NULL when the schema has no such key. */
 const struct schema_field *schema_find(const struct schema *schema, const char *key);

@@ -6,6 +6,45 @@
 #include "lib/pg/pg.h"
 #include "lib/schema/schema_internal.h"
 
+const void *const schema_no_items = &(const max_align_t){0};
+
+/* The array grows at each power of two. It has room for a zeroed item, which ends a TEXTS. */
+const void *schema_append(struct arena *arena, const void *items, size_t count, size_t size,
+                          const void *item)
+{
+    char *array = (count & (count - 1)) == 0 ? arena_grow(arena, items, count, 2 * count + 2, size)
+                                             : (char *) (uintptr_t) items;
+
+    memcpy(array + count * size, item, size);
+    return array;
+}
+
+struct texts texts_of_argv(const char *const *argv)
+{
+    struct texts texts = {.items = argv};
+
+    while (argv != NULL && argv[texts.count] != NULL)
+        texts.count++;
+    return texts;
+}
+
+struct texts texts_of_json(struct arena *arena, json_t *array)
+{
+    return texts_of_argv(json_argv(arena, json_own(arena, array)));
+}
+
+json_t *schema_with(json_t *object, const char *key, json_t *value)
+{
+    if (value != NULL)
+        json_object_set_new(object, key, value);
+    return object;
+}
+
+static bool is_always_written(const struct schema_field *field)
+{
+    return field->presence == SCHEMA_NULLABLE || field->is_explicit;
+}
+
 static json_t *write_text(const char *text)
 {
     return text != NULL ? json_lossy_string(text) : NULL;
@@ -78,7 +117,9 @@ static const void *present_value(const struct schema_field *field, const void *m
     case SCHEMA_LSN:
         return ((const struct opt_lsn *) member)->known ? member : NULL;
     case SCHEMA_FLAG:
-        return *(const bool *) member || field->presence == SCHEMA_NULLABLE ? member : NULL;
+        if (field->tristate)
+            return ((const struct opt_flag *) member)->known ? member : NULL;
+        return *(const bool *) member || is_always_written(field) ? member : NULL;
     case SCHEMA_ONE_OF:
     case SCHEMA_SET_OF:
         return *(const unsigned *) member != 0 ? member : NULL;
@@ -135,7 +176,7 @@ json_t *schema_write(const struct schema *schema, const void *in)
         const void *value = schema_may_be_absent(field) ? present_value(field, member) : member;
         json_t *json = value != NULL ? write_value(field, value) : NULL;
 
-        if (json != NULL || field->presence == SCHEMA_NULLABLE)
+        if (json != NULL || is_always_written(field))
             json_object_set_new(object, field->key, json != NULL ? json : json_null());
     }
     for (const struct schema_field *field = schema->fields; field->key != NULL; field++)

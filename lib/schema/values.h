@@ -25,7 +25,11 @@ struct opt_lsn {
     bool known;
 };
 
-/* Initializes one of these three. */
+struct opt_flag {
+    bool value, known;
+};
+
+/* Initializes one of these four. */
 #define KNOWN(value)                                                                               \
     {                                                                                              \
         (value), true                                                                              \

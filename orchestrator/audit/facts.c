@@ -116,10 +116,8 @@ static enum status await_members(struct facts *facts, struct error *err)
     TRY(ha_await(facts->ha, facts->arena, &facts->state, err));
     int64_t deadline_ns = deadline_in_ms(wait_ms);
     if (awaits_manager(facts))
-        ha_report(facts->ha, "note", NULL,
-                  json_pack("{s:o}", "text",
-                            json_sprintf("waiting up to %.0f s for the HA manager: %s",
-                                         (double) wait_ms / 1000, facts->state.manager_problem)));
+        ha_report_text(facts->ha, "note", NULL, NULL, "waiting up to %.0f s for the HA manager: %s",
+                       (double) wait_ms / 1000, facts->state.manager_problem);
     while (awaits_manager(facts) && !deadline_passed(deadline_ns)) {
         TRY(cluster_pause(facts->ha->cluster, POLL_MS, err));
         TRY(ha_await(facts->ha, facts->arena, &facts->state, err));
@@ -158,7 +156,8 @@ void facts_ask_nodes(struct facts *facts, enum fact_source source, const char *m
         requests[count++] = (struct cluster_request){
             .node = facts->nodes[i].node->name,
             .method = method,
-            .params = source == FACT_GREETING ? json_pack("{s:i}", "protocol", RPC_PROTOCOL) : NULL,
+            .params =
+                source == FACT_GREETING ? JSON_OF(hello_request, .protocol = RPC_PROTOCOL) : NULL,
             .timeout_ms = is_of_servers(source) ? SERVER_MS : ASK_MS};
     }
     if (count > 0)
@@ -225,14 +224,13 @@ const char *facts_asynchronous(const struct facts *facts)
 static struct fact ask_backups(const struct facts *facts, const char *node)
 {
     const struct archive_use use = archiver_use(facts->topology);
-    json_t *params =
-        json_pack("{s:s, s:i, s:o}", "run", cluster_run(facts->ha->cluster), "timeout_ms", LIST_MS,
-                  "argv", archiver_argv(use.archiver->list, &use));
+    const struct texts argv = texts_of_json(facts->arena, archiver_argv(use.archiver->list, &use));
     json_t *backups = json_own(facts->arena, json_array());
     const struct archive_ask_reply *reply = NULL;
     struct error error = {0};
-    enum status status = CLUSTER_CALL(facts->arena, facts->ha->cluster, node, archive_ask, params,
-                                      LIST_MS + ASK_MS, &reply, &error);
+    enum status status = CLUSTER_CALL(
+        facts->arena, facts->ha->cluster, node, archive_ask, LIST_MS + ASK_MS, &reply, &error,
+        .run = cluster_run(facts->ha->cluster), .timeout_ms = KNOWN(LIST_MS), .argv = argv);
 
     if (status == STATUS_REFUSED) /* by the node's policy, which says nothing about the archive */
         return fact_not_asked(arena_strdup(facts->arena, error.message));
@@ -264,7 +262,7 @@ void facts_ask_scratch(struct facts *facts)
         return;
     const char *folder = archiver_use_aside(facts->arena, facts->topology, NULL).data;
     enum status status = CLUSTER_CALL(facts->arena, facts->ha->cluster, reader->name, archive_room,
-                                      json_pack("{s:s}", "folder", folder), ASK_MS, &reply, &error);
+                                      ASK_MS, &reply, &error, .folder = folder);
 
     facts->facts[FACT_SCRATCH] = fact_of_status(facts->arena, status, &error);
     if (status == STATUS_OK)

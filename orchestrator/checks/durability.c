@@ -267,7 +267,7 @@ static uint64_t forbidden_losses(const struct durability *d)
 static bool promoted_with_loss(const struct record *record)
 {
     RECORD_EACH (record, ha_promote, promotion)
-        if (promotion->allow_loss)
+        if (promotion->allow_loss.value)
             return true;
     return false;
 }

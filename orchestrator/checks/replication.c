@@ -311,8 +311,8 @@ static void measure_degraded(const struct record *record, int64_t first_ns,
         return;
     RECORD_EACH (record, ha_route, route)
         if (!seen_ns.known)
-            seen_ns =
-                wait_time(record, route->node, route->waited, route->ack_ns, promoted_ns.value);
+            seen_ns = wait_time(record, route->node, route->waited.value, route->ack_ns,
+                                promoted_ns.value);
     const char *name = seen_ns.known ? "degraded_ms" : "degraded_at_most_ms";
     RECORD_EACH (record, quorum_wait, wait)
         if (!seen_ns.known)

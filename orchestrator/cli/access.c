@@ -132,7 +132,7 @@ static enum status ask_server(struct arena *arena, const struct topology *topolo
     enum status status = files_connect(arena, topology, "look", true, &cluster, &why);
 
     if (status == STATUS_OK)
-        status = CLUSTER_CALL(arena, cluster, TOPOLOGY_URL_NODE, postgres_preflight, NULL, ASK_MS,
+        status = CLUSTER_CALL(arena, cluster, TOPOLOGY_URL_NODE, postgres_preflight, ASK_MS,
                               ret_server, &why);
     cluster_free(cluster);
     if (status == STATUS_OK)

@@ -198,7 +198,7 @@ static int run_halt(const struct invocation *invocation)
     OWNED_ARENA struct arena *arena = arena_new();
     const char *reason = invocation_option(invocation, "reason");
     OWNED_JSON json_t *params =
-        json_pack("{s:s, s:s}", "reason", reason != NULL ? reason : "", "by", who_am_i(arena));
+        JSON_OF(node_halt_request, .reason = reason != NULL ? reason : "", .by = who_am_i(arena));
     struct broadcast broadcast = {
         .arena = arena, .method = "node.halt", .params = params, .words = halt_words};
 

@@ -62,7 +62,7 @@ static void print_faults(struct arena *arena, const struct topology *topology,
         const struct fault_list_reply *list = NULL;
 
         if (!cluster_connected(cluster, name) ||
-            CLUSTER_CALL(arena, cluster, name, fault_list, NULL, LIST_MS, &list, NULL) != STATUS_OK)
+            CLUSTER_CALL(arena, cluster, name, fault_list, LIST_MS, &list, NULL) != STATUS_OK)
             continue;
         asked++;
         total += list->faults.count;

@@ -188,7 +188,7 @@ enum status files_find_run(struct cluster *look, const struct topology *topology
 
         if (!cluster_connected(look, name))
             continue;
-        if (CLUSTER_CALL(arena, look, name, fault_list, NULL, LIST_MS, &list, err) != STATUS_OK)
+        if (CLUSTER_CALL(arena, look, name, fault_list, LIST_MS, &list, err) != STATUS_OK)
             return error_context(err, "could not query %s", name);
         *ret_run = list->run;
     }

@@ -41,18 +41,16 @@ static void ask_host(const struct single_fault *single, struct single_node *on)
     struct error ignored;
 
     if (single->fault->forecast != NULL &&
-        CLUSTER_CALL(
-            single->arena, single->cluster, injection->agent->name, fault_forecast,
-            json_pack("{s:s, s:O}", "fault", single->fault->name, "params", injection->params),
-            ASK_MS, &forecast, &ignored) == STATUS_OK) {
+        CLUSTER_CALL(single->arena, single->cluster, injection->agent->name, fault_forecast, ASK_MS,
+                     &forecast, &ignored, .fault = single->fault->name,
+                     .params = {injection->params}) == STATUS_OK) {
         on->preparation_ms = forecast->preparation_ms;
         if (forecast->text[0] != '\0')
             fprintf(stderr, "%s: %s\n", injection->node->name, forecast->text);
     }
     on->has_units = CLUSTER_CALL(single->arena, single->cluster, injection->node->name, units_watch,
-                                 json_pack("{s:s, s:b}", "run", cluster_run(single->cluster),
-                                           "postgres", postgres),
-                                 ASK_MS, &watched, &ignored) == STATUS_OK &&
+                                 ASK_MS, &watched, &ignored, .run = cluster_run(single->cluster),
+                                 .postgres = postgres) == STATUS_OK &&
                     watched->units.count > 0;
 }
 
@@ -108,11 +106,12 @@ static enum status begin_all(struct single_fault *single, struct error *err)
             await_reboot(single, injection);
         if (injection->result != NULL) {
             const struct fault_effect *effect = &injection->result->effect;
-            bool starting = fault_builds_up(single->fault) && strcmp(effect->state, "partial") == 0;
+            bool starting =
+                fault_builds_up(single->fault) && effect_from_name(effect->state) == EFFECT_PARTIAL;
 
             print_effect(injection, single->fault->name, starting ? "starting" : effect->state,
                          effect->text);
-            on->took_effect = strcmp(effect->state, "active") == 0;
+            on->took_effect = effect_from_name(effect->state) == EFFECT_ACTIVE;
         } else if (first == STATUS_OK) {
             *err = injection->error;
             first = err->code;
@@ -136,7 +135,7 @@ static void take_last_observation(struct single_node *on)
         on->took_effect &= injection->error.code == STATUS_UNREACHABLE; /* it ended with its node */
         return;
     }
-    bool active = strcmp(seen->state, "active") == 0;
+    bool active = effect_from_name(seen->state) == EFFECT_ACTIVE;
     if (!active || !on->took_effect || fault_builds_up(injection->fault))
         print_effect(injection, injection->fault->name, seen->state, seen->text);
     if (fault_last_look_counts(seen->source.json))
@@ -156,9 +155,9 @@ static void keep_managed(void *argument)
 
     EACH_NODE (on, single)
         if (on->has_units)
-            cluster_post(single->cluster, on->injection->node->name, "units.start",
-                         json_pack("{s:s, s:b, s:b}", "run", cluster_run(single->cluster), "all",
-                                   false, "faulted", true),
+            cluster_post(single->cluster, on->injection->node->name,
+                         REQUEST_OF(units_start, .run = cluster_run(single->cluster), .all = false,
+                                    .faulted = true),
                          ASK_MS, ignore_answer, NULL);
 }
 
@@ -201,7 +200,7 @@ static void undo_all(struct single_fault *single)
             command_fail(&error);
         } else if (on->injection->state == INJECTION_UNDONE) {
             print_effect(on->injection, "undone", undo->state, undo->text);
-            single->unclean |= strcmp(undo->state, "absent") != 0;
+            single->unclean |= effect_from_name(undo->state) != EFFECT_ABSENT;
         }
     }
 }
@@ -212,10 +211,9 @@ static void start_units(struct single_fault *single, const struct topology_node 
     struct error error = {0};
 
     if (boots_await(single->injector.boots, node, &error) != STATUS_OK ||
-        CLUSTER_CALL(single->arena, single->cluster, node->name, units_start,
-                     json_pack("{s:s, s:b, s:b, s:i}", "run", cluster_run(single->cluster), "all",
-                               true, "faulted", true, "wait_ms", UNIT_STOP_MS),
-                     UNIT_STOP_MS + ASK_MS, &reply, &error) != STATUS_OK) {
+        CLUSTER_CALL(single->arena, single->cluster, node->name, units_start, UNIT_STOP_MS + ASK_MS,
+                     &reply, &error, .run = cluster_run(single->cluster), .all = true,
+                     .faulted = true, .wait_ms = KNOWN(UNIT_STOP_MS)) != STATUS_OK) {
         single->unclean = true;
         command_fail(&error);
         return;

@@ -265,9 +265,9 @@ enum status agents_confirm(struct site *site, const struct hello_policy **polici
         if (site_host_ok(host) && cluster_wait_connected(cluster, host->node->name, deadline_ns,
                                                          &host->error) != STATUS_OK)
             error_context(&host->error, "the agent is running, but cannot be reached");
-        if (site_host_ok(host) && CLUSTER_CALL(site->arena, cluster, host->node->name, hello,
-                                               json_pack("{s:i}", "protocol", RPC_PROTOCOL),
-                                               CONFIRM_MS, &hello, &host->error) == STATUS_OK)
+        if (site_host_ok(host) &&
+            CLUSTER_CALL(site->arena, cluster, host->node->name, hello, CONFIRM_MS, &hello,
+                         &host->error, .protocol = RPC_PROTOCOL) == STATUS_OK)
             policies[i] = hello->policy;
     }
     cluster_free(cluster);
@@ -282,8 +282,8 @@ static const char *api_problem(struct arena *arena, struct cluster *cluster, con
     const struct ha_request_reply *reply;
 
     if (cluster_wait_connected(cluster, node, deadline_ns, &error) != STATUS_OK ||
-        CLUSTER_CALL(arena, cluster, node, ha_request, json_pack("{s:s}", "path", path), CONFIRM_MS,
-                     &reply, &error) != STATUS_OK)
+        CLUSTER_CALL(arena, cluster, node, ha_request, CONFIRM_MS, &reply, &error, .path = path) !=
+            STATUS_OK)
         return arena_strdup(arena, error.message);
     if (reply->status != HTTP_UNAUTHORIZED && reply->status != HTTP_FORBIDDEN &&
         values_is_object(values_in(reply->source, "body")))

@@ -201,8 +201,7 @@ static void purge_sessions(const struct facts *facts)
     for (size_t i = 0; i < count; i++)
         requests[i] = (struct cluster_request){
             .node = facts->nodes[i].node->name,
-            .method = "session.close",
-            .params = json_pack("{s:s, s:b}", "run", cluster_run(cluster), "purge", true),
+            REQUEST_OF(session_close, .run = cluster_run(cluster), .purge = true),
             .timeout_ms = CLOSE_MS};
     cluster_call_all(cluster, requests, count);
     for (size_t i = 0; i < count; i++)

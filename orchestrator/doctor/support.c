@@ -99,11 +99,13 @@ static void on_answer(void *argument, enum status status, const json_t *result,
         settle(question, SUPPORT_UNAVAILABLE, refusal.message, refusal.hint);
 }
 
-static void post(const struct facts *facts, struct question question, json_t *params)
+static void post(const struct facts *facts, struct question question, const char *method,
+                 json_t *params)
 {
     struct question *kept = arena_alloc(facts->arena, sizeof *kept);
 
     *kept = question;
+    kept->method = method;
     (*kept->open)++;
     cluster_post(facts->ha->cluster, kept->node, kept->method, params, ASK_MS, on_answer, kept);
 }
@@ -117,13 +119,11 @@ static void ask_power(const struct facts *facts, const struct fault *fault, json
                "Add a power section and a node with the role power to the topology.");
         return;
     }
-    question.method = "node.permits";
+    const struct planned_fault plan = {.fault = fault->name, .params = {params}};
     post(facts, question,
-         json_pack("{s:s, s:[{s:s, s:O}]}", "run", cluster_run(facts->ha->cluster), "faults",
-                   "fault", fault->name, "params", params));
-    question.method = "fault.supported";
+         REQUEST_OF(node_permits, .run = cluster_run(facts->ha->cluster), .faults = {1, &plan}));
     question.node = topology_first(facts->topology, ROLE_POWER)->name;
-    post(facts, question, json_pack("{s:s, s:O}", "fault", fault->name, "params", params));
+    post(facts, question, REQUEST_OF(fault_supported, .fault = fault->name, .params = {params}));
 }
 
 /* It works unless an answer says otherwise. */
@@ -154,7 +154,8 @@ static void ask(const struct facts *facts, const struct node_facts *target,
     if (fault->executor == EXECUTE_POWER)
         ask_power(facts, fault, params, question);
     else
-        post(facts, question, json_pack("{s:s, s:O}", "fault", fault->name, "params", params));
+        post(facts, question,
+             REQUEST_OF(fault_supported, .fault = fault->name, .params = {params}));
 }
 
 static bool all_answered(void *argument)
@@ -183,7 +184,6 @@ void diagnosis_ask_faults(struct diagnosis *diagnosis)
             ask(facts, &facts->nodes[node], fault_list()[fault],
                 (struct question){.support = diagnosis_support(diagnosis, node, fault),
                                   .node = facts->nodes[node].node->name,
-                                  .method = "fault.supported",
                                   .fault = fault_list()[fault],
                                   .arena = facts->arena,
                                   .open = open});

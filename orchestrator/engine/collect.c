@@ -39,12 +39,11 @@ enum status collect_into(struct engine *engine, const char *node, const char *na
 {
     for (int64_t offset = 0;;) {
         OWNED_ARENA struct arena *arena = arena_new();
-        json_t *params = json_pack("{s:s, s:s, s:I}", "run", engine->run, "name", name, "offset",
-                                   (json_int_t) offset);
         const struct file_read_reply *chunk = NULL;
         size_t length = 0;
 
-        TRY(CLUSTER_CALL(arena, engine->cluster, node, file_read, params, FILE_MS, &chunk, err));
+        TRY(CLUSTER_CALL(arena, engine->cluster, node, file_read, FILE_MS, &chunk, err,
+                         .run = engine->run, .name = name, .offset = offset));
         TRY(write_chunk(fd, chunk->data, path, &length, err));
         offset += (int64_t) length;
         if (chunk->end || offset >= chunk->size)
@@ -73,11 +72,13 @@ static bool has_suffix(const char *name, const char *suffix)
     return dot != NULL && strcmp(dot, suffix) == 0;
 }
 
+/* The events ledger.missing and samples.missing have the same members. */
 static void journal_missing(struct engine *engine, enum event_kind kind, const char *node,
                             const char *file, const struct error *error)
 {
-    journal_event(engine->journal, kind,
-                  json_pack("{s:s, s:s, s:s}", "node", node, "file", file, "text", error->message));
+    journal_event(
+        engine->journal, kind,
+        JSON_OF(event_ledger_missing, .node = node, .file = file, .text = error->message));
 }
 
 void collect_files(struct engine *engine, const char *node, const char *suffix, const char *folder,
@@ -87,8 +88,8 @@ void collect_files(struct engine *engine, const char *node, const char *suffix, 
     const struct file_list_reply *spool = NULL;
     struct error error = {0};
 
-    if (CLUSTER_CALL(arena, engine->cluster, node, file_list, engine_params(engine), FILE_MS,
-                     &spool, &error) != STATUS_OK) {
+    if (CLUSTER_CALL(arena, engine->cluster, node, file_list, FILE_MS, &spool, &error,
+                     .run = engine->run) != STATUS_OK) {
         journal_missing(engine, missing, node, "all", &error);
         return;
     }
@@ -106,11 +107,11 @@ static enum status read_tokens(struct engine *engine, const char *node,
 {
     struct opt_int budget =
         values_int((struct values){engine->scenario->checks}, "durability.budget");
-    json_t *params = engine_params(engine);
-    int64_t timeout_ms = engine_limit_job(engine, params, TOKENS_STALL_MS, budget.value);
+    const struct job_limits limits = engine_job_limits(engine, TOKENS_STALL_MS, budget.value);
     char words[32];
-    enum status status = CLUSTER_CALL(engine->arena, engine->cluster, node, postgres_tokens, params,
-                                      timeout_ms, ret_reply, err);
+    enum status status = CLUSTER_CALL(engine->arena, engine->cluster, node, postgres_tokens,
+                                      limits.call_ms, ret_reply, err, .run = engine->run,
+                                      .timeout_ms = limits.timeout_ms, .stall_ms = limits.stall_ms);
 
     if (status == STATUS_TIMEOUT && budget.known)
         return error_context(err, "exceeded the time limit of %s",
@@ -120,22 +121,21 @@ static enum status read_tokens(struct engine *engine, const char *node,
 
 bool collect_rows(struct engine *engine, const struct ha_member *member)
 {
-    const char *node = member->node->name, *role = member->primary ? "primary" : "standby";
+    const char *node = member->node->name;
+    enum member_role role = member->primary ? MEMBER_PRIMARY : MEMBER_STANDBY;
     const struct postgres_tokens_reply *reply = NULL;
     struct error error = {0};
 
     if (read_tokens(engine, node, &reply, &error) != STATUS_OK ||
         collect_file(engine, node, reply->file, "ledger", &error) != STATUS_OK) {
-        journal_event(engine->journal, EVENT_present,
-                      json_pack("{s:s, s:s, s:o}", "node", node, "role", role, "error",
-                                json_from_error(&error)));
+        const struct run_error failure = journal_error(&error);
+
+        JOURNAL(engine->journal, present, .node = node, .role = role, .error = &failure);
         return false;
     }
     const char *file = arena_printf(engine->arena, "ledger/%s", path_base(reply->file));
-    journal_event(engine->journal, EVENT_present,
-                  json_pack("{s:s, s:s, s:I, s:s, s:I, s:b}", "node", node, "role", role,
-                            "timeline", (json_int_t) member->timeline, "file", file, "tokens",
-                            (json_int_t) reply->tokens, "agree", reply->agree));
+    JOURNAL(engine->journal, present, .node = node, .role = role, .timeline = member->timeline,
+            .file = file, .tokens = reply->tokens, .agree = reply->agree);
     return true;
 }
 

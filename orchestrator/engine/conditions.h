@@ -23,7 +23,7 @@ void stop_probes_end(struct engine *engine);
 MUST_CHECK enum status stop_queries_check(struct engine *engine, struct error *err);
 void stop_queries_begin(struct engine *engine);
 void stop_queries_end(struct engine *engine);
-/* Takes `value`. */
-void stop_run(struct engine *engine, const char *probe, json_t *value, const struct error *reason);
+/* `value` is NAN if it is unknown. */
+void stop_run(struct engine *engine, const char *probe, double value, const struct error *reason);
 
 #endif

@@ -82,8 +82,7 @@ static void close_sessions(struct engine *engine)
         if (cluster_connected(engine->cluster, name))
             requests[count++] = (struct cluster_request){
                 .node = name,
-                .method = "session.close",
-                .params = json_pack("{s:s, s:b}", "run", engine->run, "purge", true),
+                REQUEST_OF(session_close, .run = engine->run, .purge = true),
                 .timeout_ms = CLOSE_MS};
     }
     cluster_call_all(engine->cluster, requests, count);
@@ -97,17 +96,15 @@ static void close_sessions(struct engine *engine)
 
 static void journal_end(struct engine *engine)
 {
-    json_t *end = json_pack("{s:s, s:b, s:b}", "outcome", run_outcome_words[engine->outcome],
-                            "clean", engine->clean, "changed", engine->stage != STAGE_UNTOUCHED);
+    const struct preflight *preflight = &engine->preflight;
+    const struct error *reason = &engine->reason;
 
-    if (engine->preflight.refusals > 0 &&
-        engine->preflight.refusals == engine->preflight.refusals_of_scenario)
-        json_object_set_new(end, "unsupported", json_true());
-    if (engine->reason.message[0] != '\0')
-        json_object_set_new(end, "reason", json_string(engine->reason.message));
-    if (engine->reason.hint[0] != '\0')
-        json_object_set_new(end, "hint", json_string(engine->reason.hint));
-    journal_event(engine->journal, EVENT_run_end, end);
+    JOURNAL(engine->journal, run_end, .outcome = engine->outcome, .clean = engine->clean,
+            .changed = engine->stage != STAGE_UNTOUCHED,
+            .unsupported =
+                preflight->refusals > 0 && preflight->refusals == preflight->refusals_of_scenario,
+            .reason = reason->message[0] != '\0' ? reason->message : NULL,
+            .hint = reason->hint[0] != '\0' ? reason->hint : NULL);
 }
 
 /* Writes the last event, and closes all connections. */

@@ -33,8 +33,7 @@ void engine_phase(struct engine *engine, enum run_phase phase)
 {
     assert(phase > engine->phase);
     engine->phase = phase;
-    journal_event(engine->journal, EVENT_phase,
-                  json_pack("{s:s}", "phase", run_phase_words[phase]));
+    JOURNAL(engine->journal, phase, .phase = phase);
 }
 
 void engine_routine_note(struct engine *engine, const char *format, ...)
@@ -49,11 +48,6 @@ void engine_routine_note(struct engine *engine, const char *format, ...)
     journal_note(engine->journal, "%s", text);
 }
 
-json_t *engine_params(const struct engine *engine)
-{
-    return json_pack("{s:s}", "run", engine->run);
-}
-
 /* About 10 MiB/s, so that only work that hangs reaches it. An agent gives a job at most a week. */
 int64_t engine_data_limit_ms(const struct engine *engine, int64_t base_ms)
 {
@@ -63,16 +57,15 @@ int64_t engine_data_limit_ms(const struct engine *engine, int64_t base_ms)
     return limit_ms < LONGEST_MS ? limit_ms : LONGEST_MS;
 }
 
-int64_t engine_limit_job(const struct engine *engine, json_t *params, int64_t stall_ms,
-                         int64_t user_limit_ms)
+struct job_limits engine_job_limits(const struct engine *engine, int64_t stall_ms,
+                                    int64_t user_limit_ms)
 {
     enum { ANSWER_MS = 5000 };
     int64_t limit_ms = user_limit_ms > 0 ? user_limit_ms : engine_data_limit_ms(engine, stall_ms);
 
-    json_object_set_new(params, "timeout_ms", json_integer(limit_ms));
-    if (user_limit_ms == 0)
-        json_object_set_new(params, "stall_ms", json_integer(stall_ms));
-    return limit_ms + ANSWER_MS;
+    return (struct job_limits){.timeout_ms = KNOWN(limit_ms),
+                               .stall_ms = {stall_ms, user_limit_ms == 0},
+                               .call_ms = limit_ms + ANSWER_MS};
 }
 
 void engine_fail(struct engine *engine, const struct error *reason)
@@ -121,7 +114,7 @@ static void on_halted(struct engine *engine, const struct topology_node *node, c
         return; /* the preflight asks by itself */
     json_object_set_new(engine->halted, node->name, json_true());
     owners_halt_reason(node->name, halted, &reason);
-    json_t *event = json_pack("{s:s, s:s}", "node", node->name, "text", reason.message);
+    json_t *event = JSON_OF(event_node_halted, .node = node->name, .text = reason.message);
     json_object_update_missing(event, (json_t *) (uintptr_t) halted);
     journal_event(engine->journal, EVENT_node_halted, event);
     engine_abort(engine, &reason);
@@ -173,11 +166,9 @@ static void on_clock(void *argument, const struct topology_node *node, int64_t o
 
     if (engine->resumed)
         return; /* after a reboot of this host, new offsets would not fit the earlier events */
-    journal_event(engine->journal, EVENT_clock,
-                  json_pack("{s:s, s:I, s:I, s:I}", "node", node->name, "offset_ns",
-                            (json_int_t) offset_ns, "error_ns", (json_int_t) error_ns,
-                            "wall_ahead_ms",
-                            (json_int_t) cluster_wall_ahead_ms(engine->cluster, node->name)));
+    JOURNAL(engine->journal, clock, .node = node->name, .offset_ns = offset_ns,
+            .error_ns = error_ns,
+            .wall_ahead_ms = KNOWN(cluster_wall_ahead_ms(engine->cluster, node->name)));
 }
 
 static void on_ha_event(void *argument, const char *event, const char *node, json_t *details)
@@ -286,7 +277,7 @@ static void on_signal(void *argument, int signal)
               signal == SIGINT    ? "SIGINT"
               : signal == SIGTERM ? "SIGTERM"
                                   : "SIGHUP");
-    journal_event(engine->journal, EVENT_run_interrupted, json_pack("{s:b}", "died", false));
+    JOURNAL(engine->journal, run_interrupted, .died = false);
     journal_note(engine->journal, "%s; %s", reason.message, signal_words(engine));
     engine_outcome(engine, OUTCOME_ABORTED, &reason);
     if (engine->stage != STAGE_UNTOUCHED)
@@ -316,26 +307,19 @@ static void name_run(struct engine *engine)
 
 static void journal_start(struct engine *engine)
 {
+    const struct engine_options *options = engine->options;
     char wall[WALL_TEXT_SIZE];
-    const json_t *replays = engine->options->replays;
 
     clock_wall_text(clock_wall_ns(), wall);
     json_t *start =
-        json_pack("{s:i, s:s, s:s, s:o, s:o, s:I, s:s, s:b, s:I, s:b}", "version", 1, "ordeal",
-                  ordeal_version, "run", engine->run, "scenario", scenario_json(engine->scenario),
-                  "topology", topology_json(engine->topology, engine->ha.driver), "seed",
-                  (json_int_t) engine->options->seed, "wall", wall, "strict",
-                  engine->options->strict, "delay_ms", (json_int_t) engine->options->delay_ms,
-                  "production", engine->options->production);
-    if (engine->options->settings != NULL)
-        json_object_set_new(start, "settings", json_string(engine->options->settings));
-    if (engine->options->gameday)
-        json_object_set_new(start, "gameday", json_true());
-    if (replays != NULL)
-        json_object_set_new(start, "replays", json_deep_copy(replays));
-    if (engine->options->certifying)
-        json_object_set_new(start, "certifying", json_true());
-    json_object_set_new(start, "prefix", json_string(engine->prefix));
+        JSON_OF(event_run_start, .version = 1, .ordeal = ordeal_version, .run = engine->run,
+                .seed = (int64_t) options->seed, .wall = wall, .strict = options->strict,
+                .delay_ms = options->delay_ms, .production = options->production,
+                .settings = options->settings, .gameday = options->gameday,
+                .certifying = options->certifying, .prefix = engine->prefix);
+    schema_with(start, "scenario", scenario_json(engine->scenario));
+    schema_with(start, "topology", topology_json(engine->topology, engine->ha.driver));
+    schema_with(start, "replays", json_deep_copy(options->replays));
     journal_event(engine->journal, EVENT_run_start, start);
 }
 

@@ -88,14 +88,16 @@ void engine_phase(struct engine *engine, enum run_phase phase);
 void engine_routine_note(struct engine *engine, const char *format, ...) PRINTF_LIKE(2, 3);
 /* The time limit of work that reads or writes all data: `base_ms`, and more for each GiB. */
 int64_t engine_data_limit_ms(const struct engine *engine, int64_t base_ms);
+struct job_limits {
+    struct opt_int timeout_ms, stall_ms; /* for the request */
+    int64_t call_ms;                     /* how long the orchestrator waits for the reply */
+};
 /*
  * Lets a job run until the user's limit or, if that is 0, until it makes no progress for stall_ms.
- * Agents up to 1.0 get the limit above instead. Returns the timeout for the call.
+ * Agents up to 1.0 get the limit of engine_data_limit_ms() instead.
  */
-int64_t engine_limit_job(const struct engine *engine, json_t *params, int64_t stall_ms,
-                         int64_t user_limit_ms);
-/* {"run": ...}, for methods that change a node. */
-json_t *engine_params(const struct engine *engine);
+struct job_limits engine_job_limits(const struct engine *engine, int64_t stall_ms,
+                                    int64_t user_limit_ms);
 bool engine_hurried(const struct engine *engine);   /* by a second signal: undo, and nothing else */
 bool engine_completed(const struct engine *engine); /* neither refused nor aborted so far */
 void engine_allow_interrupt(struct engine *engine,

@@ -140,19 +140,19 @@ static void refuse_missing_daemons(struct engine *engine)
 }
 
 /* "checks.recovery", "checks.recovery.max" ... */
-static json_t *given_keys(const struct scenario *scenario)
+static struct texts given_keys(struct arena *arena, const struct scenario *scenario)
 {
     const struct values checks = {scenario->checks};
-    json_t *keys =
-        scenario->has_minimum_exposure ? json_pack("[s]", "minimum-exposure") : json_array();
+    struct texts keys = {.items = schema_no_items};
 
+    if (scenario->has_minimum_exposure)
+        LIST_ADD(arena, keys, "minimum-exposure");
     if (scenario->loads != NULL)
-        json_array_append_new(keys, json_string("loads"));
-    for (const char *check = NULL; (check = values_next_key(checks, check)) != NULL;) {
-        json_array_append_new(keys, json_sprintf("checks.%s", check));
-        for (const char *key = NULL;
-             (key = values_next_key(values_in(checks, check), key)) != NULL;)
-            json_array_append_new(keys, json_sprintf("checks.%s.%s", check, key));
+        LIST_ADD(arena, keys, "loads");
+    EACH_KEY (check, checks) {
+        LIST_ADD(arena, keys, arena_printf(arena, "checks.%s", check));
+        EACH_KEY (key, values_in(checks, check))
+            LIST_ADD(arena, keys, arena_printf(arena, "checks.%s.%s", check, key));
     }
     return keys;
 }
@@ -165,11 +165,9 @@ static enum status record_limits(struct engine *engine, const struct scenario *r
     OWNED_JSON json_t *before = scenario_json(recorded);
     OWNED_JSON json_t *now = scenario_json(engine->scenario);
 
-    journal_event(
-        engine->journal, EVENT_limits,
-        json_pack("{s:I, s:I, s:I, s:o}", "promise_ms", (json_int_t) engine->limits.promise_ms,
-                  "failover_ms", (json_int_t) engine->limits.failover_ms, "recovery_ms",
-                  (json_int_t) engine->limits.recovery_ms, "given", given_keys(engine->scenario)));
+    JOURNAL(engine->journal, limits, .promise_ms = engine->limits.promise_ms,
+            .failover_ms = engine->limits.failover_ms, .recovery_ms = engine->limits.recovery_ms,
+            .given = given_keys(engine->arena, engine->scenario));
     if (json_equal(before, now))
         return STATUS_OK;
     return journal_amend_start(engine->journal, engine->options->folder, "scenario", now, err);

@@ -27,24 +27,21 @@ static const char no_room[] = "run-directory";
 
 /* ---- findings ---- */
 
-static void journal_finding(struct engine *engine, const char *level, const char *finding,
+static void journal_finding(struct engine *engine, enum finding_level level, const char *finding,
                             const char *node, const char *text, const char *hint)
 {
-    json_t *event = json_pack("{s:s, s:s, s:s}", "level", level, "finding", finding, "text", text);
+    bool has_hint = hint != NULL && hint[0] != '\0';
 
-    if (hint != NULL && hint[0] != '\0')
-        json_object_set_new(
-            event, "hint",
-            json_string(hint_with_topology(engine->arena, hint, engine->topology->file)));
-    if (node != NULL)
-        json_object_set_new(event, "node", json_string(node));
-    journal_event(engine->journal, EVENT_preflight, event);
+    JOURNAL(engine->journal, preflight, .level = level, .finding = finding, .text = text,
+            .hint =
+                has_hint ? hint_with_topology(engine->arena, hint, engine->topology->file) : NULL,
+            .node = node);
 }
 
 void preflight_warn(struct engine *engine, const char *finding, const char *node, const char *text,
                     const char *hint)
 {
-    journal_finding(engine, "warn", finding, node, text, hint);
+    journal_finding(engine, FINDING_WARN, finding, node, text, hint);
 }
 
 void preflight_refuse(struct engine *engine, const char *finding, const char *node,
@@ -56,7 +53,7 @@ void preflight_refuse(struct engine *engine, const char *finding, const char *no
     va_start(args, format);
     utf8_format(text, sizeof text, format, args);
     va_end(args);
-    journal_finding(engine, "refuse", finding, node, text, hint);
+    journal_finding(engine, FINDING_REFUSE, finding, node, text, hint);
     engine->preflight.refusals_of_scenario +=
         audit_rule_find(finding) == NULL && strcmp(finding, no_room) != 0;
     if (engine->preflight.refusals++ > 0)
@@ -148,13 +145,11 @@ static void journal_settings(struct engine *engine)
 {
     const struct ha_settings *settings = &engine->ha.settings;
 
-    journal_event(
-        engine->journal, EVENT_ha_settings,
-        json_pack("{s:s, s:O, s:I, s:I, s:I, s:s*, s:s*}", "manager", engine->ha.driver->name,
-                  "values", settings->values, "failover_ms", (json_int_t) settings->failover_ms,
-                  "rejoin_ms", (json_int_t) settings->rejoin_ms, "watchdog_ms",
-                  (json_int_t) settings->watchdog_ms, "durability_advice",
-                  settings->durability_advice, "failover_advice", settings->failover_advice));
+    JOURNAL(engine->journal, ha_settings, .manager = engine->ha.driver->name,
+            .values = {settings->values}, .failover_ms = settings->failover_ms,
+            .rejoin_ms = settings->rejoin_ms, .watchdog_ms = settings->watchdog_ms,
+            .durability_advice = settings->durability_advice,
+            .failover_advice = settings->failover_advice);
 }
 
 static enum status inspect_manager(struct inspection *inspection, struct error *err)
@@ -195,9 +190,8 @@ static bool is_too_old(struct engine *engine, const struct step *step, const cha
     const struct fault_supported_reply *reply;
     struct error error = {0};
     enum status status =
-        CLUSTER_CALL(engine->arena, engine->cluster, node, fault_supported,
-                     json_pack("{s:s, s:O?}", "fault", step->fault->name, "params", step->params),
-                     ASK_MS, &reply, &error);
+        CLUSTER_CALL(engine->arena, engine->cluster, node, fault_supported, ASK_MS, &reply, &error,
+                     .fault = step->fault->name, .params = {step->params});
 
     if (status != STATUS_OK)
         return status == STATUS_NOT_FOUND;
@@ -242,9 +236,9 @@ static enum status check_cluster(struct inspection *inspection, struct error *er
     return STATUS_OK;
 }
 
-static json_t *size_json(int64_t size)
+static struct opt_int if_positive(int64_t size)
 {
-    return size > 0 ? json_integer(size) : NULL;
+    return (struct opt_int){size, size > 0};
 }
 
 static void journal_sizes(const struct inspection *inspection)
@@ -254,12 +248,11 @@ static void journal_sizes(const struct inspection *inspection)
         const struct postgres_preflight_reply *server = facts_preflight(inspection->facts, node);
 
         if (server != NULL)
-            journal_event(
-                inspection->engine->journal, EVENT_server_size,
-                json_pack("{s:s, s:o*, s:o*, s:o*, s:o*}", "node", node->name, "data_bytes",
-                          size_json(server->data_bytes), "cores", size_json(server->cores.value),
-                          "memory_limit_bytes", size_json(server->memory_limit_bytes.value),
-                          "wal_segment_bytes", size_json(server->wal_segment_bytes.value)));
+            JOURNAL(inspection->engine->journal, server_size, .node = node->name,
+                    .data_bytes = if_positive(server->data_bytes),
+                    .cores = if_positive(server->cores.value),
+                    .memory_limit_bytes = if_positive(server->memory_limit_bytes.value),
+                    .wal_segment_bytes = if_positive(server->wal_segment_bytes.value));
     }
 }
 

@@ -76,13 +76,12 @@ static void power_on_silent(struct engine *engine)
     for (size_t i = 0; i < topology->node_count; i++) {
         const struct topology_node *node = &topology->nodes[i];
         struct error error = {0};
-        json_t *params;
 
         if (node == power || cluster_connected(engine->cluster, node->name))
             continue;
-        params = json_pack("{s:s, s:s, s:s}", "run", engine->run, "node", node->name, "word", "on");
-        if (cluster_call(engine->cluster, power->name, "power", params, POWER_MS, NULL, &error) !=
-            STATUS_OK)
+        if (cluster_call(engine->cluster, power->name,
+                         REQUEST_OF(power, .run = engine->run, .node = node->name, .word = "on"),
+                         POWER_MS, NULL, &error) != STATUS_OK)
             journal_note(engine->journal, "could not power on %s: %s", node->name, error.message);
         boots_begin(engine_injector(engine)->boots, node);
     }
@@ -97,8 +96,8 @@ void recovery_undo_unknown(struct engine *engine)
 
         if (!cluster_connected(engine->cluster, name))
             continue;
-        if (CLUSTER_CALL(engine->arena, engine->cluster, name, recover, engine_params(engine),
-                         UNDO_MS, &reply, &error) != STATUS_OK) {
+        if (CLUSTER_CALL(engine->arena, engine->cluster, name, recover, UNDO_MS, &reply, &error,
+                         .run = engine->run) != STATUS_OK) {
             journal_note(engine->journal, "could not undo the faults on %s: %s", name,
                          error.message);
             continue;
@@ -113,28 +112,32 @@ void recovery_undo_unknown(struct engine *engine)
 
 /* ---- the cluster ---- */
 
-static json_t *missing_json(const struct ha_state *state, const struct error *why)
+static void journal_timeout(struct engine *engine, const struct ha_state *state, int64_t began_ns,
+                            const struct error *why)
 {
-    json_t *missing = json_array();
+    struct arena *arena = state->arena;
+    struct event_recovery_timeout event = {
+        .ms = (clock_boot_ns() - began_ns) / NS_PER_MS,
+        .text = why->message,
+        .whose = ha_awaits_answer(state) ? "" : engine->ha.driver->whose};
 
     if (state->primary_count != 1)
-        json_array_append_new(
-            missing, json_pack("{s:s, s:o}", "node", "cluster", "text",
-                               state->primary_count == 0
-                                   ? json_string(ha_no_primary_text(state))
-                                   : json_sprintf("%zu nodes are primary", state->primary_count)));
+        LIST_ADD(arena, event.missing, .node = "cluster",
+                 .text = state->primary_count == 0
+                             ? ha_no_primary_text(state)
+                             : arena_printf(arena, "%zu nodes are primary", state->primary_count));
     for (size_t i = 0; i < state->count; i++) {
         const struct ha_member *member = &state->members[i];
-        const char *problem = ha_member_problem(state->arena, member, ha_primary(state));
+        const char *problem = ha_member_problem(arena, member, ha_primary(state));
 
         if (problem != NULL)
-            json_array_append_new(
-                missing, json_pack("{s:s, s:s}", "node", member->node->name, "text", problem));
+            LIST_ADD(arena, event.missing, .node = member->node->name, .text = problem);
     }
-    if (json_array_size(missing) == 0)
-        json_array_append_new(missing,
-                              json_pack("{s:s, s:s}", "node", "cluster", "text", why->message));
-    return missing;
+    if (event.missing.count == 0)
+        LIST_ADD(arena, event.missing, .node = "cluster", .text = why->message);
+    member_errors_note(engine, state, &event);
+    engine_journal_members(engine, state, true);
+    JOURNAL_FROM(engine->journal, recovery_timeout, &event);
 }
 
 static void keep_primary(struct engine *engine, const struct ha_state *state)
@@ -149,11 +152,10 @@ static void keep_primary(struct engine *engine, const struct ha_state *state)
 static void journal_recovered(struct engine *engine, int64_t began_ns, int64_t polled_ns)
 {
     int64_t now_ns = clock_boot_ns();
-    json_int_t ms = (now_ns - began_ns) / NS_PER_MS;
-    json_int_t resolution_ms = (now_ns - polled_ns) / NS_PER_MS + POLL_MS + engine->ha.slow_poll_ms;
+    int64_t ms = (now_ns - began_ns) / NS_PER_MS;
+    int64_t resolution_ms = (now_ns - polled_ns) / NS_PER_MS + POLL_MS + engine->ha.slow_poll_ms;
 
-    journal_event(engine->journal, EVENT_recovered,
-                  json_pack("{s:I, s:I}", "ms", ms, "resolution_ms", resolution_ms));
+    JOURNAL(engine->journal, recovered, .ms = ms, .resolution_ms = resolution_ms);
 }
 
 /* Both ends of a replication connection that is dead may still report it as streaming. */
@@ -196,11 +198,11 @@ static bool relieve_late_members(void *argument, const struct ha_state *state)
         return false;
     while (!ha_late(late))
         late++;
-    journal_event(engine->journal, EVENT_load_reduced,
-                  json_pack("{s:b, s:o}", "stopped", true, "text",
-                            json_sprintf("Ordeal stopped its load early: %s did not answer in time "
-                                         "during the recovery, and the load may be too much for it",
-                                         late->node->name)));
+    JOURNAL(engine->journal, load_reduced, .stopped = true,
+            .text = arena_printf(engine->arena,
+                                 "Ordeal stopped its load early: %s did not answer in time "
+                                 "during the recovery, and the load may be too much for it",
+                                 late->node->name));
     stated_load_stop(engine);
     run_part_end(engine, &part_user_loads);
     run_part_end(engine, &part_workload);
@@ -257,15 +259,7 @@ static enum status confirm(struct engine *engine, int64_t began_ns, const struct
             overdue = NULL;
         if (lost_schema(&state, &why) || ha_wait_over(&engine->ha, engine->recovery->deadline_ns) ||
             engine_hurried(engine)) {
-            json_t *missing = missing_json(&state, &why);
-
-            member_errors_note(engine, &state, missing);
-            engine_journal_members(engine, &state, true);
-            journal_event(engine->journal, EVENT_recovery_timeout,
-                          json_pack("{s:I, s:o, s:s, s:s}", "ms",
-                                    (json_int_t) ((clock_boot_ns() - began_ns) / NS_PER_MS),
-                                    "missing", missing, "text", why.message, "whose",
-                                    ha_awaits_answer(&state) ? "" : engine->ha.driver->whose));
+            journal_timeout(engine, &state, began_ns, &why);
             return error_set(err, STATUS_TIMEOUT, "the cluster has not recovered: %s", why.message);
         }
         TRY(cluster_pause(engine->cluster, POLL_MS, err));
@@ -352,7 +346,7 @@ static enum status load_the_recovered(struct engine *engine, struct error *err)
     enum status status = cluster_pause(engine->cluster, recovery_load_ms(engine->scenario), err);
     if (status == STATUS_OK)
         status = load_watch_failures(engine, recovered_ns, err);
-    journal_event(engine->journal, EVENT_calm_end, json_object());
+    JOURNAL(engine->journal, calm_end);
     return status;
 }
 

@@ -87,17 +87,6 @@ bool engine_may_be_active(const struct record *record, const char *uid)
     return true;
 }
 
-static void journal_outcome(struct engine *engine, const struct event_fault_inject *sent,
-                            enum event_kind kind, json_t *members)
-{
-    json_t *event = json_pack("{s:s, s:s, s:s, s:s}", "uid", sent->uid, "step", sent->step, "fault",
-                              sent->fault, "node", sent->node);
-
-    json_object_update(event, members);
-    json_decref(members);
-    journal_event(engine->journal, kind, event);
-}
-
 /* Undoes the fault, unless its agent is away and may still be waited for. */
 static bool settle_fault(struct engine *engine, const struct record *record,
                          const struct event_fault_inject *sent, bool last_chance)
@@ -117,10 +106,11 @@ static bool settle_fault(struct engine *engine, const struct record *record,
     injection->state = INJECTION_UNCERTAIN;
     engine_undo(engine, injection);
     if (injection->state == INJECTION_UNDONE)
-        journal_outcome(engine, sent, EVENT_fault_undone, injection_undone_json(injection));
+        injection_journal_undone(engine, injection, sent->step, sent->fault);
     if (injection->state == INJECTION_NOT_BEGUN && !has_failed(record, sent->uid))
-        journal_outcome(engine, sent, EVENT_fault_failed,
-                        json_pack("{s:o}", "error", json_from_error(&injection->error)));
+        JOURNAL(engine->journal, fault_failed, .uid = sent->uid, .step = sent->step,
+                .fault = sent->fault, .node = sent->node,
+                .error = journal_error(&injection->error));
     return true;
 }
 
@@ -189,7 +179,7 @@ static enum status resume_recorded(const struct engine_options *options,
     take_over_run(engine, record);
     error_set(&reason, STATUS_ABORTED, "the orchestrator died; `ordeal recover` finished the run");
     engine_outcome(engine, OUTCOME_ABORTED, &reason);
-    journal_event(engine->journal, EVENT_run_interrupted, json_pack("{s:b}", "died", true));
+    JOURNAL(engine->journal, run_interrupted, .died = true);
     journal_note(engine->journal, "`ordeal recover` continues the run from here");
     settle(engine, record);
     engine_close(engine);

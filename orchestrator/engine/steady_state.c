@@ -5,30 +5,26 @@
  * The method does not start on an unhealthy cluster. The run would only find the failure that was
  * there already, and a second failure may lose data that either alone would not.
  */
+#include <math.h>
+
 #include "lib/base/owned.h"
 #include "orchestrator/engine/conditions.h"
 
 enum { POLL_MS = 200 };
-
-static const char *const words[] = {[STEADY_BEFORE] = "before", [STEADY_AFTER] = "after"};
 
 static void journal_probes(struct engine *engine, enum steady_when when,
                            const struct probe_view *view)
 {
     for (size_t i = 0; i < engine->scenario->steady_count; i++) {
         const struct probe_use *use = &engine->scenario->steady[i];
-        json_t *bound = json_object();
         double value;
         bool ok = probe_holds(use, view, &value);
 
-        if (use->has_least)
-            json_object_set_new(bound, "at-least", json_real(use->least));
-        if (use->has_most)
-            json_object_set_new(bound, "at-most", json_real(use->most));
-        journal_event(engine->journal, EVENT_steady_state,
-                      json_pack("{s:s, s:s, s:o, s:o, s:s, s:b}", "when", words[when], "probe",
-                                use->probe->name, "value", probe_json(value), "bound", bound,
-                                "unit", use->probe->unit, "ok", ok));
+        JOURNAL(engine->journal, steady_state,
+                .when = when == STEADY_BEFORE ? STEADY_IS_BEFORE : STEADY_IS_AFTER,
+                .probe = use->probe->name, .value = {value, !isnan(value)},
+                .bound.at_least = {use->least, use->has_least},
+                .bound.at_most = {use->most, use->has_most}, .unit = use->probe->unit, .ok = ok);
     }
 }
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Stop conditions on the workload's own figures. */
+#include <math.h>
+
 #include "lib/base/units.h"
 #include "orchestrator/engine/conditions.h"
 
@@ -10,15 +12,12 @@ struct stop_probes {
     int64_t false_since_ns[]; /* for each condition; 0: it holds */
 };
 
-void stop_run(struct engine *engine, const char *probe, json_t *value, const struct error *reason)
+void stop_run(struct engine *engine, const char *probe, double value, const struct error *reason)
 {
-    if (engine_aborted(engine)) {
-        json_decref(value);
+    if (engine_aborted(engine))
         return;
-    }
-    journal_event(
-        engine->journal, EVENT_stop_condition,
-        json_pack("{s:s, s:s, s:o}", "probe", probe, "text", reason->message, "value", value));
+    JOURNAL(engine->journal, stop_condition, .probe = probe, .text = reason->message,
+            .value = {value, !isnan(value)});
     engine_abort(engine, reason);
 }
 
@@ -29,7 +28,7 @@ static void stop_for(struct engine *engine, const struct probe_use *use, double 
 
     error_set(&reason, STATUS_ABORTED, "stop condition: %s was not met for %s", use->probe->name,
               units_duration_text(use->false_for_ms, words, sizeof words));
-    stop_run(engine, use->probe->name, probe_json(value), &reason);
+    stop_run(engine, use->probe->name, value, &reason);
 }
 
 /* With no fault left to undo, an abort would not shorten a redo. A number is never extended. */

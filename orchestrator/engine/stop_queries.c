@@ -3,6 +3,7 @@
  * Stop conditions that are Prometheus queries. Each is tried in the preflight, and then polled
  * until the recovery begins. One that cannot be evaluated stops the run, too.
  */
+#include <math.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -136,7 +137,7 @@ static void take_answer(struct query_watch *watch, const struct prometheus_answe
         return;
     error_set(&reason, STATUS_ABORTED, "stop condition: Prometheus query %.200s fired: %s",
               watch->query->query, answer->text);
-    stop_run(watch->engine, PROMETHEUS_KEY, json_null(), &reason);
+    stop_run(watch->engine, PROMETHEUS_KEY, (double) NAN, &reason);
 }
 
 static void on_done(void *argument)
@@ -158,7 +159,7 @@ static void stop_for_silence(struct query_watch *watch)
               watch->query->url,
               units_duration_text(watch->query->no_answer_for_ms, words, sizeof words),
               watch->failure.code == STATUS_OK ? "the request timed out" : watch->failure.message);
-    stop_run(watch->engine, PROMETHEUS_KEY, json_null(), &reason);
+    stop_run(watch->engine, PROMETHEUS_KEY, (double) NAN, &reason);
 }
 
 static void poll_query(void *argument)

@@ -22,7 +22,7 @@ static enum status look_at_dcs(const struct ha *ha, struct error *err)
          node < topology->nodes + topology->node_count; node++) {
         if ((node->roles & ROLE_DCS) == 0)
             continue;
-        TRY(CLUSTER_CALL(arena, ha->cluster, node->name, node_facts, NULL, FACTS_MS, &facts, err));
+        TRY(CLUSTER_CALL(arena, ha->cluster, node->name, node_facts, FACTS_MS, &facts, err));
         known = known || facts->dcs != NULL;
         lost = facts->dcs != NULL ? lost : node;
     }

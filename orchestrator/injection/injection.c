@@ -104,19 +104,20 @@ static void on_permitted(void *argument, enum status status, const json_t *resul
 void injection_ask(struct injection *injection, bool policy)
 {
     struct cluster *cluster = injection->injector->cluster;
-    json_t *fault =
-        json_pack("{s:s, s:O}", "fault", injection->fault->name, "params", injection->params);
+    const struct planned_fault plan = {.fault = injection->fault->name,
+                                       .params = {injection->params},
+                                       .hold_ms = KNOWN(injection->hold_ms)};
 
     assert(injection->state == INJECTION_ASKING);
     if (!policy) {
-        post(injection, "fault.supported", fault, ASK_MS, on_supported);
+        post(injection, REQUEST_OF(fault_supported, .fault = plan.fault, .params = plan.params),
+             ASK_MS, on_supported);
         return;
     }
     /* The node's own policy decides, even if another agent executes the fault. */
-    json_object_set_new(fault, "hold_ms", json_integer(injection->hold_ms));
-    cluster_post(cluster, injection->node->name, "node.permits",
-                 json_pack("{s:s, s:[o]}", "run", cluster_run(cluster), "faults", fault), ASK_MS,
-                 on_permitted, injection);
+    cluster_post(cluster, injection->node->name,
+                 REQUEST_OF(node_permits, .run = cluster_run(cluster), .faults = {1, &plan}),
+                 ASK_MS, on_permitted, injection);
 }
 
 /* ---- inject ---- */
@@ -151,20 +152,18 @@ int64_t injection_instant_ns(size_t count)
 void injection_send(struct injection *injection, int64_t at_ns, int64_t preparation_ms)
 {
     struct cluster *cluster = injection->injector->cluster;
-    json_t *request = json_pack("{s:s, s:s, s:s, s:O, s:I}", "run", cluster_run(cluster), "uid",
-                                injection->uid, "fault", injection->fault->name, "params",
-                                injection->params, "hold_ms", (json_int_t) injection->hold_ms);
-    int64_t offset_ns = 0, error_ns = 0;
+    int64_t offset_ns = 0, error_ns = 0, timeout_ms = INJECT_MS + preparation_ms;
+    bool timed = at_ns != 0 && cluster_clock(cluster, injection->agent->name, &offset_ns, &error_ns,
+                                             NULL) == STATUS_OK;
 
-    if (preparation_ms > 0)
-        json_object_set_new(request, "timeout_ms", json_integer(INJECT_MS + preparation_ms));
-    if (injection->fault->reports_progress)
-        json_object_set_new(request, "stall_ms", json_integer(INJECT_MS));
-    if (at_ns != 0 &&
-        cluster_clock(cluster, injection->agent->name, &offset_ns, &error_ns, NULL) == STATUS_OK)
-        json_object_set_new(request, "at_ns", json_integer(at_ns + offset_ns));
     move(injection, ON_SEND);
-    post(injection, "fault.inject", request, INJECT_MS + preparation_ms, on_injected);
+    post(injection,
+         REQUEST_OF(fault_inject, .run = cluster_run(cluster), .uid = injection->uid,
+                    .fault = injection->fault->name, .params = {injection->params},
+                    .hold_ms = KNOWN(injection->hold_ms), .at_ns = {at_ns + offset_ns, timed},
+                    .timeout_ms = {timeout_ms, preparation_ms > 0},
+                    .stall_ms = {INJECT_MS, injection->fault->reports_progress}),
+         timeout_ms, on_injected);
 }
 
 /* ---- observe ---- */
@@ -185,8 +184,7 @@ static void on_observed(void *argument, enum status status, const json_t *result
 void injection_observe(struct injection *injection, int64_t timeout_ms)
 {
     move(injection, ON_OBSERVE);
-    post(injection, "fault.observe", json_pack("{s:s}", "uid", injection->uid), timeout_ms,
-         on_observed);
+    post(injection, REQUEST_OF(fault_observe, .uid = injection->uid), timeout_ms, on_observed);
 }
 
 /* ---- a fault that reboots its node ---- */
@@ -227,7 +225,7 @@ static void on_boot_report(void *argument, enum status status, const json_t *res
 void injection_reconnected(struct injection *injection)
 {
     if (injection->state == INJECTION_REBOOTING)
-        post(injection, "fault.observe", json_pack("{s:s}", "uid", injection->uid), BOOT_REPORT_MS,
+        post(injection, REQUEST_OF(fault_observe, .uid = injection->uid), BOOT_REPORT_MS,
              on_boot_report);
 }
 
@@ -272,9 +270,9 @@ static void on_undone(void *argument, enum status status, const json_t *result,
 
 static void post_undo(struct injection *injection)
 {
-    post(injection, "fault.undo",
-         json_pack("{s:s, s:s}", "run", cluster_run(injection->injector->cluster), "uid",
-                   injection->uid),
+    post(injection,
+         REQUEST_OF(fault_undo, .run = cluster_run(injection->injector->cluster),
+                    .uid = injection->uid),
          UNDO_MS, on_undone);
 }
 

@@ -9,6 +9,7 @@
 
 #include "faults/fault.h"
 #include "orchestrator/injection/life_cycle.h"
+#include "orchestrator/scenario/survey.h"
 #include "topologies/cluster/boots.h"
 
 enum { IN_FLIGHT_MS = 15000 }; /* for the reply to fault.inject, before an undo overtakes it */
@@ -47,11 +48,14 @@ struct injection {
     /* The rest is for the steps of a run, in the engine. */
     struct injection *next; /* newest first */
     struct step_run *run;
-    bool over;             /* its step no longer waits for it */
-    bool reconnected;      /* its agent was away after it was sent */
-    bool stalled_archiver; /* a WAL segment waited while it was active */
-    json_t *standbys;      /* their lag before it */
-    json_t *witnesses;     /* what they said; NULL unless fault.injected waits for them */
+    bool over;                /* its step no longer waits for it */
+    bool reconnected;         /* its agent was away after it was sent */
+    bool stalled_archiver;    /* a WAL segment waited while it was active */
+    struct standby_lags lags; /* before it */
+    struct {
+        size_t count;
+        const struct run_witness *items; /* NULL unless fault.injected waits for them */
+    } witnesses;
     size_t witnesses_open;
     int64_t since_ns, until_ns; /* of its hold; the end is set with the last observation */
     loop_handle timer;

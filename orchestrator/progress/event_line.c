@@ -40,7 +40,8 @@ static enum event_level write_effect(const struct event *event, const char *faul
 
 static enum event_level write_undone(const struct event_fault_undone *undone, struct buffer *line)
 {
-    bool routine = strcmp(undone->by, "agent") == 0 && strcmp(undone->state, "absent") == 0;
+    bool routine =
+        strcmp(undone->by, "agent") == 0 && effect_from_name(undone->state) == EFFECT_ABSENT;
 
     return LINE(routine ? EVENT_DETAIL : EVENT_PROBLEM, "%s on %s undone by %s: %s", undone->fault,
                 undone->node, undone->by, undone->state);

@@ -4,6 +4,7 @@
 #define ORDEAL_ORCHESTRATOR_RECORD_EVENTS_H
 
 #include "lib/schema/schema.h"
+#include "topologies/ha/ha_events.h"
 
 enum event_kind {
 #define WORDS(...)

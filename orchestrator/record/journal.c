@@ -22,7 +22,7 @@
 
 enum { LINE_MAX_BYTES = 4 * 1024 * 1024, RESERVE_BYTES = 16 * 1024 * 1024 };
 
-/* Somebody who waits for the disk. */
+/* A caller of journal_sync() that waits for the disk. */
 struct waiting {
     struct waiting *next;
     journal_synced *done;
@@ -35,7 +35,7 @@ struct journal {
     struct loop *loop;                         /* of journal_sync() */
     loop_handle watching;
     struct process syncing;          /* a child that does the fsync; pid 0: none */
-    struct waiting *synced, *behind; /* those whom it answers; those whose events came later */
+    struct waiting *synced, *behind; /* the callers that wait for this fsync, and for the next */
     int reserve; /* room kept for the end of a run on a disk that fills up; -1: none or given up */
     int64_t sequence;
     bool ended; /* by run.end, which only a game day's closing notes follow */
@@ -263,7 +263,28 @@ void journal_note(struct journal *journal, const char *format, ...)
     va_start(args, format);
     utf8_format(text, sizeof text, format, args);
     va_end(args);
-    journal_event(journal, EVENT_note, json_pack("{s:s}", "text", text));
+    JOURNAL(journal, note, .text = text);
+}
+
+void journal_warn(struct journal *journal, const char *format, ...)
+{
+    OWNED_MEMORY char *text = NULL;
+    va_list args;
+
+    va_start(args, format);
+    int length = vasprintf(&text, format, args);
+    va_end(args);
+    if (length < 0)
+        abort(); /* out of memory */
+    JOURNAL(journal, warning, .text = text);
+}
+
+struct run_error journal_error(const struct error *error)
+{
+    return (struct run_error){.code = status_name(error->code),
+                              .message = error->message,
+                              .detail = error->detail[0] != '\0' ? error->detail : NULL,
+                              .hint = error->hint[0] != '\0' ? error->hint : NULL};
 }
 
 void journal_schedule(struct journal *journal, int64_t offset_ms, const char *step,
@@ -346,7 +367,7 @@ static void fail_syncing(struct journal *journal, const struct error *reason)
         journal->failure = *reason;
 }
 
-static void tell_all(struct journal *journal)
+static void call_waiters(struct journal *journal)
 {
     struct waiting *list = journal->synced;
     const struct error *reason = journal->failure.code != STATUS_OK ? &journal->failure : NULL;
@@ -375,7 +396,7 @@ static void on_synced(void *argument, short events)
         fail_syncing(journal, &error);
     }
     journal->syncing = (struct process){0};
-    tell_all(journal);
+    call_waiters(journal);
     if (journal->behind != NULL && journal->syncing.pid == 0)
         begin_syncing(journal);
 }
@@ -384,7 +405,7 @@ static void on_refused(void *argument)
 {
     struct journal *journal = argument;
 
-    tell_all(journal);
+    call_waiters(journal);
 }
 
 static void begin_syncing(struct journal *journal)

@@ -30,7 +30,7 @@ MUST_CHECK enum status journal_reopen(const char *folder, int64_t sequence,
                                       void (*watch)(void *argument, const json_t *event),
                                       void *argument, struct journal **ret_journal,
                                       struct error *err);
-/* Before the loop is freed: nobody is told any more. */
+/* Before the loop is freed: no callback of journal_sync() runs after this. */
 void journal_leave_loop(struct journal *journal);
 /* NULL is allowed; makes the files durable. */
 void journal_close(struct journal *journal);
@@ -39,6 +39,13 @@ void journal_close(struct journal *journal);
  * reported on stderr; the run will not pass.
  */
 void journal_event(struct journal *journal, enum event_kind kind, json_t *members);
+/* The same for the designated initializers of a struct event_NAME, and for a pointer to one. */
+#define JOURNAL(journal, name, ...)                                                                \
+    journal_event(journal, EVENT_##name, JSON_OF(event_##name, __VA_ARGS__))
+#define JOURNAL_FROM(journal, name, event)                                                         \
+    journal_event(journal, EVENT_##name, JSON_FROM(event_##name, event))
+/* An error as a member of an event; the result refers to `error`. */
+struct run_error journal_error(const struct error *error);
 /*
  * Replaces one member of the first event, by renaming a new file over the journal. Only before the
  * first journal_sync(): for what run.start has to say and the preflight finds out.
@@ -47,6 +54,8 @@ MUST_CHECK enum status journal_amend_start(struct journal *journal, const char *
                                            const char *member, const json_t *value,
                                            struct error *err);
 void journal_note(struct journal *journal, const char *format, ...) PRINTF_LIKE(2, 3);
+/* A warning for the report. */
+void journal_warn(struct journal *journal, const char *format, ...) PRINTF_LIKE(2, 3);
 /* One line of schedule.txt; `offset_ms` from the start of the method. */
 void journal_schedule(struct journal *journal, int64_t offset_ms, const char *step,
                       const char *action, const char *fault, const char *node,

@@ -9,7 +9,7 @@ enum { ASK_MS = 120000 }; /* a login to each database, on a server that may be s
 enum { AGAIN_MS = 500, TRIES = 6 };
 
 struct cluster_request *residue_ask(const struct residue_audit *audit, const char *method,
-                                    const json_t *params, const bool *skip)
+                                    json_t *params, const bool *skip)
 {
     size_t nodes = audit->topology->node_count, count = 0;
     struct cluster_request *requests = arena_array(audit->arena, nodes, sizeof *requests);
@@ -25,6 +25,7 @@ struct cluster_request *residue_ask(const struct residue_audit *audit, const cha
                                                  .params = json_deep_copy(params),
                                                  .timeout_ms = ASK_MS};
     }
+    json_decref(params);
     cluster_call_all(audit->cluster, sent, count);
     for (size_t i = 0; i < count; i++)
         requests[index[i]] = sent[i];
@@ -65,7 +66,7 @@ static json_t *compare(struct residue_audit *audit, const struct cluster_request
     return residue_differences(&question);
 }
 
-static bool look(struct residue_audit *audit)
+static bool compare_nodes(struct residue_audit *audit)
 {
     struct cluster_request *requests = residue_ask(audit, "node.fingerprint", NULL, audit->clean);
     bool all = true;
@@ -75,7 +76,7 @@ static bool look(struct residue_audit *audit)
             continue;
         OWNED_JSON json_t *now = compare(audit, &requests[i]);
         OWNED_JSON json_t *earlier = audit->found[i];
-        /* after a look that did not see everything the next one is the first */
+        /* an incomplete fingerprint cannot confirm or rule out a difference */
         audit->found[i] = earlier == NULL || residue_is_blind(earlier) || residue_is_blind(now)
                               ? json_incref(now)
                               : residue_common(earlier, now);
@@ -109,7 +110,7 @@ void residue_audit(struct residue_audit *audit)
     audit->clean = arena_array(audit->arena, nodes, sizeof *audit->clean);
     audit->found = arena_array(audit->arena, nodes, sizeof(json_t *));
     for (int i = 0; i < TRIES; i++)
-        if (look(audit) || cluster_pause(audit->cluster, AGAIN_MS, NULL) != STATUS_OK)
+        if (compare_nodes(audit) || cluster_pause(audit->cluster, AGAIN_MS, NULL) != STATUS_OK)
             break;
     want_cluster(audit);
 }

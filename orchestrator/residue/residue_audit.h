@@ -26,9 +26,12 @@ struct residue_audit {
 };
 
 void residue_audit(struct residue_audit *audit);
-/* One method on all nodes at once but those with `skip[i]` (NULL: none). One request a node of the
- * topology, without a node's name for those left out; results are the caller's. */
+/*
+ * Sends one request to all nodes at once, except those with `skip[i]` (NULL: none). Takes `params`.
+ * Returns an entry for each node, whose `node` is NULL if it was skipped. The caller owns the
+ * results.
+ */
 struct cluster_request *residue_ask(const struct residue_audit *audit, const char *method,
-                                    const json_t *params, const bool *skip);
+                                    json_t *params, const bool *skip);
 
 #endif

@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "faults/fault.h"
 #include "lib/base/clock.h"
 #include "orchestrator/analysis/causes.h"
 #include "orchestrator/analysis/known_defects.h"
@@ -53,8 +54,8 @@ static void find_leftovers(const struct result *result, struct reasons *dirty)
     }
     EACH (fault, result->faults)
         if (fault->holds && fault->undo != NULL &&
-            (strcmp(fault->undo->state, "active") == 0 ||
-             strcmp(fault->undo->state, "partial") == 0))
+            (effect_from_name(fault->undo->state) == EFFECT_ACTIVE ||
+             effect_from_name(fault->undo->state) == EFFECT_PARTIAL))
             reasons_add(dirty, "%s on %s is still %s after its undo", fault->fault, fault->node,
                         fault->undo->state);
 }

@@ -54,7 +54,7 @@ static void add_failovers(struct result *result, const struct record *record)
             texts_add(result->arena, &result->warnings, "the former primary %s was not fenced: %s",
                       fence->node, fence->text);
     RECORD_EACH (record, ha_promote, promotion)
-        if (promotion->allow_loss && promotion->node != NULL)
+        if (promotion->allow_loss.value && promotion->node != NULL)
             texts_add(
                 result->arena, &result->warnings,
                 "%s was promoted although acknowledged commits might be lost (promote: allow-loss)",

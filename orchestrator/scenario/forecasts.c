@@ -20,9 +20,7 @@ static bool ask(struct arena *arena, struct cluster *cluster, const struct topol
         if (target_may_be(&step->target, &topology->nodes[i]))
             requests[count++] = (struct cluster_request){
                 .node = topology->nodes[i].name,
-                .method = "fault.forecast",
-                .params =
-                    json_pack("{s:s, s:O}", "fault", step->fault->name, "params", step->params),
+                REQUEST_OF(fault_forecast, .fault = step->fault->name, .params = {step->params}),
                 .timeout_ms = ASK_MS};
     cluster_call_all(cluster, requests, count);
     for (size_t i = 0; i < count; i++) {

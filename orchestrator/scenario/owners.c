@@ -6,10 +6,12 @@
 enum { ASK_MS = 15000 };
 
 /* `steps` gets those that may hit the node, in the order of the request. */
-static json_t *pose(const char *run, const struct topology_node *node,
-                    const struct scenario *scenario, const struct step **steps)
+static json_t *permits_request(struct arena *arena, const char *run,
+                               const struct topology_node *node, const struct scenario *scenario,
+                               const struct step **steps)
 {
-    json_t *faults = json_array();
+    struct node_permits_request request = {
+        .run = run, .change = (node->roles & ROLE_DATABASE) != 0, .faults.items = schema_no_items};
 
     for (size_t i = 0; i < scenario->step_count; i++) {
         const struct step *step = &scenario->steps[i];
@@ -17,12 +19,10 @@ static json_t *pose(const char *run, const struct topology_node *node,
         if (step->kind != STEP_FAULT || !target_may_be(&step->target, node))
             continue;
         *steps++ = step;
-        json_array_append_new(faults,
-                              json_pack("{s:s, s:O?, s:I}", "fault", step->fault->name, "params",
-                                        step->params, "hold_ms", (json_int_t) step->hold_ms));
+        LIST_ADD(arena, request.faults, .fault = step->fault->name, .params = {step->params},
+                 .hold_ms = KNOWN(step->hold_ms));
     }
-    return json_pack("{s:s, s:b, s:o}", "run", run, "change", (node->roles & ROLE_DATABASE) != 0,
-                     "faults", faults);
+    return JSON_FROM(node_permits_request, &request);
 }
 
 void owners_ask(struct arena *arena, struct cluster *cluster, const struct topology *topology,
@@ -38,7 +38,8 @@ void owners_ask(struct arena *arena, struct cluster *cluster, const struct topol
         requests[i] = (struct cluster_request){
             .node = topology->nodes[i].name,
             .method = "node.permits",
-            .params = pose(cluster_run(cluster), &topology->nodes[i], scenario, &steps[i * most]),
+            .params = permits_request(arena, cluster_run(cluster), &topology->nodes[i], scenario,
+                                      &steps[i * most]),
             .timeout_ms = ASK_MS};
     cluster_call_all(cluster, requests, count);
     for (size_t i = 0; i < count; i++) {

@@ -228,8 +228,3 @@ enum status probe_complain(const struct probe_use *use, double value, struct err
         snprintf(most, sizeof most, ", allowed at most %.10g", use->most);
     return error_set(err, STATUS_FAILED, "%s: %s%s%s", probe->name, seen, least, most);
 }
-
-json_t *probe_json(double value)
-{
-    return isnan(value) ? json_null() : json_real(value);
-}

@@ -52,6 +52,5 @@ const struct probe *const *probe_list(void); /* ends with NULL */
 bool probe_holds(const struct probe_use *use, const struct probe_view *view, double *ret_value);
 /* STATUS_FAILED: what was seen, and what it should be. */
 enum status probe_complain(const struct probe_use *use, double value, struct error *err);
-json_t *probe_json(double value); /* null for what is not known */
 
 #endif

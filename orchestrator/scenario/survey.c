@@ -3,6 +3,7 @@
 
 #include "orchestrator/scenario/survey.h"
 
+#include "lib/base/owned.h"
 #include "topologies/ha/layout.h"
 
 struct survey {
@@ -84,44 +85,62 @@ int64_t survey_gap_bytes(const struct ha_state *state, const struct ha_member *s
     return -1;
 }
 
-static json_t *reached_json(const struct postgres_state_reply *server)
+void survey_lags(struct arena *arena, const struct ha_state *state, struct standby_lags *lags)
+{
+    if (lags->items == NULL)
+        lags->items = arena_array(arena, state->count, sizeof *lags->items);
+    lags->count = 0;
+    for (size_t i = 0; i < state->count; i++) {
+        const struct ha_member *member = &state->members[i];
+        int64_t gap = survey_gap_bytes(state, member);
+
+        if (!member->primary)
+            lags->items[lags->count++] =
+                (struct run_standby_lag){.node = member->node->name, .gap_bytes = {gap, gap >= 0}};
+    }
+}
+
+static struct run_reached reached_of(const struct postgres_state_reply *server)
 {
     const struct server_reached *reached = server->reached;
 
-    return json_pack("{s:s*, s:I, s:I, s:b, s:b, s:b, s:b, s:b, s:b}", "system_identifier",
-                     server->system_identifier, "uptime_ms", (json_int_t) reached->uptime_ms.value,
-                     "standbys", (json_int_t) reached->standbys, "moves_disk", reached->moves_disk,
-                     "has_schema", reached->has_schema, "publishes", reached->publishes,
-                     "subscribes", reached->subscribes, "subscribes_schema",
-                     reached->subscribes_schema, "standbys_hidden", reached->standbys_hidden);
+    if (reached == NULL)
+        return (struct run_reached){0};
+    return (struct run_reached){.system_identifier = server->system_identifier,
+                                .uptime_ms = reached->uptime_ms.value,
+                                .standbys = reached->standbys,
+                                .moves_disk = reached->moves_disk,
+                                .has_schema = reached->has_schema,
+                                .publishes = reached->publishes,
+                                .subscribes = reached->subscribes,
+                                .subscribes_schema = reached->subscribes_schema,
+                                .standbys_hidden = reached->standbys_hidden};
+}
+
+static const char *symptom_of(struct arena *arena, const struct ha_member *member)
+{
+    const struct postgres_state_reply *server = &member->server;
+
+    if (server->replay_wait != NULL)
+        return arena_printf(arena, "its startup process waits on %s", server->replay_wait);
+    if (member->primary && server->sync_set != NULL && strchr(server->sync_set, '*') != NULL)
+        return "its synchronous_standby_names has *";
+    return NULL;
 }
 
 json_t *survey_member_json(const struct ha_member *member)
 {
-    char lsn[PG_LSN_TEXT_SIZE];
-    const char *role = !member->reachable || ha_late(member) ? "unknown"
-                       : !member->running                    ? "down"
-                       : member->primary                     ? "primary"
-                                                             : "standby";
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct run_reached reached = reached_of(&member->server);
+    enum member_role role = !member->reachable || ha_late(member) ? MEMBER_UNKNOWN
+                            : !member->running                    ? MEMBER_DOWN
+                            : member->primary                     ? MEMBER_PRIMARY
+                                                                  : MEMBER_STANDBY;
 
-    pg_lsn_text(member->lsn, lsn);
-    json_t *json = json_pack("{s:s, s:s, s:I, s:s, s:b, s:b}", "node", member->node->name, "role",
-                             role, "timeline", (json_int_t) member->timeline, "lsn", lsn,
-                             "streaming", member->streaming, "sync", member->sync);
-    if (member->server.started != NULL)
-        json_object_set_new(json, "started", json_string(member->server.started));
-    if (member->server.reached != NULL)
-        json_object_set_new(json, "reached", reached_json(&member->server));
-    if (member->answer.settings.server_version != NULL)
-        json_object_set_new(json, "version", json_string(member->answer.settings.server_version));
-    if (member->server.replay_wait != NULL)
-        json_object_set_new(
-            json, "symptom",
-            json_sprintf("its startup process waits on %s", member->server.replay_wait));
-    else if (member->primary && member->server.sync_set != NULL &&
-             strchr(member->server.sync_set, '*') != NULL)
-        json_object_set_new(json, "symptom", json_string("its synchronous_standby_names has *"));
-    if (member->problem != NULL)
-        json_object_set_new(json, "problem", json_string(member->problem));
-    return json;
+    return JSON_OF(event_member, .node = member->node->name, .role = role,
+                   .timeline = member->timeline, .lsn = member->lsn, .streaming = member->streaming,
+                   .sync = member->sync, .started = member->server.started,
+                   .reached = member->server.reached != NULL ? &reached : NULL,
+                   .version = member->answer.settings.server_version,
+                   .symptom = symptom_of(arena, member), .problem = member->problem);
 }

@@ -6,6 +6,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_SURVEY_H
 #define ORDEAL_ORCHESTRATOR_SURVEY_H
 
+#include "orchestrator/record/events.h"
 #include "topologies/ha/ha.h"
 
 /* `state` is valid for the time of the call. */
@@ -19,6 +20,14 @@ void survey_start(struct cluster *cluster, const struct topology *topology, int6
  * is never across timelines.
  */
 int64_t survey_gap_bytes(const struct ha_state *state, const struct ha_member *standby);
+
+struct standby_lags {
+    size_t count;
+    struct run_standby_lag *items;
+};
+
+/* The same for each standby. `lags` is zeroed, or has an earlier result whose memory is reused. */
+void survey_lags(struct arena *arena, const struct ha_state *state, struct standby_lags *lags);
 /* Event `member` of the journal for one member. */
 json_t *survey_member_json(const struct ha_member *member);
 

@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/archive/requests.h"
 
-#include "lib/base/owned.h"
-#include "lib/data/json.h"
-
 static const char scanned[] = "ordeal-archived", restored[] = "ordeal-restored";
 
 const struct topology_node *archiver_reader(const struct topology *topology)
@@ -31,17 +28,20 @@ struct archive_use archiver_use_aside(struct arena *arena, const struct topology
     return archiver_latest(use.archiver, use);
 }
 
-json_t *archiver_scan_files(const struct topology *topology)
+struct archive_scan_request archiver_scan_files(struct arena *arena,
+                                                const struct topology *topology)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     const struct archive_use use = archiver_use(topology);
     const char *below = archiver_text(arena, use.archiver->wal_folder, &use);
 
     if (topology->archive.files != NULL)
-        return json_pack("{s:s}", "folder",
-                         arena_printf(arena, "%s/%s", topology->archive.files, below));
-    return json_pack("{s:s, s:[s, s, s]}", "folder", in_scratch(arena, topology, scanned), "store",
-                     use.archiver->name, archiver_store_config(&use), below);
+        return (struct archive_scan_request){
+            .folder = arena_printf(arena, "%s/%s", topology->archive.files, below)};
+    struct archive_scan_request request = {.folder = in_scratch(arena, topology, scanned)};
+    LIST_ADD(arena, request.store, use.archiver->name);
+    LIST_ADD(arena, request.store, archiver_store_config(&use));
+    LIST_ADD(arena, request.store, below);
+    return request;
 }
 
 /* A restore_command that leaves the working directories of the node's own server alone. */
@@ -53,24 +53,27 @@ static const char *restore_command_in(struct arena *arena, const struct archive_
                                          &(struct archive_use){.data = directory}));
 }
 
-json_t *archiver_scan_fetched(const struct topology *topology)
+struct archive_scan_request archiver_scan_fetched(struct arena *arena,
+                                                  const struct topology *topology)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     const struct archive_use use = archiver_use(topology);
     const struct archiver *archiver = use.archiver;
     const char *folder = in_scratch(arena, topology, scanned);
 
-    return json_pack(
-        "{s:s, s:s+, s:i}", "folder", folder, "fetch", restore_command_in(arena, &use, folder),
-        archiver->no_prefetch != NULL ? archiver->no_prefetch : "", "missing", archiver->missing);
+    return (struct archive_scan_request){
+        .folder = folder,
+        .fetch = arena_printf(arena, "%s%s", restore_command_in(arena, &use, folder),
+                              archiver->no_prefetch != NULL ? archiver->no_prefetch : ""),
+        .missing = KNOWN(archiver->missing)};
 }
 
-json_t *archiver_restore(const struct topology *topology, const struct archive_use *use)
+struct archive_restore_request archiver_restore(struct arena *arena,
+                                                const struct topology *topology,
+                                                const struct archive_use *use)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    const char *const *libraries = topology->archive.restore_libraries;
-
-    return json_pack("{s:o, s:s, s:s, s:o*}", "argv", archiver_argv_aside(use), "data", use->data,
-                     "restore_command", restore_command_in(arena, use, use->data), "libraries",
-                     libraries != NULL ? json_from_argv(libraries) : NULL);
+    return (struct archive_restore_request){
+        .argv = texts_of_json(arena, archiver_argv_aside(use)),
+        .data = use->data,
+        .restore_command = restore_command_in(arena, use, use->data),
+        .libraries = texts_of_argv(topology->archive.restore_libraries)};
 }

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * The parameters of the agent's archive methods that a topology determines. A run sends them, and
- * the list `allow` of a node's policy is derived from them. The caller owns each result.
+ * the list `allow` of a node's policy is derived from them. The other members are zero.
  */
 #ifndef ORDEAL_TOPOLOGIES_ARCHIVE_REQUESTS_H
 #define ORDEAL_TOPOLOGIES_ARCHIVE_REQUESTS_H
 
+#include "lib/protocol/protocol.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/topology.h"
 
@@ -16,10 +17,14 @@ struct archive_use archiver_use_aside(struct arena *arena, const struct topology
                                       const char *backup);
 
 /* archive.scan of the files: in a directory that the node sees, or copied there from a bucket. */
-json_t *archiver_scan_files(const struct topology *topology);
+struct archive_scan_request archiver_scan_files(struct arena *arena,
+                                                const struct topology *topology);
 /* archive.scan of what restore_command fetches. */
-json_t *archiver_scan_fetched(const struct topology *topology);
+struct archive_scan_request archiver_scan_fetched(struct arena *arena,
+                                                  const struct topology *topology);
 /* archive.restore, with a `use` from archiver_use_aside(). */
-json_t *archiver_restore(const struct topology *topology, const struct archive_use *use);
+struct archive_restore_request archiver_restore(struct arena *arena,
+                                                const struct topology *topology,
+                                                const struct archive_use *use);
 
 #endif

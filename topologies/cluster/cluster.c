@@ -135,9 +135,9 @@ static void on_beat(void *argument, enum status status, const json_t *result,
 static void send_beat(struct link *link)
 {
     const struct cluster_options *options = &link->cluster->options;
-    json_t *params = options->no_session ? json_pack("{s:i}", "protocol", RPC_PROTOCOL)
-                                         : json_pack("{s:s, s:I}", "run", options->run, "lease_ms",
-                                                     (json_int_t) options->lease_ms);
+    json_t *params = options->no_session ? JSON_OF(hello_request, .protocol = RPC_PROTOCOL)
+                                         : JSON_OF(heartbeat_request, .run = options->run,
+                                                   .lease_ms = KNOWN(options->lease_ms));
 
     link->beating = true;
     link->silent_beats = 0;
@@ -201,7 +201,8 @@ static void tell_tunnels(const struct link *connected)
 
         if (link->state == LINK_READY && (link == connected || connected->in_tunnel))
             link_request(link, "session.tunnels",
-                         json_pack("{s:s, s:O}", "run", cluster->options.run, "tunnels", tunnels),
+                         schema_with(JSON_OF(session_tunnels_request, .run = cluster->options.run),
+                                     "tunnels", json_incref(tunnels)),
                          10 * CLUSTER_SILENCE_MS, on_tunnels_told, link);
     }
 }
@@ -299,8 +300,7 @@ static void on_ready(void *argument, struct rpc *rpc)
     if (!link->in_tunnel)
         tunnel_close(link);
     link->state = LINK_OPENING;
-    link_request(link, "hello", json_pack("{s:i}", "protocol", RPC_PROTOCOL), OPEN_MS, on_hello,
-                 link);
+    link_request(link, REQUEST_OF(hello, .protocol = RPC_PROTOCOL), OPEN_MS, on_hello, link);
 }
 
 static void on_message(void *argument, struct rpc *rpc, json_t *message)
@@ -568,7 +568,7 @@ static void close_sessions(struct cluster *cluster)
 
         if (cluster->links[i].state != LINK_READY)
             continue;
-        params = json_pack("{s:s, s:b}", "run", cluster->options.run, "purge", false);
+        params = JSON_OF(session_close_request, .run = cluster->options.run, .purge = false);
         link_request(&cluster->links[i], "session.close", params, CLOSE_MS, close_done,
                      &cluster->links[i]);
     }

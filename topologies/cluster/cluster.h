@@ -105,9 +105,13 @@ MUST_CHECK enum status cluster_call(struct cluster *cluster, const char *node, c
                                     json_t *params, int64_t timeout_ms, json_t **ret_result,
                                     struct error *err);
 
-/* The same for the method NAME of the protocol. `ret_reply` is a const struct NAME_reply **. */
-#define CLUSTER_CALL(arena, cluster, node, name, params, timeout_ms, ret_reply, err)               \
-    cluster_call_typed(arena, cluster, node, &protocol_methods[METHOD_##name], params, timeout_ms, \
+/*
+ * The same for the method NAME of the protocol. `ret_reply` is a const struct NAME_reply **, and
+ * the designated initializers of its request come last.
+ */
+#define CLUSTER_CALL(arena, cluster, node, name, timeout_ms, ret_reply, err, ...)                  \
+    cluster_call_typed(arena, cluster, node, &protocol_methods[METHOD_##name],                     \
+                       JSON_OF(name##_request, __VA_ARGS__), timeout_ms,                           \
                        (const struct name##_reply **){ret_reply}, err)
 MUST_CHECK enum status cluster_call_typed(struct arena *arena, struct cluster *cluster,
                                           const char *node, const struct protocol_method *method,

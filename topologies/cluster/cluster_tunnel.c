@@ -293,13 +293,11 @@ static json_t *tunnel_json(const struct tunnel *tunnel)
     char words[LINE_SIZE], *rest = memcpy(words, tunnel->ends, sizeof words);
     const char *client = next_address(&rest);
     const char *server = strsep(&rest, " ") != NULL ? next_address(&rest) : NULL;
-    json_t *json = json_pack("{s:s, s:s*, s:s*}", "node", tunnel->link->node->name, "client",
-                             client, "server", server);
-    int64_t port = 0;
+    struct opt_int port = {0};
 
-    if (rest != NULL && units_integer(rest, &port, NULL) == STATUS_OK)
-        json_object_set_new(json, "port", json_integer(port));
-    return json;
+    port.known = rest != NULL && units_integer(rest, &port.value, NULL) == STATUS_OK;
+    return JSON_OF(ssh_tunnel_ends, .node = tunnel->link->node->name, .client = client,
+                   .server = server, .port = port);
 }
 
 json_t *tunnels_json(const struct cluster *cluster)

@@ -16,7 +16,19 @@ static void add(json_t *list, const char *method, json_t *params)
 
 static void add_question(json_t *list, const char *const *argv, const struct archive_use *use)
 {
-    add(list, "archive.ask", json_pack("{s:o}", "argv", archiver_argv(argv, use)));
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    add(list, REQUEST_OF(archive_ask, .argv = texts_of_json(arena, archiver_argv(argv, use))));
+}
+
+static void add_scan(json_t *list, struct archive_scan_request request)
+{
+    add(list, "archive.scan", JSON_FROM(archive_scan_request, &request));
+}
+
+static void add_restore(json_t *list, struct archive_restore_request request)
+{
+    add(list, "archive.restore", JSON_FROM(archive_restore_request, &request));
 }
 
 static void add_for_member(struct arena *arena, json_t *list, const struct topology *topology)
@@ -26,10 +38,11 @@ static void add_for_member(struct arena *arena, json_t *list, const struct topol
 
     if (use.archiver->verify != NULL)
         add_question(list, use.archiver->verify, &use);
-    add(list, "archive.scan", archiver_scan_fetched(topology));
-    add(list, "postgres.restore",
-        json_pack("{s:o, s:s}", "argv", archiver_argv(use.archiver->fetch, &use), "restore_command",
-                  archiver_command(arena, use.archiver->restore_command, &use)));
+    add_scan(list, archiver_scan_fetched(arena, topology));
+    add(list, REQUEST_OF(postgres_restore,
+                         .argv = texts_of_json(arena, archiver_argv(use.archiver->fetch, &use)),
+                         .restore_command =
+                             archiver_command(arena, use.archiver->restore_command, &use)));
 }
 
 static void add_for_reader(struct arena *arena, json_t *list, const struct topology *topology)
@@ -42,10 +55,10 @@ static void add_for_reader(struct arena *arena, json_t *list, const struct topol
     add_question(list, archiver->list, &named);
     for (size_t i = 0; archiver->describe != NULL && archiver->describe[i] != NULL; i++)
         add_question(list, archiver->describe[i], &named);
-    add(list, "archive.scan", archiver_scan_files(topology));
-    add(list, "archive.scan", archiver_scan_fetched(topology));
-    add(list, "archive.restore", archiver_restore(topology, &named));
-    add(list, "archive.restore", archiver_restore(topology, &latest));
+    add_scan(list, archiver_scan_files(arena, topology));
+    add_scan(list, archiver_scan_fetched(arena, topology));
+    add_restore(list, archiver_restore(arena, topology, &named));
+    add_restore(list, archiver_restore(arena, topology, &latest));
 }
 
 const json_t *topology_unlisted(struct arena *arena, const struct topology *topology,

@@ -4,6 +4,7 @@
 #include <fnmatch.h>
 #include <inttypes.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -11,6 +12,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/base/utf8.h"
+#include "lib/data/json.h"
 #include "topologies/ha/layout.h"
 #include "topologies/ha/quorum.h"
 
@@ -174,7 +176,7 @@ static json_t *state_params(const struct ha *ha)
 {
     return patience_ms(ha) == 0
                ? NULL
-               : json_pack("{s:I}", "timeout_ms", 2 * (json_int_t) patience_ms(ha));
+               : JSON_OF(postgres_state_request, .timeout_ms = KNOWN(2 * patience_ms(ha)));
 }
 
 /* A connection that is known to be lost is not waited for. */
@@ -295,11 +297,9 @@ enum status ha_await(struct ha *ha, struct arena *arena, struct ha_state *ret_st
             return status;
         for (size_t i = 0; first && i < ret_state->count; i++)
             if (ha_late(&ret_state->members[i]))
-                ha_report(
-                    ha, "note", ret_state->members[i].node->name,
-                    json_pack("{s:o}", "text",
-                              json_sprintf("waiting up to %d s for a late answer from %s",
-                                           HA_LATE_MS / 1000, ret_state->members[i].node->name)));
+                ha_report_text(ha, "note", ret_state->members[i].node->name, NULL,
+                               "waiting up to %d s for a late answer from %s", HA_LATE_MS / 1000,
+                               ret_state->members[i].node->name);
         status = cluster_pause(ha->cluster, ASK_AGAIN_MS, err);
         if (status != STATUS_OK)
             return status;
@@ -333,6 +333,20 @@ void ha_report(struct ha *ha, const char *event, const char *node, json_t *detai
         ha->event(ha->argument, event, node, details);
     else
         json_decref(details);
+}
+
+void ha_report_text(struct ha *ha, const char *event, const char *node, json_t *details,
+                    const char *format, ...)
+{
+    char text[HA_TEXT_SIZE];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    if (details == NULL)
+        details = json_object();
+    ha_report(ha, event, node, schema_with(details, "text", json_lossy_string(text)));
 }
 
 const char *ha_incarnation(const struct ha_member *member)

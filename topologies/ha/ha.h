@@ -8,6 +8,7 @@
 
 #include "faults/fault.h"
 #include "topologies/cluster/cluster.h"
+#include "topologies/ha/ha_events.h"
 #include "topologies/ha/members.h"
 #include "topologies/ha/wait.h"
 
@@ -42,7 +43,7 @@ struct ha {
     struct ha_settings settings; /* filled by ha_inspect() */
     int64_t slow_poll_ms;        /* least time between two polls of a slow cluster; else 0 */
     void *private_state;         /* the driver's */
-    /* Told as things happen, for the run's journal: events.def, events ha.*. Takes details. */
+    /* Gets the driver's events for the run's journal; see ha_events.def. Takes `details`. */
     void (*event)(void *argument, const char *event, const char *node, json_t *details);
     void *argument;
     /*
@@ -150,7 +151,11 @@ MUST_CHECK enum status ha_await(struct ha *ha, struct arena *arena, struct ha_st
 /* Let a standby that runs follow this primary, which gets a slot for it. */
 MUST_CHECK enum status ha_follow(struct cluster *cluster, const struct topology_node *standby,
                                  const struct topology_node *primary, struct error *err);
-/* Send one event to the journal; takes `details`. */
+/* Sends one event to the journal, and takes `details`. See HA_EVENT_OF(). */
 void ha_report(struct ha *ha, const char *event, const char *node, json_t *details);
+/* The same with the event's `text`. A "note" and a "warning" have NULL as their details. */
+enum { HA_TEXT_SIZE = 1024 };
+void ha_report_text(struct ha *ha, const char *event, const char *node, json_t *details,
+                    const char *format, ...) PRINTF_LIKE(5, 6);
 
 #endif

@@ -90,14 +90,12 @@ static void note_writes(struct ha *ha, struct watch *watch, int64_t ack_ns, int6
 {
     const char *node = watch->primary == NULL ? NULL : watch->primary->name;
 
-    /* once another primary was seen, somebody has noticed */
+    /* a promotion that was seen already implies the detection */
     if (stopped && !watch->stopped && !watch->promoted)
-        ha_report(ha, "ha.detect", node,
-                  json_pack("{s:I, s:s}", "quiet_ms", (json_int_t) quiet_ms, "text",
-                            "client writes are not being acknowledged"));
+        ha_report(ha, HA_EVENT_OF(detect, node, .quiet_ms = quiet_ms,
+                                  .text = "client writes are not being acknowledged"));
     if (has_members(ha) ? watch->promoted && ack_ns > watch->ack_ns : watch->stopped && !stopped) {
-        ha_report(ha, "ha.route", node,
-                  json_pack("{s:s}", "text", "client writes are acknowledged again"));
+        ha_report(ha, HA_EVENT_OF(route, node, .text = "client writes are acknowledged again"));
         watch->promoted = false;
     }
     watch->stopped = stopped;
@@ -109,7 +107,7 @@ static bool is_down(const struct ha_member *member)
     return member->reachable && !member->primary && (member->running || !member->server.running);
 }
 
-/* `since_ms`: how long ago the last look was, within which it happened. */
+/* `since_ms` is the time since the previous poll, and so the resolution of the event. */
 static void note_primary(struct ha *ha, struct watch *watch, const struct ha_state *state,
                          int64_t since_ms)
 {
@@ -119,11 +117,11 @@ static void note_primary(struct ha *ha, struct watch *watch, const struct ha_sta
         if (member->node != state->primary ||
             (member->node == watch->primary && member->timeline == watch->timeline && !watch->lost))
             continue;
-        ha_report(ha, member->node == watch->primary ? "ha.restart" : "ha.promote",
-                  member->node->name,
-                  json_pack("{s:I, s:s, s:I, s:s}", "timeline", (json_int_t) member->timeline,
-                            "fork_lsn", member->fork_lsn, "resolution_ms", (json_int_t) since_ms,
-                            "text", "observed as primary"));
+        /* ha.promote has all the members of ha.restart */
+        ha_report(
+            ha, member->node == watch->primary ? "ha.restart" : "ha.promote", member->node->name,
+            JSON_OF(ha_restart_event, .timeline = member->timeline, .fork_lsn = member->fork_lsn,
+                    .resolution_ms = KNOWN(since_ms), .text = "observed as primary"));
         watch->primary = member->node;
         watch->timeline = member->timeline;
         watch->promoted = watch->unsynced = true;
@@ -139,15 +137,14 @@ static void note_sync(struct ha *ha, struct watch *watch, const struct ha_state 
          i++) {
         if (!state->members[i].sync)
             continue;
-        ha_report(ha, "ha.sync", state->primary->name,
-                  json_pack("{s:I, s:o}", "resolution_ms", (json_int_t) since_ms, "text",
-                            json_sprintf("%s is attached as a synchronous standby",
-                                         state->members[i].node->name)));
+        ha_report_text(ha,
+                       HA_EVENT_OF(sync, state->primary->name, .resolution_ms = KNOWN(since_ms)),
+                       "%s is attached as a synchronous standby", state->members[i].node->name);
         watch->unsynced = false;
     }
 }
 
-/* A member that stood aside and streams: who did it, and how, is not seen. */
+/* Reports members that stream again. A poll does not show how the manager repaired them. */
 static void note_members(struct ha *ha, struct watch *watch, const struct ha_state *state,
                          int64_t since_ms)
 {
@@ -155,16 +152,16 @@ static void note_members(struct ha *ha, struct watch *watch, const struct ha_sta
         const struct ha_member *member = &state->members[i];
         if (watch->in_place[i] || !member->streaming || state->primary == NULL)
             continue;
-        ha_report(ha, "ha.rejoin", member->node->name,
-                  json_pack("{s:s, s:I, s:I, s:s}", "how", "streaming", "timeline",
-                            (json_int_t) member->timeline, "resolution_ms", (json_int_t) since_ms,
-                            "text", "observed streaming again"));
+        ha_report(ha,
+                  HA_EVENT_OF(rejoin, member->node->name, .how = "streaming",
+                              .timeline = KNOWN(member->timeline), .resolution_ms = KNOWN(since_ms),
+                              .text = "observed streaming again"));
     }
     take_places(watch, state);
 }
 
-static enum status look(struct ha *ha, struct watch *watch, struct arena *arena,
-                        struct ha_state *ret_state, struct error *err)
+static enum status poll_members(struct ha *ha, struct watch *watch, struct arena *arena,
+                                struct ha_state *ret_state, struct error *err)
 {
     struct ha_state state;
 
@@ -208,7 +205,7 @@ enum status watch_attend(struct ha *ha, struct watch *watch, struct error *err)
 
     /* when writes are back, who took them is asked before that is told */
     if (has_members(ha) && (due || (watch->stopped && !stopped)))
-        status = look(ha, watch, arena, &state, err);
+        status = poll_members(ha, watch, arena, &state, err);
     if (status == STATUS_OK)
         note_writes(ha, watch, ack_ns, quiet_ms, stopped);
     return status;
@@ -247,7 +244,7 @@ enum status watch_recover(struct ha *ha, struct watch *watch, int64_t deadline_n
         struct ha_state state;
         struct error why = {0};
 
-        TRY(look(ha, watch, arena, &state, err));
+        TRY(poll_members(ha, watch, arena, &state, err));
         if (has_recovered(&state, &mark_lsn, &why))
             return STATUS_OK;
         if (ha->recovery_waits != NULL)

@@ -18,8 +18,7 @@ static enum status undo_faults(struct arena *arena, struct cluster *cluster, con
                                const struct recover_reply **ret_reply, struct error *err)
 {
     *ret_reply = NULL;
-    return CLUSTER_CALL(arena, cluster, name, recover, json_pack("{s:n}", "run"), RECOVER_MS,
-                        ret_reply, err);
+    return CLUSTER_CALL(arena, cluster, name, recover, RECOVER_MS, ret_reply, err);
 }
 
 /*

@@ -17,11 +17,11 @@ static void print_failure(const struct cluster_request *request)
         printf("%-12s   hint: %s\n", "", request->error.hint);
 }
 
-/* What each node was before the run that nobody closed, by node. Marks those that could not say. */
+/* Each node's fingerprint from before an unfinished run. `unread` marks nodes without a reply. */
 static json_t *kept_before(const struct residue_audit *audit, bool *unread)
 {
-    OWNED_JSON json_t *params = json_pack("{s:b}", "kept", 1);
-    struct cluster_request *requests = residue_ask(audit, "node.fingerprint", params, NULL);
+    struct cluster_request *requests =
+        residue_ask(audit, REQUEST_OF(node_fingerprint, .kept = true), NULL);
     json_t *before = json_object();
 
     for (size_t i = 0; i < audit->topology->node_count; i++) {
@@ -130,7 +130,6 @@ static void print_compared(const struct residue_audit *audit)
 
 static bool conclude(const struct residue_audit *audit, bool accept)
 {
-    OWNED_JSON json_t *params = json_pack("{s:s}", "run", cluster_run(audit->cluster));
     size_t nodes = audit->topology->node_count;
     bool *dirty = arena_array(audit->arena, nodes, sizeof *dirty), clean = true;
 
@@ -142,8 +141,8 @@ static bool conclude(const struct residue_audit *audit, bool accept)
         print_found(audit, node, (struct values){found});
         printf("%-12s %s\n", node, said_of(audit, i, accept));
     }
-    struct cluster_request *requests =
-        residue_ask(audit, "node.forget", params, accept ? NULL : dirty);
+    struct cluster_request *requests = residue_ask(
+        audit, REQUEST_OF(node_forget, .run = cluster_run(audit->cluster)), accept ? NULL : dirty);
     for (size_t i = 0; i < nodes; i++) {
         if (requests[i].node != NULL && requests[i].status != STATUS_OK) {
             print_failure(&requests[i]);
@@ -167,9 +166,9 @@ static void drop_tables(const struct residue_audit *audit, const struct event_ru
         status = error_set(&error, STATUS_NOT_FOUND, "there is no single primary");
     if (status == STATUS_OK)
         status = cluster_call(
-            audit->cluster, state.primary->name, "load.prepare",
-            json_pack("{s:s, s:b, s:s}", "run", run->run, "drop", true, "prefix", run->prefix),
-            DROP_MS, NULL, &error);
+            audit->cluster, state.primary->name,
+            REQUEST_OF(load_prepare, .run = run->run, .drop = true, .prefix = run->prefix), DROP_MS,
+            NULL, &error);
     if (status == STATUS_OK)
         printf("%-12s the workload's tables are dropped\n", state.primary->name);
     else

@@ -28,8 +28,7 @@ static void on_note(void *argument, const char *text, bool comment)
 {
     struct gameday_run *gameday = argument;
 
-    journal_event(gameday->engine->journal, EVENT_operator_note,
-                  json_pack("{s:s, s:o*}", "text", text, "comment", comment ? json_true() : NULL));
+    JOURNAL(gameday->engine->journal, operator_note, .text = text, .comment = comment);
     gameday->refresh_ns = 0;
 }
 

@@ -152,8 +152,7 @@ static void ask(struct gate *gate, const struct ha_state *state, const struct ta
 
     gate->state = GATE_ASKING;
     gate->asked_ns = clock_boot_ns();
-    journal_event(engine->journal, EVENT_operator_prompt,
-                  json_pack("{s:s, s:s}", "step", name, "text", briefing_line(&briefing)));
+    JOURNAL(engine->journal, operator_prompt, .step = name, .text = briefing_line(&briefing));
     dialog_ask(gate->dialog, name, briefing_text(&briefing));
 }
 
@@ -217,10 +216,9 @@ static void journal_decision(struct gate *gate, enum decision decision)
     int64_t waited_ms = asking ? ms_since(gate->asked_ns) : 0;
 
     gate->waited_ms += waited_ms;
-    journal_event(gate->engine->journal, EVENT_operator_decision,
-                  json_pack("{s:s, s:s*, s:I}", "decision", decision_words[decision], "step",
-                            asking ? gate->engine->scenario->steps[gate->index].name : NULL,
-                            "waited_ms", (json_int_t) waited_ms));
+    JOURNAL(gate->engine->journal, operator_decision, .decision = decision,
+            .step = asking ? gate->engine->scenario->steps[gate->index].name : NULL,
+            .waited_ms = waited_ms);
 }
 
 static void stop(struct gate *gate, const char *why)

@@ -116,10 +116,11 @@ enum status archive_query(struct engine *engine, struct arena *arena, const char
                           const char **ret_text, struct error *err)
 {
     const struct archive_ask_reply *reply = NULL;
-    json_t *params = json_pack("{s:s, s:o}", "run", engine->run, "argv", argv);
-    int64_t timeout_ms = engine_limit_job(engine, params, stall_ms, user_limit_ms);
+    const struct job_limits limits = engine_job_limits(engine, stall_ms, user_limit_ms);
 
-    TRY(CLUSTER_CALL(arena, engine->cluster, node, archive_ask, params, timeout_ms, &reply, err));
+    TRY(CLUSTER_CALL(arena, engine->cluster, node, archive_ask, limits.call_ms, &reply, err,
+                     .run = engine->run, .argv = texts_of_json(arena, argv),
+                     .timeout_ms = limits.timeout_ms, .stall_ms = limits.stall_ms));
     *ret_text = reply->text;
     return STATUS_OK;
 }
@@ -128,9 +129,9 @@ void archive_clean(struct engine *engine, const char *node, const char *folder)
 {
     struct error error = {0};
 
-    if (cluster_call(engine->cluster, node, "archive.clean",
-                     json_pack("{s:s, s:s, s:I}", "run", engine->run, "folder", folder,
-                               "timeout_ms", (json_int_t) removal_ms(engine)),
+    if (cluster_call(engine->cluster, node,
+                     REQUEST_OF(archive_clean, .run = engine->run, .folder = folder,
+                                .timeout_ms = KNOWN(removal_ms(engine))),
                      removal_ms(engine) + ARCHIVE_ANSWER_MS, NULL, &error) != STATUS_OK)
         journal_note(engine->journal, "could not remove %s on %s: %s", folder, node, error.message);
 }
@@ -159,9 +160,10 @@ static json_t *list_backups(struct engine *engine, const struct archiver *archiv
     struct error error = {0};
     enum status status = ask_backups(engine, archiver, backups, &error);
 
-    archive_journal(engine, EVENT_backups, archive_reader(engine)->name, status,
-                    json_pack("{s:O, s:I}", "backups", backups, "now_s", (json_int_t) time(NULL)),
-                    &error);
+    archive_journal(
+        engine, EVENT_backups, archive_reader(engine)->name, status,
+        schema_with(JSON_OF(event_backups, .now_s = time(NULL)), "backups", json_incref(backups)),
+        &error);
     if (status == STATUS_OK)
         return backups;
     journal_note(engine->journal, "%s", error.message);
@@ -178,10 +180,8 @@ static void journal_version(struct engine *engine, const struct archiver *archiv
     if (archive_ask(engine, arena, archive_reader(engine)->name,
                     archiver_argv(archiver->version, &use), LIST_MS, &said, NULL) != STATUS_OK)
         said = "";
-    journal_event(engine->journal, EVENT_archiver,
-                  json_pack("{s:s, s:s, s:s*}", "name", archiver->name, "version",
-                            archiver_version(arena, said), "files",
-                            engine->topology->archive.files));
+    JOURNAL(engine->journal, archiver, .name = archiver->name,
+            .version = archiver_version(arena, said), .files = engine->topology->archive.files);
 }
 
 /* A member of the newest backup (rank 1) or an older one; NULL if there are not so many. */
@@ -253,25 +253,28 @@ static enum status keep_name(struct engine *engine, const struct archiver *archi
 
 static enum status take_backup(struct engine *engine, const struct archiver *archiver,
                                const struct ha_member *primary, const json_t *earlier,
-                               json_t **ret_result, struct error *err)
+                               int64_t *ret_took_ms, struct error *err)
 {
     const struct archive_use use = archiver_use(engine->topology);
     const char *node = primary->node->name;
     int64_t within_ms = engine->topology->archive.backup_ms;
-    json_t *params = json_pack("{s:s, s:i, s:o}", "run", engine->run, "busy", archiver->busy,
-                               "argv", archiver_argv(archiver->backup, &use));
+    const struct texts argv = texts_of_json(engine->arena, archiver_argv(archiver->backup, &use));
+    const struct archive_backup_reply *reply = NULL;
     /* The program may be a wrapper that runs the backup on another host, and shows no progress. */
-    int64_t timeout_ms =
-        engine_limit_job(engine, params, engine_data_limit_ms(engine, ARCHIVE_STALL_MS), within_ms);
+    const struct job_limits limits =
+        engine_job_limits(engine, engine_data_limit_ms(engine, ARCHIVE_STALL_MS), within_ms);
     struct error unnamed = {0};
 
     archive_announce(engine, "taking a base backup of", node, within_ms);
     enum status status =
-        cluster_call(engine->cluster, node, "archive.backup", params, timeout_ms, ret_result, err);
+        CLUSTER_CALL(engine->arena, engine->cluster, node, archive_backup, limits.call_ms, &reply,
+                     err, .run = engine->run, .argv = argv, .busy = KNOWN(archiver->busy),
+                     .timeout_ms = limits.timeout_ms, .stall_ms = limits.stall_ms);
     if (status == STATUS_FAILED && archiver->advise != NULL)
         archiver->advise(err);
     if (status != STATUS_OK)
         return status;
+    *ret_took_ms = reply->took_ms;
     archive_of(engine)->shared =
         (struct shared_backup){.lsn = primary->lsn, .timeline = primary->timeline};
     if (restore_has(engine, "from", "own"))
@@ -351,24 +354,21 @@ static enum status back_up(struct engine *engine, const struct archiver *archive
 {
     const char *node = primary->node->name, *serving = serving_backup(engine, primary, earlier);
     const char *timeout_s = primary->answer.settings.archive_timeout;
-    json_t *result = NULL;
+    struct event_backup event = {.first = first};
     enum status status = STATUS_OK;
 
     if (serving != NULL && reuse_backup(engine, primary, serving, first))
-        result = json_pack("{s:i, s:s}", "took_ms", 0, "reused", serving);
+        event.reused = serving;
     else
-        status = take_backup(engine, archiver, primary, earlier, &result, err);
+        status = take_backup(engine, archiver, primary, earlier, &event.took_ms, err);
     if (restore_has(engine, "from", "own"))
         memcpy(archive_of(engine)->backup, archive_of(engine)->shared.name,
                sizeof archive_of(engine)->backup);
-    if (status == STATUS_OK) { /* without a backup there is nothing to look at in the end */
-        json_object_set_new(result, "first", json_string(first));
+    if (status == STATUS_OK) /* without a backup, the archive is not read at the end */
         memcpy(archive_of(engine)->first, first, WAL_NAME_SIZE);
-    }
-    if (status == STATUS_OK && timeout_s != NULL)
-        json_object_set_new(result, "archive_timeout_ms",
-                            json_integer(1000 * strtoll(timeout_s, NULL, 10)));
-    archive_journal(engine, EVENT_backup, node, status, result, err);
+    if (timeout_s != NULL)
+        event.archive_timeout_ms = (struct opt_int){1000 * strtoll(timeout_s, NULL, 10), true};
+    archive_journal(engine, EVENT_backup, node, status, JSON_FROM(event_backup, &event), err);
     return status;
 }
 
@@ -430,26 +430,25 @@ static uint64_t reachable(const struct archive_run *point, const struct ha_membe
     return point->lsn;
 }
 
-/* NULL for the archive's end. */
+/* `target` stays zeroed for a restore to the end of the archive. */
 static enum status find_target(const struct engine *engine, const struct ha_member *primary,
-                               json_t **ret_target, struct error *err)
+                               struct restore_target *target, struct error *err)
 {
     const struct archive_run *point = archive_of(engine);
-    char at[PG_LSN_TEXT_SIZE];
+    char *at = arena_alloc(engine->arena, PG_LSN_TEXT_SIZE);
 
-    *ret_target = NULL;
     if (restore_has(engine, "at", "end"))
         return STATUS_OK;
     if (point->time[0] == '\0')
         return error_set(
             err, STATUS_NOT_FOUND,
             "no primary was seen after the last fault started, so there is no recovery target");
-    /* "at": what the end is held against. By its time, the server stops before the first commit
-       that is later; its clock was read after its position. */
+    /* The restore must reach `at`. With a time as its target, it stops before the first later
+       commit, and that time was read after the position. */
     pg_lsn_text(reachable(point, primary), at);
-    *ret_target = restore_has(engine, "at", "time")
-                      ? json_pack("{s:s, s:s}", "time", point->time, "at", at)
-                      : json_pack("{s:s, s:s}", "lsn", at, "at", at);
+    *target = restore_has(engine, "at", "time")
+                  ? (struct restore_target){.time = point->time, .at = at}
+                  : (struct restore_target){.lsn = at, .at = at};
     return STATUS_OK;
 }
 
@@ -462,25 +461,20 @@ static json_t *server_before(struct engine *engine, const struct ha_member *prim
     uint64_t bytes = archive_segment_bytes(primary);
     uint64_t archived = primary->lsn - primary->lsn % bytes, waiting;
     uint32_t timeline;
-    char lsn[PG_LSN_TEXT_SIZE], archived_lsn[PG_LSN_TEXT_SIZE], late_lsn[PG_LSN_TEXT_SIZE];
+    const struct archive_run *self = archive_of(engine);
     const struct archive_backlog_reply *backlog = NULL;
-    enum status status =
-        CLUSTER_CALL(engine->arena, engine->cluster, primary->node->name, archive_backlog,
-                     json_pack("{s:s, s:i}", "run", engine->run, "timeout_ms", (int) BACKLOG_MS),
-                     BACKLOG_MS + ARCHIVE_ANSWER_MS, &backlog, NULL);
+    enum status status = CLUSTER_CALL(engine->arena, engine->cluster, primary->node->name,
+                                      archive_backlog, BACKLOG_MS + ARCHIVE_ANSWER_MS, &backlog,
+                                      NULL, .run = engine->run, .timeout_ms = KNOWN(BACKLOG_MS));
 
     if (status == STATUS_OK && wal_name_parse(backlog->oldest, bytes, &timeline, &waiting) &&
         waiting < archived)
         archived = waiting;
-    pg_lsn_text(primary->lsn, lsn);
-    pg_lsn_text(archived, archived_lsn);
-    pg_lsn_text(archive_of(engine)->late_lsn, late_lsn);
-    bool late = archive_of(engine)->late_lsn != 0;
-    return json_pack("{s:s*, s:o*, s:b, s:s, s:I, s:s*}", "late_lsn", late ? late_lsn : NULL,
-                     "late_ms", late ? json_integer(archive_of(engine)->late_ms) : NULL, "switched",
-                     archive_of(engine)->traffic.next_switch_ns != 0, "server_lsn", lsn,
-                     "segment_bytes", (json_int_t) bytes, "archived_lsn",
-                     status == STATUS_OK ? archived_lsn : NULL);
+    bool late = self->late_lsn != 0;
+    return JSON_OF(event_restore, .late_lsn = {self->late_lsn, late},
+                   .late_ms = {self->late_ms, late}, .switched = self->traffic.next_switch_ns != 0,
+                   .server_lsn = primary->lsn, .segment_bytes = (int64_t) bytes,
+                   .archived_lsn = {archived, status == STATUS_OK});
 }
 
 /* WAL-G fetches what there is of a file that is still being archived, which ends a recovery. */
@@ -513,40 +507,36 @@ enum status archive_check_restored(const struct archive_restore_reply *reply, bo
     return STATUS_OK;
 }
 
-/* One segment more than the primary has begun, since a record may continue there. */
-static void limit_replay(const struct ha_member *primary, json_t *params)
-{
-    char last[WAL_NAME_SIZE];
-
-    archive_name_at(primary, primary->lsn + archive_segment_bytes(primary), last);
-    json_object_set_new(params, "last_segment", json_string(last));
-}
-
 static enum status ask_restore(struct engine *engine, const struct ha_member *primary,
-                               const struct archive_use *use, json_t *target,
+                               const struct archive_use *use, const struct restore_target *target,
                                const struct archive_restore_reply **ret_reply, struct error *err)
 {
-    int64_t timeout_ms = archive_restore_ms(engine) + RESTORE_END_MS + removal_ms(engine);
-    bool examine = values_is_true(params_of(engine, "restore"), "examine");
-    struct opt_int rate = values_int(params_of(engine, "restore"), "rate");
-    OWNED_JSON json_t *params = archiver_restore(engine->topology, use);
-    const char *scope = values_text(params_of(engine, "restore"), "scope");
-
-    if (scope != NULL)
-        json_object_set_new(params, "scope", json_string(scope));
-    if (cluster_reports_progress(engine->cluster, archive_reader(engine)->name))
-        limit_replay(primary, params);
-    engine_limit_job(engine, params, RESTORE_STALL_MS, engine->topology->archive.restore_ms);
+    const char *node = archive_reader(engine)->name;
+    const struct values check = params_of(engine, "restore");
     /* where a fixed limit applies, the removal of the copy comes on top of it */
-    json_object_update_new(params, json_pack("{s:s, s:I, s:I, s:b, s:O*, s:o*}", "run", engine->run,
-                                             "within_ms", (json_int_t) archive_restore_ms(engine),
-                                             "timeout_ms", (json_int_t) timeout_ms, "examine",
-                                             examine, "target", target, "rate",
-                                             rate.known ? json_integer(rate.value) : NULL));
+    int64_t timeout_ms = archive_restore_ms(engine) + RESTORE_END_MS + removal_ms(engine);
+    struct archive_restore_request request = archiver_restore(engine->arena, engine->topology, use);
+    OWNED_JSON json_t *result = NULL;
+    char last[WAL_NAME_SIZE];
+
+    /* The replay includes the segment after the primary's, since a record may continue there. */
+    archive_name_at(primary, primary->lsn + archive_segment_bytes(primary), last);
+    request.run = engine->run;
+    request.timeout_ms = (struct opt_int){timeout_ms, true};
+    request.stall_ms =
+        engine_job_limits(engine, RESTORE_STALL_MS, engine->topology->archive.restore_ms).stall_ms;
+    request.within_ms = archive_restore_ms(engine);
+    request.target = target->at != NULL ? target : NULL;
+    request.last_segment = cluster_reports_progress(engine->cluster, node) ? last : NULL;
+    request.examine = values_is_true(check, "examine");
+    request.scope = values_text(check, "scope");
+    request.rate = values_int(check, "rate");
+    OWNED_JSON json_t *params = JSON_FROM(archive_restore_request, &request);
     TRY(archiver_fetch_aside(use, &(struct archiver_asker){ask_reader, engine}, params, err));
-    TRY(CLUSTER_CALL(engine->arena, engine->cluster, archive_reader(engine)->name, archive_restore,
-                     json_incref(params), timeout_ms + ARCHIVE_ANSWER_MS, ret_reply, err));
-    return archive_check_restored(*ret_reply, examine, rate.known, err);
+    TRY(cluster_call(engine->cluster, node, "archive.restore", json_incref(params),
+                     timeout_ms + ARCHIVE_ANSWER_MS, &result, err));
+    *ret_reply = REPLY_OF(engine->arena, archive_restore, result);
+    return archive_check_restored(*ret_reply, request.examine, request.rate.known, err);
 }
 
 /* False, and nothing is journaled, if `may_repeat` and it may have overtaken the archiver. */
@@ -555,14 +545,15 @@ static bool try_restore(struct engine *engine, const struct ha_member *primary, 
     const char *node = archive_reader(engine)->name;
     const struct archive_restore_reply *reply = NULL;
     struct error error = {0};
-    OWNED_JSON json_t *target = NULL, *server = server_before(engine, primary);
+    struct restore_target target = {0};
+    OWNED_JSON json_t *server = server_before(engine, primary);
     const struct archive_use use =
         archiver_use_aside(engine->arena, engine->topology, archive_of(engine)->backup);
     enum status status = find_target(engine, primary, &target, &error);
 
     archive_announce(engine, "restoring a backup on", node, engine->topology->archive.restore_ms);
     if (status == STATUS_OK)
-        status = ask_restore(engine, primary, &use, target, &reply, &error);
+        status = ask_restore(engine, primary, &use, &target, &reply, &error);
     if (status != STATUS_OK)
         archive_clean(engine, node, use.data);
     if (may_repeat && met_partial_file(status, &error))
@@ -572,9 +563,9 @@ static bool try_restore(struct engine *engine, const struct ha_member *primary, 
         collect_file(engine, node, reply->file, "ledger", &error) != STATUS_OK)
         status = error.code = STATUS_UNREACHABLE;
     json_t *result = status == STATUS_OK ? values_json(reply->source) : json_object();
-    json_object_update(result, server);
-    if (target != NULL)
-        json_object_set(result, "target", target);
+    json_object_update_missing(result, server);
+    if (target.at != NULL)
+        schema_with(result, "target", JSON_FROM(restore_target, &target));
     archive_journal(engine, EVENT_restore, node, status, result, &error);
     return true;
 }

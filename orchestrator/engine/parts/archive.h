@@ -55,7 +55,7 @@ void archive_name_at(const struct ha_member *primary, uint64_t lsn, char name[WA
 MUST_CHECK enum status archive_ask(struct engine *engine, struct arena *arena, const char *node,
                                    json_t *argv, int64_t timeout_ms, const char **ret_text,
                                    struct error *err);
-/* The same with the limits of engine_limit_job(). */
+/* The same with the limits of engine_job_limits(). */
 MUST_CHECK enum status archive_query(struct engine *engine, struct arena *arena, const char *node,
                                      json_t *argv, int64_t stall_ms, int64_t user_limit_ms,
                                      const char **ret_text, struct error *err);
@@ -66,7 +66,7 @@ void archive_announce(struct engine *engine, const char *what, const char *node,
 /* The reply with which a restore succeeded must have all that was asked for. */
 MUST_CHECK enum status archive_check_restored(const struct archive_restore_reply *reply,
                                               bool examined, bool slowed, struct error *err);
-/* An event with what came of something on a node. Takes the result. */
+/* Journals the node with the members of `result`, which it takes, or else with the error. */
 void archive_journal(struct engine *engine, enum event_kind event, const char *node,
                      enum status status, json_t *result, const struct error *error);
 struct archive_wait {

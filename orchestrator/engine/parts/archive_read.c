@@ -28,20 +28,19 @@ struct range {
     const char *first;
     char last[WAL_NAME_SIZE];
     int64_t segment_bytes;
-    int64_t within_ms; /* the user's limit for each job, or 0 */
-    int64_t drain_ns;  /* until then segments are waited for */
-    int64_t waited_ms; /* for the server to archive them */
-    json_t *sums;      /* of the server's copies, or NULL */
+    int64_t within_ms;  /* the user's limit for each job, or 0 */
+    int64_t drain_ns;   /* until then segments are waited for */
+    int64_t waited_ms;  /* for the server to archive them */
+    struct values sums; /* of the server's copies; may be empty */
 };
 
 bool archive_switch_segment(struct engine *engine, const struct ha_member *primary,
                             char last[WAL_NAME_SIZE])
 {
     const struct archive_switch_reply *reply = NULL;
-    bool switched =
-        CLUSTER_CALL(engine->arena, engine->cluster, primary->node->name, archive_switch,
-                     json_pack("{s:s, s:i}", "run", engine->run, "timeout_ms", (int) SWITCH_MS),
-                     SWITCH_MS + ARCHIVE_ANSWER_MS, &reply, NULL) == STATUS_OK;
+    bool switched = CLUSTER_CALL(engine->arena, engine->cluster, primary->node->name,
+                                 archive_switch, SWITCH_MS + ARCHIVE_ANSWER_MS, &reply, NULL,
+                                 .run = engine->run, .timeout_ms = KNOWN(SWITCH_MS)) == STATUS_OK;
 
     archive_name_at(
         primary, switched ? reply->lsn - 1 : primary->lsn - archive_segment_bytes(primary), last);
@@ -65,11 +64,10 @@ static enum status backlog_after(struct engine *engine, const struct ha_member *
     int64_t timeout_ms = wait_ms + SWITCH_MS;
     uint64_t bytes = archive_segment_bytes(primary), oldest_lsn = 0, last_lsn = 0;
     uint32_t timeline;
-    json_t *params = json_pack("{s:s, s:s, s:I, s:I}", "run", engine->run, "last", last, "wait_ms",
-                               (json_int_t) wait_ms, "timeout_ms", (json_int_t) timeout_ms);
 
-    TRY(CLUSTER_CALL(arena, engine->cluster, primary->node->name, archive_backlog, params,
-                     timeout_ms + ARCHIVE_ANSWER_MS, &reply, NULL));
+    TRY(CLUSTER_CALL(arena, engine->cluster, primary->node->name, archive_backlog,
+                     timeout_ms + ARCHIVE_ANSWER_MS, &reply, NULL, .run = engine->run, .last = last,
+                     .wait_ms = KNOWN(wait_ms), .timeout_ms = KNOWN(timeout_ms)));
     bool waiting = wal_name_parse(reply->oldest, bytes, &timeline, &oldest_lsn) &&
                    wal_name_parse(last, bytes, &timeline, &last_lsn) && oldest_lsn <= last_lsn;
     *ret_count = waiting ? (int64_t) ((last_lsn - oldest_lsn) / bytes) + 1 : 0;
@@ -145,19 +143,19 @@ void archive_await_backlog(struct engine *engine, const struct ha_member *primar
     archive_of(engine)->late_ms = archive_await(engine, primary, last).ms;
 }
 
-/* The server's own copies, as far as it still has them: NULL where it does not answer. */
-static json_t *sums_of(struct engine *engine, const struct range *range)
+/* The checksums of the segments that the primary still has; none if it does not answer. */
+static struct values sums_of(struct engine *engine, const struct range *range)
 {
+    const struct job_limits limits = engine_job_limits(engine, ARCHIVE_STALL_MS, range->within_ms);
     const struct archive_wal_reply *reply = NULL;
-    json_t *params =
-        json_pack("{s:s, s:I, s:s, s:s}", "run", engine->run, "segment_bytes",
-                  (json_int_t) range->segment_bytes, "first", range->first, "last", range->last);
-    int64_t timeout_ms = engine_limit_job(engine, params, ARCHIVE_STALL_MS, range->within_ms);
 
     if (CLUSTER_CALL(engine->arena, engine->cluster, range->primary->node->name, archive_wal,
-                     params, timeout_ms, &reply, NULL) != STATUS_OK)
-        return NULL;
-    return values_json(reply->segments);
+                     limits.call_ms, &reply, NULL, .run = engine->run,
+                     .segment_bytes = range->segment_bytes, .first = range->first,
+                     .last = range->last, .timeout_ms = limits.timeout_ms,
+                     .stall_ms = limits.stall_ms) != STATUS_OK)
+        return (struct values){0};
+    return reply->segments;
 }
 
 /* ---- two ways to its content ---- */
@@ -172,13 +170,14 @@ static uint32_t timeline_at(const struct ha_member *primary, uint64_t end_lsn)
 }
 
 /* With `ranges`, the segments of each timeline are one item. `files` grows by their number. */
-static json_t *names_of(const struct range *range, bool ranges, int64_t *files)
+static struct texts names_of(struct arena *arena, const struct range *range, bool ranges,
+                             int64_t *files)
 {
     const struct ha_member *primary = range->primary;
     const struct server_timeline *history = primary->server.history.items;
     uint64_t bytes = (uint64_t) range->segment_bytes, first = 0, last = 0;
     uint32_t timeline;
-    json_t *names = json_array();
+    struct texts names = {0};
 
     if (!wal_name_parse(range->first, bytes, &timeline, &first) ||
         !wal_name_parse(range->last, bytes, &timeline, &last))
@@ -192,26 +191,27 @@ static json_t *names_of(const struct range *range, bool ranges, int64_t *files)
              ++*files)
             lsn += bytes;
         wal_name(timeline, lsn, bytes, end);
-        json_array_append_new(names, ranges ? json_sprintf("%s-%s", name, end) : json_string(name));
+        LIST_ADD(arena, names,
+                 ranges ? arena_printf(arena, "%s-%s", name, end) : arena_strdup(arena, name));
     }
     for (size_t i = 0, count = primary->server.history.count; i < count; i++) {
         int64_t next = i + 1 < count ? history[i + 1].timeline : primary->timeline;
         if (history[i].lsn < first)
             continue;
         ++*files;
-        json_array_append_new(names, json_sprintf("%08X.history", (unsigned) next));
+        LIST_ADD(arena, names, arena_printf(arena, "%08X.history", (unsigned) next));
     }
     return names;
 }
 
-/* Encrypted, or in a store that only its archiver knows: as a server gets it that is restored. */
-static json_t *through_archiver(const struct engine *engine, const struct range *range)
+/* restore_command can also read an encrypted archive, or a store that Ordeal does not know. */
+static struct archive_scan_request through_archiver(const struct engine *engine,
+                                                    const struct range *range)
 {
-    json_t *params = archiver_scan_fetched(engine->topology);
+    struct archive_scan_request request = archiver_scan_fetched(engine->arena, engine->topology);
 
-    json_object_set_new(params, "stranger",
-                        json_sprintf("%08X.history", range->primary->timeline + 1));
-    return params;
+    request.stranger = arena_printf(engine->arena, "%08X.history", range->primary->timeline + 1);
+    return request;
 }
 
 /* One scan of the archive. */
@@ -224,30 +224,31 @@ struct reading {
     const char *through, *fetch_error; /* for the journal, or NULL */
 };
 
-/* `params` say where. Takes them. */
+/* `request` says where the archive is; its other members are filled in here. */
 static struct reading scan(struct engine *engine, const char *node, const struct range *range,
-                           json_t *params)
+                           struct archive_scan_request request)
 {
-    const struct archive_scan_reply *reply = NULL;
+    const struct job_limits limits = engine_job_limits(engine, ARCHIVE_STALL_MS, range->within_ms);
     struct reading reading = {.node = node};
     int64_t left_ms = deadline_left_ms(range->drain_ns);
-    const struct values place = {params};
-    const char *folder = arena_strdup(engine->arena, values_text(place, "folder"));
-    bool copied = values_has(place, "store") || values_has(place, "fetch");
-    json_t *names =
-        names_of(range, cluster_reports_progress(engine->cluster, node), &reading.files);
-    int64_t timeout_ms = engine_limit_job(engine, params, ARCHIVE_STALL_MS, range->within_ms);
+    OWNED_JSON json_t *result = NULL;
 
-    json_object_update_new(
-        params, json_pack("{s:s, s:I, s:s, s:o, s:O*, s:I}", "run", engine->run, "segment_bytes",
-                          (json_int_t) range->segment_bytes, "first", range->first, "names", names,
-                          "sums", range->sums, "wait_ms", (json_int_t) MAX(left_ms, SETTLE_MS)));
-    reading.status = CLUSTER_CALL(engine->arena, engine->cluster, node, archive_scan, params,
-                                  timeout_ms, &reply, &reading.error);
+    request.run = engine->run;
+    request.timeout_ms = limits.timeout_ms;
+    request.stall_ms = limits.stall_ms;
+    request.segment_bytes = range->segment_bytes;
+    request.first = range->first;
+    request.names = names_of(engine->arena, range, cluster_reports_progress(engine->cluster, node),
+                             &reading.files);
+    request.wait_ms = MAX(left_ms, SETTLE_MS);
+    request.sums = range->sums;
+    reading.status = cluster_call(engine->cluster, node, "archive.scan",
+                                  JSON_FROM(archive_scan_request, &request), limits.call_ms,
+                                  &result, &reading.error);
     if (reading.status == STATUS_OK)
-        reading.found = *reply;
-    else if (copied)
-        archive_clean(engine, node, folder);
+        reading.found = *REPLY_OF(engine->arena, archive_scan, result);
+    else if (request.store.count > 0 || request.fetch != NULL)
+        archive_clean(engine, node, request.folder);
     return reading;
 }
 
@@ -332,27 +333,23 @@ static void read_through(struct engine *engine, const struct archiver *archiver,
 
 static json_t *describe(const struct reading *reading, const struct range *range)
 {
-    json_t *result = values_json(reading->found.source);
-    int64_t waited_ms = reading->found.waited_ms;
+    const struct archive_scan_reply *found = &reading->found;
 
-    json_object_del(result, "intact");
-    json_object_del(result, "damaged");
-    json_object_update_new(
-        result,
-        json_pack("{s:s*, s:s*, s:s, s:s, s:I, s:I, s:O*}", "through", reading->through,
-                  "fetch_error", reading->fetch_error, "first", range->first, "last", range->last,
-                  "segment_bytes", (json_int_t) range->segment_bytes, "waited_ms",
-                  (json_int_t) (waited_ms < 0 ? -1 : waited_ms + range->waited_ms), "server",
-                  range->sums));
-    return result;
+    return JSON_OF(event_archive, .file = found->file, .segments = found->segments,
+                   .histories = found->histories, .wrong = found->wrong, .foreign = found->foreign,
+                   .bytes = found->bytes,
+                   .waited_ms = found->waited_ms < 0 ? -1 : found->waited_ms + range->waited_ms,
+                   .through = reading->through, .fetch_error = reading->fetch_error,
+                   .first = range->first, .last = range->last,
+                   .segment_bytes = range->segment_bytes, .server = range->sums);
 }
 
 /* The files themselves decide if they are all intact, or if one is certainly damaged. */
 static void journal_archive(struct engine *engine, const struct archiver *archiver,
                             const struct range *range)
 {
-    struct reading best =
-        scan(engine, archive_reader(engine)->name, range, archiver_scan_files(engine->topology));
+    struct reading best = scan(engine, archive_reader(engine)->name, range,
+                               archiver_scan_files(engine->arena, engine->topology));
 
     collect(engine, &best);
     if (!is_complete(&best) && !(is_trusted(&best) && best.found.damaged > 0))
@@ -378,9 +375,10 @@ static void journal_verify(struct engine *engine, const struct archiver *archive
                       ARCHIVE_STALL_MS, range->within_ms, &text, &error);
     if (status == STATUS_OK)
         status = archiver->read_verify(text, complaints, &error);
-    archive_journal(engine, EVENT_verify, node, status,
-                    json_pack("{s:s, s:o}", "archiver", archiver->name, "complaints", complaints),
-                    &error);
+    archive_journal(
+        engine, EVENT_verify, node, status,
+        schema_with(JSON_OF(event_verify, .archiver = archiver->name), "complaints", complaints),
+        &error);
 }
 
 void archive_read(struct engine *engine, const struct archiver *archiver,
@@ -394,8 +392,7 @@ void archive_read(struct engine *engine, const struct archiver *archiver,
     archive_switch_segment(engine, primary, range.last);
     archive_announce(engine, "reading the archive on", archive_reader(engine)->name,
                      range.within_ms);
-    OWNED_JSON json_t *sums = sums_of(engine, &range);
-    range.sums = sums;
+    range.sums = sums_of(engine, &range);
     struct archive_wait wait = archive_await(engine, primary, range.last);
     if (wait.late_segments > 0) {
         struct error late = {0};

@@ -41,11 +41,6 @@ static bool may_restore(const struct engine *engine)
     return false;
 }
 
-static json_t *request(const struct engine *engine)
-{
-    return json_pack("{s:s, s:i}", "run", engine->run, "timeout_ms", (int) ASK_MS);
-}
-
 static void on_switched(void *argument, enum status status, const json_t *result,
                         const struct error *error)
 {
@@ -89,8 +84,9 @@ static void on_backlog(void *argument, enum status status, const json_t *result,
         return;
     }
     traffic->next_switch_ns = deadline_in_ms(SWITCH_EVERY_MS);
-    cluster_post(engine->cluster, traffic->asked, "archive.switch", request(engine), ASK_MS,
-                 on_switched, engine);
+    cluster_post(engine->cluster, traffic->asked,
+                 REQUEST_OF(archive_switch, .run = engine->run, .timeout_ms = KNOWN(ASK_MS)),
+                 ASK_MS, on_switched, engine);
 }
 
 void archive_traffic_poll(struct engine *engine, const struct ha_state *state)
@@ -102,8 +98,9 @@ void archive_traffic_poll(struct engine *engine, const struct ha_state *state)
     if (injection == NULL || state->primary == NULL || archive_of(engine)->traffic.asked != NULL)
         return;
     archive_of(engine)->traffic.asked = state->primary->name;
-    cluster_post(engine->cluster, state->primary->name, "archive.backlog", request(engine), ASK_MS,
-                 on_backlog, engine);
+    cluster_post(engine->cluster, state->primary->name,
+                 REQUEST_OF(archive_backlog, .run = engine->run, .timeout_ms = KNOWN(ASK_MS)),
+                 ASK_MS, on_backlog, engine);
 }
 
 void archive_traffic_evaluate(struct injection *injection)
@@ -113,10 +110,9 @@ void archive_traffic_evaluate(struct injection *injection)
     if (injection->result == NULL || !step->fault->holds || !is_on_store(injection) ||
         outlook_impact(step) == 0 || injection->stalled_archiver)
         return;
-    json_t *event = injection_json(injection);
-    json_object_set_new(event, "effect",
-                        json_pack("{s:s, s:s, s:{s:b}}", "state", "absent", "text",
-                                  "no WAL segment was seen to wait for this store", "numbers",
-                                  "unused", true));
-    journal_event(injection->run->engine->journal, EVENT_fault_observed, event);
+    OWNED_JSON json_t *numbers = json_pack("{s:b}", "unused", true);
+    JOURNAL(injection->run->engine->journal, fault_observed, ABOUT(injection),
+            .effect.state = STATE_ABSENT,
+            .effect.text = "no WAL segment was seen to wait for this store",
+            .effect.numbers = {numbers});
 }

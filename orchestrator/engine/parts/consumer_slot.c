@@ -113,8 +113,7 @@ enum status consumer_slot_await_copies(struct engine *engine, const char *step, 
         return STATUS_OK;
     enum status status = await_usable(engine, true, err);
     if (status == STATUS_FAILED && step != NULL)
-        journal_event(engine->journal, EVENT_slot_unusable,
-                      json_pack("{s:s, s:s}", "step", step, "text", err->message));
+        JOURNAL(engine->journal, slot_unusable, .step = step, .text = err->message);
     else if (status != STATUS_OK)
         return status;
     /* an HA manager restarts a standby to give it the copy */
@@ -145,19 +144,20 @@ static void await_removal(struct engine *engine, struct injection *slot)
     const char *node = slot->node->name;
     bool removed = injection_await_undo(slot, &error) == STATUS_OK;
     bool held = slot->state != INJECTION_UNDONE || strcmp(slot->undo.by, "agent") == 0;
-    json_t *text =
+    const char *text =
         !removed
-            ? json_sprintf(
+            ? arena_printf(
+                  engine->arena,
                   "the consumer's slot may remain on %s and retain WAL; remove it with %s (%s)",
                   node, remedy(engine), error.message)
-        : held ? json_sprintf("the consumer's slot is gone from %s", node)
-               : json_sprintf("the guardian of %s removed the slot during the run (%s)", node,
-                              slot->undo.by);
+        : held
+            ? arena_printf(engine->arena, "the consumer's slot is gone from %s", node)
+            : arena_printf(engine->arena, "the guardian of %s removed the slot during the run (%s)",
+                           node, slot->undo.by);
 
     engine->clean = engine->clean && removed;
-    journal_event(engine->journal, EVENT_slot_end,
-                  json_pack("{s:s, s:b, s:b, s:o}", "node", node, "held", held, "removed", removed,
-                            "text", text));
+    JOURNAL(engine->journal, slot_end, .node = node, .held = held, .removed = removed,
+            .text = text);
 }
 
 /* All at once: a synchronized copy goes only after the primary's slot. */

@@ -38,10 +38,9 @@ bool consumers_have_slots(const struct engine *engine)
 static enum status poll_agent(struct engine *engine, bool stop, bool catch_up,
                               const struct consumers_poll_reply **ret_reply, struct error *err)
 {
-    return CLUSTER_CALL(
-        engine->arena, engine->cluster, load_first_node(engine), consumers_poll,
-        json_pack("{s:s, s:b, s:b}", "run", engine->run, "stop", stop, "catch_up", catch_up),
-        CALL_MS, ret_reply, err);
+    return CLUSTER_CALL(engine->arena, engine->cluster, load_first_node(engine), consumers_poll,
+                        CALL_MS, ret_reply, err, .run = engine->run, .stop = stop,
+                        .catch_up = catch_up);
 }
 
 /* ---- preflight ---- */
@@ -91,11 +90,14 @@ static size_t count_spare_standbys(const struct ha_state *state)
 }
 
 /* One for each member, and as many for the endpoint, which spreads them over its servers. */
-static json_t *plan_readers(struct engine *engine)
+static void plan_readers(struct engine *engine, struct consumers_start_request *request)
 {
     const struct topology *topology = engine->topology;
     const struct ha_state *state = consumers_of(engine)->before;
-    json_t *specs = json_array(), *readers = json_array();
+    struct event_readers_start event = {
+        .patience_ms = PATIENCE_MS,
+        .staleness_ms = {topology->consumers.staleness_ms, topology->consumers.has_staleness},
+        .spare = (int64_t) count_spare_standbys(state)};
 
     consumers_of(engine)->readers =
         state->count * (topology->read_endpoint.address != NULL ? 2 : 1);
@@ -103,35 +105,27 @@ static json_t *plan_readers(struct engine *engine)
         bool endpoint = i >= state->count;
         const char *host =
             endpoint ? topology->read_endpoint.address : state->members[i].node->name;
-        json_int_t port = endpoint ? topology->read_endpoint.port : topology->database.port;
+        int64_t port = endpoint ? topology->read_endpoint.port : topology->database.port;
 
-        json_array_append_new(specs, json_pack("{s:s, s:I, s:b}", "host", host, "port", port,
-                                               "reconnects", i + 1 == 2 * state->count));
-        json_array_append_new(readers, json_pack("{s:s, s:b}", "host", host, "endpoint", endpoint));
+        LIST_ADD(engine->arena, request->readers, .host = host, .port = port,
+                 .reconnects = i + 1 == 2 * state->count);
+        LIST_ADD(engine->arena, event.readers, .host = host, .endpoint = endpoint);
     }
-    journal_event(engine->journal, EVENT_readers_start,
-                  json_pack("{s:o, s:i, s:o?, s:I}", "readers", readers, "patience_ms", PATIENCE_MS,
-                            "staleness_ms",
-                            topology->consumers.has_staleness
-                                ? json_integer(topology->consumers.staleness_ms)
-                                : NULL,
-                            "spare", (json_int_t) count_spare_standbys(state)));
-    return specs;
+    JOURNAL_FROM(engine->journal, readers_start, &event);
 }
 
-static json_t *plan_consumer(struct engine *engine, const struct check *check)
+static void plan_consumer(struct engine *engine, const struct check *check,
+                          struct consumers_start_request *request)
 {
     const struct consumer_promise *promise = &engine->topology->consumers;
     struct values params = values_in((struct values){engine->scenario->checks}, check->name);
-    json_t *spec = json_pack("{s:s, s:I}", "slot", consumer_slot_name(engine), "lag_ms",
-                             (json_int_t) values_int(params, "lag").value);
-    json_t *event = json_pack(
-        "{s:s, s:b, s:o?}", "slots", promise->slots, "allow_phantoms", promise->phantoms,
-        "delay_ms", promise->stream_delay_ms > 0 ? json_integer(promise->stream_delay_ms) : NULL);
 
-    json_object_update(event, spec);
-    journal_event(engine->journal, EVENT_consumer_start, event);
-    return spec;
+    request->slot = consumer_slot_name(engine);
+    request->lag_ms = (struct opt_int){values_int(params, "lag").value, true};
+    JOURNAL(engine->journal, consumer_start, .slots = promise->slots,
+            .allow_phantoms = promise->phantoms,
+            .delay_ms = {promise->stream_delay_ms, promise->stream_delay_ms > 0},
+            .slot = request->slot, .lag_ms = request->lag_ms.value);
 }
 
 static enum status await_working(struct engine *engine, struct error *err)
@@ -158,14 +152,14 @@ static enum status begin(struct engine *engine, struct error *err)
     if (stream != NULL)
         progress_activity(engine->progress, "preparing the consumer's slot");
     TRY(consumer_slot_create(engine, err));
-    json_t *params = json_pack(
-        "{s:s, s:i, s:o}", "run", engine->run, "patience_ms", PATIENCE_MS, "readers",
-        needing(engine, CHECK_NEEDS_READERS) != NULL ? plan_readers(engine) : json_array());
+    struct consumers_start_request request = {.run = engine->run, .patience_ms = PATIENCE_MS};
+    if (needing(engine, CHECK_NEEDS_READERS) != NULL)
+        plan_readers(engine, &request);
     if (stream != NULL)
-        json_object_update_new(params, plan_consumer(engine, stream));
+        plan_consumer(engine, stream, &request);
     consumers_of(engine)->started = true;
-    TRY(cluster_call(engine->cluster, load_first_node(engine), "consumers.start", params, CALL_MS,
-                     NULL, err));
+    TRY(cluster_call(engine->cluster, load_first_node(engine), "consumers.start",
+                     JSON_FROM(consumers_start_request, &request), CALL_MS, NULL, err));
     TRY(await_working(engine, err));
     return consumer_slot_await_copies(engine, NULL, err);
 }
@@ -189,13 +183,9 @@ static enum status stop(struct engine *engine, bool catch_up, struct error *err)
         TRY(cluster_pause(engine->cluster, POLL_MS, err));
     } while (reply->running && !deadline_passed(deadline_ns));
     if (consumers_have_slots(engine))
-        journal_event(engine->journal, EVENT_consumer_end,
-                      json_pack("{s:s}", "text", reply->problem));
+        JOURNAL(engine->journal, consumer_end, .text = reply->problem);
     if (reply->reader_problem[0] != '\0')
-        journal_event(
-            engine->journal, EVENT_warning,
-            json_pack("{s:o}", "text",
-                      json_sprintf("a reader never had an answer: %s", reply->reader_problem)));
+        journal_warn(engine->journal, "a reader never had an answer: %s", reply->reader_problem);
     return STATUS_OK;
 }
 

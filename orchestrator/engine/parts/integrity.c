@@ -18,45 +18,40 @@ enum { STALL_MS = 120000 };
 
 struct examination {
     struct engine *engine;
-    struct values params; /* of the check */
-    int64_t budget_ms;    /* 0: none */
+    struct values params;     /* of the check */
+    struct job_limits limits; /* of each step */
     bool own_tables;
 };
 
 /* One step on one node. */
 struct finding {
-    json_t *request, *event; /* the call and the journal take them */
-    int64_t began_ns, timeout_ms, examined;
-    json_t *problems; /* NULL if it ended with `error` */
+    struct event_integrity event;
+    int64_t began_ns;
+    enum status status;
     struct error error;
 };
 
-static struct finding begin(const struct examination *all, const char *node, const char *method,
-                            const char *scope)
+static struct finding begin(const struct examination *all, const char *node,
+                            enum integrity_method method, const char *scope)
 {
-    struct finding found = {.request = engine_params(all->engine), .began_ns = clock_boot_ns()};
+    struct finding found = {.event = {.node = node, .method = method, .scope = scope},
+                            .began_ns = clock_boot_ns()};
 
-    found.timeout_ms = engine_limit_job(all->engine, found.request, STALL_MS, all->budget_ms);
-    found.event =
-        json_pack("{s:s, s:s, s:s, s:o}", "node", node, "method", method, "scope", scope,
-                  "budget_ms", values_member_json((struct values){found.request}, "timeout_ms"));
-    if (all->budget_ms == 0 && cluster_reports_progress(all->engine->cluster, node))
-        json_object_set_new(found.event, "stall_ms", json_integer(STALL_MS));
+    found.event.budget_ms = all->limits.timeout_ms.value;
+    if (cluster_reports_progress(all->engine->cluster, node))
+        found.event.stall_ms = all->limits.stall_ms;
     return found;
 }
 
-static void journal_finding(const struct examination *all, const struct finding *found)
+/* The error is added last, so that a step that has failed keeps its scope and its times. */
+static void journal_finding(const struct examination *all, struct finding *found)
 {
-    bool ended = found->problems != NULL;
+    json_t *error = found->status != STATUS_OK ? json_from_error(&found->error) : NULL;
 
-    json_object_update_new(found->event,
-                           json_pack("{s:b, s:I, s:o, s:I, s:o*}", "ok",
-                                     ended && json_array_size(found->problems) == 0, "examined",
-                                     (json_int_t) found->examined, "problems",
-                                     ended ? found->problems : json_array(), "ms",
-                                     (json_int_t) ((clock_boot_ns() - found->began_ns) / NS_PER_MS),
-                                     "error", ended ? NULL : json_from_error(&found->error)));
-    journal_event(all->engine->journal, EVENT_integrity, found->event);
+    found->event.ok = found->status == STATUS_OK && found->event.problems.count == 0;
+    found->event.ms = (clock_boot_ns() - found->began_ns) / NS_PER_MS;
+    journal_event(all->engine->journal, EVENT_integrity,
+                  schema_with(JSON_FROM(event_integrity, &found->event), "error", error));
 }
 
 /* Agents up to 1.0 refuse `all_databases`, and check a whole database instead of `own_tables`. */
@@ -69,50 +64,47 @@ static void amcheck(const struct examination *all, const char *node)
     const char *database = scope != NULL && !everywhere ? scope
                            : workload != NULL           ? workload
                                                         : "postgres";
-    struct finding found = begin(all, node, "amcheck", everywhere ? scope : database);
+    struct finding found = begin(all, node, INTEGRITY_AMCHECK, everywhere ? scope : database);
     const struct postgres_amcheck_reply *reply = NULL;
 
-    json_object_set_new(found.request, "database", json_string(database));
-    if (everywhere)
-        json_object_set_new(found.request, "all_databases", json_true());
-    if (all->own_tables && cluster_reports_progress(engine->cluster, node)) {
-        json_object_set_new(found.request, "own_tables", json_true());
-        json_object_set_new(found.event, "own_tables", json_true());
-    }
-    if (CLUSTER_CALL(engine->arena, engine->cluster, node, postgres_amcheck, found.request,
-                     found.timeout_ms, &reply, &found.error) == STATUS_OK) {
-        found.examined = reply->relations;
-        found.problems = values_member_json(reply->source, "problems");
+    found.event.own_tables = all->own_tables && cluster_reports_progress(engine->cluster, node);
+    found.status =
+        CLUSTER_CALL(engine->arena, engine->cluster, node, postgres_amcheck, all->limits.call_ms,
+                     &reply, &found.error, .run = engine->run, .timeout_ms = all->limits.timeout_ms,
+                     .stall_ms = all->limits.stall_ms, .database = database,
+                     .all_databases = everywhere, .own_tables = found.event.own_tables);
+    if (found.status == STATUS_OK) {
+        found.event.examined = reply->relations;
+        found.event.problems = reply->problems;
+        found.event.unchecked_databases = reply->unchecked_databases;
         if (reply->omitted.count > 0)
-            json_object_set_new(found.event, "omitted",
-                                values_member_json(reply->source, "omitted"));
-        if (values_has(reply->source, "unchecked_databases"))
-            json_object_set_new(found.event, "unchecked_databases",
-                                values_member_json(reply->source, "unchecked_databases"));
+            found.event.omitted = reply->omitted;
     }
     journal_finding(all, &found);
 }
 
 static void skip_checksums(const struct examination *all, const char *node, const char *reason)
 {
-    journal_event(
-        all->engine->journal, EVENT_integrity,
-        json_pack("{s:s, s:s, s:s}", "node", node, "method", "checksums", "skipped", reason));
+    JOURNAL(all->engine->journal, integrity, .node = node, .method = INTEGRITY_CHECKSUMS,
+            .skipped = reason);
 }
 
 static void verify(const struct examination *all, const char *node, bool standby)
 {
-    struct finding found = begin(all, node, standby ? "checksums" : "verify", "all");
+    struct finding found =
+        begin(all, node, standby ? INTEGRITY_CHECKSUMS : INTEGRITY_VERIFY, "all");
     const struct postgres_verify_reply *reply = NULL;
 
-    if (CLUSTER_CALL(all->engine->arena, all->engine->cluster, node, postgres_verify, found.request,
-                     found.timeout_ms, &reply, &found.error) == STATUS_OK) {
-        const char *text = reply->text != NULL ? reply->text : "backup verification failed";
-
-        found.examined = reply->examined;
-        found.problems = reply->ok ? json_array() : json_pack("[s]", text);
+    found.status =
+        CLUSTER_CALL(all->engine->arena, all->engine->cluster, node, postgres_verify,
+                     all->limits.call_ms, &reply, &found.error, .run = all->engine->run,
+                     .timeout_ms = all->limits.timeout_ms, .stall_ms = all->limits.stall_ms);
+    if (found.status == STATUS_OK) {
+        found.event.examined = reply->examined;
+        if (!reply->ok)
+            LIST_ADD(all->engine->arena, found.event.problems,
+                     reply->text != NULL ? reply->text : "backup verification failed");
     } else if (standby && strcmp(found.error.detail, NOT_IN_PREREQUISITE_STATE) == 0) {
-        json_decref(found.event);
         skip_checksums(all, node, found.error.message);
         return;
     }
@@ -128,10 +120,9 @@ static enum status replay_checkpoint(const struct examination *all, const char *
 
     if (!cluster_reports_progress(engine->cluster, primary))
         return STATUS_OK;
-    json_t *params = engine_params(engine);
-    int64_t timeout_ms = engine_limit_job(engine, params, STALL_MS, all->budget_ms);
-    TRY(CLUSTER_CALL(engine->arena, engine->cluster, primary, postgres_checkpoint, params,
-                     timeout_ms, &reply, err));
+    TRY(CLUSTER_CALL(engine->arena, engine->cluster, primary, postgres_checkpoint,
+                     all->limits.call_ms, &reply, err, .run = engine->run,
+                     .timeout_ms = all->limits.timeout_ms, .stall_ms = all->limits.stall_ms));
     return members_await_replay(engine, reply->lsn, err);
 }
 
@@ -182,10 +173,11 @@ static void examine(struct engine *engine)
     const char *primary = engine->final_primary;
     const struct values params = values_in((struct values){engine->scenario->checks}, "integrity");
     const struct opt_int budget = values_int(params, "budget");
-    const struct examination all = {.engine = engine,
-                                    .params = params,
-                                    .budget_ms = budget.known ? budget.value : 0,
-                                    .own_tables = values_is_true(params, "own-tables")};
+    const struct examination all = {
+        .engine = engine,
+        .params = params,
+        .limits = engine_job_limits(engine, STALL_MS, budget.known ? budget.value : 0),
+        .own_tables = values_is_true(params, "own-tables")};
 
     if (!engine_completed(engine) || primary[0] == '\0' ||
         check_needing(engine->scenario->checks, CHECK_NEEDS_INTEGRITY) == NULL)

@@ -68,9 +68,9 @@ static enum status take_before(struct engine *engine, const struct cluster_reque
 
 static void forget(struct engine *engine, const bool *skip)
 {
-    OWNED_JSON json_t *params = json_pack("{s:s, s:s}", "run", engine->run, "of", engine->run);
     const struct residue_audit audit = audit_of(engine);
-    struct cluster_request *requests = residue_ask(&audit, "node.forget", params, skip);
+    struct cluster_request *requests =
+        residue_ask(&audit, REQUEST_OF(node_forget, .run = engine->run, .of = engine->run), skip);
 
     for (size_t i = 0; i < engine->topology->node_count; i++) {
         if (requests[i].node != NULL && requests[i].status != STATUS_OK)
@@ -88,9 +88,9 @@ void leftovers_discard(struct engine *engine)
 
 static enum status take_fingerprints(struct engine *engine, struct error *err)
 {
-    OWNED_JSON json_t *params = json_pack("{s:s, s:b}", "run", engine->run, "keep", 1);
     const struct residue_audit audit = audit_of(engine);
-    struct cluster_request *requests = residue_ask(&audit, "node.fingerprint", params, NULL);
+    struct cluster_request *requests =
+        residue_ask(&audit, REQUEST_OF(node_fingerprint, .run = engine->run, .keep = true), NULL);
     enum status status = STATUS_OK;
 
     for (size_t i = 0; i < engine->topology->node_count; i++) {
@@ -143,9 +143,10 @@ static void find_leftovers(struct engine *engine)
     for (size_t i = 0; i < nodes; i++) {
         dirty[i] = !audit.clean[i];
         engine->clean = engine->clean && audit.clean[i];
+        json_t *event = JSON_OF(event_residue, .node = engine->topology->nodes[i].name,
+                                .clean = audit.clean[i]);
         journal_event(engine->journal, EVENT_residue,
-                      json_pack("{s:s, s:b, s:o}", "node", engine->topology->nodes[i].name, "clean",
-                                audit.clean[i], "differences", audit.found[i]));
+                      schema_with(event, "differences", audit.found[i]));
     }
     forget(engine, dirty);
 }

@@ -33,11 +33,10 @@ static const char *source_of(size_t request)
 static void journal_missing(struct engine *engine, const char *node, const char *source,
                             const char *text)
 {
-    journal_event(engine->journal, EVENT_logs_missing,
-                  json_pack("{s:s, s:s, s:s}", "node", node, "source", source, "text", text));
+    JOURNAL(engine->journal, logs_missing, .node = node, .source = source, .text = text);
 }
 
-/* For each source of each connected node, all at once. `stall_ms` may be 0. */
+/* Asks for each source of each connected node at once. `stall_ms` is 0 for logs.mark. */
 static struct cluster_request *call_all(struct engine *engine, const char *method,
                                         int64_t timeout_ms, int64_t stall_ms, size_t *ret_count)
 {
@@ -55,8 +54,8 @@ static struct cluster_request *call_all(struct engine *engine, const char *metho
             requests[count++] = (struct cluster_request){
                 .node = node,
                 .method = method,
-                .params = json_pack("{s:s, s:s, s:o*}", "run", engine->run, "source", source_of(j),
-                                    "stall_ms", stall_ms > 0 ? json_integer(stall_ms) : NULL),
+                .params = JSON_OF(logs_collect_request, .run = engine->run, .source = source_of(j),
+                                  .stall_ms = {stall_ms, stall_ms > 0}),
                 .timeout_ms = timeout_ms};
     }
     cluster_call_all(engine->cluster, requests, count);
@@ -124,14 +123,6 @@ static enum status fetch(struct engine *engine, const char *node, const char *so
     return collect_log(engine, node, name, arena_printf(engine->arena, "%s/%s", folder, name), err);
 }
 
-static void warn_of_cut(struct engine *engine, const char *node, const char *source, int64_t bytes)
-{
-    json_t *text = json_sprintf("logs/%s-%s.log exceeds its size limit: %.1f MiB were omitted",
-                                node, source, (double) bytes / 0x1p20);
-
-    journal_event(engine->journal, EVENT_warning, json_pack("{s:o}", "text", text));
-}
-
 static void logs_fetch(struct engine *engine)
 {
     size_t count = 0;
@@ -148,7 +139,9 @@ static void logs_fetch(struct engine *engine)
             fetch(engine, node, source, &error) != STATUS_OK)
             journal_missing(engine, node, source, error.message);
         else if (reply != NULL && reply->cut_bytes.value > 0)
-            warn_of_cut(engine, node, source, reply->cut_bytes.value);
+            journal_warn(engine->journal,
+                         "logs/%s-%s.log exceeds its size limit: %.1f MiB were omitted", node,
+                         source, (double) reply->cut_bytes.value / 0x1p20);
     }
     EACH_USER_LOAD (load, engine) {
         const char *source = arena_printf(engine->arena, "load-%s", load->name);

@@ -40,16 +40,16 @@ static const char *rebuild_text(struct engine *engine, const struct ha_state *st
                         quote_shell(engine->arena, node->application_name));
 }
 
-void member_errors_note(struct engine *engine, const struct ha_state *state, const json_t *missing)
+void member_errors_note(struct engine *engine, const struct ha_state *state,
+                        const struct event_recovery_timeout *timeout)
 {
     struct member_errors_run *self = state_of(engine);
 
     if (self == NULL)
         return;
     self->rebuilds = json_own(engine->arena, json_object());
-    for (size_t i = 0; i < json_array_size(missing); i++) {
-        const struct topology_node *node = topology_node(
-            engine->topology, values_text(values_at((struct values){missing}, i), "node"));
+    EACH (missing, timeout->missing) {
+        const struct topology_node *node = topology_node(engine->topology, missing->node);
 
         if (node != NULL && cluster_connected(engine->cluster, node->name))
             json_object_set_new(self->rebuilds, node->name,
@@ -102,18 +102,16 @@ static void journal_causes(struct engine *engine)
         struct log_cause cause = cause_on(engine, node);
 
         if (cause.file != NULL)
-            journal_event(engine->journal, EVENT_member_rebuilt,
-                          json_pack("{s:s, s:s, s:o}", "node", node, "file", cause.file, "text",
-                                    json_lossy_string(cause.text)));
+            JOURNAL(engine->journal, member_rebuilt, .node = node, .file = cause.file,
+                    .text = cause.text);
     }
     EACH_KEY (node, rebuilds) {
         struct log_cause cause = cause_on(engine, node);
 
-        journal_event(
-            engine->journal, EVENT_member_error,
-            json_pack("{s:s, s:s*, s:o*, s:o}", "node", node, "file", cause.file, "text",
-                      cause.file != NULL ? json_lossy_string(cause.text) : NULL, "repair",
-                      json_sprintf("%s%s", log_cause_repair(&cause), values_text(rebuilds, node))));
+        JOURNAL(engine->journal, member_error, .node = node, .file = cause.file,
+                .text = cause.file != NULL ? cause.text : NULL,
+                .repair = arena_printf(engine->arena, "%s%s", log_cause_repair(&cause),
+                                       values_text(rebuilds, node)));
     }
 }
 

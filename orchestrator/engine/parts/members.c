@@ -14,7 +14,7 @@ enum { SURVEY_MS = 2000, QUORUM_MS = 20000, REPLAY_POLL_MS = 100 };
 struct members_run {
     bool surveying;
     size_t faults_before_survey;
-    json_t *standby_lag;
+    struct standby_lags lags;
     const struct ha_member *compared;
 };
 
@@ -29,13 +29,9 @@ static void on_survey(void *argument, const struct ha_state *state)
 {
     struct engine *engine = argument;
     struct members_run *self = state_of(engine);
-    OWNED_JSON json_t *lag = step_standbys_json(state);
 
     self->surveying = false;
-    if (self->standby_lag == NULL)
-        self->standby_lag = json_own(engine->arena, json_array());
-    json_array_clear(self->standby_lag);
-    json_array_extend(self->standby_lag, lag);
+    survey_lags(engine->arena, state, &self->lags);
     engine_journal_members(engine, state, false);
     waits_poll(engine, state);
     archive_traffic_poll(engine, state);
@@ -53,11 +49,11 @@ static void survey(struct engine *engine)
     survey_start(engine->cluster, engine->topology, SURVEY_MS, on_survey, engine);
 }
 
-json_t *members_standby_lag(const struct engine *engine)
+struct standby_lags members_standby_lags(const struct engine *engine)
 {
     const struct members_run *self = state_of(engine);
 
-    return self != NULL ? self->standby_lag : NULL;
+    return self != NULL ? self->lags : (struct standby_lags){0};
 }
 
 /* ---- replication ---- */
@@ -97,27 +93,21 @@ enum status members_await_replay(struct engine *engine, uint64_t lsn, struct err
     }
 }
 
-/* "" if it is unknown. */
-static json_t *lsn_json(struct opt_lsn lsn)
-{
-    char text[PG_LSN_TEXT_SIZE] = "";
-
-    if (lsn.known)
-        pg_lsn_text(lsn.value, text);
-    return json_string(text);
-}
+struct slot_list {
+    size_t count;
+    const struct run_slot *items;
+};
 
 /* The slots that outlive a session. Idle ones keep WAL until the disk is full. */
-static json_t *permanent_slots(const struct ha_member *member, bool only_idle)
+static struct slot_list permanent_slots(struct arena *arena, const struct ha_member *member,
+                                        bool only_idle)
 {
-    json_t *slots = json_array();
+    struct slot_list slots = {.items = schema_no_items};
 
     EACH (slot, member->server.slots)
         if (!slot->temporary && (!only_idle || (!slot->active && slot->restart_lsn.known)))
-            json_array_append_new(
-                slots, json_pack("{s:s, s:b, s:o?}", "name", slot->name, "active", slot->active,
-                                 "restart_lsn",
-                                 slot->restart_lsn.known ? lsn_json(slot->restart_lsn) : NULL));
+            LIST_ADD(arena, slots, .name = slot->name, .active = slot->active,
+                     .restart_lsn = slot->restart_lsn);
     return slots;
 }
 
@@ -127,11 +117,14 @@ enum status members_journal_slots(struct engine *engine, struct error *err)
     struct ha_state state;
     enum status status = ha_await(&engine->ha, arena, &state, err);
 
-    for (size_t i = 0; status == STATUS_OK && i < state.count; i++)
-        if (state.members[i].running)
-            journal_event(engine->journal, EVENT_slots,
-                          json_pack("{s:s, s:o}", "node", state.members[i].node->name, "slots",
-                                    permanent_slots(&state.members[i], false)));
+    for (size_t i = 0; status == STATUS_OK && i < state.count; i++) {
+        const struct ha_member *member = &state.members[i];
+        const struct slot_list slots = permanent_slots(arena, member, false);
+
+        if (member->running)
+            JOURNAL(engine->journal, slots, .node = member->node->name,
+                    .slots = {slots.count, slots.items});
+    }
     return status;
 }
 
@@ -143,71 +136,71 @@ static bool is_past_fork(const struct ha_member *primary, const struct ha_member
     return false;
 }
 
-static json_t *layout_json(const struct ha_member *primary, const struct ha_member *member)
-{
-    json_t *names = json_array();
-
-    EACH (slot, member->server.slots)
-        json_array_append_new(names, json_string(slot->name));
-    return json_pack("{s:s*, s:s*, s:o, s:b, s:b, s:b}", "upstream",
-                     member->cascading ? member->upstream->node->name : NULL, "slot",
-                     layout_slot(member), "slots", names, "delayed", member->delayed, "holding",
-                     member->holding, "past_fork", is_past_fork(primary, member));
-}
-
 /* What the primary says of a standby, and what the standby says of itself. */
-static json_t *standby_json(const struct ha_member *primary, const struct ha_member *member)
+static struct run_standby describe_standby(struct arena *arena, const struct ha_member *primary,
+                                           const struct ha_member *member)
 {
     static const struct server_standby unlisted = {.state = "", .sync_state = ""};
     const struct server_standby *row = layout_sender_row(primary, member->node->application_name);
+    const struct slot_list idle = permanent_slots(arena, member, true);
+    struct texts names = {.items = schema_no_items};
 
     if (row == NULL)
         row = &unlisted;
-    json_t *json = json_pack(
-        "{s:s, s:s, s:s, s:o, s:o, s:o, s:b, s:I, s:o}", "node", member->node->name, "state",
-        row->state, "sync_state", row->sync_state, "flush_lsn", lsn_json(row->flush_lsn),
-        "own_receive_lsn", lsn_json(member->server.receive_lsn), "own_replay_lsn",
-        lsn_json(member->server.replay_lsn), "streaming", member->streaming, "timeline",
-        (json_int_t) member->timeline, "idle_slots", permanent_slots(member, true));
-
-    json_object_update_new(json, layout_json(primary, member));
-    return json;
+    EACH (slot, member->server.slots)
+        LIST_ADD(arena, names, slot->name);
+    return (struct run_standby){.node = member->node->name,
+                                .state = row->state,
+                                .sync_state = row->sync_state,
+                                .flush_lsn = row->flush_lsn,
+                                .own_receive_lsn = member->server.receive_lsn,
+                                .own_replay_lsn = member->server.replay_lsn,
+                                .streaming = member->streaming,
+                                .timeline = member->timeline,
+                                .idle_slots = {idle.count, idle.items},
+                                .upstream = member->cascading ? member->upstream->node->name : NULL,
+                                .slot = layout_slot(member),
+                                .slots = names,
+                                .delayed = member->delayed,
+                                .holding = member->holding,
+                                .past_fork = is_past_fork(primary, member)};
 }
 
-/* `lsn` is a position that every standby has had the time to reach. */
+/* `reached` is a position that every standby has had the time to reach. */
 static void journal_replication(struct engine *engine, const struct ha_state *state,
                                 const struct ha_member *primary, uint64_t reached)
 {
-    json_t *standbys = json_array();
-    char lsn[PG_LSN_TEXT_SIZE];
+    struct run_standby *standbys = arena_array(state->arena, state->count, sizeof *standbys);
+    const struct slot_list slots = permanent_slots(state->arena, primary, false);
+    size_t count = 0;
 
-    pg_lsn_text(reached, lsn);
     for (size_t i = 0; i < state->count; i++)
         if (&state->members[i] != primary)
-            json_array_append_new(standbys, standby_json(primary, &state->members[i]));
-    journal_event(engine->journal, EVENT_replication,
-                  json_pack("{s:s, s:s, s:s, s:o, s:o, s:I}", "primary", primary->node->name, "lsn",
-                            lsn, "sync_set", state->sync_set, "standbys", standbys, "slots",
-                            permanent_slots(primary, false), "foreign_sync",
-                            (json_int_t) layout_foreign_sync(state, primary)));
+            standbys[count++] = describe_standby(state->arena, primary, &state->members[i]);
+    JOURNAL(engine->journal, replication, .primary = primary->node->name, .lsn = reached,
+            .sync_set = state->sync_set, .standbys = {count, standbys},
+            .slots = {slots.count, slots.items},
+            .foreign_sync = KNOWN((int64_t) layout_foreign_sync(state, primary)));
 }
 
 static void journal_timeline(struct engine *engine, const struct ha_member *primary)
 {
-    journal_event(engine->journal, EVENT_timeline,
-                  json_pack("{s:s, s:I, s:o}", "node", primary->node->name, "timeline",
-                            (json_int_t) primary->timeline, "history",
-                            values_member_json(primary->server.source, "history")));
+    struct event_timeline event = {.node = primary->node->name, .timeline = primary->timeline};
+
+    EACH (ended, primary->server.history)
+        LIST_ADD(engine->arena, event.history, .timeline = ended->timeline, .lsn = ended->lsn);
+    JOURNAL_FROM(engine->journal, timeline, &event);
 }
 
 static void journal_quorum_wait(struct engine *engine, const char *primary)
 {
-    json_t *params = json_pack("{s:s, s:i}", "run", engine->run, "timeout_ms", (int) QUORUM_MS);
     json_t *result = NULL;
     struct error error = {0};
 
-    if (cluster_call(engine->cluster, primary, "postgres.quorum-wait", params, QUORUM_MS + STATE_MS,
-                     &result, &error) != STATUS_OK) {
+    if (cluster_call(
+            engine->cluster, primary,
+            REQUEST_OF(postgres_quorum_wait, .run = engine->run, .timeout_ms = KNOWN(QUORUM_MS)),
+            QUORUM_MS + STATE_MS, &result, &error) != STATUS_OK) {
         journal_note(engine->journal, "could not verify that a commit waits for a standby: %s",
                      error.message);
         return;

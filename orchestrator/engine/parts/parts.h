@@ -30,8 +30,8 @@ extern const struct run_part part_samples;
 void samples_keep_now(struct engine *engine); /* a step begins or ends */
 
 extern const struct run_part part_members;
-/* The standbys' lag at the last survey of the method, or NULL. */
-json_t *members_standby_lag(const struct engine *engine);
+/* The standbys' lag at the last survey of the method; without one, `items` is NULL. */
+struct standby_lags members_standby_lags(const struct engine *engine);
 /* After its collect(): the primary that the standbys were compared with, or NULL. */
 const struct ha_member *members_compared_primary(const struct engine *engine);
 MUST_CHECK enum status members_await_replay(struct engine *engine, uint64_t lsn, struct error *err);
@@ -79,8 +79,8 @@ void stated_load_stop(struct engine *engine);    /* does not block */
 void stated_load_method_ended(struct engine *engine);
 
 extern const struct run_part part_member_errors;
-/* `missing` is that of the event recovery.timeout. */
-void member_errors_note(struct engine *engine, const struct ha_state *state, const json_t *missing);
+void member_errors_note(struct engine *engine, const struct ha_state *state,
+                        const struct event_recovery_timeout *timeout);
 void member_errors_note_rejoin(struct engine *engine, const char *node, const char *how);
 
 extern const struct run_part part_url;

@@ -26,25 +26,22 @@ static struct samples_run *state_of(const struct engine *engine)
 static void journal_missing(struct engine *engine, const char *node, const char *file,
                             const char *text)
 {
-    journal_event(engine->journal, EVENT_samples_missing,
-                  json_pack("{s:s, s:s, s:s}", "node", node, "file", file, "text", text));
+    JOURNAL(engine->journal, samples_missing, .node = node, .file = file, .text = text);
 }
 
 /* If a check needs it, the first client node tests logins as the superuser, where it has one. */
 static json_t *start_params(const struct engine *engine, const struct topology_node *node)
 {
-    json_t *params = engine_params(engine);
+    bool logins = check_needing(engine->scenario->checks, CHECK_NEEDS_LOGINS) != NULL &&
+                  node == topology_first(engine->topology, ROLE_CLIENT);
 
-    if (check_needing(engine->scenario->checks, CHECK_NEEDS_LOGINS) != NULL &&
-        node == topology_first(engine->topology, ROLE_CLIENT))
-        json_object_set_new(params, "logins_ms", json_integer(LOGINS_MS));
-    return params;
+    return JSON_OF(sample_start_request, .run = engine->run, .logins_ms = {LOGINS_MS, logins});
 }
 
 static json_t *stop_params(const struct engine *engine, const struct topology_node *node)
 {
     (void) node;
-    return engine_params(engine);
+    return JSON_OF(sample_stop_request, .run = engine->run);
 }
 
 /* The same method on every node that is connected, at the same time. */
@@ -78,15 +75,15 @@ static enum status samples_begin(struct engine *engine, struct error *err)
     state_of(engine)->wanted = true;
     struct cluster_request *requests =
         on_each_node(engine, "sample.start", start_params, START_MS, &count);
-    json_t *nodes = json_array();
+    struct texts nodes = {0};
     for (size_t i = 0; i < count; i++) {
         if (requests[i].status == STATUS_OK)
-            json_array_append_new(nodes, json_string(requests[i].node));
+            LIST_ADD(engine->arena, nodes, requests[i].node);
         else
             journal_missing(engine, requests[i].node, "all", requests[i].error.message);
         json_decref(requests[i].result);
     }
-    journal_event(engine->journal, EVENT_samples_start, json_pack("{s:o}", "nodes", nodes));
+    JOURNAL(engine->journal, samples_start, .nodes = nodes);
     return STATUS_OK;
 }
 
@@ -97,14 +94,14 @@ static void send_step_times(struct engine *engine, const char *node)
 
     if (self->step_time_count == 0 || !cluster_connected(engine->cluster, node))
         return;
-    json_t *times = json_array();
-    for (size_t i = 0; i < self->step_time_count; i++) {
-        json_int_t ago_ns = clock_boot_ns() - self->step_times_ns[i];
-
-        json_array_append_new(times, json_pack("{s:I}", "ago_ms", ago_ns / NS_PER_MS));
-    }
-    cluster_post(engine->cluster, node, "sample.keep",
-                 json_pack("{s:s, s:o}", "run", engine->run, "times", times), START_MS, NULL, NULL);
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct step_time *times = arena_array(arena, self->step_time_count, sizeof *times);
+    for (size_t i = 0; i < self->step_time_count; i++)
+        times[i].ago_ms = (clock_boot_ns() - self->step_times_ns[i]) / NS_PER_MS;
+    cluster_post(
+        engine->cluster, node,
+        REQUEST_OF(sample_keep, .run = engine->run, .times = {self->step_time_count, times}),
+        START_MS, NULL, NULL);
 }
 
 void samples_keep_now(struct engine *engine)

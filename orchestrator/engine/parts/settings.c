@@ -107,10 +107,9 @@ static enum status await_set(struct engine *engine, const struct injection *inje
         return err->code;
     }
     const struct fault_effect *effect = &injection->result->effect;
-    journal_event(engine->journal, EVENT_settings,
-                  json_pack("{s:s, s:s, s:s}", "node", injection->node->name, "state",
-                            effect->state, "text", effect->text));
-    if (strcmp(effect->state, "active") == 0)
+    JOURNAL(engine->journal, settings, .node = injection->node->name,
+            .state = schema_word(effect_state_words, effect->state), .text = effect->text);
+    if (effect_from_name(effect->state) == EFFECT_ACTIVE)
         return STATUS_OK;
     return error_set(err, STATUS_FAILED, "%s, %s", effect->state, effect->text);
 }
@@ -130,12 +129,11 @@ static enum status settings_begin(struct engine *engine, struct error *err)
 static void journal_end(struct engine *engine, const struct injection *injection)
 {
     const struct fault_observe_reply *seen = injection->observed;
-    bool held = seen != NULL &&
-                (strcmp(seen->state, "active") == 0 || !fault_last_look_counts(seen->source.json));
+    bool held = seen != NULL && (effect_from_name(seen->state) == EFFECT_ACTIVE ||
+                                 !fault_last_look_counts(seen->source.json));
 
-    journal_event(engine->journal, EVENT_settings_end,
-                  json_pack("{s:s, s:b, s:s}", "node", injection->node->name, "held", held, "text",
-                            seen != NULL ? seen->text : injection->error.message));
+    JOURNAL(engine->journal, settings_end, .node = injection->node->name, .held = held,
+            .text = seen != NULL ? seen->text : injection->error.message);
 }
 
 /* After a failure here, recovery_run() asks each agent once more to undo all that the run did. */

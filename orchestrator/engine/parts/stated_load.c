@@ -127,9 +127,9 @@ static void guard(struct engine *engine, const char *node,
         return;
     self->guard = arena_printf(engine->arena, "on %s, %s", node, danger);
     self->guard_ns = clock_boot_ns();
-    journal_event(engine->journal, EVENT_load_guard,
-                  json_pack("{s:o}", "text",
-                            json_sprintf("the guard stopped Ordeal's load: %s", self->guard)));
+    JOURNAL(engine->journal, load_guard,
+            .text =
+                arena_printf(engine->arena, "the guard stopped Ordeal's load: %s", self->guard));
     stated_load_stop(engine);
 }
 
@@ -295,9 +295,8 @@ static void journal_rate(struct engine *engine, const char *problem)
             : "no load is stated";
 
     stated_load_of(engine)->missed |= problem != NULL;
-    journal_event(engine->journal, EVENT_load_rate,
-                  json_pack("{s:f, s:s?, s:o}", "wal_bytes_per_second", rate, "problem", problem,
-                            "text", json_sprintf("%.1f MiB/s of WAL (%s)", rate / 0x1p20, source)));
+    JOURNAL(engine->journal, load_rate, .wal_bytes_per_second = rate, .problem = problem,
+            .text = arena_printf(engine->arena, "%.1f MiB/s of WAL (%s)", rate / 0x1p20, source));
 }
 
 void stated_load_evaluate(struct engine *engine)
@@ -384,8 +383,7 @@ static void stated_load_end(struct engine *engine)
         } else if (self->guard == NULL && !self->missed && !engine_aborted(engine) &&
                    self->generator->state == INJECTION_UNDONE &&
                    strcmp(self->generator->undo.by, "agent") != 0) {
-            journal_event(engine->journal, EVENT_warning,
-                          json_pack("{s:s}", "text", "the load ended before the recovery did"));
+            journal_warn(engine->journal, "the load ended before the recovery did");
         }
     }
     if (!consumers_have_slots(engine))

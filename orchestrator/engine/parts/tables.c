@@ -19,10 +19,9 @@ enum status tables_create(struct engine *engine, struct error *err)
     const struct load_prepare_reply *reply = NULL;
 
     cluster_shield(engine->cluster);
-    enum status status = CLUSTER_CALL(
-        engine->arena, engine->cluster, engine->preflight.primary, load_prepare,
-        json_pack("{s:s, s:s*}", "run", engine->run, "publication", consumer_slot_name(engine)),
-        PREPARE_MS, &reply, err);
+    enum status status = CLUSTER_CALL(engine->arena, engine->cluster, engine->preflight.primary,
+                                      load_prepare, PREPARE_MS, &reply, err, .run = engine->run,
+                                      .publication = consumer_slot_name(engine));
 
     if (status == STATUS_OK && reply->kept != NULL) /* it is the evidence of a run that died */
         journal_note(engine->journal,
@@ -51,10 +50,10 @@ static enum status drop_tables(struct engine *engine, struct error *err)
 {
     if (engine->final_primary[0] == '\0')
         return error_set(err, STATUS_NOT_FOUND, "there is no primary");
-    return cluster_call(engine->cluster, engine->final_primary, "load.prepare",
-                        json_pack("{s:s, s:b, s:s, s:s*}", "run", engine->run, "drop", true,
-                                  "prefix", engine->prefix, "publication",
-                                  consumer_slot_name(engine)),
+    return cluster_call(engine->cluster, engine->final_primary,
+                        REQUEST_OF(load_prepare, .run = engine->run, .drop = true,
+                                   .prefix = engine->prefix,
+                                   .publication = consumer_slot_name(engine)),
                         PREPARE_MS, NULL, err);
 }
 
@@ -64,10 +63,7 @@ static void end_tables(struct engine *engine)
 
     if (!state_of(engine)->may_exist || drop_tables(engine, &error) == STATUS_OK)
         return;
-    journal_event(
-        engine->journal, EVENT_warning,
-        json_pack("{s:o}", "text",
-                  json_sprintf("could not drop the workload's tables: %s", error.message)));
+    journal_warn(engine->journal, "could not drop the workload's tables: %s", error.message);
     engine->clean = false;
 }
 

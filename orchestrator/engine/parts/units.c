@@ -46,11 +46,10 @@ static void on_started(void *argument, enum status status, const json_t *result,
     for (; reply != NULL && units->started < reply->started.count; units->started++) {
         const struct started_unit *start = &reply->started.items[units->started];
 
-        journal_event(units->engine->journal, EVENT_unit_started,
-                      json_pack("{s:s, s:s, s:o}", "node", units->node->name, "unit", start->unit,
-                                "text",
-                                json_sprintf("Ordeal had to start %s on %s, %s", start->unit,
-                                             units->node->name, start->why)));
+        JOURNAL(units->engine->journal, unit_started, .node = units->node->name,
+                .unit = start->unit,
+                .text = arena_printf(units->engine->arena, "Ordeal had to start %s on %s, %s",
+                                     start->unit, units->node->name, start->why));
     }
 }
 
@@ -65,9 +64,9 @@ static void poll_units(void *argument)
             !cluster_connected(engine->cluster, units->node->name))
             continue;
         units->asking = true;
-        cluster_post(engine->cluster, units->node->name, "units.start",
-                     json_pack("{s:s, s:b, s:b}", "run", engine->run, "all", units->released,
-                               "faulted", units->hit),
+        cluster_post(engine->cluster, units->node->name,
+                     REQUEST_OF(units_start, .run = engine->run, .all = units->released,
+                                .faulted = units->hit),
                      ASK_MS, on_started, units);
     }
 }
@@ -83,8 +82,7 @@ static void units_watch(struct engine *engine)
     for (size_t i = 0; i < count; i++)
         requests[i] = (struct cluster_request){
             .node = engine->topology->nodes[i].name,
-            .method = "units.watch",
-            .params = json_pack("{s:s, s:b}", "run", engine->run, "postgres", postgres),
+            REQUEST_OF(units_watch, .run = engine->run, .postgres = postgres),
             .timeout_ms = ASK_MS};
     cluster_call_all(engine->cluster, requests, count);
     for (size_t i = 0; i < count; i++) {

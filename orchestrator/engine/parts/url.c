@@ -37,11 +37,6 @@ static void refuse_missing_parts(struct engine *engine)
         preflight_refuse(engine, "no-agents", NULL, NULL, "measuring the WAL needs agents");
 }
 
-static void warn(struct engine *engine, json_t *text)
-{
-    journal_event(engine->journal, EVENT_warning, json_pack("{s:o}", "text", text));
-}
-
 /* The limit that the user was shown can only fall. */
 static void check_connections(struct engine *engine, struct facts *facts)
 {
@@ -70,16 +65,17 @@ static void check_connections(struct engine *engine, struct facts *facts)
         journal_note(engine->journal, "behind a pooler, Ordeal lowered %s (see --max-connections)",
                      fitted->reduced);
     else if (fitted->reduced != NULL)
-        warn(engine, json_sprintf("to stay within %" PRId64
-                                  " connections (--max-connections), Ordeal lowered %s",
-                                  url->connections, fitted->reduced));
+        journal_warn(engine->journal,
+                     "to stay within %" PRId64
+                     " connections (--max-connections), Ordeal lowered %s",
+                     url->connections, fitted->reduced);
 }
 
 static enum status drop_schemas(struct engine *engine, const char *run, struct error *err)
 {
-    TRY(cluster_call(engine->cluster, TOPOLOGY_URL_NODE, "load.prepare",
-                     json_pack("{s:s, s:b, s:s, s:i}", "run", engine->run, "drop", true, "of", run,
-                               "timeout_ms", DROP_MS),
+    TRY(cluster_call(engine->cluster, TOPOLOGY_URL_NODE,
+                     REQUEST_OF(load_prepare, .run = engine->run, .drop = true, .of = run,
+                                .timeout_ms = KNOWN(DROP_MS)),
                      DROP_MS + STATE_MS, NULL, err));
     run_lock_remove(run);
     return STATUS_OK;
@@ -98,8 +94,8 @@ static enum status url_begin(struct engine *engine, struct error *err)
             journal_note(engine->journal, "dropped schema %s, which run %s had left", schema->name,
                          schema->run);
         else
-            warn(engine, json_sprintf("run %s left a schema (%s): DROP SCHEMA %s CASCADE;",
-                                      schema->run, error.message, schema->name));
+            journal_warn(engine->journal, "run %s left a schema (%s): DROP SCHEMA %s CASCADE;",
+                         schema->run, error.message, schema->name);
     }
     TRY(members_journal_slots(engine, err));
     return tables_create(engine, err);
@@ -138,16 +134,17 @@ static void compare_primaries(struct engine *engine, const struct ha_member *pri
         return;
     bool fewer = now->standbys < before->standbys;
     if (fewer)
-        warn(engine,
-             json_sprintf("connected standbys: %" PRId64 " at the start, %" PRId64 " at the end",
-                          before->standbys, now->standbys));
+        journal_warn(engine->journal,
+                     "connected standbys: %" PRId64 " at the start, %" PRId64 " at the end",
+                     before->standbys, now->standbys);
     if (differ(first->server.started, primary->server.started) &&
         (!now->has_schema || now->subscribes != before->subscribes ||
          differ(first->server.system_identifier, primary->server.system_identifier) ||
          (fewer && (primary->timeline == 0 || primary->timeline != first->timeline))))
-        warn(engine, json_sprintf("unless the former primary returns as a standby, it keeps the "
-                                  "run's schema: DROP SCHEMA %s CASCADE;",
-                                  pg_url_schema(engine->arena, engine->run)));
+        journal_warn(engine->journal,
+                     "unless the former primary returns as a standby, it keeps the "
+                     "run's schema: DROP SCHEMA %s CASCADE;",
+                     pg_url_schema(engine->arena, engine->run));
 }
 
 static void url_collect(struct engine *engine)
@@ -160,38 +157,41 @@ static void url_collect(struct engine *engine)
     state_of(engine)->read = collect_rows(engine, primary);
 }
 
-static json_t *leftover_json(const char *schema, const char *error)
+static struct run_difference leftover_schema(struct arena *arena, const char *schema,
+                                             const char *error)
 {
     static const char context[] = TOPOLOGY_URL_NODE ": load.prepare: ";
     const char *cause =
         error + (strncmp(error, context, strlen(context)) == 0 ? strlen(context) : 0);
 
-    return json_pack("{s:s, s:s, s:s, s:o, s:n, s:n, s:b, s:o}", "class", "postgres", "change",
-                     "added", "key", schema, "what", json_sprintf("schema %s (%s)", schema, cause),
-                     "before", "after", "ours", true, "remedy",
-                     json_sprintf("DROP SCHEMA %s CASCADE;", schema));
+    return (struct run_difference){.section = "postgres",
+                                   .change = "added",
+                                   .key = schema,
+                                   .what = arena_printf(arena, "schema %s (%s)", schema, cause),
+                                   .ours = true,
+                                   .remedy =
+                                       arena_printf(arena, "DROP SCHEMA %s CASCADE;", schema)};
 }
 
 /* A server that could not even be read makes the run inconclusive, and that says more. */
 static void url_end(struct engine *engine)
 {
     const char *schema = pg_url_schema(engine->arena, engine->run);
-    json_t *leftovers = json_array();
+    bool clean = true;
     struct error error = {0};
 
     if (drop_schemas(engine, engine->run, &error) != STATUS_OK) {
         journal_note(engine->journal, "%s", error.message);
-        warn(engine, json_sprintf("the next run from this host removes this run's schema; so does: "
-                                  "DROP SCHEMA %s CASCADE;",
-                                  schema));
-        if (state_of(engine)->read || !engine_completed(engine))
-            json_array_append_new(leftovers, leftover_json(schema, error.message));
+        journal_warn(engine->journal,
+                     "the next run from this host removes this run's schema; so does: "
+                     "DROP SCHEMA %s CASCADE;",
+                     schema);
+        clean = !state_of(engine)->read && engine_completed(engine);
     }
-    bool clean = json_array_size(leftovers) == 0;
+    const struct run_difference leftover = leftover_schema(engine->arena, schema, error.message);
     engine->clean = engine->clean && clean;
-    journal_event(engine->journal, EVENT_residue,
-                  json_pack("{s:s, s:b, s:o}", "node", TOPOLOGY_URL_NODE, "clean", clean,
-                            "differences", leftovers));
+    JOURNAL(engine->journal, residue, .node = TOPOLOGY_URL_NODE, .clean = clean,
+            .differences = {clean ? 0 : 1, &leftover});
     if (state_of(engine)->lock.known)
         close((int) state_of(engine)->lock.value);
 }

@@ -39,12 +39,14 @@ static struct user_load_run *add_load(struct engine *engine, const char *name, c
     return *end;
 }
 
+/* user-load.check has the same request. */
 static json_t *load_params(const struct engine *engine, const struct user_load_run *load)
 {
-    return json_pack("{s:s, s:o}", "run", engine->run, "load", json_deep_copy(load->spec));
+    return schema_with(JSON_OF(user_load_start_request, .run = engine->run), "load",
+                       json_deep_copy(load->spec));
 }
 
-/* Takes `members`. */
+/* Journals a reply or notification of the load's agent. Takes `members`. */
 static void journal_load(struct engine *engine, enum event_kind kind,
                          const struct user_load_run *load, json_t *members)
 {
@@ -68,9 +70,11 @@ static const char *cause_of(const struct error *error, const char *method)
 static void check_load(struct engine *engine, struct user_load_run *load)
 {
     struct error error = {0};
-    enum status status = CLUSTER_CALL(engine->arena, engine->cluster, load->node, user_load_check,
-                                      load_params(engine, load), CHECK_MS, &load->ready, &error);
+    OWNED_JSON json_t *result = NULL;
+    enum status status = cluster_call(engine->cluster, load->node, "user-load.check",
+                                      load_params(engine, load), CHECK_MS, &result, &error);
 
+    load->ready = REPLY_OF(engine->arena, user_load_check, result);
     if (status != STATUS_OK && status != STATUS_ABORTED)
         preflight_refuse(engine, "load", load->node, error.hint, "load %s: %s", load->name,
                          cause_of(&error, "user-load.check"));
@@ -188,27 +192,27 @@ void user_loads_stop(struct engine *engine)
 {
     EACH_USER_LOAD (load, engine)
         if (load->running)
-            cluster_post(engine->cluster, load->node, "user-load.stop",
-                         json_pack("{s:s, s:s}", "run", engine->run, "name", load->name), STOP_MS,
-                         NULL, NULL);
+            cluster_post(engine->cluster, load->node,
+                         REQUEST_OF(user_load_stop, .run = engine->run, .name = load->name),
+                         STOP_MS, NULL, NULL);
 }
 
 static void end_load(struct engine *engine, struct user_load_run *load, const char *problem)
 {
-    journal_load(engine, EVENT_user_load_end, load, json_pack("{s:s?}", "problem", problem));
+    JOURNAL(engine->journal, user_load_end, .load = load->name, .node = load->node,
+            .problem = problem);
     load->running = false;
 }
 
 /* The response repeats the last status, since a notification is lost with the connection. */
 static void ask_to_stop(struct engine *engine, struct user_load_run *load, bool last_time)
 {
-    json_t *params = json_pack("{s:s, s:s}", "run", engine->run, "name", load->name);
     OWNED_ARENA struct arena *arena = arena_new();
     const struct user_load_stop_reply *reply = NULL;
     struct error error = {0};
 
-    if (CLUSTER_CALL(arena, engine->cluster, load->node, user_load_stop, params, CALL_MS, &reply,
-                     &error) != STATUS_OK) {
+    if (CLUSTER_CALL(arena, engine->cluster, load->node, user_load_stop, CALL_MS, &reply, &error,
+                     .run = engine->run, .name = load->name) != STATUS_OK) {
         if (error.code != STATUS_UNREACHABLE || last_time)
             end_load(engine, load, cause_of(&error, "user-load.stop"));
         return;

@@ -118,16 +118,13 @@ static void take_done(struct action *action, const char *failure)
     } else if (engine->method.action_wait.request == run) {
         engine->method.action_wait.request = NULL;
     }
-    journal_event(engine->journal, EVENT_action,
-                  json_pack("{s:s, s:s, s:o, s:s, s:s, s:I, s:I, s:b, s:{s:s, s:s}}", "uid",
-                            action->uid, "step", run->step->name, "fault",
-                            json_sprintf("action %s", action->command->name), "node", action->node,
-                            "clock", load_first_node(engine), "f0_ns",
-                            (json_int_t) run->effective_ns + action->offset_ns, "f1_ns",
-                            (json_int_t) clock_boot_ns() + action->offset_ns, "holds",
-                            action->command->undo != NULL, "effect", "state",
-                            failure == NULL ? "active" : "unknown", "text",
-                            failure == NULL ? "the command succeeded" : failure));
+    JOURNAL(engine->journal, action, .uid = action->uid, .step = run->step->name,
+            .fault = arena_printf(engine->arena, "action %s", action->command->name),
+            .node = action->node, .clock = load_first_node(engine),
+            .f0_ns = run->effective_ns + action->offset_ns,
+            .f1_ns = clock_boot_ns() + action->offset_ns, .holds = action->command->undo != NULL,
+            .effect = {.state = failure == NULL ? STATE_ACTIVE : STATE_UNKNOWN,
+                       .text = failure == NULL ? "the command succeeded" : failure});
     if (failure != NULL && !run->step->optional &&
         (run->step->kind == STEP_SWITCHOVER || outlook_has_own_target(run->step)))
         steps_give_up(engine, "an earlier action has failed");
@@ -145,11 +142,10 @@ static void take_undone(struct action *action, const char *failure)
         return;
     engine->method.action_wait.ended_ns = clock_boot_ns();
     engine->clean = engine->clean && failure == NULL;
-    journal_event(engine->journal, EVENT_action_undone,
-                  json_pack("{s:s, s:b, s:o}", "uid", action->uid, "ok", failure == NULL, "text",
-                            json_sprintf("the undo of action %s %s%s", action->command->name,
-                                         failure == NULL ? "succeeded" : "failed: ",
-                                         failure == NULL ? "" : failure)));
+    JOURNAL(engine->journal, action_undone, .uid = action->uid, .ok = failure == NULL,
+            .text = arena_printf(
+                engine->arena, "the undo of action %s %s%s", action->command->name,
+                failure == NULL ? "succeeded" : "failed: ", failure == NULL ? "" : failure));
 }
 
 /* In a container, the file may be gone before anybody can read it. */
@@ -223,7 +219,7 @@ enum status action_start(struct step_run *run, const char *node, const char *to,
         return error_system(err, "could not create %s", action->log);
     TRY(cluster_clock(engine->cluster, load_first_node(engine), &action->offset_ns, &error_ns,
                       err));
-    step_journal_exposure(engine, action->uid, step_standbys_json(state));
+    step_journal_exposure(engine, action->uid, state);
     if (run->step->expect.failover == FAILOVER_YES) {
         const char *started = state->primary != NULL ? ha_primary(state)->server.started : NULL;
 

@@ -65,12 +65,10 @@ bool action_explain_no_failover(struct engine *engine)
     if (engine->method.action_wait.request == NULL || load_stalled(engine))
         return false;
     if (!primary_restarted(engine))
-        journal_event(engine->journal, EVENT_warning,
-                      json_pack("{s:o}", "text",
-                                json_sprintf("no failover began within %s of the action; "
-                                             "--wait-for-failover sets that time",
-                                             units_duration_text(begin_limit_ms(engine), limit,
-                                                                 sizeof limit))));
+        journal_warn(engine->journal,
+                     "no failover began within %s of the action; "
+                     "--wait-for-failover sets that time",
+                     units_duration_text(begin_limit_ms(engine), limit, sizeof limit));
     return true;
 }
 
@@ -121,13 +119,10 @@ void action_watch_end(struct engine *engine)
 
     if (wait->last == NULL || engine_aborted(engine) || !load_is_running(engine))
         return;
-    journal_event(engine->journal, EVENT_action_watched,
-                  json_pack("{s:I, s:I}", "ms",
-                            (json_int_t) ((clock_boot_ns() - wait->ended_ns) / NS_PER_MS),
-                            "quiet_ms", (json_int_t) quiet_ms(engine)));
+    JOURNAL(engine->journal, action_watched, .ms = (clock_boot_ns() - wait->ended_ns) / NS_PER_MS,
+            .quiet_ms = quiet_ms(engine));
     if (wait->cut_short)
-        journal_event(engine->journal, EVENT_warning,
-                      json_pack("{s:s}", "text",
-                                "the writes had not settled at --watch-limit, so more outages may "
-                                "have followed"));
+        journal_warn(engine->journal,
+                     "the writes had not settled at --watch-limit, so more outages may "
+                     "have followed");
 }

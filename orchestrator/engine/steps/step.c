@@ -116,10 +116,11 @@ static void copy_settings(const struct ha_state *at_start, struct ha_member *mem
 }
 
 /* What earlier one-shot faults have left shows in `state`. */
-static json_t *blast_radius_json(const struct step_run *run, const struct target_nodes *nodes,
-                                 const json_t *params, const struct ha_state *state)
+static struct run_blast_radius predict_blast_radius(struct arena *arena, const struct step_run *run,
+                                                    const struct target_nodes *nodes,
+                                                    const json_t *params,
+                                                    const struct ha_state *state)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     const struct engine *engine = run->engine;
     struct active_fault *faults = arena_array(arena, nodes->count, sizeof *faults);
     size_t count = 0;
@@ -145,32 +146,36 @@ static json_t *blast_radius_json(const struct step_run *run, const struct target
             radius.reason = arena_printf(arena, "%s; on %s, %s", radius.reason,
                                          nodes->nodes[i]->name, forecast->text);
     }
-    return json_pack("{s:s, s:o*, s:s}", "writes", blast_writes_name(radius.writes), "data_at_risk",
-                     radius.writes != BLAST_UNKNOWN ? json_boolean(radius.data_at_risk) : NULL,
-                     "reason", radius.reason);
+    return (struct run_blast_radius){
+        .writes = blast_writes_name(radius.writes),
+        .data_at_risk = {radius.data_at_risk, radius.writes != BLAST_UNKNOWN},
+        .reason = radius.reason};
 }
 
 /* `nodes`, `params` and `state` are NULL for a step that acts on no node. */
 static void journal_begin(struct step_run *run, const struct target_nodes *nodes,
                           const json_t *params, const struct ha_state *state)
 {
-    json_t *targets = json_array();
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct event_step_start event = {.step = run->step->name,
+                                     .fault = outlook_action(run->step),
+                                     .offset_ms = offset_ms(run),
+                                     .params = {params},
+                                     .relative = is_relative(run)};
+    struct run_blast_radius radius;
+    struct run_resolved_expect expect;
 
     for (size_t i = 0; nodes != NULL && i < nodes->count; i++)
-        json_array_append_new(targets, json_string(nodes->nodes[i]->name));
-    json_t *event =
-        json_pack("{s:s, s:s, s:I, s:o, s:o}", "step", run->step->name, "fault",
-                  outlook_action(run->step), "offset_ms", (json_int_t) offset_ms(run), "targets",
-                  targets, "params", params != NULL ? json_deep_copy(params) : json_object());
-    if (run->step->kind == STEP_FAULT && nodes != NULL && run->engine->access->names_members)
-        json_object_set_new(event, "blast_radius", blast_radius_json(run, nodes, params, state));
-    if (is_relative(run))
-        json_object_set_new(event, "relative", json_true());
-    if (run->step->expect.writes == WRITES_AUTO)
-        json_object_set_new(
-            event, "expect",
-            json_pack("{s:s}", "writes", expect_writes_words[expected_writes(run, nodes, state)]));
-    journal_event(run->engine->journal, EVENT_step_start, event);
+        LIST_ADD(arena, event.targets, nodes->nodes[i]->name);
+    if (run->step->kind == STEP_FAULT && nodes != NULL && run->engine->access->names_members) {
+        radius = predict_blast_radius(arena, run, nodes, params, state);
+        event.blast_radius = &radius;
+    }
+    if (run->step->expect.writes == WRITES_AUTO) {
+        expect.writes = expected_writes(run, nodes, state);
+        event.expect = &expect;
+    }
+    JOURNAL_FROM(run->engine->journal, step_start, &event);
     samples_keep_now(run->engine);
 }
 
@@ -180,8 +185,7 @@ void step_ended(struct step_run *run)
         return;
     run->state = STEP_ENDED;
     run->ended_ns = clock_boot_ns();
-    journal_event(run->engine->journal, EVENT_step_end,
-                  json_pack("{s:s}", "step", run->step->name));
+    JOURNAL(run->engine->journal, step_end, .step = run->step->name);
     samples_keep_now(run->engine);
     if (run->engine->method.failed.code == STATUS_OK) /* else nothing more is begun */
         steps_advance(run->engine);
@@ -193,9 +197,8 @@ void step_skip(struct step_run *run, const char *node, const char *reason)
     bool optional = run->step->optional && !engine->options->strict && !run->declined;
 
     engine->method.skipped = true;
-    journal_event(engine->journal, EVENT_step_skipped,
-                  json_pack("{s:s, s:s, s:s, s:b}", "step", run->step->name, "node", node, "reason",
-                            reason, "optional", optional));
+    JOURNAL(engine->journal, step_skipped, .step = run->step->name, .node = node, .reason = reason,
+            .optional = optional);
 }
 
 static void skip_whole(struct step_run *run, const char *lack)
@@ -241,16 +244,15 @@ static void journal_prediction(const struct step_run *run, const struct target_n
         failure = FAILURE_NODE;
     if (failure == FAILURE_OTHER || !engine->ha.driver->predict(&engine->ha, failure, &window))
         return;
-    json_t *phases = json_array();
+    struct event_ha_prediction event = {.step = run->step->name,
+                                        .node = state->primary->name,
+                                        .failure = outlook_failure_name(failure),
+                                        .min_ms = window.min_ms,
+                                        .max_ms = window.max_ms};
     for (size_t i = 0; i < window.count; i++)
-        json_array_append_new(phases, json_pack("{s:s, s:I, s:I}", "name", window.phases[i].name,
-                                                "min_ms", (json_int_t) window.phases[i].min_ms,
-                                                "max_ms", (json_int_t) window.phases[i].max_ms));
-    journal_event(engine->journal, EVENT_ha_prediction,
-                  json_pack("{s:s, s:s, s:s, s:I, s:I, s:o}", "step", run->step->name, "node",
-                            state->primary->name, "failure", outlook_failure_name(failure),
-                            "min_ms", (json_int_t) window.min_ms, "max_ms",
-                            (json_int_t) window.max_ms, "phases", phases));
+        LIST_ADD(engine->arena, event.phases, .name = window.phases[i].name,
+                 .min_ms = window.phases[i].min_ms, .max_ms = window.phases[i].max_ms);
+    JOURNAL_FROM(engine->journal, ha_prediction, &event);
 }
 
 /* ---- faults and switchovers ---- */
@@ -346,12 +348,11 @@ static void power_all(struct step_run *run, const struct target_nodes *nodes,
     }
     schedule_all(run, nodes, NULL);
     run->open = nodes->count;
-    for (size_t i = 0; i < nodes->count; i++) {
-        json_t *params = json_pack("{s:s, s:s, s:s}", "run", engine->run, "node",
-                                   nodes->nodes[i]->name, "word", "on");
-
-        cluster_post(engine->cluster, power->name, "power", params, POWER_MS, on_power, run);
-    }
+    for (size_t i = 0; i < nodes->count; i++)
+        cluster_post(
+            engine->cluster, power->name,
+            REQUEST_OF(power, .run = engine->run, .node = nodes->nodes[i]->name, .word = "on"),
+            POWER_MS, on_power, run);
 }
 
 /* ---- beginning ---- */

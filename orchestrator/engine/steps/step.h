@@ -80,10 +80,8 @@ void step_ended(struct step_run *run);
 bool step_may_wait(const struct ha_state *state, int64_t waited_ms);
 /* On this node, for this reason: never a pass of the step. */
 void step_skip(struct step_run *run, const char *node, const char *reason);
-/* How far behind each standby is; the caller owns it. */
-json_t *step_standbys_json(const struct ha_state *state);
-/* What is at stake just before a fault or a switchover; takes `standbys`. */
-void step_journal_exposure(struct engine *engine, const char *uid, json_t *standbys);
+/* Journals the load and the lag of the standbys just before an action or a switchover. */
+void step_journal_exposure(struct engine *engine, const char *uid, const struct ha_state *state);
 /* From the primary of `state`; `to` may be NULL. The step ends with the manager's answer. */
 MUST_CHECK enum status switchover_start(struct step_run *run, const struct topology_node *to,
                                         const struct ha_state *state, struct error *err);
@@ -139,11 +137,13 @@ void injection_start(struct step_run *run, const struct topology_node *node, jso
                      const struct ha_state *state);
 /* One of those that `asking` counts has answered; after the last one the faults go out. */
 void step_asked(struct step_run *run);
-/* The members with which each of its events begins. */
-json_t *injection_json(const struct injection *injection);
-/* Takes the further `members` of the event. */
-void injection_journal(const struct injection *injection, enum event_kind kind, json_t *members);
-json_t *injection_undone_json(const struct injection *injection); /* those of fault.undone */
+/* Initializes the members with which each event of a step's injection begins. */
+#define ABOUT(injection)                                                                           \
+    .uid = (injection)->uid, .step = (injection)->run->step->name,                                 \
+    .fault = (injection)->fault->name, .node = (injection)->node->name
+/* A resumed run knows the step and the fault only by their names. */
+void injection_journal_undone(struct engine *engine, const struct injection *injection,
+                              const char *step, const char *fault);
 /*
  * For cluster_events; `argument` is the engine. Heartbeats count from the moment that a fault is
  * sent until its undo, or until the first one after a one-shot fault.

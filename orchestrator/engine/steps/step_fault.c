@@ -33,60 +33,38 @@ static void finish(struct injection *injection)
 
 /* ---- the journal ---- */
 
-json_t *injection_json(const struct injection *injection)
-{
-    return json_pack("{s:s, s:s, s:s, s:s}", "uid", injection->uid, "step",
-                     injection->run->step->name, "fault", injection->fault->name, "node",
-                     injection->node->name);
-}
-
-void injection_journal(const struct injection *injection, enum event_kind kind, json_t *members)
-{
-    json_t *event = injection_json(injection);
-
-    json_object_update(event, members);
-    json_decref(members);
-    journal_event(injection->run->engine->journal, kind, event);
-}
-
-json_t *injection_undone_json(const struct injection *injection)
+void injection_journal_undone(struct engine *engine, const struct injection *injection,
+                              const char *step, const char *fault)
 {
     const struct fault_undo_reply *undo = &injection->undo;
 
-    return json_pack("{s:s, s:I, s:s, s:s, s:s}", "clock", injection->agent->name, "undone_ns",
-                     (json_int_t) undo->undone_ns, "by", undo->by, "state", undo->state, "text",
-                     undo->text);
+    JOURNAL(engine->journal, fault_undone, .uid = injection->uid, .step = step, .fault = fault,
+            .node = injection->node->name, .clock = injection->agent->name,
+            .undone_ns = undo->undone_ns, .by = undo->by, .state = undo->state, .text = undo->text);
 }
 
 static void journal_failed(const struct injection *injection)
 {
-    injection_journal(injection, EVENT_fault_failed,
-                      json_pack("{s:o}", "error", json_from_error(&injection->error)));
+    JOURNAL(injection->run->engine->journal, fault_failed, ABOUT(injection),
+            .error = journal_error(&injection->error));
 }
 
-static json_t *instant_json(struct opt_int ns)
-{
-    return ns.known ? json_integer(ns.value) : NULL;
-}
-
-/* Once, with what the witnesses have said so far. */
+/* The event is written once, with the replies that the witnesses have given so far. */
 static void journal_injected(struct injection *injection)
 {
     const struct fault_inject_reply *result = injection->result;
 
-    if (injection->witnesses == NULL)
+    if (injection->witnesses.items == NULL)
         return;
-    injection_journal(
-        injection, EVENT_fault_injected,
-        json_pack("{s:s, s:O, s:o, s:I, s:o*, s:o?, s:o?, s:{s:s, s:s, s:o}, s:O, s:b, s:I}",
-                  "clock", injection->agent->name, "params", injection->params, "record",
-                  values_json(result->record), "f0_ns", (json_int_t) result->f0_ns, "onset_ns",
-                  instant_json(result->onset_ns), "f1_ns", instant_json(result->f1_ns),
-                  "silenced_ns", instant_json(result->silenced_ns), "effect", "state",
-                  result->effect.state, "text", result->effect.text, "numbers",
-                  values_json(result->effect.numbers), "witness", injection->witnesses, "holds",
-                  injection->fault->holds, "hold_ms", (json_int_t) injection->hold_ms));
-    injection->witnesses = NULL;
+    JOURNAL(injection->run->engine->journal, fault_injected, ABOUT(injection),
+            .clock = injection->agent->name, .params = {injection->params},
+            .record = result->record, .f0_ns = result->f0_ns, .onset_ns = result->onset_ns,
+            .f1_ns = result->f1_ns, .silenced_ns = result->silenced_ns,
+            .effect.state = schema_word(effect_state_words, result->effect.state),
+            .effect.text = result->effect.text, .effect.numbers = result->effect.numbers,
+            .witness = {injection->witnesses.count, injection->witnesses.items},
+            .holds = injection->fault->holds, .hold_ms = injection->hold_ms);
+    injection->witnesses.items = NULL;
 }
 
 static void journal_heartbeats(struct injection *injection)
@@ -94,12 +72,11 @@ static void journal_heartbeats(struct injection *injection)
     if (injection->heartbeats.journaled)
         return;
     injection->heartbeats.journaled = true;
-    injection_journal(
-        injection, EVENT_fault_heartbeats,
-        json_pack("{s:I, s:I, s:I, s:I}", "answered", (json_int_t) injection->heartbeats.answered,
-                  "slowest_ns", (json_int_t) injection->heartbeats.slowest_ns,
-                  "guardian_slowest_ns", (json_int_t) injection->heartbeats.guardian_slowest_ns,
-                  "bound_ns", (json_int_t) (CLUSTER_SILENCE_MS * NS_PER_MS)));
+    JOURNAL(injection->run->engine->journal, fault_heartbeats, ABOUT(injection),
+            .answered = injection->heartbeats.answered,
+            .slowest_ns = injection->heartbeats.slowest_ns,
+            .guardian_slowest_ns = injection->heartbeats.guardian_slowest_ns,
+            .bound_ns = CLUSTER_SILENCE_MS * NS_PER_MS);
 }
 
 /* ---- what the agents say by themselves ---- */
@@ -146,12 +123,14 @@ struct testimony {
     const char *node;
 };
 
-static void add_testimony(struct injection *injection, const char *node, const char *state,
+static void add_testimony(struct injection *injection, const char *node, enum effect_state state,
                           const char *text)
 {
-    if (injection->witnesses != NULL)
-        json_array_append_new(injection->witnesses, json_pack("{s:s, s:s, s:s}", "node", node,
-                                                              "state", state, "text", text));
+    struct arena *arena = injection->injector->arena;
+
+    if (injection->witnesses.items != NULL)
+        LIST_ADD(arena, injection->witnesses, .node = node, .state = state,
+                 .text = arena_strdup(arena, text));
 }
 
 static void witnessed(struct injection *injection)
@@ -169,9 +148,10 @@ static void on_testimony(void *argument, enum status status, const json_t *resul
     struct testimony *testimony = argument;
 
     if (status == STATUS_OK)
-        add_testimony(testimony->injection, testimony->node, seen->state, seen->text);
+        add_testimony(testimony->injection, testimony->node,
+                      schema_word(effect_state_words, seen->state), seen->text);
     else
-        add_testimony(testimony->injection, testimony->node, "unknown", error->message);
+        add_testimony(testimony->injection, testimony->node, STATE_UNKNOWN, error->message);
     if (--testimony->injection->witnesses_open == 0)
         witnessed(testimony->injection);
 }
@@ -182,9 +162,9 @@ static void ask_witness(struct injection *injection, const struct topology_node 
     struct testimony *testimony = arena_alloc(engine->arena, sizeof *testimony);
 
     *testimony = (struct testimony){.injection = injection, .node = node->name};
-    cluster_post(engine->cluster, node->name, "fault.witness",
-                 json_pack("{s:s, s:s, s:o}", "fault", injection->fault->name, "uid",
-                           injection->uid, "record", values_json(injection->result->record)),
+    cluster_post(engine->cluster, node->name,
+                 REQUEST_OF(fault_witness, .fault = injection->fault->name, .uid = injection->uid,
+                            .record = injection->result->record),
                  WITNESS_MS, on_testimony, testimony);
 }
 
@@ -219,9 +199,10 @@ static void call_witnesses(struct injection *injection)
                 chosen[count++] = node;
         }
     }
-    injection->witnesses = json_own(engine->arena, json_array());
+    injection->witnesses.count = 0;
+    injection->witnesses.items = schema_no_items;
     if (injection->run->unused != NULL)
-        add_testimony(injection, injection->node->name, "absent", injection->run->unused);
+        add_testimony(injection, injection->node->name, STATE_ABSENT, injection->run->unused);
     injection->witnesses_open = count;
     for (size_t i = 0; i < count; i++)
         ask_witness(injection, chosen[i]);
@@ -231,29 +212,19 @@ static void call_witnesses(struct injection *injection)
 
 /* ---- before the faults are sent ---- */
 
-json_t *step_standbys_json(const struct ha_state *state)
+static void journal_exposure(struct engine *engine, const char *uid, struct standby_lags lags)
 {
-    json_t *standbys = json_array();
-
-    for (size_t i = 0; i < state->count; i++) {
-        const struct ha_member *member = &state->members[i];
-        int64_t gap = survey_gap_bytes(state, member);
-
-        if (member->primary)
-            continue;
-        json_array_append_new(standbys,
-                              json_pack("{s:s, s:o}", "node", member->node->name, "gap_bytes",
-                                        gap >= 0 ? json_integer(gap) : json_null()));
-    }
-    return standbys;
+    JOURNAL(engine->journal, exposure, .uid = uid,
+            .acked_last_second = load_acked_last_second(engine), .rate = load_rate(engine),
+            .standbys = {lags.count, lags.items});
 }
 
-void step_journal_exposure(struct engine *engine, const char *uid, json_t *standbys)
+void step_journal_exposure(struct engine *engine, const char *uid, const struct ha_state *state)
 {
-    journal_event(engine->journal, EVENT_exposure,
-                  json_pack("{s:s, s:I, s:f, s:o}", "uid", uid, "acked_last_second",
-                            (json_int_t) load_acked_last_second(engine), "rate", load_rate(engine),
-                            "standbys", standbys));
+    struct standby_lags lags = {0};
+
+    survey_lags(engine->arena, state, &lags);
+    journal_exposure(engine, uid, lags);
 }
 
 /* No fault is sent before its event is durable: a run that dies must be able to say what it did. */
@@ -292,10 +263,9 @@ void step_asked(struct step_run *run)
         if (injection->run != run || injection->state != INJECTION_READY)
             continue;
         any = true;
-        step_journal_exposure(engine, injection->uid, json_incref(injection->standbys));
-        injection_journal(injection, EVENT_fault_inject,
-                          json_pack("{s:O, s:I}", "params", injection->params, "hold_ms",
-                                    (json_int_t) injection->hold_ms));
+        journal_exposure(engine, injection->uid, injection->lags);
+        JOURNAL(engine->journal, fault_inject, ABOUT(injection), .params = {injection->params},
+                .hold_ms = injection->hold_ms);
     }
     if (any)
         journal_sync(engine->journal, cluster_loop(engine->cluster), on_durable, run);
@@ -360,13 +330,13 @@ static void on_changed(struct injection *injection, enum injection_event event)
         break;
     case ON_UNDO:
         loop_remove(cluster_loop(engine->cluster), injection->timer);
-        injection_journal(injection, EVENT_fault_undo, json_object());
+        JOURNAL(engine->journal, fault_undo, ABOUT(injection));
         break;
     case ON_UNDONE:
         hold_undone(injection);
         archive_traffic_evaluate(injection);
         journal_heartbeats(injection);
-        injection_journal(injection, EVENT_fault_undone, injection_undone_json(injection));
+        injection_journal_undone(engine, injection, run->step->name, injection->fault->name);
         finish(injection);
         break;
     case ON_UNDO_ERROR:
@@ -399,7 +369,7 @@ void injection_start(struct step_run *run, const struct topology_node *node, jso
         params, run->step->hold_ms);
     injection->changed = on_changed;
     injection->run = run;
-    injection->standbys = json_own(engine->arena, step_standbys_json(state));
+    survey_lags(engine->arena, state, &injection->lags);
     injection->next = engine->method.injections;
     engine->method.injections = injection;
     if (by_power && !topology_has_power(engine->topology)) {

@@ -19,27 +19,34 @@ static loop_handle later(struct injection *injection, int64_t ms, void (*call)(v
 
 /* ---- observations ---- */
 
-static void journal_observed(const struct injection *injection, json_t *effect)
+static void journal_observed(const struct injection *injection,
+                             const struct fault_observe_reply *seen)
 {
-    injection_journal(injection, EVENT_fault_observed, json_pack("{s:o}", "effect", effect));
+    json_t *event = JSON_OF(event_fault_observed, ABOUT(injection));
+
+    journal_event(injection->run->engine->journal, EVENT_fault_observed,
+                  schema_with(event, "effect", values_json(seen->source)));
 }
 
 /* What was seen at first may have ended since. */
 static void journal_unseen(const struct injection *injection, const char *why)
 {
-    journal_observed(injection,
-                     json_pack("{s:s, s:o, s:n}", "state", "unknown", "text",
-                               json_sprintf("could not observe the effect: %s", why), "numbers"));
+    struct engine *engine = injection->run->engine;
+
+    JOURNAL(engine->journal, fault_observed, ABOUT(injection), .effect.state = STATE_UNKNOWN,
+            .effect.text = arena_printf(engine->arena, "could not observe the effect: %s", why),
+            .effect.numbers = {json_null()});
 }
 
 /* On a node that was away, the undo will tell whether a reboot has ended the fault. */
 static void take_observed(struct injection *injection, const struct fault_observe_reply *seen)
 {
-    injection->doubted = injection->reconnected && strcmp(seen->state, "active") != 0 ? seen : NULL;
+    injection->doubted =
+        injection->reconnected && effect_from_name(seen->state) != EFFECT_ACTIVE ? seen : NULL;
     if (injection->doubted != NULL)
         journal_unseen(injection, "the node may have rebooted");
     else
-        journal_observed(injection, values_json(seen->source));
+        journal_observed(injection, seen);
 }
 
 void hold_undone(struct injection *injection)
@@ -49,16 +56,14 @@ void hold_undone(struct injection *injection)
 
     loop_remove(cluster_loop(engine->cluster), injection->timer);
     if (rebooted && outlook_resets(injection->run->step, &engine->ha.settings))
-        journal_event(engine->journal, EVENT_ha_fence,
-                      json_pack("{s:s, s:s, s:b, s:s}", "node", injection->node->name, "path",
-                                "watchdog", "fenced", true, "text",
-                                "the watchdog has reset the host"));
+        JOURNAL(engine->journal, ha_fence, .node = injection->node->name, .path = "watchdog",
+                .fenced = true, .text = "the watchdog has reset the host");
     if (rebooted && injection->result != NULL)
-        journal_observed(injection, json_pack("{s:s, s:s, s:{s:b}}", "state", "absent", "text",
-                                              "the fault ended when its node rebooted", "numbers",
-                                              "over", true));
+        JOURNAL(engine->journal, fault_observed, ABOUT(injection), .effect.state = STATE_ABSENT,
+                .effect.text = "the fault ended when its node rebooted",
+                .effect.numbers = {json_own(engine->arena, json_pack("{s:b}", "over", true))});
     else if (injection->doubted != NULL)
-        journal_observed(injection, values_json(injection->doubted->source));
+        journal_observed(injection, injection->doubted);
 }
 
 static void on_again(void *argument)
@@ -82,7 +87,7 @@ void hold_observed(struct injection *injection)
                      injection->uid, injection->node->name, injection->error.message);
     if (deadline_passed(injection->until_ns))
         injection_undo(injection);
-    else if (seen != NULL && strcmp(seen->state, "unknown") == 0)
+    else if (seen != NULL && effect_from_name(seen->state) == EFFECT_UNKNOWN)
         later(injection, AGAIN_MS, on_again); /* its target may just be dying */
 }
 
@@ -204,7 +209,8 @@ void hold_observe_before(const struct injection *next)
         struct between *between = arena_alloc(engine->arena, sizeof *between);
         *between = (struct between){.held = other, .next = next->run};
         next->run->asking++;
-        cluster_post(engine->cluster, other->agent->name, "fault.observe",
-                     json_pack("{s:s}", "uid", other->uid), BETWEEN_MS, on_seen_between, between);
+        cluster_post(engine->cluster, other->agent->name,
+                     REQUEST_OF(fault_observe, .uid = other->uid), BETWEEN_MS, on_seen_between,
+                     between);
     }
 }

@@ -19,21 +19,18 @@ struct switchover {
 };
 
 static void journal_switchover(struct switchover *switchover, const struct topology_node *to,
-                               const char *state, const char *text)
+                               enum effect_state state, const char *text)
 {
     struct engine *engine = switchover->run->engine;
-    json_int_t f0_ns = switchover->requested_ns + switchover->offset_ns;
-    json_int_t f1_ns = clock_boot_ns() + switchover->offset_ns;
+    int64_t f0_ns = switchover->requested_ns + switchover->offset_ns;
+    int64_t f1_ns = clock_boot_ns() + switchover->offset_ns;
 
     switchover->answered = true;
-    journal_event(engine->journal, EVENT_switchover,
-                  json_pack("{s:s, s:s, s:s, s:s, s:s?, s:s, s:I, s:I, s:b, s:o*, s:{s:s, s:s}}",
-                            "uid", switchover->uid, "step", switchover->run->step->name, "fault",
-                            "switchover", "node", switchover->from->name, "to",
-                            to != NULL ? to->name : NULL, "clock", load_first_node(engine), "f0_ns",
-                            f0_ns, "f1_ns", f1_ns, "holds", false, "unfounded",
-                            switchover->unfounded ? json_true() : NULL, "effect", "state", state,
-                            "text", text));
+    JOURNAL(engine->journal, switchover, .uid = switchover->uid,
+            .step = switchover->run->step->name, .fault = "switchover",
+            .node = switchover->from->name, .to = to != NULL ? to->name : NULL,
+            .clock = load_first_node(engine), .f0_ns = f0_ns, .f1_ns = f1_ns, .holds = false,
+            .unfounded = switchover->unfounded, .effect = {.state = state, .text = text});
 }
 
 static void on_switched(void *argument, const struct topology_node *to, const struct error *error)
@@ -48,13 +45,13 @@ static void on_switched(void *argument, const struct topology_node *to, const st
     if (to == NULL && !run->step->optional)
         steps_give_up(run->engine, "a switchover has failed");
     if (to != NULL) {
-        journal_switchover(switchover, to, "active",
+        journal_switchover(switchover, to, STATE_ACTIVE,
                            arena_printf(run->engine->arena, "%s is the leader", to->name));
     } else if (error->code == STATUS_REFUSED) {
-        journal_switchover(switchover, NULL, "absent", error->message);
+        journal_switchover(switchover, NULL, STATE_ABSENT, error->message);
         run->engine->method.switchovers--;
     } else {
-        journal_switchover(switchover, NULL, "unknown", error->message);
+        journal_switchover(switchover, NULL, STATE_UNKNOWN, error->message);
     }
     step_ended(run);
 }
@@ -92,7 +89,7 @@ enum status switchover_start(struct step_run *run, const struct topology_node *t
     switchover->has_candidate = is_sure_candidate(run, to, state);
     run->switchover = switchover;
     engine->method.switchovers++;
-    step_journal_exposure(engine, switchover->uid, step_standbys_json(state));
+    step_journal_exposure(engine, switchover->uid, state);
     if (run->step->expect.failover == FAILOVER_YES)
         load_expect_move(engine, &run->writer);
     run->effective_ns = switchover->requested_ns = clock_boot_ns();
@@ -125,7 +122,7 @@ void switchovers_end(struct engine *engine)
     if (cluster_wait(engine->cluster, all_answered, engine,
                      deadline_in_ms(engine->limits.failover_ms), &error) != STATUS_OK)
         for (struct switchover *open; (open = first_unanswered(engine)) != NULL;)
-            journal_switchover(open, NULL, "unknown",
+            journal_switchover(open, NULL, STATE_UNKNOWN,
                                "the run ended before the HA manager answered");
     engine_allow_interrupt(engine, false);
 }

@@ -79,13 +79,12 @@ static enum status await_step(struct step_run *run, struct error *err)
 
     if (status == STATUS_ABORTED)
         return status;
-    journal_event(engine->journal, EVENT_step_healthy,
-                  json_pack("{s:s, s:b, s:o}", "step", run->step->name, "ok",
-                            status == STATUS_OK && !late, "text",
-                            status == STATUS_OK
-                                ? json_sprintf("all members stream and replay after %.1f s%s",
-                                               seconds, late ? ", later than recovery-limit" : "")
-                                : json_sprintf("after %.1f s, %s", seconds, err->message)));
+    JOURNAL(
+        engine->journal, step_healthy, .step = run->step->name, .ok = status == STATUS_OK && !late,
+        .text = status == STATUS_OK
+                    ? arena_printf(engine->arena, "all members stream and replay after %.1f s%s",
+                                   seconds, late ? ", later than recovery-limit" : "")
+                    : arena_printf(engine->arena, "after %.1f s, %s", seconds, err->message));
     if (status != STATUS_OK)
         steps_give_up(engine, "the cluster has not recovered from an earlier step");
     error_clear(err);

@@ -85,13 +85,11 @@ static void journal_wait(struct step_run *run)
     bool usable = met || (run->step->wait.probe->backlog != 0 && wait->value > 0);
 
     wait->journaled = true;
-    journal_event(
-        run->engine->journal, EVENT_step_waited,
-        json_pack("{s:s, s:s, s:o, s:b, s:b, s:o}", "step", run->step->name, "probe",
-                  run->step->wait.probe->name, "value", probe_json(wait->value), "met", met, "ok",
-                  usable && !wait->overtaken, "text",
-                  json_sprintf("%s%s%s", value_text(run), wait->ended_by,
-                               wait->overtaken ? "; a checkpoint ended before the fault" : "")));
+    JOURNAL(run->engine->journal, step_waited, .step = run->step->name,
+            .probe = run->step->wait.probe->name, .value = {wait->value, !isnan(wait->value)},
+            .met = met, .ok = usable && !wait->overtaken,
+            .text = arena_printf(run->engine->arena, "%s%s%s", value_text(run), wait->ended_by,
+                                 wait->overtaken ? "; a checkpoint ended before the fault" : ""));
 }
 
 static void end_wait(struct step_run *run, const char *by)

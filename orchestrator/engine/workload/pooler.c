@@ -25,8 +25,8 @@ void pooler_fit_load(struct engine *engine)
 
     if (engine->topology->endpoint.address == NULL)
         return;
-    if (CLUSTER_CALL(engine->arena, engine->cluster, load_first_node(engine), load_pool,
-                     engine_params(engine), ASK_MS, &pool, &error) != STATUS_OK) {
+    if (CLUSTER_CALL(engine->arena, engine->cluster, load_first_node(engine), load_pool, ASK_MS,
+                     &pool, &error, .run = engine->run) != STATUS_OK) {
         self->may_yield = true; /* the pool may be full already */
         engine_routine_note(engine, "could not look for a pooler%s: %s",
                             cluster_reports_progress(engine->cluster, load_first_node(engine))
@@ -61,10 +61,9 @@ void pooler_make_room(struct engine *engine)
         return;
     self->may_yield = false;
     for (size_t i = 0; i < self->count; i++)
-        cluster_post(engine->cluster, self->nodes[i].node->name, "load.yield",
-                     engine_params(engine), ASK_MS, NULL, NULL);
-    journal_event(engine->journal, EVENT_load_reduced,
-                  json_pack("{s:b, s:b, s:s}", "stopped", false, "yielded", true, "text",
-                            "the pooler admitted no new logins, so Ordeal gave its connections "
-                            "back: from then on it wrote less, and tested no open sessions"));
+        cluster_post(engine->cluster, self->nodes[i].node->name,
+                     REQUEST_OF(load_yield, .run = engine->run), ASK_MS, NULL, NULL);
+    JOURNAL(engine->journal, load_reduced, .stopped = false, .yielded = true,
+            .text = "the pooler admitted no new logins, so Ordeal gave its connections "
+                    "back: from then on it wrote less, and tested no open sessions");
 }

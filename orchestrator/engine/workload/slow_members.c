@@ -48,8 +48,7 @@ static struct slowest measure_members(struct engine *engine, const char *primary
         names[count] = node->name;
         requests[count++] = (struct cluster_request){
             .node = workload_of(engine)->nodes[0].node->name,
-            .method = "load.measure",
-            .params = json_pack("{s:s, s:s}", "run", engine->run, "host", node->name),
+            REQUEST_OF(load_measure, .run = engine->run, .host = node->name),
             .timeout_ms = MEASURE_MS};
     }
     cluster_call_all(engine->cluster, requests, count);
@@ -69,7 +68,8 @@ static void journal_reduced(struct engine *engine, const struct slowest *slowest
 {
     struct workload_run *self = workload_of(engine);
     const struct values workload = {self->workload}, probes = {self->probes};
-    json_t *text = json_sprintf(
+    const char *text = arena_printf(
+        engine->arena,
         "%s is slow (a new connection costs %" PRId64 " ms, a simple query %.2f ms), so Ordeal "
         "reduced its load: the workload has %" PRId64 " clients at %.3g/s, and the probes write "
         "every %" PRId64 " ms",
@@ -77,8 +77,7 @@ static void journal_reduced(struct engine *engine, const struct slowest *slowest
         values_int(workload, "clients").value, values_real(workload, "rate").value,
         values_int(probes, "interval_ms").value);
 
-    journal_event(engine->journal, EVENT_load_reduced,
-                  json_pack("{s:b, s:o}", "stopped", false, "text", text));
+    JOURNAL(engine->journal, load_reduced, .stopped = false, .text = text);
 }
 
 void load_fit_to_members(struct engine *engine, const char *primary)

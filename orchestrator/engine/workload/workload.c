@@ -37,7 +37,6 @@ void load_new(struct engine *engine)
     for (size_t i = 0; i < topology->node_count && self->count < MAX(clients, 1); i++)
         if ((topology->nodes[i].roles & ROLE_CLIENT) != 0)
             self->nodes[self->count++].node = &topology->nodes[i];
-    self->ledgers = json_own(engine->arena, json_array());
 }
 
 const char *load_first_node(const struct engine *engine)
@@ -154,18 +153,17 @@ static void take_end(struct engine *engine, struct load_node *load,
     load->ended = true;
     load->workers = end->workers;
     load->complete = end->complete;
-    if (end->servers.count > 0)
-        self->servers = json_own(engine->arena, values_member_json(end->source, "servers"));
-    if (self->messages == NULL)
-        self->messages = json_own(engine->arena, json_array());
+    EACH (server, end->servers)
+        LIST_ADD(engine->arena, self->end.servers, .started = server->started,
+                 .address = server->address);
+    if (self->attempts.errors.items == NULL)
+        self->attempts.errors.items = schema_no_items;
     EACH (error, end->errors)
-        json_array_append_new(self->messages, json_pack("{s:s, s:s}", "sqlstate", error->sqlstate,
-                                                        "message", error->message));
+        LIST_ADD(engine->arena, self->attempts.errors, .sqlstate = error->sqlstate,
+                 .message = error->message);
     EACH (ledger, end->ledgers)
-        json_array_append_new(self->ledgers,
-                              json_pack("{s:s, s:b, s:s?, s:s}", "file", ledger->file, "complete",
-                                        ledger->complete, "error", ledger->error, "node",
-                                        load->node->name));
+        LIST_ADD(engine->arena, self->end.ledgers, .file = ledger->file,
+                 .complete = ledger->complete, .error = ledger->error, .node = load->node->name);
 }
 
 static void load_notified(struct engine *engine, const struct topology_node *node,
@@ -179,7 +177,7 @@ static void load_notified(struct engine *engine, const struct topology_node *nod
     if (strcmp(method, "load.status") == 0)
         take_status(engine, load, REPLY_OF(arena, load_status, params));
     else if (strcmp(method, "load.ended") == 0 && !load->ended)
-        take_end(engine, load, REPLY_OF(arena, load_ended, params));
+        take_end(engine, load, REPLY_OF(engine->arena, load_ended, params));
 }
 
 int64_t load_last_ack_ns(const struct engine *engine)
@@ -284,15 +282,11 @@ void load_journal_status(struct engine *engine)
 
     for (size_t i = 0; i < self->count; i++)
         errors += self->nodes[i].errors;
-    json_t *status = json_pack("{s:f, s:I, s:I}", "rate", view.rate, "errors", (json_int_t) errors,
-                               "silent_ms", (json_int_t) view.silent_ms);
-    if (view.p99_us > 0) {
-        json_object_set_new(status, "p50_us", json_integer(self->nodes[0].p50_us));
-        json_object_set_new(status, "p99_us", json_integer(view.p99_us));
-    }
-    if (members_standby_lag(engine) != NULL && engine->stage < STAGE_CLEANUP)
-        json_object_set(status, "standbys", members_standby_lag(engine));
-    journal_event(engine->journal, EVENT_load_status, status);
+    const struct standby_lags lags =
+        engine->stage < STAGE_CLEANUP ? members_standby_lags(engine) : (struct standby_lags){0};
+    JOURNAL(engine->journal, load_status, .rate = view.rate, .errors = errors,
+            .silent_ms = view.silent_ms, .p50_us = {self->nodes[0].p50_us, view.p99_us > 0},
+            .p99_us = {view.p99_us, view.p99_us > 0}, .standbys = {lags.count, lags.items});
 }
 
 /* ---- the server that takes the writes ---- */
@@ -413,16 +407,11 @@ static json_t *start_params(const struct engine *engine, size_t index)
     json_object_set_new(workload, "clients", json_integer(mine));
     json_object_set_new(workload, "rate", json_real(rate * (double) mine / (double) clients));
     json_object_set_new(workload, "first_client", json_integer(first));
-    json_t *params = json_pack("{s:s, s:o, s:I}", "run", engine->run, "workload", workload, "seed",
-                               (json_int_t) engine->options->seed);
-    if (self->slow)
-        json_object_set_new(params, "login_timeout_ms",
-                            json_integer(load_fit_timeout_ms(self->login_ms)));
-    if (self->hidden != NULL)
-        json_object_set_new(params, "hidden", json_string(self->hidden));
-    if (index == 0)
-        json_object_set_new(params, "probes", probes_params(engine));
-    return params;
+    json_t *params = JSON_OF(load_start_request, .run = engine->run,
+                             .seed = KNOWN((int64_t) engine->options->seed), .hidden = self->hidden,
+                             .login_timeout_ms = {load_fit_timeout_ms(self->login_ms), self->slow});
+    schema_with(params, "workload", workload);
+    return schema_with(params, "probes", index == 0 ? probes_params(engine) : NULL);
 }
 
 static enum status on_each_load(struct engine *engine, const char *method,
@@ -452,17 +441,16 @@ static enum status on_each_load(struct engine *engine, const char *method,
 static void journal_load_start(struct engine *engine)
 {
     struct workload_run *self = workload_of(engine);
-    json_t *nodes = json_array();
+    bool measured = self->login_ms > 0;
+    struct texts nodes = {0};
 
     for (size_t i = 0; i < self->count; i++)
-        json_array_append_new(nodes, json_string(self->nodes[i].node->name));
-    json_t *event = json_pack("{s:s, s:O, s:O, s:o}", "node", load_first_node(engine), "workload",
-                              self->workload, "probes", self->probes, "nodes", nodes);
-    if (self->login_ms > 0) {
-        json_object_set_new(event, "login_ms", json_integer(self->login_ms));
-        json_object_set_new(event, "login_timeout_ms",
-                            json_integer(load_fit_timeout_ms(self->login_ms)));
-    }
+        LIST_ADD(engine->arena, nodes, self->nodes[i].node->name);
+    json_t *event = JSON_OF(event_load_start, .node = load_first_node(engine), .nodes = nodes,
+                            .login_ms = {self->login_ms, measured},
+                            .login_timeout_ms = {load_fit_timeout_ms(self->login_ms), measured});
+    schema_with(event, "workload", json_incref(self->workload));
+    schema_with(event, "probes", json_incref(self->probes));
     journal_event(engine->journal, EVENT_load_start, event);
 }
 
@@ -499,12 +487,9 @@ void load_journal_baseline(struct engine *engine, struct load_mark from)
     int64_t from_ns = from.at_ns, acked = acked_total(engine) - from.acked;
     double seconds = (double) (load->now_ns - from_ns) / NS_PER_SECOND;
 
-    journal_event(engine->journal, EVENT_baseline,
-                  json_pack("{s:I, s:I, s:I, s:f, s:I, s:I}", "from", (json_int_t) from_ns, "to",
-                            (json_int_t) load->now_ns, "acked", (json_int_t) acked, "rate",
-                            seconds > 0 ? (double) acked / seconds : 0.0, "p50_us",
-                            (json_int_t) load->p50_us, "p99_us",
-                            (json_int_t) worst_p99_us(engine)));
+    JOURNAL(engine->journal, baseline, .from = from_ns, .to = load->now_ns, .acked = acked,
+            .rate = seconds > 0 ? (double) acked / seconds : 0.0, .p50_us = load->p50_us,
+            .p99_us = worst_p99_us(engine));
 }
 
 static void explain_weak_commits(int64_t weak, struct error *err)
@@ -632,14 +617,14 @@ enum status load_watch_failures(struct engine *engine, int64_t since_ns, struct 
         TRY(cluster_pause(engine->cluster, deadline_left_ms(MIN(until_ns, limit_ns)), err));
         until_ns = failures_expire_ns(engine, since_ns);
     }
-    self->watched_ns = first->now_ns + clock_boot_ns() - first->reported_ns;
+    self->attempts.watched_ns = first->now_ns + clock_boot_ns() - first->reported_ns;
     return STATUS_OK;
 }
 
 static json_t *stop_params(const struct engine *engine, size_t index)
 {
     (void) index;
-    return engine_params(engine);
+    return JSON_OF(load_stop_request, .run = engine->run);
 }
 
 static bool all_ended(void *argument)
@@ -666,12 +651,12 @@ static void journal_load_end(struct engine *engine)
             workers += self->nodes[i].workers;
         complete = complete && self->nodes[i].ended && self->nodes[i].complete;
     }
-    json_t *attempts = json_pack("{s:I, s:b, s:O*}", "watched_ns", (json_int_t) self->watched_ns,
-                                 "old_agent", has_old_agent(engine), "errors", self->messages);
-    journal_event(engine->journal, EVENT_load_end,
-                  json_pack("{s:s, s:I, s:b, s:O, s:O*, s:o}", "node", self->nodes[0].node->name,
-                            "workers", (json_int_t) workers, "complete", complete, "ledgers",
-                            self->ledgers, "servers", self->servers, "attempts", attempts));
+    self->attempts.old_agent = has_old_agent(engine);
+    self->end.node = load_first_node(engine);
+    self->end.workers = workers;
+    self->end.complete = complete;
+    self->end.attempts = &self->attempts;
+    JOURNAL_FROM(engine->journal, load_end, &self->end);
 }
 
 static void load_abort(struct engine *engine)
@@ -681,8 +666,8 @@ static void load_abort(struct engine *engine)
     self->stopping = true;
     for (size_t i = 0; i < self->count; i++)
         if (self->nodes[i].running)
-            cluster_post(engine->cluster, self->nodes[i].node->name, "load.stop",
-                         engine_params(engine), START_MS, NULL, NULL);
+            cluster_post(engine->cluster, self->nodes[i].node->name,
+                         REQUEST_OF(load_stop, .run = engine->run), START_MS, NULL, NULL);
 }
 
 static void load_end(struct engine *engine)

@@ -43,9 +43,9 @@ struct workload_run {
     struct writer writer; /* the newest that the load has reported */
     struct writer left;   /* by the failover that is expected last */
 
-    /* For the event load.end. */
-    int64_t watched_ns;
-    json_t *ledgers, *messages, *servers;
+    /* The event load.end, as far as it is known. */
+    struct event_load_end end;
+    struct run_attempts attempts;
 
     bool slow;      /* logins need more than their usual timeout */
     bool may_yield; /* the endpoint is a pooler, and the load still keeps connections there */

@@ -17,12 +17,12 @@ enum status ha_follow(struct cluster *cluster, const struct topology_node *stand
     TRY(ha_read_member(arena, reply, &member, err));
     const char *slot =
         member.running ? member.answer.settings.primary_slot_name : runbook_slot(arena, standby);
-    json_t *slots = json_pack("{s:s, s:[s*], s:i}", "run", run, "ensure",
-                              slot[0] != '\0' ? slot : NULL, "timeout_ms", CALL_MS);
-    TRY(cluster_call(cluster, primary->name, "postgres.slots", slots, CALL_MS + ANSWER_MARGIN_MS,
-                     NULL, err));
-    json_t *source = json_pack("{s:s, s:s, s:s, s:i}", "run", run, "source", primary->name, "slot",
-                               slot, "timeout_ms", CALL_MS);
-    return cluster_call(cluster, standby->name, "postgres.receiver", source,
+    TRY(cluster_call(cluster, primary->name,
+                     REQUEST_OF(postgres_slots, .run = run, .timeout_ms = KNOWN(CALL_MS),
+                                .ensure = {slot[0] != '\0' ? 1 : 0, &slot}),
+                     CALL_MS + ANSWER_MARGIN_MS, NULL, err));
+    return cluster_call(cluster, standby->name,
+                        REQUEST_OF(postgres_receiver, .run = run, .timeout_ms = KNOWN(CALL_MS),
+                                   .source = primary->name, .slot = slot),
                         CALL_MS + ANSWER_MARGIN_MS, NULL, err);
 }

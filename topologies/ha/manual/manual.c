@@ -24,27 +24,6 @@ enum {
 
 /* ---- what all steps use ---- */
 
-static void tell_text(struct runbook *runbook, const char *event, const char *node, json_t *details,
-                      const char *text)
-{
-    if (details == NULL)
-        details = json_object();
-    json_object_set_new(details, "text", json_lossy_string(text));
-    ha_report(runbook->ha, event, node, details);
-}
-
-void runbook_tell(struct runbook *runbook, const char *event, const char *node, json_t *details,
-                  const char *format, ...)
-{
-    char text[SAID_SIZE];
-    va_list args;
-
-    va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
-    va_end(args);
-    tell_text(runbook, event, node, details, text);
-}
-
 static struct said *said_of(struct runbook *runbook, const char *event, const char *node)
 {
     for (size_t i = 0; i < runbook->said_count; i++)
@@ -64,11 +43,11 @@ static void forget_said(struct runbook *runbook)
         runbook->said[i].text[0] = '\0';
 }
 
-void runbook_tell_once(struct runbook *runbook, const char *event, const char *node,
-                       json_t *details, const char *format, ...)
+void runbook_report_once(struct runbook *runbook, const char *event, const char *node,
+                         json_t *details, const char *format, ...)
 {
     struct said *said = said_of(runbook, event, node);
-    char text[SAID_SIZE];
+    char text[HA_TEXT_SIZE];
     va_list args;
 
     va_start(args, format);
@@ -79,7 +58,7 @@ void runbook_tell_once(struct runbook *runbook, const char *event, const char *n
         return;
     }
     memcpy(said->text, text, sizeof text);
-    tell_text(runbook, event, node, details, text);
+    ha_report_text(runbook->ha, event, node, details, "%s", text);
 }
 
 enum status runbook_hold(struct runbook *runbook, const char *node, const char *what,
@@ -90,21 +69,13 @@ enum status runbook_hold(struct runbook *runbook, const char *node, const char *
             *err = *problem;
         return STATUS_ABORTED;
     }
-    runbook_tell_once(runbook, "ha.wait", node, NULL, "%s: %s", what, problem->message);
+    runbook_report_once(runbook, HA_EVENT_OF(wait, node), "%s: %s", what, problem->message);
     return STATUS_OK;
 }
 
-json_t *runbook_params(struct runbook *runbook)
+const char *runbook_run(const struct runbook *runbook)
 {
-    return json_pack("{s:s}", "run", cluster_run(runbook->ha->cluster));
-}
-
-json_t *runbook_timed_params(struct runbook *runbook, int64_t timeout_ms)
-{
-    json_t *params = runbook_params(runbook);
-
-    json_object_set_new(params, "timeout_ms", json_integer(timeout_ms));
-    return params;
+    return cluster_run(runbook->ha->cluster);
 }
 
 char *runbook_slot(struct arena *arena, const struct topology_node *node)
@@ -153,7 +124,7 @@ static void note_primary(struct runbook *runbook, const struct ha_state *state)
         runbook->io_error_ns = runbook->looked_ns;
 }
 
-enum status runbook_look(struct runbook *runbook, struct arena *arena, struct ha_state *ret_state,
+enum status runbook_poll(struct runbook *runbook, struct arena *arena, struct ha_state *ret_state,
                          struct error *err)
 {
     TRY(ha_ask(runbook->ha, arena, ret_state, err));
@@ -222,7 +193,7 @@ static enum status gather_votes(struct runbook *runbook, struct error *err)
         OWNED_ARENA struct arena *arena = arena_new();
         struct ha_state state;
 
-        TRY(runbook_look(runbook, arena, &state, err));
+        TRY(runbook_poll(runbook, arena, &state, err));
         if (memory_complete(&runbook->memory, &state, &missing))
             return STATUS_OK;
         if (ha_wait_over(runbook->ha, deadline_ns))
@@ -278,7 +249,7 @@ static enum status manual_begin(struct ha *ha, struct error *err)
     return STATUS_OK;
 }
 
-static enum status manual_resume(struct ha *ha, const json_t *told, struct error *err)
+static enum status manual_resume(struct ha *ha, const json_t *saved, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct ha_state state;
@@ -287,7 +258,7 @@ static enum status manual_resume(struct ha *ha, const json_t *told, struct error
     if (status != STATUS_OK)
         return status;
     struct runbook *runbook = new_runbook(ha, &state);
-    status = runbook_recall(runbook, &state, told, err);
+    status = runbook_recall(runbook, &state, saved, err);
     if (status != STATUS_OK) {
         free_runbook(runbook);
         return status;
@@ -338,27 +309,27 @@ static enum status attend_calm(struct runbook *runbook, struct error *err)
     forget_said(runbook);
     if (clock_boot_ns() - runbook->looked_ns < (every_ms + runbook->ha->slow_poll_ms) * NS_PER_MS)
         return STATUS_OK;
-    TRY(runbook_look(runbook, arena, &state, err));
+    TRY(runbook_poll(runbook, arena, &state, err));
     const struct ha_member *deposed = decide_deposed(&runbook->memory, &state);
     if (deposed == NULL)
         return STATUS_OK;
     runbook_care(runbook, deposed->node)->patient.deposed = true;
-    return runbook_fence_and_tell(
+    return runbook_fence_and_report(
         runbook, deposed->node, "the former primary came back as a second primary", &fencing, err);
 }
 
-static void tell_detect(struct runbook *runbook, const struct ha_state *state, int64_t quiet)
+static void report_detect(struct runbook *runbook, const struct ha_state *state, int64_t quiet)
 {
     const struct ha_member *primary = ha_member_of(state, runbook->memory.primary);
 
     if (runbook->alarmed)
         return;
     runbook->alarmed = true;
-    runbook_tell(runbook, "ha.detect", primary->node->name, json_pack("{s:I}", "quiet_ms", quiet),
-                 "%s for %lld ms; primary: %s",
-                 runbook->io_error_ns > 0 ? "logins have failed" : "no write acknowledged",
-                 (long long) quiet,
-                 primary->problem != NULL ? primary->problem : "accepts connections");
+    ha_report_text(runbook->ha, HA_EVENT_OF(detect, primary->node->name, .quiet_ms = quiet),
+                   "%s for %lld ms; primary: %s",
+                   runbook->io_error_ns > 0 ? "logins have failed" : "no write acknowledged",
+                   (long long) quiet,
+                   primary->problem != NULL ? primary->problem : "accepts connections");
 }
 
 static enum status attend_trouble(struct runbook *runbook, int64_t quiet, bool writes_known,
@@ -370,13 +341,13 @@ static enum status attend_trouble(struct runbook *runbook, int64_t quiet, bool w
     if (runbook->alarmed && clock_boot_ns() - runbook->looked_ns < TROUBLE_LOOK_MS * NS_PER_MS)
         return STATUS_OK;
     bool logins_failed = runbook->io_error_ns > 0;
-    TRY(runbook_look(runbook, arena, &state, err));
+    TRY(runbook_poll(runbook, arena, &state, err));
     if (logins_failed && runbook_sees_writes(runbook, 0))
         return STATUS_OK;
     if (!writes_known && ha_member_of(&state, runbook->memory.primary)->primary &&
         runbook->stage == STAGE_CALM)
         return STATUS_OK;
-    tell_detect(runbook, &state, quiet);
+    report_detect(runbook, &state, quiet);
     if (runbook->stage != STAGE_CALM)
         return runbook_fail_over_further(runbook, &state, err);
     return runbook_act(runbook, &state, writes_known, err);

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/data/json.h"
+
 #define SCHEMA_FILE "topologies/ha/manual/told.def"
 #include "lib/schema/schema_tables.def"
 
@@ -142,35 +144,36 @@ bool memory_complete(const struct memory *memory, const struct ha_state *state,
 
 /* ---- for another process ---- */
 
-json_t *memory_tell(const struct memory *memory)
+struct saved_memory memory_save(struct arena *arena, const struct memory *memory)
 {
-    json_t *sets = json_array(), *votes = json_object();
+    json_t *votes = json_own(arena, json_object());
 
-    for (size_t i = 0; i < memory->set_count; i++)
-        json_array_append_new(sets, json_string(memory->sets[i]));
     for (size_t i = 0; i < memory->count; i++)
         if (memory->voters[i].incarnation[0] != '\0')
             json_object_set_new(votes, memory->voters[i].node->name,
                                 json_string(memory->voters[i].incarnation));
-    return json_pack("{s:s, s:I, s:s, s:o, s:s?, s:o}", "primary", memory->primary->name,
-                     "timeline", (json_int_t) memory->timeline, "incarnation", memory->incarnation,
-                     "sync_sets", sets, "weak", memory->weak, "votes", votes);
+    return (struct saved_memory){.primary = memory->primary->name,
+                                 .timeline = memory->timeline,
+                                 .incarnation = memory->incarnation,
+                                 .sync_sets = {memory->set_count, memory->sets},
+                                 .weak = memory->weak,
+                                 .votes = {votes}};
 }
 
 bool memory_recall(struct memory *memory, struct arena *arena, const struct ha_state *state,
-                   const struct told_memory *told)
+                   const struct saved_memory *saved)
 {
-    const struct ha_member *primary = memory_member_named(state, told->primary);
+    const struct ha_member *primary = memory_member_named(state, saved->primary);
 
     if (primary == NULL)
         return false;
-    forget(memory, arena, state, primary->node, (uint32_t) told->timeline);
-    snprintf(memory->incarnation, INCARNATION_SIZE, "%s", told->incarnation);
-    EACH (set, told->sync_sets)
+    forget(memory, arena, state, primary->node, (uint32_t) saved->timeline);
+    snprintf(memory->incarnation, INCARNATION_SIZE, "%s", saved->incarnation);
+    EACH (set, saved->sync_sets)
         remember_set(memory, *set);
-    memory->weak = told->weak == NULL ? NULL : arena_strdup(arena, told->weak);
+    memory->weak = saved->weak == NULL ? NULL : arena_strdup(arena, saved->weak);
     for (size_t i = 0; i < memory->count; i++) {
-        const char *vote = values_text(told->votes, memory->voters[i].node->name);
+        const char *vote = values_text(saved->votes, memory->voters[i].node->name);
 
         snprintf(memory->voters[i].incarnation, INCARNATION_SIZE, "%s", vote != NULL ? vote : "");
     }

@@ -53,12 +53,11 @@ void memory_distrust(struct memory *memory, const struct topology_node *node);
 /* True when every standby that is not delayed has a vote; else the first without is named. */
 bool memory_complete(const struct memory *memory, const struct ha_state *state,
                      const char **ret_missing);
-/* All that another process must know to go on: {primary, timeline, incarnation, sync_sets, weak,
- * votes}. */
-json_t *memory_tell(const struct memory *memory);
-/* What memory_tell() told, with the nodes of `state`. False: its primary is none of them. */
+/* The members of the event ha.memory from `primary` to `votes`; the others are zero. */
+struct saved_memory memory_save(struct arena *arena, const struct memory *memory);
+/* The reverse, with the nodes of `state`. False: its primary is none of them. */
 MUST_CHECK bool memory_recall(struct memory *memory, struct arena *arena,
-                              const struct ha_state *state, const struct told_memory *told);
+                              const struct ha_state *state, const struct saved_memory *saved);
 /* NULL for an unknown name, and for NULL. */
 const struct ha_member *memory_member_named(const struct ha_state *state, const char *name);
 

@@ -71,12 +71,11 @@ struct place place_of(struct arena *arena, const struct ha_state *state,
                           .foreign = {json_own(arena, foreign_slots(state, member))}};
 }
 
-json_t *place_tell(const struct place *place)
+json_t *place_save(const struct place *place)
 {
-    return json_pack("{s:s?, s:s, s:b, s:b, s:o}", "upstream",
-                     place->upstream != NULL ? place->upstream->name : NULL, "slot", place->slot,
-                     "delayed", place->delayed, "archive_only", place->archive_only,
-                     "foreign_slots", values_json(place->foreign));
+    return JSON_OF(saved_place, .upstream = place->upstream != NULL ? place->upstream->name : NULL,
+                   .slot = place->slot, .delayed = place->delayed,
+                   .archive_only = place->archive_only, .foreign_slots = place->foreign);
 }
 
 /* A journal without places is of a release that knew only a star with a slot for each member. */
@@ -84,19 +83,19 @@ enum status place_recall(struct arena *arena, const struct ha_state *state,
                          const struct ha_member *member, struct values places,
                          struct place *ret_place, struct error *err)
 {
-    struct told_place told = {.slot = slot_name_of(arena, member->node->application_name),
-                              .foreign_slots = {json_own(arena, json_object())}};
+    struct saved_place saved = {.slot = slot_name_of(arena, member->node->application_name),
+                                .foreign_slots = {json_own(arena, json_object())}};
     struct values place = values_in(places, member->node->name);
 
     if (values_is_object(place))
-        TRY(schema_load(arena, told_place_schema(), place.json, "a place in the event ha.memory",
-                        false, &told, err));
-    const struct ha_member *upstream = memory_member_named(state, told.upstream);
+        TRY(schema_load(arena, saved_place_schema(), place.json, "a place in the event ha.memory",
+                        false, &saved, err));
+    const struct ha_member *upstream = memory_member_named(state, saved.upstream);
     *ret_place = (struct place){.upstream = upstream != NULL ? upstream->node : NULL,
-                                .slot = told.slot,
-                                .delayed = told.delayed,
-                                .archive_only = told.archive_only,
-                                .foreign = told.foreign_slots};
+                                .slot = saved.slot,
+                                .delayed = saved.delayed,
+                                .archive_only = saved.archive_only,
+                                .foreign = saved.foreign_slots};
     return STATUS_OK;
 }
 

@@ -20,8 +20,8 @@ struct place {
 /* The arena owns what the place points to. */
 struct place place_of(struct arena *arena, const struct ha_state *state,
                       const struct ha_member *member);
-/* For another process, and back. */
-json_t *place_tell(const struct place *place);
+/* These two write a place into the event ha.memory, and read it back. */
+json_t *place_save(const struct place *place);
 MUST_CHECK enum status place_recall(struct arena *arena, const struct ha_state *state,
                                     const struct ha_member *member, struct values places,
                                     struct place *ret_place, struct error *err);

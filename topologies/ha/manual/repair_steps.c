@@ -13,7 +13,7 @@ static int64_t left_ms(const struct repair_step *step)
     return deadline_left_ms(ha_wait_deadline(step->runbook->ha, step->deadline_ns));
 }
 
-/* A method of the member's agent with a timeout that the recovery's deadline cuts short. */
+/* Sends any job to the member's agent, with a timeout that the recovery's deadline cuts short. */
 static enum status call(const struct repair_step *step, const char *method, json_t *params,
                         int64_t timeout_ms, json_t **ret_reply, struct error *err)
 {
@@ -25,18 +25,13 @@ static enum status call(const struct repair_step *step, const char *method, json
                         timeout_ms + ANSWER_MARGIN_MS, ret_reply, err);
 }
 
-static void await_progress(const struct repair_step *step, json_t *params, int64_t stall_ms)
-{
-    if (ha_wait_extends(step->runbook->ha))
-        json_object_set_new(params, "stall_ms", json_integer(stall_ms));
-}
-
 enum status repair_call_copy(const struct repair_step *step, const char *method, json_t *params,
                              json_t **ret_reply, struct error *err)
 {
     const char *name = values_has((struct values){params}, "argv") ? "postgres.restore" : method;
 
-    await_progress(step, params, MAX(left_ms(step), HA_STALL_MS));
+    if (ha_wait_extends(step->runbook->ha))
+        json_object_set_new(params, "stall_ms", json_integer(MAX(left_ms(step), HA_STALL_MS)));
     enum status status = call(step, method, params, INT64_MAX, ret_reply, err);
     if (status != STATUS_TIMEOUT && status != STATUS_EXISTS)
         ha_wait_step(step->runbook->ha, step->node, status == STATUS_OK ? name : "a failed copy");
@@ -45,19 +40,11 @@ enum status repair_call_copy(const struct repair_step *step, const char *method,
 
 enum status repair_start_server(const struct repair_step *step, int64_t wait_ms, struct error *err)
 {
-    enum status status =
-        call(step, "postgres.start", runbook_params(step->runbook), wait_ms, NULL, err);
+    enum status status = call(step, REQUEST_OF(postgres_start, .run = runbook_run(step->runbook)),
+                              wait_ms, NULL, err);
 
     ha_wait_step(step->runbook->ha, step->node, "postgres.start");
     return status == STATUS_TIMEOUT ? STATUS_OK : status;
-}
-
-static json_t *source_params(const struct repair_step *step)
-{
-    json_t *params = runbook_params(step->runbook);
-
-    json_object_set_new(params, "source", json_string(step->primary->node->name));
-    return params;
 }
 
 static enum status do_power_on(const struct repair_step *step, struct error *err)
@@ -67,7 +54,8 @@ static enum status do_power_on(const struct repair_step *step, struct error *err
 
 static enum status do_kill(const struct repair_step *step, struct error *err)
 {
-    return call(step, "postgres.fence", runbook_params(step->runbook), FENCE_TIMEOUT_MS, NULL, err);
+    return call(step, REQUEST_OF(postgres_fence, .run = runbook_run(step->runbook)),
+                FENCE_TIMEOUT_MS, NULL, err);
 }
 
 /* Children that outlived their postmaster hold the shared memory: nothing starts beside them. */
@@ -85,12 +73,13 @@ static enum status do_start(const struct repair_step *step, struct error *err)
 static enum status do_point(const struct repair_step *step, struct error *err)
 {
     const struct place *place = &runbook_care(step->runbook, step->node)->place;
-    json_t *params = source_params(step);
+    const struct topology_node *source =
+        place->upstream != NULL ? place->upstream : step->primary->node;
 
-    if (place->upstream != NULL)
-        json_object_set_new(params, "source", json_string(place->upstream->name));
-    json_object_set_new(params, "slot", json_string(place->slot));
-    return call(step, "postgres.receiver", params, POINT_TIMEOUT_MS, NULL, err);
+    return call(step,
+                REQUEST_OF(postgres_receiver, .run = runbook_run(step->runbook),
+                           .source = source->name, .slot = place->slot),
+                POINT_TIMEOUT_MS, NULL, err);
 }
 
 /* A server that cannot be stopped in order is killed. */
@@ -98,10 +87,11 @@ static enum status stop_server(const struct repair_step *step, struct error *err
 {
     if (!step->member->server.running)
         return clear_orphans(step, err);
-    json_t *params = runbook_params(step->runbook);
-    json_object_set_new(params, "mode", json_string("fast"));
-    await_progress(step, params, STOP_TIMEOUT_MS);
-    enum status status = call(step, "postgres.stop", params, STOP_TIMEOUT_MS, NULL, NULL);
+    enum status status =
+        call(step,
+             REQUEST_OF(postgres_stop, .run = runbook_run(step->runbook), .mode = "fast",
+                        .stall_ms = {STOP_TIMEOUT_MS, ha_wait_extends(step->runbook->ha)}),
+             STOP_TIMEOUT_MS, NULL, NULL);
     return status == STATUS_OK ? STATUS_OK : do_kill(step, err);
 }
 
@@ -113,17 +103,17 @@ static void warn_of_copy(const struct repair_step *step, const json_t *json)
     const char *node = step->node->name;
 
     if (reply->kept_in != NULL)
-        runbook_tell(step->runbook, "warning", node, NULL,
-                     "%s has WAL that could not be archived; it is kept in %s", node,
-                     reply->kept_in);
+        ha_report_text(step->runbook->ha, "warning", node, NULL,
+                       "%s has WAL that could not be archived; it is kept in %s", node,
+                       reply->kept_in);
     else if (reply->not_archived > 0)
-        runbook_tell(step->runbook, "warning", node, NULL,
-                     "the agent of %s discarded %d unarchived WAL files; take a base backup, and "
-                     "upgrade the agents",
-                     node, (int) reply->not_archived);
+        ha_report_text(step->runbook->ha, "warning", node, NULL,
+                       "the agent of %s discarded %d unarchived WAL files; take a base backup, and "
+                       "upgrade the agents",
+                       node, (int) reply->not_archived);
     if (strcmp(reply->how, "rewind") != 0)
-        runbook_tell(step->runbook, "warning", node, NULL, "Ordeal rebuilt %s from a base backup",
-                     node);
+        ha_report_text(step->runbook->ha, "warning", node, NULL,
+                       "Ordeal rebuilt %s from a base backup", node);
 }
 
 /* Takes `params`. */
@@ -133,7 +123,7 @@ static enum status copy_from_primary(const struct repair_step *step, const char 
     OWNED_JSON json_t *reply = NULL;
     enum status status = stop_server(step, err);
 
-    /* half a copy must not be started, neither by us nor by who ends this run in our place */
+    /* neither this process nor `ordeal recover` may start an incomplete copy */
     memory_distrust(&step->runbook->memory, step->node);
     runbook_care(step->runbook, step->node)->patient.deposed = true;
     runbook_care(step->runbook, step->node)->copied = true;
@@ -151,26 +141,31 @@ static enum status copy_from_primary(const struct repair_step *step, const char 
 
 static enum status do_rewind(const struct repair_step *step, struct error *err)
 {
-    return copy_from_primary(step, "postgres.rewind", source_params(step), err);
+    return copy_from_primary(step,
+                             REQUEST_OF(postgres_rewind, .run = runbook_run(step->runbook),
+                                        .source = step->primary->node->name),
+                             err);
 }
 
-/* One that could not be built from the archive, or does not follow then, is copied from the
- * primary. */
+/* After a rebuild from the archive that did not help, the next one copies the primary. */
 static enum status do_rebuild(const struct repair_step *step, struct error *err)
 {
     struct runbook *runbook = step->runbook;
     const struct patient *patient = &runbook_care(runbook, step->node)->patient;
-    json_t *params = source_params(step);
+    bool keep_old = left_ms(step) < runbook->ha->topology->ha.rebuild_ms;
+    struct texts argv = {0};
 
-    if (left_ms(step) < runbook->ha->topology->ha.rebuild_ms)
-        json_object_set_new(params, "keep_old", json_true());
     if (runbook->ha->topology->ha.from_archive && patient->failed == 0 &&
         patient->last != REPAIR_REBUILD) {
-        runbook_tell(runbook, "ha.restore", step->node->name, NULL,
-                     "rebuilding from the latest backup in the archive");
-        json_object_set_new(params, "argv", runbook_fetch(runbook));
+        ha_report_text(runbook->ha, HA_EVENT_OF(restore, step->node->name),
+                       "rebuilding from the latest backup in the archive");
+        argv = runbook_fetch(runbook);
     }
-    return copy_from_primary(step, "postgres.rebuild", params, err);
+    return copy_from_primary(step,
+                             REQUEST_OF(postgres_rebuild, .run = runbook_run(runbook),
+                                        .source = step->primary->node->name, .argv = argv,
+                                        .keep_old = keep_old),
+                             err);
 }
 
 static enum status (*const steps[])(const struct repair_step *step, struct error *err) = {

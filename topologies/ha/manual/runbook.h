@@ -19,14 +19,13 @@ enum stage {
     STAGE_OPENING    /* there is a new primary; the endpoint is not open on it */
 };
 
-enum { SAID_SIZE = 1024 };
 /* The orchestrator waits this much longer than the agent works, so that its reason arrives. */
 enum { ANSWER_MARGIN_MS = 1000 };
 
-/* The last thing of a kind that was told of a node. */
+/* The text of the last event of one kind for one node. */
 struct said {
     const char *event, *node;
-    char text[SAID_SIZE];
+    char text[HA_TEXT_SIZE];
 };
 
 /* A member that is being brought back, and when something was last done or seen to move. */
@@ -69,18 +68,13 @@ struct runbook {
     } switchover;
 };
 
-/* ---- tell ---- */
+/* ---- what all steps use ---- */
 
-/* Takes details (may be NULL: {}); adds the text. */
-void runbook_tell(struct runbook *runbook, const char *event, const char *node, json_t *details,
-                  const char *format, ...) PRINTF_LIKE(5, 6);
-/* The same, unless the last such event of that node in this outage reads the same. Takes details.
- */
-void runbook_tell_once(struct runbook *runbook, const char *event, const char *node,
-                       json_t *details, const char *format, ...) PRINTF_LIKE(5, 6);
-/* {"run": ...} for a method that changes a node; with a timeout for the agent, too. */
-json_t *runbook_params(struct runbook *runbook);
-json_t *runbook_timed_params(struct runbook *runbook, int64_t timeout_ms);
+/* Like ha_report_text(), unless the node's last such event in this outage has the same text. */
+void runbook_report_once(struct runbook *runbook, const char *event, const char *node,
+                         json_t *details, const char *format, ...) PRINTF_LIKE(5, 6);
+/* The member `run` of a request. */
+const char *runbook_run(const struct runbook *runbook);
 /* The slot of a standby that names no other: its name with "-" turned into "_". */
 char *runbook_slot(struct arena *arena, const struct topology_node *node);
 /* A step failed: pass an abort on in `err`; report any other problem once, for a later retry. */
@@ -90,7 +84,7 @@ MUST_CHECK enum status runbook_hold(struct runbook *runbook, const char *node, c
 bool runbook_needs_standby(const struct runbook *runbook);
 struct care *runbook_care(struct runbook *runbook, const struct topology_node *node);
 /* Ask all members and learn from what they say; the state lives in `arena`. */
-MUST_CHECK enum status runbook_look(struct runbook *runbook, struct arena *arena,
+MUST_CHECK enum status runbook_poll(struct runbook *runbook, struct arena *arena,
                                     struct ha_state *ret_state, struct error *err);
 /* Everything is about this primary from now on. */
 void runbook_remember(struct runbook *runbook, const struct ha_state *state,
@@ -152,10 +146,10 @@ struct fencing {
 /* By the path that the topology declares; what went wrong stands in the text. */
 MUST_CHECK enum status runbook_fence(struct runbook *runbook, const struct topology_node *node,
                                      struct fencing *ret_fencing, struct error *err);
-/* runbook_fence(), told. A primary that was replaced is marked as deposed. */
-MUST_CHECK enum status runbook_fence_and_tell(struct runbook *runbook,
-                                              const struct topology_node *node, const char *why,
-                                              struct fencing *ret_fencing, struct error *err);
+/* runbook_fence() with its event. A primary that was replaced is marked as deposed. */
+MUST_CHECK enum status runbook_fence_and_report(struct runbook *runbook,
+                                                const struct topology_node *node, const char *why,
+                                                struct fencing *ret_fencing, struct error *err);
 /* The power agent's word for a node: off, cut, on. STATUS_UNSUPPORTED without a power driver. */
 MUST_CHECK enum status runbook_power(struct runbook *runbook, const struct topology_node *node,
                                      const char *word, struct error *err);
@@ -186,7 +180,7 @@ MUST_CHECK enum status runbook_act(struct runbook *runbook, const struct ha_stat
 /* Every member answers, and none has a data folder. */
 bool runbook_all_is_lost(const struct ha_state *state);
 /* Argv of the archiver: the last backup into the data folder of a node. */
-json_t *runbook_fetch(const struct runbook *runbook);
+struct texts runbook_fetch(const struct runbook *runbook);
 /* The remembered primary comes back from the archive; an error that is not told is one of the run.
  */
 MUST_CHECK enum status runbook_restore(struct runbook *runbook, int64_t deadline_ns,

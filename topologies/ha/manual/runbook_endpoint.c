@@ -5,20 +5,9 @@
 
 enum { ROUTE_TIMEOUT_MS = 2000 };
 
-static json_t *route_params(struct runbook *runbook, const struct topology_node *node)
-{
-    json_t *params = runbook_params(runbook);
-
-    json_object_set_new(params, "open", json_boolean(node != NULL));
-    if (node != NULL)
-        json_object_set_new(params, "host", json_string(node->name));
-    return params;
-}
-
 /*
- * All client nodes at once. The load of one that is not connected has died with its agent; one on
- * which no load runs (STATUS_NOT_FOUND) has nobody to be sent anywhere: load.start says where its
- * clients begin.
+ * Routes all client nodes at once. A node that is not connected has lost its workload with its
+ * agent. STATUS_NOT_FOUND means that no workload runs there, so no client needs the route yet.
  */
 static enum status route(struct runbook *runbook, const struct topology_node *node,
                          struct error *err)
@@ -32,10 +21,11 @@ static enum status route(struct runbook *runbook, const struct topology_node *no
     for (size_t i = 0; i < topology->node_count; i++)
         if ((topology->nodes[i].roles & ROLE_CLIENT) != 0 &&
             cluster_connected(runbook->ha->cluster, topology->nodes[i].name))
-            requests[count++] = (struct cluster_request){.node = topology->nodes[i].name,
-                                                         .method = "load.route",
-                                                         .params = route_params(runbook, node),
-                                                         .timeout_ms = ROUTE_TIMEOUT_MS};
+            requests[count++] = (struct cluster_request){
+                .node = topology->nodes[i].name,
+                REQUEST_OF(load_route, .run = runbook_run(runbook), .open = node != NULL,
+                           .host = node != NULL ? node->name : NULL),
+                .timeout_ms = ROUTE_TIMEOUT_MS};
     if (count > 0)
         cluster_call_all(runbook->ha->cluster, requests, count);
     for (size_t i = 0; i < count; i++) {

@@ -22,21 +22,12 @@ enum {
 
 static enum status refuse(struct runbook *runbook, const char *node, const char *reason)
 {
-    runbook_tell_once(runbook, "ha.refuse", node, json_pack("{s:s}", "reason", reason),
-                      "not promoted: %s", reason);
+    runbook_report_once(runbook, HA_EVENT_OF(refuse, node, .reason = reason), "not promoted: %s",
+                        reason);
     return STATUS_OK;
 }
 
 /* ---- stop receivers ---- */
-
-static json_t *receiver_params(struct runbook *runbook, const struct topology_node *source,
-                               int64_t timeout_ms)
-{
-    json_t *params = runbook_timed_params(runbook, timeout_ms);
-
-    json_object_set_new(params, "source", source == NULL ? json_null() : json_string(source->name));
-    return params;
-}
 
 /*
  * On all standbys that accept, at once; says by member which ones can acknowledge no more. A
@@ -60,8 +51,8 @@ static enum status stop_receivers(struct runbook *runbook, const struct ha_state
         of[count] = i;
         requests[count++] =
             (struct cluster_request){.node = member->node->name,
-                                     .method = "postgres.receiver",
-                                     .params = receiver_params(runbook, NULL, RECEIVER_TIMEOUT_MS),
+                                     REQUEST_OF(postgres_receiver, .run = runbook_run(runbook),
+                                                .timeout_ms = KNOWN(RECEIVER_TIMEOUT_MS)),
                                      .timeout_ms = RECEIVER_TIMEOUT_MS + ANSWER_MARGIN_MS};
     }
     if (count > 0)
@@ -85,7 +76,7 @@ static enum status settle(struct runbook *runbook, struct arena *arena, struct h
     bool first = true;
 
     for (;;) {
-        TRY(runbook_look(runbook, arena, &now, err));
+        TRY(runbook_poll(runbook, arena, &now, err));
         *ret_state = now;
         *ret_settled = elect_settled(first ? NULL : &before, &now);
         if (*ret_settled || deadline_passed(deadline_ns))
@@ -99,10 +90,10 @@ static enum status settle(struct runbook *runbook, struct arena *arena, struct h
 static enum status set_source(struct runbook *runbook, const struct topology_node *node,
                               const struct topology_node *source, struct error *err)
 {
-    json_t *params = receiver_params(runbook, source, COMMIT_TIMEOUT_MS);
-
-    json_object_set_new(params, "slot", json_string(""));
-    return cluster_call(runbook->ha->cluster, node->name, "postgres.receiver", params,
+    return cluster_call(runbook->ha->cluster, node->name,
+                        REQUEST_OF(postgres_receiver, .run = runbook_run(runbook),
+                                   .timeout_ms = KNOWN(COMMIT_TIMEOUT_MS),
+                                   .source = source != NULL ? source->name : NULL, .slot = ""),
                         COMMIT_TIMEOUT_MS + ANSWER_MARGIN_MS, NULL, err);
 }
 
@@ -115,7 +106,7 @@ static enum status await_position(struct runbook *runbook, const struct topology
         OWNED_ARENA struct arena *arena = arena_new();
         struct ha_state state;
 
-        TRY(runbook_look(runbook, arena, &state, err));
+        TRY(runbook_poll(runbook, arena, &state, err));
         if (ha_member_of(&state, node)->lsn >= lsn)
             break;
         if (ha_member_of(&state, node)->lsn > reached) {
@@ -137,8 +128,8 @@ static enum status catch_up(struct runbook *runbook, const struct election *elec
     const struct topology_node *chosen = election->chosen->node, *ahead = election->ahead->node;
     struct error problem = {0};
 
-    runbook_tell_once(runbook, "ha.wait", chosen->name, NULL,
-                      "streaming the last WAL from %s, which is not to be promoted", ahead->name);
+    runbook_report_once(runbook, HA_EVENT_OF(wait, chosen->name),
+                        "streaming the last WAL from %s, which is not to be promoted", ahead->name);
     enum status status = set_source(runbook, chosen, ahead, &problem);
     if (status == STATUS_OK)
         status = await_position(runbook, chosen, election->ahead->lsn, &problem);
@@ -151,46 +142,35 @@ static enum status catch_up(struct runbook *runbook, const struct election *elec
 
 /* ---- elect ---- */
 
-static json_t *list_candidates(const struct election *election)
-{
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < election->count; i++) {
-        const struct candidate *candidate = &election->candidates[i];
-        char lsn[PG_LSN_TEXT_SIZE];
-        pg_lsn_text(candidate->member->lsn, lsn);
-        json_array_append_new(list, json_pack("{s:s, s:I, s:s, s:b}", "node",
-                                              candidate->member->node->name, "timeline",
-                                              (json_int_t) candidate->member->timeline, "lsn", lsn,
-                                              "vote", candidate->vote));
-    }
-    return list;
-}
-
 static json_t *election_details(const struct election *election)
 {
-    json_t *details =
-        json_pack("{s:o, s:s, s:I, s:b, s:s}", "candidates", list_candidates(election), "chosen",
-                  election->chosen->node->name, "reachable", (json_int_t) election->heard, "safe",
-                  election->safe, "sync_set", election->set == NULL ? "" : election->set);
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct ha_elect_event event = {
+        .chosen = election->chosen->node->name,
+        .reachable = KNOWN((int64_t) election->heard),
+        .safe = KNOWN(election->safe),
+        .sync_set = election->set == NULL ? "" : election->set,
+        .needed = {(int64_t) election->needed, election->needed != QUORUM_IMPOSSIBLE}};
 
-    /* null: no number of members would be enough */
-    json_object_set_new(details, "needed",
-                        election->needed == QUORUM_IMPOSSIBLE
-                            ? json_null()
-                            : json_integer((json_int_t) election->needed));
-    return details;
+    for (size_t i = 0; i < election->count; i++) {
+        const struct ha_member *member = election->candidates[i].member;
+
+        LIST_ADD(arena, event.candidates, .node = member->node->name, .timeline = member->timeline,
+                 .lsn = member->lsn, .vote = election->candidates[i].vote);
+    }
+    return JSON_FROM(ha_elect_event, &event);
 }
 
-static void tell_election(struct runbook *runbook, const struct election *election)
+static void report_election(struct runbook *runbook, const struct election *election)
 {
     char lsn[PG_LSN_TEXT_SIZE];
 
     pg_lsn_text(election->chosen->lsn, lsn);
-    runbook_tell(runbook, "ha.elect", election->chosen->node->name, election_details(election),
-                 "most advanced of %zu candidates, at timeline %u, %s%s%s", election->count,
-                 election->chosen->timeline, lsn,
-                 election->safe ? "" : "; acknowledged commits may be lost: ", election->reason);
+    ha_report_text(runbook->ha, "ha.elect", election->chosen->node->name,
+                   election_details(election),
+                   "most advanced of %zu candidates, at timeline %u, %s%s%s", election->count,
+                   election->chosen->timeline, lsn,
+                   election->safe ? "" : "; acknowledged commits may be lost: ", election->reason);
 }
 
 /*
@@ -234,13 +214,13 @@ static enum status remember_promoted(struct runbook *runbook, struct arena *aren
     return STATUS_OK;
 }
 
-static void tell_promoted(struct runbook *runbook, json_int_t timeline, const char *fork_lsn)
+static void report_promoted(struct runbook *runbook, int64_t timeline, const char *fork_lsn)
 {
-    runbook_tell(runbook, "ha.promote", runbook->chosen->name,
-                 json_pack("{s:I, s:s, s:b}", "timeline", timeline, "fork_lsn", fork_lsn,
-                           "allow_loss", runbook->allow_loss),
-                 "primary on timeline %lld%s", (long long) timeline,
-                 runbook->allow_loss ? ", although acknowledged commits may be lost" : "");
+    ha_report_text(runbook->ha,
+                   HA_EVENT_OF(promote, runbook->chosen->name, .timeline = timeline,
+                               .fork_lsn = fork_lsn, .allow_loss = KNOWN(runbook->allow_loss)),
+                   "primary on timeline %lld%s", (long long) timeline,
+                   runbook->allow_loss ? ", although acknowledged commits may be lost" : "");
 }
 
 static enum status promote(struct runbook *runbook, struct arena *arena, struct error *err)
@@ -248,8 +228,9 @@ static enum status promote(struct runbook *runbook, struct arena *arena, struct 
     OWNED_JSON json_t *result = NULL;
     struct error problem = {0};
 
-    json_t *params = runbook_timed_params(runbook, PROMOTE_TIMEOUT_MS);
-    if (cluster_call(runbook->ha->cluster, runbook->chosen->name, "postgres.promote", params,
+    if (cluster_call(runbook->ha->cluster, runbook->chosen->name,
+                     REQUEST_OF(postgres_promote, .run = runbook_run(runbook),
+                                .timeout_ms = KNOWN(PROMOTE_TIMEOUT_MS)),
                      PROMOTE_TIMEOUT_MS + ANSWER_MARGIN_MS, &result, &problem) != STATUS_OK)
         return runbook_hold(runbook, runbook->chosen->name,
                             problem.code == STATUS_TIMEOUT ? "waiting for the promotion"
@@ -258,7 +239,7 @@ static enum status promote(struct runbook *runbook, struct arena *arena, struct 
     const struct postgres_promote_reply *reply = REPLY_OF(arena, postgres_promote, result);
     char fork_lsn[PG_LSN_TEXT_SIZE];
     pg_lsn_text(reply->fork_lsn, fork_lsn);
-    tell_promoted(runbook, reply->timeline, fork_lsn);
+    report_promoted(runbook, reply->timeline, fork_lsn);
     return remember_promoted(runbook, arena, err);
 }
 
@@ -268,12 +249,13 @@ static enum status note_promoted(struct runbook *runbook, const struct ha_state 
 {
     struct error problem = {0};
 
-    if (cluster_call(runbook->ha->cluster, chosen->node->name, "postgres.promoted",
-                     runbook_timed_params(runbook, COMMIT_TIMEOUT_MS),
+    if (cluster_call(runbook->ha->cluster, chosen->node->name,
+                     REQUEST_OF(postgres_promoted, .run = runbook_run(runbook),
+                                .timeout_ms = KNOWN(COMMIT_TIMEOUT_MS)),
                      COMMIT_TIMEOUT_MS + ANSWER_MARGIN_MS, NULL, &problem) != STATUS_OK)
         return runbook_hold(runbook, chosen->node->name, "could not complete the promotion",
                             &problem, err);
-    tell_promoted(runbook, chosen->timeline, chosen->fork_lsn);
+    report_promoted(runbook, chosen->timeline, chosen->fork_lsn);
     runbook_remember(runbook, state, chosen);
     runbook->stage = STAGE_OPENING;
     return STATUS_OK;
@@ -295,28 +277,27 @@ static bool follows_primary(struct runbook *runbook, const struct ha_member *mem
 
 static json_t *slot_params(struct runbook *runbook, const struct ha_state *state)
 {
-    json_t *params = runbook_timed_params(runbook, SLOTS_TIMEOUT_MS), *ensure = json_array();
+    struct texts ensure = {.items = schema_no_items};
 
     for (size_t i = 0; i < state->count; i++) {
         const char *slot =
             runbook_slot_on(runbook, state->arena, state->members[i].node, runbook->memory.primary);
 
         if (slot[0] != '\0' && follows_primary(runbook, &state->members[i]))
-            json_array_append_new(ensure, json_string(slot));
+            LIST_ADD(state->arena, ensure, slot);
     }
-    json_object_set_new(params, "ensure", ensure);
-    return params;
+    return JSON_OF(postgres_slots_request, .run = runbook_run(runbook),
+                   .timeout_ms = KNOWN(SLOTS_TIMEOUT_MS), .ensure = ensure);
 }
 
 static json_t *follow_params(struct runbook *runbook, struct arena *arena,
                              const struct topology_node *node)
 {
     const struct topology_node *primary = runbook->memory.primary;
-    json_t *params = receiver_params(runbook, primary, COMMIT_TIMEOUT_MS);
 
-    json_object_set_new(params, "slot",
-                        json_string(runbook_slot_on(runbook, arena, node, primary)));
-    return params;
+    return JSON_OF(postgres_receiver_request, .run = runbook_run(runbook),
+                   .timeout_ms = KNOWN(COMMIT_TIMEOUT_MS), .source = primary->name,
+                   .slot = runbook_slot_on(runbook, arena, node, primary));
 }
 
 /*
@@ -330,8 +311,8 @@ static size_t commit_and_point(struct runbook *runbook, const struct ha_state *s
 
     requests[count++] =
         (struct cluster_request){.node = runbook->memory.primary->name,
-                                 .method = "postgres.quorum-wait",
-                                 .params = runbook_timed_params(runbook, COMMIT_TIMEOUT_MS),
+                                 REQUEST_OF(postgres_quorum_wait, .run = runbook_run(runbook),
+                                            .timeout_ms = KNOWN(COMMIT_TIMEOUT_MS)),
                                  .timeout_ms = COMMIT_TIMEOUT_MS + ANSWER_MARGIN_MS};
     for (size_t i = 0; i < state->count; i++)
         if (state->members[i].running && !state->members[i].primary &&
@@ -364,18 +345,19 @@ static enum status take_requests(struct runbook *runbook, struct cluster_request
     return status;
 }
 
-static enum status tell_followers(struct runbook *runbook, struct error *err)
+static enum status report_followers(struct runbook *runbook, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct ha_state state;
 
-    TRY(runbook_look(runbook, arena, &state, err));
+    TRY(runbook_poll(runbook, arena, &state, err));
     for (size_t i = 0; i < state.count; i++)
         if (state.members[i].streaming && state.members[i].timeline == runbook->memory.timeline)
-            runbook_tell(runbook, "ha.rejoin", state.members[i].node->name,
-                         json_pack("{s:s}", "how", "streaming"), "streaming from %s",
-                         state.members[i].cascading ? state.members[i].upstream->node->name
-                                                    : runbook->memory.primary->name);
+            ha_report_text(runbook->ha,
+                           HA_EVENT_OF(rejoin, state.members[i].node->name, .how = "streaming"),
+                           "streaming from %s",
+                           state.members[i].cascading ? state.members[i].upstream->node->name
+                                                      : runbook->memory.primary->name);
     return STATUS_OK;
 }
 
@@ -390,11 +372,11 @@ static enum status open_after_commit(struct runbook *runbook,
         runbook_open_endpoint(runbook, primary, &problem) != STATUS_OK)
         return runbook_hold(runbook, primary->name, "the endpoint stays closed", &problem, err);
     runbook->stage = STAGE_CALM;
-    runbook_tell(runbook, "ha.route", primary->name,
-                 json_pack("{s:b, s:I}", "waited", commit->waited, "ack_ns",
-                           (json_int_t) commit->ack_ns.value),
-                 "the endpoint now routes to this node; synchronous commit verified");
-    return tell_followers(runbook, err);
+    ha_report_text(runbook->ha,
+                   HA_EVENT_OF(route, primary->name, .waited = KNOWN(commit->waited),
+                               .ack_ns = KNOWN(commit->ack_ns.value)),
+                   "the endpoint now routes to this node; synchronous commit verified");
+    return report_followers(runbook, err);
 }
 
 static enum status open_new_primary(struct runbook *runbook, const struct ha_state *state,
@@ -425,7 +407,7 @@ static enum status promote_chosen(struct runbook *runbook, const struct election
 {
     struct ha_state state;
 
-    tell_election(runbook, election);
+    report_election(runbook, election);
     runbook->chosen = election->chosen->node;
     runbook->allow_loss = !election->safe;
     runbook->stage = STAGE_PROMOTING;
@@ -434,7 +416,7 @@ static enum status promote_chosen(struct runbook *runbook, const struct election
     TRY(promote(runbook, arena, err));
     if (runbook->stage != STAGE_OPENING)
         return STATUS_OK;
-    TRY(runbook_look(runbook, arena, &state, err));
+    TRY(runbook_poll(runbook, arena, &state, err));
     return open_new_primary(runbook, &state, err);
 }
 
@@ -486,7 +468,7 @@ enum status runbook_fail_over(struct runbook *runbook, const struct ha_state *st
         status = runbook_hold(runbook, primary->node->name, "could not close the endpoint",
                               &problem, err);
     if (status == STATUS_OK)
-        status = runbook_fence_and_tell(runbook, primary->node, why, &fencing, err);
+        status = runbook_fence_and_report(runbook, primary->node, why, &fencing, err);
     if (status != STATUS_OK)
         return status;
     if (!fencing.fenced && declared != NULL && strcmp(declared, "none") != 0)
@@ -529,7 +511,7 @@ static enum status await_any_standby(struct runbook *runbook, const struct ha_st
         OWNED_ARENA struct arena *arena = arena_new();
         struct ha_state now;
 
-        status = runbook_look(runbook, arena, &now, err);
+        status = runbook_poll(runbook, arena, &now, err);
         if (status != STATUS_OK || !decide_unheard(&runbook->memory, before, &now))
             break;
         if (deadline_passed(deadline_ns)) {
@@ -547,10 +529,10 @@ static enum status probe_primary(struct runbook *runbook, const struct ha_state 
     OWNED_JSON json_t *result = NULL;
     struct error problem = {0};
 
-    enum status status =
-        cluster_call(runbook->ha->cluster, runbook->memory.primary->name, "postgres.quorum-wait",
-                     runbook_timed_params(runbook, PROBE_TIMEOUT_MS),
-                     PROBE_TIMEOUT_MS + ANSWER_MARGIN_MS, &result, &problem);
+    enum status status = cluster_call(runbook->ha->cluster, runbook->memory.primary->name,
+                                      REQUEST_OF(postgres_quorum_wait, .run = runbook_run(runbook),
+                                                 .timeout_ms = KNOWN(PROBE_TIMEOUT_MS)),
+                                      PROBE_TIMEOUT_MS + ANSWER_MARGIN_MS, &result, &problem);
     if (status == STATUS_ABORTED) {
         if (err != NULL)
             *err = problem;
@@ -576,12 +558,13 @@ static enum status wait_or_reopen(struct runbook *runbook, const struct facts *f
     const struct topology_node *node = ruling->node->node;
     struct error problem = {0};
 
-    runbook_tell_once(runbook, "ha.wait", node->name, NULL, "%s", ruling->text);
+    runbook_report_once(runbook, HA_EVENT_OF(wait, node->name), "%s", ruling->text);
     if (facts->probe != PROBE_ACKNOWLEDGED || runbook->routed == node)
         return STATUS_OK;
     if (runbook_open_endpoint(runbook, node, &problem) != STATUS_OK)
         return runbook_hold(runbook, node->name, "the endpoint stays closed", &problem, err);
-    runbook_tell(runbook, "ha.route", node->name, NULL, "the endpoint routes to this node again");
+    ha_report_text(runbook->ha, HA_EVENT_OF(route, node->name),
+                   "the endpoint routes to this node again");
     return STATUS_OK;
 }
 
@@ -622,10 +605,11 @@ enum status runbook_act(struct runbook *runbook, const struct ha_state *state, b
         return wait_or_reopen(runbook, &facts, &ruling, err);
     case DECIDE_FENCE:
         runbook_care(runbook, ruling.node->node)->patient.deposed = true;
-        return runbook_fence_and_tell(runbook, ruling.node->node, ruling.text, &fencing, err);
+        return runbook_fence_and_report(runbook, ruling.node->node, ruling.text, &fencing, err);
     case DECIDE_REFUSE:
-        runbook_tell_once(runbook, "ha.refuse", ruling.node->node->name,
-                          json_pack("{s:s}", "reason", ruling.text), "%s", ruling.text);
+        runbook_report_once(runbook,
+                            HA_EVENT_OF(refuse, ruling.node->node->name, .reason = ruling.text),
+                            "%s", ruling.text);
         return STATUS_OK;
     case DECIDE_FAIL_OVER:
         return runbook_fail_over(runbook, state, ruling.node, ruling.text, err);

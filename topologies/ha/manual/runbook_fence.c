@@ -28,8 +28,9 @@ static enum status fence_by_control(struct runbook *runbook, const struct topolo
 
     if (!topology->ha.management_network)
         return error_set(err, STATUS_REFUSED, "the topology does not set management-network: yes");
-    return cluster_call(runbook->ha->cluster, node->name, "postgres.fence",
-                        runbook_timed_params(runbook, FENCE_TIMEOUT_MS),
+    return cluster_call(runbook->ha->cluster, node->name,
+                        REQUEST_OF(postgres_fence, .run = runbook_run(runbook),
+                                   .timeout_ms = KNOWN(FENCE_TIMEOUT_MS)),
                         FENCE_TIMEOUT_MS + ANSWER_MARGIN_MS, NULL, err);
 }
 
@@ -49,11 +50,10 @@ enum status runbook_power(struct runbook *runbook, const struct topology_node *n
 
     if (agent == NULL)
         return error_set(err, STATUS_UNSUPPORTED, "the topology has no power driver");
-    json_t *params = runbook_params(runbook);
-    json_object_set_new(params, "node", json_string(node->name));
-    json_object_set_new(params, "word", json_string(word));
-    return cluster_call(runbook->ha->cluster, agent->name, "power", params, POWER_TIMEOUT_MS, NULL,
-                        err);
+    return cluster_call(
+        runbook->ha->cluster, agent->name,
+        REQUEST_OF(power, .run = runbook_run(runbook), .node = node->name, .word = word),
+        POWER_TIMEOUT_MS, NULL, err);
 }
 
 static enum status fence_by_power(struct runbook *runbook, const struct topology_node *node,
@@ -227,17 +227,18 @@ enum status runbook_fence(struct runbook *runbook, const struct topology_node *n
     return status;
 }
 
-enum status runbook_fence_and_tell(struct runbook *runbook, const struct topology_node *node,
-                                   const char *why, struct fencing *ret_fencing, struct error *err)
+enum status runbook_fence_and_report(struct runbook *runbook, const struct topology_node *node,
+                                     const char *why, struct fencing *ret_fencing,
+                                     struct error *err)
 {
     runbook_note(runbook);
     enum status status = runbook_fence(runbook, node, ret_fencing, err);
 
     if (status != STATUS_OK)
         return status;
-    runbook_tell_once(
-        runbook, "ha.fence", node->name,
-        json_pack("{s:s, s:b}", "path", ret_fencing->path, "fenced", ret_fencing->fenced), "%s; %s",
-        why, ret_fencing->text);
+    runbook_report_once(
+        runbook,
+        HA_EVENT_OF(fence, node->name, .path = ret_fencing->path, .fenced = ret_fencing->fenced),
+        "%s; %s", why, ret_fencing->text);
     return STATUS_OK;
 }

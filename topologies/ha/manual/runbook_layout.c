@@ -62,7 +62,7 @@ void runbook_place_patient(struct runbook *runbook, const struct ha_state *state
 /* ---- slots ---- */
 
 struct slot_changes {
-    json_t *create, *create_unreserved, *drop;
+    struct texts create, create_unreserved, drop;
     bool pending; /* one must go that a standby still uses */
 };
 
@@ -111,35 +111,37 @@ static void plan_member_slot(struct runbook *runbook, const struct ha_state *sta
     if (name[0] == '\0' || exists == wanted)
         return;
     if (!exists)
-        json_array_append_new(changes->create, json_string(name));
+        LIST_ADD(state->arena, changes->create, name);
     else if (values_has(place(runbook, holder->node)->foreign, name))
         return;
     else if (is_in_use(state, holder, name))
         changes->pending = true;
     else
-        json_array_append_new(changes->drop, json_string(name));
+        LIST_ADD(state->arena, changes->drop, name);
 }
 
 /* A rewind or a rebuild removes all slots of a node, also those of backup tools. */
-static void plan_foreign_slots(const struct care *care, const struct ha_member *holder,
-                               struct slot_changes *changes)
+static void plan_foreign_slots(struct arena *arena, const struct care *care,
+                               const struct ha_member *holder, struct slot_changes *changes)
 {
     const struct values foreign = care->place.foreign;
 
-    for (const char *name = NULL; (name = values_next_key(foreign, name)) != NULL;)
+    EACH_KEY (name, foreign) {
+        struct texts *list =
+            values_is_true(foreign, name) ? &changes->create : &changes->create_unreserved;
+
         if (care->copied && !has_slot(holder, name))
-            json_array_append_new(values_is_true(foreign, name) ? changes->create
-                                                                : changes->create_unreserved,
-                                  json_string(name));
+            LIST_ADD(arena, *list, name);
+    }
 }
 
 /* Only slots that members use are ever dropped, or that a copy of a member was made through. */
 static struct slot_changes plan_slots(struct runbook *runbook, const struct ha_state *state,
                                       const struct ha_member *holder)
 {
-    struct slot_changes changes = {.create = json_own(state->arena, json_array()),
-                                   .create_unreserved = json_own(state->arena, json_array()),
-                                   .drop = json_own(state->arena, json_array())};
+    struct slot_changes changes = {.create.items = schema_no_items,
+                                   .create_unreserved.items = schema_no_items,
+                                   .drop.items = schema_no_items};
 
     for (size_t i = 0; i < state->count; i++) {
         const char *own = place(runbook, state->members[i].node)->slot;
@@ -149,20 +151,19 @@ static struct slot_changes plan_slots(struct runbook *runbook, const struct ha_s
         if (strcmp(own, standard) != 0)
             plan_member_slot(runbook, state, holder, standard, &changes);
     }
-    plan_foreign_slots(runbook_care(runbook, holder->node), holder, &changes);
+    plan_foreign_slots(state->arena, runbook_care(runbook, holder->node), holder, &changes);
     return changes;
 }
 
 static enum status change_slots(struct runbook *runbook, const char *node,
                                 const struct slot_changes *changes, struct error *err)
 {
-    json_t *params = runbook_timed_params(runbook, SLOTS_TIMEOUT_MS);
     struct error problem = {0};
 
-    json_object_set(params, "ensure", changes->create);
-    json_object_set(params, "unreserved", changes->create_unreserved);
-    json_object_set(params, "drop", changes->drop);
-    if (cluster_call(runbook->ha->cluster, node, "postgres.slots", params,
+    if (cluster_call(runbook->ha->cluster, node,
+                     REQUEST_OF(postgres_slots, .run = runbook_run(runbook),
+                                .timeout_ms = KNOWN(SLOTS_TIMEOUT_MS), .ensure = changes->create,
+                                .unreserved = changes->create_unreserved, .drop = changes->drop),
                      SLOTS_TIMEOUT_MS + ANSWER_MARGIN_MS, NULL, &problem) == STATUS_OK)
         return STATUS_OK;
     return runbook_hold(runbook, node, "could not update replication slots", &problem, err);
@@ -178,8 +179,7 @@ enum status runbook_tidy_slots(struct runbook *runbook, const struct ha_state *s
         if (!state->members[i].running)
             continue;
         struct slot_changes changes = plan_slots(runbook, state, &state->members[i]);
-        size_t count = json_array_size(changes.create) + json_array_size(changes.drop) +
-                       json_array_size(changes.create_unreserved);
+        size_t count = changes.create.count + changes.drop.count + changes.create_unreserved.count;
         *ret_right = *ret_right && count == 0 && !changes.pending;
         if (count > 0)
             status = change_slots(runbook, state->members[i].node->name, &changes, err);

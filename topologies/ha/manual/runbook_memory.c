@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "topologies/ha/manual/runbook.h"
 
 static const char *const stages[] = {
@@ -17,30 +19,30 @@ static json_t *places(const struct runbook *runbook)
 
     for (size_t i = 0; i < runbook->care_count; i++)
         json_object_set_new(all, runbook->cares[i].patient.node->name,
-                            place_tell(&runbook->cares[i].place));
+                            place_save(&runbook->cares[i].place));
     return all;
 }
 
-static json_t *known(const struct runbook *runbook)
+static json_t *memory_json(const struct runbook *runbook)
 {
-    json_t *deposed = json_array(), *all = memory_tell(&runbook->memory);
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct saved_memory saved = memory_save(arena, &runbook->memory);
 
     for (size_t i = 0; i < runbook->care_count; i++)
         if (runbook->cares[i].patient.deposed)
-            json_array_append_new(deposed, json_string(runbook->cares[i].patient.node->name));
-    json_object_set_new(all, "deposed", deposed);
-    json_object_set_new(all, "places", places(runbook));
-    json_object_set_new(all, "stage", json_string(stages[runbook->stage]));
+            LIST_ADD(arena, saved.deposed, runbook->cares[i].patient.node->name);
+    saved.places.json = json_own(arena, places(runbook));
+    saved.stage = stages[runbook->stage];
     if (runbook->stage != STAGE_CALM) {
-        json_object_set_new(all, "chosen", json_string(runbook->chosen->name));
-        json_object_set_new(all, "allow_loss", json_boolean(runbook->allow_loss));
+        saved.chosen = runbook->chosen->name;
+        saved.allow_loss = (struct opt_flag){runbook->allow_loss, true};
     }
-    return all;
+    return JSON_FROM(saved_memory, &saved);
 }
 
 void runbook_note(struct runbook *runbook)
 {
-    json_t *now = known(runbook);
+    json_t *now = memory_json(runbook);
 
     if (json_equal(now, runbook->noted)) {
         json_decref(now);
@@ -52,15 +54,15 @@ void runbook_note(struct runbook *runbook)
 }
 
 static bool recall_stage(struct runbook *runbook, const struct ha_state *state,
-                         const struct told_memory *told)
+                         const struct saved_memory *saved)
 {
-    const struct ha_member *chosen = memory_member_named(state, told->chosen);
+    const struct ha_member *chosen = memory_member_named(state, saved->chosen);
 
     for (size_t i = 0; i < sizeof stages / sizeof stages[0]; i++)
-        if (strcmp(stages[i], told->stage) == 0)
+        if (strcmp(stages[i], saved->stage) == 0)
             runbook->stage = (enum stage) i;
     runbook->chosen = chosen == NULL ? NULL : chosen->node;
-    runbook->allow_loss = told->allow_loss;
+    runbook->allow_loss = saved->allow_loss.value;
     return runbook->stage == STAGE_CALM || chosen != NULL;
 }
 
@@ -93,24 +95,24 @@ static enum status heed_primary(struct runbook *runbook, const struct ha_state *
 enum status runbook_recall(struct runbook *runbook, const struct ha_state *state,
                            const json_t *event, struct error *err)
 {
-    struct told_memory told;
+    struct saved_memory saved;
 
-    TRY(schema_load(runbook->arena, told_memory_schema(), event, "the event ha.memory", false,
-                    &told, err));
+    TRY(schema_load(runbook->arena, saved_memory_schema(), event, "the event ha.memory", false,
+                    &saved, err));
     runbook->knowledge = arena_new();
-    if (!memory_recall(&runbook->memory, runbook->knowledge, state, &told) ||
-        !recall_stage(runbook, state, &told))
+    if (!memory_recall(&runbook->memory, runbook->knowledge, state, &saved) ||
+        !recall_stage(runbook, state, &saved))
         return error_set(
             err, STATUS_INVALID,
             "the journal names a primary that is not a database node of this topology");
-    EACH (name, told.deposed) {
+    EACH (name, saved.deposed) {
         const struct ha_member *member = memory_member_named(state, *name);
 
         if (member != NULL)
             runbook_care(runbook, member->node)->patient.deposed = true;
     }
     for (size_t i = 0; i < state->count; i++)
-        TRY(place_recall(runbook->arena, state, &state->members[i], told.places,
+        TRY(place_recall(runbook->arena, state, &state->members[i], saved.places,
                          &runbook->cares[i].place, err));
     runbook->accepted_ns = clock_boot_ns();
     return heed_primary(runbook, state, err);

@@ -35,10 +35,10 @@ static void note_follows(struct runbook *runbook, struct care *care)
 
     if (care->patient.last == REPAIR_NOTHING)
         return;
-    runbook_tell(
-        runbook, "ha.rejoin", care->patient.node->name,
-        json_pack("{s:s}", "how", how[care->patient.last]), "following %s again (method: %s)",
-        runbook_upstream(runbook, care->patient.node)->name, repair_name(care->patient.last));
+    ha_report_text(
+        runbook->ha, HA_EVENT_OF(rejoin, care->patient.node->name, .how = how[care->patient.last]),
+        "following %s again (method: %s)", runbook_upstream(runbook, care->patient.node)->name,
+        repair_name(care->patient.last));
     care->patient.last = REPAIR_NOTHING;
     care->patient.failed = 0;
     care->patient.copied = false;
@@ -68,8 +68,8 @@ static enum status note_step(struct runbook *runbook, struct care *care, enum re
         return STATUS_OK;
     snprintf(care->problem, sizeof care->problem, "%s: %s: %.400s", node, repair_name(repair),
              problem->message);
-    runbook_tell_once(runbook, "ha.wait", node, NULL, "%s failed: %s", repair_name(repair),
-                      problem->message);
+    runbook_report_once(runbook, HA_EVENT_OF(wait, node), "%s failed: %s", repair_name(repair),
+                        problem->message);
     return STATUS_OK;
 }
 
@@ -155,9 +155,9 @@ static enum status settle_primary(struct runbook *runbook, const struct ha_state
         return runbook_restore(runbook, deadline_ns, err);
     if (deposed != NULL) {
         runbook_care(runbook, deposed->node)->patient.deposed = true;
-        return runbook_fence_and_tell(runbook, deposed->node,
-                                      "the former primary came back after it was replaced",
-                                      &fencing, err);
+        return runbook_fence_and_report(runbook, deposed->node,
+                                        "the former primary came back after it was replaced",
+                                        &fencing, err);
     }
     if (runbook->stage != STAGE_CALM)
         return runbook_fail_over_further(runbook, state, err);
@@ -169,10 +169,10 @@ static enum status settle_primary(struct runbook *runbook, const struct ha_state
     if (primary->timeline > runbook->memory.timeline) {
         if (primary->node != runbook->memory.primary)
             runbook_care(runbook, runbook->memory.primary)->patient.deposed = true;
-        runbook_tell(
-            runbook, "ha.promote", primary->node->name,
-            json_pack("{s:I, s:b}", "timeline", (json_int_t) primary->timeline, "allow_loss", 1),
-            "promoted outside Ordeal, without its quorum check");
+        ha_report_text(runbook->ha,
+                       HA_EVENT_OF(promote, primary->node->name, .timeline = primary->timeline,
+                                   .allow_loss = KNOWN(true)),
+                       "promoted outside Ordeal, without its quorum check");
         runbook_remember(runbook, state, primary);
     }
     return STATUS_OK;
@@ -187,8 +187,9 @@ static enum status open_on_primary(struct runbook *runbook, struct error *err)
     OWNED_JSON json_t *commit = NULL;
     struct error problem = {0};
 
-    enum status status = cluster_call(runbook->ha->cluster, primary->name, "postgres.quorum-wait",
-                                      runbook_timed_params(runbook, COMMIT_TIMEOUT_MS),
+    enum status status = cluster_call(runbook->ha->cluster, primary->name,
+                                      REQUEST_OF(postgres_quorum_wait, .run = runbook_run(runbook),
+                                                 .timeout_ms = KNOWN(COMMIT_TIMEOUT_MS)),
                                       COMMIT_TIMEOUT_MS + ANSWER_MARGIN_MS, &commit, &problem);
     if (status == STATUS_OK)
         status =
@@ -197,7 +198,8 @@ static enum status open_on_primary(struct runbook *runbook, struct error *err)
         status = runbook_open_endpoint(runbook, primary, &problem);
     if (status != STATUS_OK)
         return runbook_hold(runbook, primary->name, "the endpoint stays closed", &problem, err);
-    runbook_tell(runbook, "ha.route", primary->name, NULL, "the endpoint now routes to this node");
+    ha_report_text(runbook->ha, HA_EVENT_OF(route, primary->name),
+                   "the endpoint now routes to this node");
     return STATUS_OK;
 }
 
@@ -253,9 +255,9 @@ static enum status pass(struct runbook *runbook, int64_t deadline_ns, bool *ret_
     struct ha_state state;
     bool slots_right;
 
-    TRY(runbook_look(runbook, arena, &state, err));
+    TRY(runbook_poll(runbook, arena, &state, err));
     TRY(settle_primary(runbook, &state, deadline_ns, err));
-    TRY(runbook_look(runbook, arena, &state, err));
+    TRY(runbook_poll(runbook, arena, &state, err));
     TRY(runbook_tidy_slots(runbook, &state, &slots_right, err));
     spare_late(runbook, &state);
     TRY(treat_all(runbook, &state, deadline_ns, err));

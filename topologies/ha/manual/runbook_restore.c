@@ -29,7 +29,7 @@ static enum status accept_folder(struct runbook *runbook, struct error *err)
     OWNED_ARENA struct arena *arena = arena_new();
     struct memory *memory = &runbook->memory;
     struct ha_state state;
-    enum status status = runbook_look(runbook, arena, &state, err);
+    enum status status = runbook_poll(runbook, arena, &state, err);
 
     if (status == STATUS_OK)
         snprintf(memory->incarnation, sizeof memory->incarnation, "%s",
@@ -38,13 +38,13 @@ static enum status accept_folder(struct runbook *runbook, struct error *err)
     return status;
 }
 
-json_t *runbook_fetch(const struct runbook *runbook)
+struct texts runbook_fetch(const struct runbook *runbook)
 {
     const struct topology *topology = runbook->ha->topology;
     const struct archiver *archiver = archiver_find(topology->archive.tool);
     const struct archive_use use = archiver_latest(archiver, archiver_use(topology));
 
-    return archiver_argv(archiver->fetch, &use);
+    return texts_of_json(runbook->arena, archiver_argv(archiver->fetch, &use));
 }
 
 static enum status fetch(struct runbook *runbook, int64_t deadline_ns, struct error *err)
@@ -56,11 +56,11 @@ static enum status fetch(struct runbook *runbook, int64_t deadline_ns, struct er
         archiver_command(arena, archiver_find(topology->archive.tool)->restore_command, &use);
     const struct repair_step step = {
         .runbook = runbook, .node = runbook->memory.primary, .deadline_ns = deadline_ns};
-    json_t *params = runbook_params(runbook);
 
-    json_object_set_new(params, "argv", runbook_fetch(runbook));
-    json_object_set_new(params, "restore_command", json_string(command));
-    TRY(repair_call_copy(&step, "postgres.restore", params, NULL, err));
+    TRY(repair_call_copy(&step,
+                         REQUEST_OF(postgres_restore, .run = runbook_run(runbook),
+                                    .argv = runbook_fetch(runbook), .restore_command = command),
+                         NULL, err));
     TRY(accept_folder(runbook, err));
     return repair_start_server(&step, REPAIR_START_MS, err);
 }
@@ -73,14 +73,14 @@ static enum status await_primary(struct runbook *runbook, const struct topology_
         OWNED_ARENA struct arena *arena = arena_new();
         struct ha_state state;
 
-        TRY(runbook_look(runbook, arena, &state, err));
+        TRY(runbook_poll(runbook, arena, &state, err));
         const struct ha_member *primary = ha_primary(&state);
         if (primary != NULL && primary->node == node) {
-            runbook_tell(runbook, "ha.promote", node->name,
-                         json_pack("{s:I, s:s, s:b}", "timeline", (json_int_t) primary->timeline,
-                                   "fork_lsn", primary->fork_lsn, "allow_loss", 1),
-                         "primary on timeline %u, restored from the archive up to %s",
-                         primary->timeline, primary->fork_lsn);
+            ha_report_text(runbook->ha,
+                           HA_EVENT_OF(promote, node->name, .timeline = primary->timeline,
+                                       .fork_lsn = primary->fork_lsn, .allow_loss = KNOWN(true)),
+                           "primary on timeline %u, restored from the archive up to %s",
+                           primary->timeline, primary->fork_lsn);
             runbook_remember(runbook, &state, primary);
             return STATUS_OK;
         }
@@ -99,8 +99,8 @@ enum status runbook_restore(struct runbook *runbook, int64_t deadline_ns, struct
     const struct topology_node *node = runbook->memory.primary;
     struct error problem = {0};
 
-    runbook_tell_once(
-        runbook, "ha.restore", node->name, NULL,
+    runbook_report_once(
+        runbook, HA_EVENT_OF(restore, node->name),
         "all database nodes have lost their data: restoring the latest backup from the archive");
     runbook->stage = STAGE_CALM; /* whoever was about to be promoted has nothing, either */
     enum status status = fetch(runbook, deadline_ns, &problem);

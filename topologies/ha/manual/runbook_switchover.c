@@ -28,16 +28,16 @@ static enum status switch_over(struct runbook *runbook, struct error *err)
     OWNED_ARENA struct arena *arena = arena_new();
     struct ha_state state;
 
-    TRY(runbook_look(runbook, arena, &state, err));
+    TRY(runbook_poll(runbook, arena, &state, err));
     TRY(check_ready(runbook, &state, err));
     TRY(runbook_close_endpoint(runbook, err));
-    json_t *params = runbook_timed_params(runbook, STOP_TIMEOUT_MS);
-    json_object_set_new(params, "stall_ms", json_integer(STOP_TIMEOUT_MS));
-    TRY(cluster_call(runbook->ha->cluster, from->name, "postgres.stop", params,
+    TRY(cluster_call(runbook->ha->cluster, from->name,
+                     REQUEST_OF(postgres_stop, .run = runbook_run(runbook),
+                                .timeout_ms = KNOWN(STOP_TIMEOUT_MS),
+                                .stall_ms = KNOWN(STOP_TIMEOUT_MS)),
                      STOP_TIMEOUT_MS + ANSWER_MARGIN_MS, NULL, err));
-    runbook_tell(runbook, "ha.fence", from->name,
-                 json_pack("{s:s, s:b}", "path", "shutdown", "fenced", true),
-                 "shut down for the switchover");
+    ha_report_text(runbook->ha, HA_EVENT_OF(fence, from->name, .path = "shutdown", .fenced = true),
+                   "shut down for the switchover");
     TRY(runbook_replace_primary(runbook, &state, true, err));
     if (runbook->memory.primary == from)
         return error_set(err, STATUS_TIMEOUT, "%s is stopped, but no standby is promoted yet",

@@ -10,11 +10,6 @@
 enum { GET_MS = 3000, MARGIN_MS = 2000, HTTP_OK = 200 };
 enum { HTTP_UNAUTHORIZED = 401, HTTP_FORBIDDEN = 403, HTTP_SERVER_ERROR = 500 };
 
-static json_t *get_params(const char *path)
-{
-    return json_pack("{s:s, s:i}", "path", path, "timeout_ms", GET_MS);
-}
-
 static const json_t *body_of(const struct ha_request_reply *reply)
 {
     return reply->status == HTTP_OK && values_is_object(reply->body) ? reply->body.json : NULL;
@@ -56,10 +51,10 @@ enum status patroni_ask_all(struct ha *ha, struct arena *arena, const char *path
             answer->problem = "agent is not connected";
             continue;
         }
-        requests[count] = (struct cluster_request){.node = node->name,
-                                                   .method = "ha.request",
-                                                   .params = get_params(path),
-                                                   .timeout_ms = GET_MS + MARGIN_MS};
+        requests[count] = (struct cluster_request){
+            .node = node->name,
+            REQUEST_OF(ha_request, .path = path, .timeout_ms = KNOWN(GET_MS)),
+            .timeout_ms = GET_MS + MARGIN_MS};
         asked[count++] = answer;
     }
     if (count > 0)
@@ -107,8 +102,9 @@ static void on_got(void *argument, enum status status, const json_t *result,
 void patroni_ask(struct ha *ha, const struct topology_node *node, const char *path,
                  void (*done)(void *argument, const json_t *body), void *argument)
 {
-    cluster_post(ha->cluster, node->name, "ha.request", get_params(path), GET_MS + MARGIN_MS,
-                 on_got, keep((struct call){.got = done, .argument = argument}));
+    cluster_post(
+        ha->cluster, node->name, REQUEST_OF(ha_request, .path = path, .timeout_ms = KNOWN(GET_MS)),
+        GET_MS + MARGIN_MS, on_got, keep((struct call){.got = done, .argument = argument}));
 }
 
 const struct topology_node *patroni_switched_to(const struct topology *topology,
@@ -157,12 +153,12 @@ void patroni_switchover(struct ha *ha, const struct topology_node *from,
     enum { LEAST_MS = 20000, MEMBERS_MS = 10000 };
     int64_t cycles_ms = 2 * json_number(ha->settings.values, "loop_wait", 0) * 1000;
     int64_t timeout_ms = (cycles_ms > LEAST_MS ? cycles_ms : LEAST_MS) + MEMBERS_MS;
-    json_t *params =
-        json_pack("{s:s, s:s, s:s*, s:I}", "run", cluster_run(ha->cluster), "leader",
-                  from->application_name, "candidate", to != NULL ? to->application_name : NULL,
-                  "timeout_ms", (json_int_t) timeout_ms);
 
     cluster_post(
-        ha->cluster, from->name, "ha.switchover", params, timeout_ms + MARGIN_MS, on_switched,
+        ha->cluster, from->name,
+        REQUEST_OF(ha_switchover, .run = cluster_run(ha->cluster), .leader = from->application_name,
+                   .candidate = to != NULL ? to->application_name : NULL,
+                   .timeout_ms = KNOWN(timeout_ms)),
+        timeout_ms + MARGIN_MS, on_switched,
         keep((struct call){.topology = ha->topology, .switched = done, .argument = argument}));
 }

@@ -20,28 +20,23 @@ struct patroni_lock {
     loop_handle timer;
 };
 
-static void report(struct patroni_lock *lock, const char *event, const char *text)
-{
-    json_int_t since_ms = (clock_boot_ns() - lock->seen_ns) / NS_PER_MS;
-
-    ha_report(lock->ha, event, lock->holder->name,
-              json_pack("{s:I, s:s}", "resolution_ms", since_ms, "text", text));
-}
-
 static void note_holder(struct patroni_lock *lock, const json_t *cluster)
 {
     const char *name = patroni_leader(cluster);
     const struct topology_node *holder =
         name != NULL ? topology_member(lock->ha->topology, name) : NULL;
+    const struct opt_int since_ms = KNOWN((clock_boot_ns() - lock->seen_ns) / NS_PER_MS);
 
     if (holder != lock->holder && !lock->vacant) {
-        report(lock, "ha.expire", "no longer holds the leader lock");
+        ha_report(lock->ha, HA_EVENT_OF(expire, lock->holder->name, .resolution_ms = since_ms,
+                                        .text = "no longer holds the leader lock"));
         lock->vacant = true;
     }
     if (holder != NULL && lock->vacant) {
         lock->holder = holder;
         lock->vacant = false;
-        report(lock, "ha.elect", "holds the leader lock");
+        ha_report(lock->ha, HA_EVENT_OF(elect, lock->holder->name, .resolution_ms = since_ms,
+                                        .text = "holds the leader lock"));
     }
     lock->seen_ns = clock_boot_ns();
 }

@@ -53,7 +53,6 @@ static void expect_unknown(const char *name)
     ck_assert(isnan(value));
     ck_assert_int_eq(probe_complain(&use, value, &err), STATUS_FAILED);
     ck_assert_msg(strstr(err.message, ": unknown") != NULL, "%s", err.message);
-    ck_assert(json_is_null(probe_json(value)));
 }
 
 START_TEST(lag_is_that_of_the_last)

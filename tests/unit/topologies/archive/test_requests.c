@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "tests/support/suite.h"
 #include "topologies/archive/requests.h"
 
@@ -22,11 +21,9 @@ static void expect_commands(const char *tool, const char *of_restore, const char
     OWNED_ARENA struct arena *arena = arena_new();
     const struct topology topology = under_envdir(tool);
     const struct archive_use use = archiver_use_aside(arena, &topology, NULL);
-    OWNED_JSON json_t *restore = archiver_restore(&topology, &use);
-    OWNED_JSON json_t *scan = archiver_scan_fetched(&topology);
 
-    ck_assert_str_eq(json_text(restore, "restore_command", ""), of_restore);
-    ck_assert_str_eq(json_text(scan, "fetch", ""), of_scan);
+    ck_assert_str_eq(archiver_restore(arena, &topology, &use).restore_command, of_restore);
+    ck_assert_str_eq(archiver_scan_fetched(arena, &topology).fetch, of_scan);
 }
 
 START_TEST(wal_g_prefetches_into_the_scratch_directory)
@@ -51,11 +48,11 @@ END_TEST
 
 START_TEST(a_file_that_the_prefix_may_override_is_not_read)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     struct topology topology = under_envdir("pgbackrest");
 
     topology.archive.config = "/c";
-    OWNED_JSON json_t *scan = archiver_scan_files(&topology);
-    ck_assert_str_eq(json_string_value(json_array_get(json_object_get(scan, "store"), 1)), "");
+    ck_assert_str_eq(archiver_scan_files(arena, &topology).store.items[1], "");
 }
 END_TEST
 
