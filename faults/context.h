@@ -81,6 +81,10 @@ struct fault_context {
      */
     enum status (*restart)(void *argument, int64_t deadline_ns, struct error *err);
     void *restart_argument;
+
+    /* fault.c sets these for each call: */
+    struct arena *arena; /* lasts until the call has returned and its record is written */
+    const struct fault_params *params; /* for inject() and observe(), with fault.params_key */
 };
 
 /* NULL for an unknown name. */

@@ -7,11 +7,11 @@
  *     validate -> supported -> prepare -> RECORD DURABLE (guardian) -> inject -> observe: active?
  *         ... lease renewals ...  -> undo -> observe: absent? -> record closed
  *
- * prepare() looks, and changes nothing: it returns the record, a JSON object with everything that
- * inject(), observe() and undo() need and exact handles only (pid and start time, the name of a
- * table that nobody else uses, a prior value), never "whatever matches". Nothing is injected before
- * the guardian has made that record durable. undo() works from the record alone, in a fresh process
- * after a crash, any number of times, also when inject() never ran or stopped half-way.
+ * prepare() changes nothing. It fills the record with everything that inject(), observe() and
+ * undo() need, and with exact handles only: a pid and its start time, the name of the fault's own
+ * table, a prior value. Nothing is injected before the guardian has made that record durable.
+ * undo() works from the record alone, in a fresh process after a crash, any number of times, also
+ * when inject() never ran or stopped half-way. Only undo() can get a damaged record: see tables.h.
  *
  * A fault knows neither agent nor orchestrator: what it needs comes through the context. It blocks
  * as it likes within its deadline; it runs in a job process, never in a poll loop.
@@ -23,10 +23,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "faults/call.h"
 #include "faults/context.h"
 #include "faults/example.h"
 #include "faults/impact.h"
 #include "faults/metric.h"
+#include "faults/tables.h"
 #include "lib/base/error.h"
 #include "lib/data/param.h"
 
@@ -38,7 +40,8 @@ struct observation {
     enum effect effect;
     char text[256]; /* one line for people: "3 of 3 processes are gone" */
     /* `over: true` in the numbers of an absent effect: whatever it was on has ended (fenced) */
-    json_t *numbers; /* object, or NULL; the caller owns it */
+    json_t *numbers;   /* object, or NULL; the caller owns it */
+    bool unobservable; /* the record was enough for the undo, but is too damaged for observe() */
 };
 
 enum fault_executor {
@@ -87,7 +90,10 @@ struct fault {
     int revision;
     const char *excludes; /* group: two active faults of one group on one target are refused */
     const char *secret;   /* member of its record that may hold one, and so stays on the node */
-    const struct param *params;
+    const struct param *params; /* FAULT_TABLES sets these three */
+    size_t params_size;
+    const struct schema *(*record)(void);
+    const char *params_key; /* the record keeps the parameters under it, for context->params */
     const char *limitation; /* what it does not model, for the report of every run that uses it */
     const struct fault_metrics *metrics; /* NULL: reports show none */
     const struct fault_plot *plots;      /* likewise */
@@ -98,40 +104,40 @@ struct fault {
     const struct fault_variant *variants; /* NULL: `ordeal explore` does not use it */
 
     /* Pure: what param tables cannot say. Optional. */
-    enum status (*validate)(const json_t *params, struct error *err);
+    enum status (*validate)(const struct fault_params *params, struct error *err);
     /*
      * Optional and pure, of a fault that also works through a connection string, with an ordinary
-     * role. Lowers valid parameters until it uses at most so many connections, the one that
+     * role. Lowers integer parameters until it uses at most so many connections, the one that
      * observes included. STATUS_UNSUPPORTED if they are too few, or the parameters need agents.
      */
-    enum status (*fit_url)(json_t *params, int64_t connections, struct error *err);
+    enum status (*fit_url)(struct fault_params *params, int64_t connections, struct error *err);
     /* No side effect: STATUS_UNSUPPORTED with the reason and a remedy. */
-    enum status (*supported)(const struct fault_context *context, const json_t *params,
+    enum status (*supported)(const struct fault_context *context, const struct fault_params *params,
                              struct error *err);
     /*
      * Optional: append to `paths` (texts, absolute) what inject() writes to, fills, freezes or
      * takes away on the node that it acts on; a whole file system by its mount point. No side
      * effect. The owner of a node may protect paths: a fault that touches one is refused.
      */
-    enum status (*touches)(const struct fault_context *context, const json_t *params, json_t *paths,
-                           struct error *err);
+    enum status (*touches)(const struct fault_context *context, const struct fault_params *params,
+                           json_t *paths, struct error *err);
     /* Optional, without side effect: adds what it would do on this particular host. */
-    void (*forecast)(const struct fault_context *context, const json_t *params,
+    void (*forecast)(const struct fault_context *context, const struct fault_params *params,
                      struct forecast *forecast);
-    enum status (*prepare)(const struct fault_context *context, const json_t *params,
-                           json_t **ret_record, struct error *err);
-    enum status (*inject)(const struct fault_context *context, const json_t *record,
+    enum status (*prepare)(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err);
+    enum status (*inject)(const struct fault_context *context, const struct undo_record *record,
                           struct error *err);
     /* Asks the kernel or PostgreSQL, not our memory. */
-    enum status (*observe)(const struct fault_context *context, const json_t *record,
+    enum status (*observe)(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err);
-    enum status (*undo)(const struct fault_context *context, const json_t *record,
+    enum status (*undo)(const struct fault_context *context, const struct undo_record *record,
                         struct error *err);
     /*
      * Optional: the same question asked on another node (context->node is the witness's), which
      * sees the effect better. Same answers as observe().
      */
-    enum status (*witness)(const struct fault_context *context, const json_t *record,
+    enum status (*witness)(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err);
     /*
      * Optional, of a fault that holds: its effect builds up after inject(), and is there so long
@@ -139,16 +145,16 @@ struct fault {
      * A function where it depends on the parameters.
      */
     int64_t settle_ms;
-    int64_t (*settles_ms)(const json_t *params);
+    int64_t (*settles_ms)(const struct fault_params *params);
     /* Optional and pure: what it is to an HA manager when it hits the primary's node. */
-    enum fault_failure (*failure)(const json_t *params);
+    enum fault_failure (*failure)(const struct fault_params *params);
     /* Optional and pure: enum fault_impact, or-ed. See fault_impact(). */
-    unsigned (*impact)(const json_t *params);
+    unsigned (*impact)(const struct fault_params *params);
     /*
      * Optional and pure: the conditions (enum fault_condition, or-ed) that an active effect with
      * these numbers shows. With `numbers` NULL: those that it may cause.
      */
-    unsigned (*causes)(const json_t *params, const json_t *numbers);
+    unsigned (*causes)(const struct fault_params *params, const json_t *numbers);
 };
 
 /* NULL when there is none; the list ends with NULL and is in faults.def's order. */
@@ -161,6 +167,9 @@ MUST_CHECK enum status fault_check_answer(const struct fault *fault, const json_
                                           struct error *err);
 /* A record as others than its node may see it; the caller owns that. */
 json_t *fault_public_record(const struct fault *fault, const json_t *record);
+/* These and fault_impact() also take the incomplete parameters of a plan or an older run. */
+enum fault_failure fault_failure_kind(const struct fault *fault, const json_t *params);
+unsigned fault_causes(const struct fault *fault, const json_t *params, const json_t *numbers);
 /* Its effect builds up after inject(); and for how long, with valid parameters. */
 bool fault_builds_up(const struct fault *fault);
 int64_t fault_settle_ms(const struct fault *fault, const json_t *params);

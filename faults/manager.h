@@ -8,6 +8,7 @@
 #define ORDEAL_FAULTS_MANAGER_H
 
 #include "faults/context.h"
+#include "faults/tables.h"
 #include "lib/base/arena.h"
 
 /* The database node on which this code runs. */
@@ -92,8 +93,19 @@ extern const struct node_manager *const manager_table[MANAGER_COUNT + 1]; /* up 
 
 /* For an unknown daemon or NULL, a descriptor without a name and without capabilities. */
 const struct node_manager *node_manager_find(const char *process);
-/* The manager whose change a fault's record holds; `ret_change` gets NULL if it holds none. */
-const struct node_manager *manager_of_record(const json_t *record, const json_t **ret_change);
+
+/* For EMBEDDED in a record: the change of at most one manager, under that manager's name. */
+struct manager_change {
+    struct values of[MANAGER_COUNT];
+    bool damaged;
+};
+
+const struct schema *manager_change_schema(void);
+/* The change of this node's manager. context->arena takes `change`, which may be NULL. */
+struct manager_change manager_change_of(const struct fault_context *context, json_t *change);
+/* `ret_change` gets NULL if the record holds no change. */
+const struct node_manager *manager_of_record(const struct manager_change *recorded,
+                                             const json_t **ret_change);
 /* The names or the titles of all, separated by commas. */
 const char *manager_list(struct arena *arena, bool titles);
 

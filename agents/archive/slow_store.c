@@ -51,18 +51,19 @@ static enum status start(struct slow_store *store, int64_t deadline_ns, struct e
 enum status slow_store_begin(const struct session *session, int64_t bytes_per_second,
                              int64_t deadline_ns, struct slow_store *store, struct error *err)
 {
-    OWNED_JSON json_t *way = NULL;
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct store_way way = {0};
     struct error why = {0};
 
     *store = (struct slow_store){.process.pidfd = -1};
-    if (store_way_find(json_text(session->archive, "tool", ""),
+    if (store_way_find(arena, json_text(session->archive, "tool", ""),
                        json_text(session->archive, "config", ""), &way, &why) != STATUS_OK)
         return error_set(err, STATUS_UNSUPPORTED, "only S3 object storage can be throttled: %s",
                          why.message);
-    store->proxy = store_way_proxy(way);
+    store->proxy = store_way_proxy(&way);
     store->proxy.rate = bytes_per_second;
     enum status status = start(store, deadline_ns, err);
-    return status == STATUS_OK ? set_variables(json_text(way, "through", ""), err) : status;
+    return status == STATUS_OK ? set_variables(way.through, err) : status;
 }
 
 int64_t slow_store_end(struct slow_store *store)

@@ -161,8 +161,8 @@ enum status permission_of_fault(const char *state_folder, const struct fault *fa
 
     if (pg_url_inherited() != NULL && fault->fit_url == NULL) /* it would hit the user's host */
         return error_set(err, STATUS_REFUSED, "%s needs agents on the database hosts", fault->name);
-    if (status == STATUS_OK && here && fault->touches != NULL)
-        status = fault->touches(context, params, paths, err);
+    if (status == STATUS_OK && here)
+        status = fault_call_touches(fault, context, params, paths, err);
     return status == STATUS_OK ? policy_allows_fault(&policy, fault->name, hold_ms, paths, err)
                                : status;
 }

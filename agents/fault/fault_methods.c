@@ -85,7 +85,7 @@ static enum status check_candidate(const struct method_call *call,
             "In the topology, set the commands under 'power' and give one node the role 'power'.");
         return STATUS_UNSUPPORTED;
     }
-    return fault->supported == NULL ? STATUS_OK : fault->supported(context, candidate->params, err);
+    return fault_call_supported(fault, context, candidate->params, err);
 }
 
 static enum status fault_supported(const struct method_call *call, json_t **ret_result,
@@ -120,8 +120,7 @@ static enum status fault_forecast(const struct method_call *call, json_t **ret_r
     struct forecast forecast = {0};
 
     TRY(read_candidate(arena, call, request->fault, request->params, "probe", &candidate, err));
-    if (candidate.fault->forecast != NULL)
-        candidate.fault->forecast(&candidate.context, candidate.params, &forecast);
+    fault_call_forecast(candidate.fault, &candidate.context, candidate.params, &forecast);
     *ret_result = forecast_json(&forecast);
     return STATUS_OK;
 }
@@ -141,7 +140,7 @@ static enum status fault_witness(const struct method_call *call, json_t **ret_re
         return error_set(err, STATUS_UNSUPPORTED, "%s cannot be observed from another node",
                          fault->name);
     TRY(fault_context_now(arena, call, request->uid, &power, &context, err));
-    TRY(fault->witness(&context, request->record.json, &observation, err));
+    TRY(fault_call_witness(fault, &context, request->record.json, &observation, err));
     *ret_result = observation_json(&observation);
     return STATUS_OK;
 }
@@ -188,7 +187,7 @@ static enum status prepare(struct arena *arena, const struct fault_order *order,
     TRY(fault_check_settled(fault, candidate.params, order->hold_ms, err));
     candidate.context.own_session = sampler_session();
     TRY(check_candidate(order->call, &candidate, fault->holds ? order->hold_ms : 0, err));
-    TRY(fault->prepare(&candidate.context, candidate.params, &record, err));
+    TRY(fault_call_prepare(fault, &candidate.context, candidate.params, &record, err));
     *ret_json =
         json_own(arena, fault_record_json(order->call->session, order->uid, fault,
                                           json_incref(candidate.params), record, order->hold_ms));
@@ -220,8 +219,8 @@ static enum status open_record(const struct fault_order *order, const json_t *js
     return status;
 }
 
-static enum status tell_guardian(const struct fault_order *order, const char *verb,
-                                 const char *word, struct error *err)
+static enum status ask_guardian(const struct fault_order *order, const char *verb, const char *word,
+                                struct error *err)
 {
     char request[128];
 
@@ -230,9 +229,9 @@ static enum status tell_guardian(const struct fault_order *order, const char *ve
     return guardian_ask(order->guardian, request, NULL, order->call->deadline_ns, NULL, err);
 }
 
-static enum status tell_advanced(const void *order, struct error *err)
+static enum status report_progress(const void *order, struct error *err)
 {
-    return tell_guardian(order, "advanced", "", err);
+    return ask_guardian(order, "advanced", "", err);
 }
 
 /*
@@ -264,7 +263,7 @@ static enum status inject_and_observe(const struct fault_order *order, struct fa
     struct fault_context context = record->context;
     enum status status = STATUS_OK;
 
-    context.advanced = tell_advanced;
+    context.advanced = report_progress;
     context.advanced_argument = order;
     context.ret_onset_ns = &timing->onset_ns;
     context.ret_effect_ns = &timing->effect_ns;
@@ -272,10 +271,10 @@ static enum status inject_and_observe(const struct fault_order *order, struct fa
     timing->f0_ns = begin(order, record);
     KILL_POINT("before-inject");
     if (!SKIP_POINT("inject"))
-        status = order->fault->inject(&context, record->record, err);
+        status = fault_call_inject(order->fault, &context, record->record, err);
     KILL_POINT("after-inject");
     TRY(status);
-    TRY(tell_guardian(order, "injected", "", err));
+    TRY(ask_guardian(order, "injected", "", err));
     KILL_POINT("before-observe");
     /* An effect that builds up is not waited for: it is observed again before its undo. */
     int64_t until_ns = deadline_in_ms(fault_builds_up(order->fault) ? 0 : EFFECT_MS);
@@ -299,13 +298,13 @@ static enum status inject_recorded(const struct fault_order *order, struct fault
 
     if (status != STATUS_OK) {
         error_context(err, "could not inject %s", order->fault->name);
-        if (tell_guardian(order, "undo", "", &undo_error) != STATUS_OK)
+        if (ask_guardian(order, "undo", "", &undo_error) != STATUS_OK)
             error_detail(err, "the fault could not be undone yet either: %s", undo_error.message);
         return status;
     }
     OWNED_JSON json_t *effect = observation_json(&observation);
     if (!order->fault->holds && !order->fault->reversible) /* it is over, and has no undo */
-        TRY(tell_guardian(order, "close", effect_name(observation.effect), err));
+        TRY(ask_guardian(order, "close", effect_name(observation.effect), err));
     if (observation.effect != EFFECT_ACTIVE)
         timing.silenced_ns = 0;
     else if (timing.effect_ns != 0)
@@ -331,8 +330,7 @@ static enum status inject_new(struct arena *arena, const struct fault_order *ord
     TRY(fault_record_read(arena, json, call->deadline_ns, &record, err));
     TRY(open_record(order, json, err));
     enum status status = inject_recorded(order, &record, ret_result, err);
-    if (order->fault->failure != NULL &&
-        order->fault->failure(record.params) == FAILURE_MANAGER_EXIT)
+    if (fault_failure_kind(order->fault, record.params) == FAILURE_MANAGER_EXIT)
         host_units_keep_managed(call->session);
     return status;
 }
@@ -422,7 +420,7 @@ static enum status fault_undo(const struct method_call *call, json_t **ret_resul
 
     TRY(check_uid(request->uid, err));
     TRY(guardian_connect(call->state_folder, call->deadline_ns, &guardian, err));
-    enum status status = tell_guardian(&order, "undo", "", err);
+    enum status status = ask_guardian(&order, "undo", "", err);
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) /* not found: it is closed already */
         return status;
     return observe_recorded(call, request->uid, true, ret_result, err);

@@ -256,11 +256,12 @@ enum status fault_observe_until(const struct fault_record *record, enum effect w
     for (int pause_ms = POLL_FIRST_MS;; pause_ms = MIN(2 * pause_ms, POLL_MAX_MS)) {
         struct observation seen = {0};
 
-        if (record->fault->observe(&record->context, record->record, &seen, err) != STATUS_OK)
+        if (fault_call_observe(record->fault, &record->context, record->record, &seen, err) !=
+            STATUS_OK)
             return error_context(err, "could not observe %s", record->fault->name);
         if (first_ns == 0 && (seen.effect == EFFECT_ACTIVE || seen.effect == EFFECT_PARTIAL))
             first_ns = clock_boot_ns();
-        if (seen.effect == wanted || !wait_more(deadline_ns, pause_ms)) {
+        if (seen.effect == wanted || seen.unobservable || !wait_more(deadline_ns, pause_ms)) {
             if (ret_seen_ns != NULL)
                 *ret_seen_ns = first_ns;
             *ret_observation = seen;

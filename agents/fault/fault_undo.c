@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * `ordeald --undo`: the guardian's helper. It gets a record on stdin, undoes the fault and looks
+ * `ordeald --undo`: the guardian's helper. It gets a record on stdin, undoes the fault and checks
  * whether it is gone. The last line on stdout is the effect that was observed, or what went wrong.
  */
 #include <errno.h>
@@ -43,7 +43,7 @@ static enum status undo(struct observation *ret_observation, struct error *err)
     TRY(fault_record_read(arena, json, deadline_in_ms(UNDO_MS), &record, err));
     const struct fault *fault = record.fault;
     KILL_POINT("before-undo");
-    if (fault->undo(&record.context, record.record, err) != STATUS_OK)
+    if (fault_call_undo(fault, &record.context, record.record, err) != STATUS_OK)
         return error_context(err, "could not undo %s", fault->name);
     record.context.undone = true;
     /* The effect of a fault that cannot be undone stays. */
@@ -51,7 +51,7 @@ static enum status undo(struct observation *ret_observation, struct error *err)
     TRY(fault_observe_until(&record, EFFECT_ABSENT, deadline_in_ms(must_go ? GONE_MS : 0), NULL,
                             ret_observation, err));
     json_decref(ret_observation->numbers);
-    if (must_go && ret_observation->effect != EFFECT_ABSENT)
+    if (must_go && ret_observation->effect != EFFECT_ABSENT && !ret_observation->unobservable)
         return error_set(err, STATUS_FAILED, "%s was undone, but its effect is still %s: %s",
                          fault->name, effect_name(ret_observation->effect), ret_observation->text);
     return STATUS_OK;

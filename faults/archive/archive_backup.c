@@ -27,20 +27,17 @@ enum { SETTLE_MS = 2000, PACE_MS = 2, REAP_MS = 5000 };
 enum { BOARD_STATE, BOARD_READ_BYTES, BOARD_EXIT_CODE, BOARD_ERROR /* a text */ };
 enum state { RUNNING, KILLED, ENDED, NOT_BEGUN };
 
-static const struct param params[] = {
-    {.name = "after",
-     .type = PARAM_SIZE,
-     .fallback = "8MiB",
-     .minimum = 4 << 20, /* a program reads some before it does anything */
-     .maximum = INT64_MAX,
-     .help = "amount that the archiver reads before it is killed"},
-    {0},
-};
+PARAMS(DEFAULT(SIZE, after, "8MiB",
+               .minimum = 4 << 20, /* a program reads some before it does anything */
+               .maximum = INT64_MAX, .help = "amount that the archiver reads before it is killed"));
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+RECORD(REQUIRED(A(burden), burden, UNDO_NEEDS), REQUIRED(TEXTS, argv, .filled = true),
+       REQUIRED(TEXT, user), REQUIRED(BITS(63), after_bytes));
+
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    (void) values;
+    (void) params;
     if (context->archive == NULL) {
         error_set(err, STATUS_UNSUPPORTED, "the topology has no archive");
         error_hint(err, "Add an archive section to the topology.");
@@ -55,10 +52,10 @@ static enum status supported(const struct fault_context *context, const json_t *
     return needs_database(context, err);
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    json_t *burden = NULL;
+    const json_t *argv = context->archive->back_up;
     struct stat info;
     const struct passwd *owner =
         stat(context->data_directory, &info) == 0 ? getpwuid(info.st_uid) : NULL;
@@ -66,12 +63,10 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     if (owner == NULL)
         return error_set(err, STATUS_NOT_FOUND, "could not find the user that owns %s",
                          context->data_directory);
-    OWNED_JSON json_t *user = json_string(owner->pw_name);
-    TRY(burden_record(context, BURDEN_NODE, &burden, err));
-    *ret_record = json_pack("{s:o, s:o, s:O, s:I}", "burden", burden, "argv",
-                            json_deep_copy(context->archive->back_up), "user", user, "after_bytes",
-                            (json_int_t) json_number(values, "after", 0));
-    return STATUS_OK;
+    record->argv = (struct texts){json_array_size(argv), json_argv(context->arena, argv)};
+    record->user = arena_strdup(context->arena, owner->pw_name);
+    record->after_bytes = params->after;
+    return burden_record(context, BURDEN_NODE, &record->burden, err);
 }
 
 /* --- the burden ------------------------------------------------------------------------------- */
@@ -85,7 +80,7 @@ static int64_t read_by(pid_t pid)
     return sscanf(text, "rchar: %" SCNd64, &bytes) == 1 ? bytes : 0;
 }
 
-static int64_t read_by_others(const json_t *burden)
+static int64_t read_by_others(const struct burden *burden)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     pid_t *pids = NULL;
@@ -100,14 +95,14 @@ static int64_t read_by_others(const json_t *burden)
 }
 
 /* Whether it was killed is the kernel's word: it may have ended just before. */
-static enum state watch(const json_t *record, struct process *archiver, struct burden_board *board)
+static enum state watch(const struct undo_record *record, struct process *archiver,
+                        struct burden_board *board)
 {
     struct pollfd ended = {.fd = archiver->pidfd, .events = POLLIN};
     int how = 0;
 
-    while (board->numbers[BOARD_READ_BYTES] < json_number(record, "after_bytes", 0) &&
-           poll(&ended, 1, PACE_MS) <= 0)
-        board->numbers[BOARD_READ_BYTES] = read_by_others(json_object_get(record, "burden"));
+    while (board->numbers[BOARD_READ_BYTES] < record->after_bytes && poll(&ended, 1, PACE_MS) <= 0)
+        board->numbers[BOARD_READ_BYTES] = read_by_others(&record->burden);
     kill(-archiver->pid, SIGKILL);
     if (process_reap(archiver, deadline_in_ms(REAP_MS), &how, NULL) != STATUS_OK)
         return RUNNING;
@@ -118,10 +113,8 @@ static enum state watch(const json_t *record, struct process *archiver, struct b
 /* It stays until the undo, since the board lives no longer than it does. */
 static int back_up(void *argument, struct burden_board *board)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    const json_t *record = *(const json_t **) argument;
-    const struct process_spec spec = {.argv = json_argv(arena, json_object_get(record, "argv")),
-                                      .user = json_text(record, "user", "")};
+    const struct undo_record *record = *(const struct undo_record **) argument;
+    const struct process_spec spec = {.argv = record->argv.items, .user = record->user};
     struct process archiver;
     struct error failure = {0};
     int output = -1;
@@ -140,11 +133,11 @@ static int back_up(void *argument, struct burden_board *board)
 
 /* --- the fault -------------------------------------------------------------------------------- */
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    return burden_start(json_object_get(record, "burden"), "archive.backup", back_up, &record,
-                        context->deadline_ns, err);
+    return burden_start(&record->burden, "archive.backup", back_up, &record, context->deadline_ns,
+                        err);
 }
 
 static void describe(const int64_t *board, struct observation *observation)
@@ -171,11 +164,11 @@ static void describe(const int64_t *board, struct observation *observation)
                         error);
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     int64_t board[BURDEN_NUMBERS] = {0};
-    enum status status = burden_look(json_object_get(record, "burden"), board, err);
+    enum status status = burden_read_board(&record->burden, board, err);
 
     (void) context;
     if (status == STATUS_OK)
@@ -188,6 +181,12 @@ static enum status observe(const struct fault_context *context, const json_t *re
     return STATUS_OK;
 }
 
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
+                        struct error *err)
+{
+    return burden_end(&record->burden, context->deadline_ns, err);
+}
+
 const struct fault fault_archive_backup = {
     .abi = FAULT_ABI,
     .name = "archive.backup",
@@ -197,13 +196,13 @@ const struct fault fault_archive_backup = {
     .reversible = true,
     .loses = "archive space for the partial backup, until the archiver removes it",
     .excludes = "base-backup",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n1", .hold_ms = 5000},
     .needs = NEEDS_ARCHIVE,
     .supported = supported,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,
-    .undo = burden_undo,
+    .undo = undo,
     .settle_ms = SETTLE_MS,
 };

@@ -17,16 +17,15 @@ enum { SETTLE_MS = 1000, CUT_BYTES = 256 * 1024, COMMAND_MAX = 16384 };
 /* No backup takes what has such a name, and a server that starts removes it. */
 #define SCRATCH "base/pgsql_tmp/pgsql_tmp.ordeal"
 
-static const struct param params[] = {
-    {.name = "kind",
-     .type = PARAM_CHOICE,
-     .choices = "fail|fatal|signal|hang|lie|empty|cut",
-     .required = true,
-     .help = "fail: exit status 1; fatal: status above 125, which also restarts the archiver; "
-             "signal: death by a signal; hang: no exit; lie, empty, cut: status 0 after storing "
-             "nothing, an empty object or a truncated segment"},
-    {0},
-};
+PARAMS(REQUIRED(CHOICE, kind, .choices = "fail|fatal|signal|hang|lie|empty|cut",
+                .help = "fail: exit status 1; fatal: status above 125, which also restarts the "
+                        "archiver; signal: death by a signal; hang: no exit; lie, empty, cut: "
+                        "status 0 after storing nothing, an empty object or a truncated segment"));
+
+/* `before` is the result of archive_state(), of which observe() reads these counters. */
+RECORD(EMBEDDED(settings_record, changes, UNDO_NEEDS), REQUIRED(TEXT, kind),
+       REQUIRED(VALUES, before));
+STRUCT(counters, REQUIRED(INT, archived), REQUIRED(INT, failed), REQUIRED(INT, waiting));
 
 /* One that hangs does so for as long as it stands in the file: it ends by itself with the undo. */
 static const char *command_of(struct arena *arena, const char *uid, const char *kind)
@@ -72,52 +71,61 @@ static enum status shortened(struct arena *arena, const json_t *state, const cha
     return STATUS_OK;
 }
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    (void) values;
+    (void) params;
     TRY(archive_state_needs(context, err));
     return settings_supported(context, "archive_command", err);
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const char *kind = json_text(values, "kind", "");
-    OWNED_JSON json_t *server = local_server_json(context), *before = NULL;
+    const char *kind = params->kind;
+    const struct local_server server = local_server_of(context);
+    OWNED_JSON json_t *before = NULL;
     const char *command = command_of(arena, context->uid, kind);
 
-    TRY(archive_state(server, context->deadline_ns, &before, err));
+    TRY(archive_state(&server, context->deadline_ns, &before, err));
     if (shortens(kind))
         TRY(shortened(arena, before, kind, &command, err));
     OWNED_JSON json_t *list =
         json_pack("[{s:s, s:s}]", "name", "archive_command", "value", command);
-    TRY(settings_record(context, list, false, ret_record, err));
-    json_object_set_new(*ret_record, "kind", json_string(kind));
     json_object_del(before, "command");
-    json_object_set(*ret_record, "before", before);
-    return STATUS_OK;
+    record->kind = kind;
+    record->before.json = json_own(context->arena, json_incref(before));
+    return settings_record(context, list, false, &record->changes, err);
+}
+
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
+                          struct error *err)
+{
+    return settings_inject(context, &record->changes, err);
+}
+
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
+                        struct error *err)
+{
+    return settings_undo(context, &record->changes, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
 /* A server that crashed counts from 0 again. */
-static int64_t grown(const json_t *before, const json_t *now, const char *counter)
+static int64_t grown(int64_t from, int64_t to)
 {
-    int64_t from = json_number(before, counter, 0), to = json_number(now, counter, 0);
-
     return to >= from ? to - from : to;
 }
 
-/* What a server tells of it: each kind shows in another number. */
-static void describe(const json_t *record, const json_t *now, struct observation *observation)
+/* Each kind shows in another of the server's counters. */
+static void describe(const char *kind, const struct counters *before, const struct counters *now,
+                     struct observation *observation)
 {
-    const char *kind = json_text(record, "kind", "");
-    const json_t *before = json_object_get(record, "before");
-    int64_t archived = grown(before, now, "archived");
-    int64_t failed = grown(before, now, "failed");
-    int64_t waiting = json_number(now, "waiting", 0);
+    int64_t archived = grown(before->archived, now->archived);
+    int64_t failed = grown(before->failed, now->failed);
+    int64_t waiting = now->waiting;
     /* an archiver that dies does not count its failures */
     int64_t felt = strcmp(kind, "lie") == 0 || shortens(kind) ? archived
                    : strcmp(kind, "fail") == 0                ? failed
@@ -132,20 +140,23 @@ static void describe(const json_t *record, const json_t *now, struct observation
         (long long) archived, (long long) failed, (long long) waiting);
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
-    OWNED_JSON json_t *now = NULL;
+    OWNED_JSON json_t *state = NULL;
+    struct counters before = {0}, now = {0};
     struct error why = {0};
 
-    TRY(settings_observe(context, record, ret_observation, err));
+    TRY(fault_read_struct(context->arena, counters_schema(), record->before.json, &before, err));
+    TRY(settings_observe(context, &record->changes, ret_observation, err));
     if (ret_observation->effect != EFFECT_ACTIVE)
         return STATUS_OK;
-    enum status status =
-        archive_state(json_object_get(record, "server"), context->deadline_ns, &now, &why);
-    if (status == STATUS_OK)
-        describe(record, now, ret_observation);
-    return local_server_observed(status, &why, ret_observation, err);
+    enum status status = archive_state(&record->changes.server, context->deadline_ns, &state, &why);
+    if (status != STATUS_OK)
+        return local_server_observed(status, &why, ret_observation, err);
+    TRY(fault_read_struct(context->arena, counters_schema(), state, &now, err));
+    describe(record->kind, &before, &now, ret_observation);
+    return STATUS_OK;
 }
 
 const struct fault fault_archive_command = {
@@ -161,13 +172,13 @@ const struct fault fault_archive_command = {
         "with kind lie, empty or cut, WAL segments are lost to the archive for good",
     .excludes = "postgres-settings",
     .secret = "settings", /* an archive_command may have the store's key in it */
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n1", .with = "kind=fail", .hold_ms = 12000},
     .needs = NEEDS_ARCHIVE | NEEDS_WRITE_LOAD,
     .supported = supported,
     .prepare = prepare,
-    .inject = settings_inject,
+    .inject = inject,
     .observe = observe,
-    .undo = settings_undo,
+    .undo = undo,
     .settle_ms = SETTLE_MS,
 };

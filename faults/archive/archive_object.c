@@ -31,48 +31,34 @@ enum { DEPTH_MAX = 8, HEAD_BYTES = 8192 };
 
 #define CLAIM ".claim"
 
-static const struct param params[] = {
-    {.name = "object",
-     .type = PARAM_CHOICE,
-     .choices = "segment|history|backup",
-     .required = true,
-     .help = "the newest WAL segment, the newest timeline history file, or the largest file of the "
-             "newest base backup"},
-    {.name = "kind",
-     .type = PARAM_CHOICE,
-     .choices = "missing|empty|cut|damaged",
-     .required = true,
-     .help = "missing: removed; empty: zero bytes; cut: second half removed; damaged: one byte "
-             "changed"},
-    {0},
-};
+PARAMS(REQUIRED(CHOICE, object, .choices = "segment|history|backup",
+                .help = "the newest WAL segment, the newest timeline history file, or the largest "
+                        "file of the newest base backup"),
+       REQUIRED(CHOICE, kind, .choices = "missing|empty|cut|damaged",
+                .help = "missing: removed; empty: zero bytes; cut: second half removed; damaged: "
+                        "one byte changed"));
 
 /* --- the record ------------------------------------------------------------------------------- */
+
+/* Without `files`, the archive is in a bucket. */
+STRUCT(store_place, REQUIRED(TEXT, tool, UNDO_NEEDS), REQUIRED(TEXT, config, UNDO_NEEDS),
+       OPTIONAL(TEXT, files, UNDO_NEEDS));
+
+/* The object is saved as `claim` first, and as `kept` once no other fault has claimed it. */
+RECORD(REQUIRED(A(store_place), store, UNDO_NEEDS),
+       REQUIRED(TEXT, name, .filled = true, UNDO_NEEDS),
+       REQUIRED(TEXT, kept, .filled = true, UNDO_NEEDS),
+       REQUIRED(TEXT, claim, .filled = true, UNDO_PART), REQUIRED(TEXT, kind));
 
 struct store {
     const char *tool, *config, *files; /* files NULL: a bucket */
     int64_t deadline_ns;
 };
 
-struct object {
-    struct store store;
-    const char *name, *kept, *kind;
-    const char *claim; /* `kept` is called so until nobody else has the object */
-};
-
-static enum status read_record(const struct fault_context *context, const json_t *record,
-                               struct object *ret_object, struct error *err)
+static struct store store_of(const struct fault_context *context, const struct undo_record *record)
 {
-    struct store *store = &ret_object->store;
-    const json_t *json = NULL;
-
-    TRY(json_read(record, "record", err, "{s:o, s:s, s:s, s:s, s:s}", "store", &json, "name",
-                  &ret_object->name, "kept", &ret_object->kept, "claim", &ret_object->claim, "kind",
-                  &ret_object->kind));
-    TRY(json_read(json, "record: store", err, "{s:s, s:s, s?s}", "tool", &store->tool, "config",
-                  &store->config, "files", &store->files));
-    store->deadline_ns = context->deadline_ns;
-    return STATUS_OK;
+    return (struct store){record->store.tool, record->store.config, record->store.files,
+                          context->deadline_ns};
 }
 
 /* --- a bucket --------------------------------------------------------------------------------- */
@@ -135,8 +121,8 @@ static const char *folder_of(struct arena *arena, const char *path)
 }
 
 /* A folder that is not there holds nothing, and says nothing: it may not be mounted yet. */
-static enum status look_in_folder(const struct store *store, const char *name, bool *ret_there,
-                                  struct error *err)
+static enum status exists_in_folder(const struct store *store, const char *name, bool *ret_there,
+                                    struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *path = path_of(arena, store, name);
@@ -168,7 +154,7 @@ static enum status exists(const struct store *store, const char *name, bool *ret
     const char *text = "";
 
     if (store->files != NULL)
-        return look_in_folder(store, name, ret_there, err);
+        return exists_in_folder(store, name, ret_there, err);
     enum status status = ask(arena, store, "exists", name, NULL, &text, err);
     *ret_there = text[0] != '\0';
     return status;
@@ -258,10 +244,10 @@ static enum status refuse_second(const struct store *store, const char *name, co
 
 /* --- supported, prepare ----------------------------------------------------------------------- */
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    (void) values;
+    (void) params;
     if (context->archive == NULL) {
         error_set(err, STATUS_UNSUPPORTED, "the topology has no archive");
         error_hint(err, "Name the archiver in the topology's archive section.");
@@ -281,10 +267,10 @@ static enum status supported(const struct fault_context *context, const json_t *
     return STATUS_OK;
 }
 
-static enum status touches(const struct fault_context *context, const json_t *values, json_t *paths,
-                           struct error *err)
+static enum status touches(const struct fault_context *context, const struct fault_params *params,
+                           json_t *paths, struct error *err)
 {
-    (void) values;
+    (void) params;
     (void) err;
     if (context->archive != NULL && context->archive->files != NULL)
         json_array_append_new(paths, json_string(context->archive->files));
@@ -375,26 +361,21 @@ static enum status require_own(const struct fault_archive *archive, const struct
     return STATUS_REFUSED;
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     const struct fault_archive *archive = context->archive;
-    const struct store store = {.tool = archive->tool,
-                                .config = archive->config,
-                                .files = archive->files,
-                                .deadline_ns = context->deadline_ns};
-    const char *name = "";
 
-    TRY(choose(arena, archive, &store, json_text(values, "object", ""), &name, err));
-    TRY(refuse_second(&store, name, NULL, err));
-    TRY(require_own(archive, &store, err));
-    const char *kept = arena_printf(arena, "%s" OBJECT_KEPT "%s", name, context->uid);
-    *ret_record = json_pack(
-        "{s:{s:s, s:s, s:s*}, s:s, s:s, s:s, s:s}", "store", "tool", archive->tool, "config",
-        archive->config, "files", archive->files, "name", name, "kept", kept, "claim",
-        arena_printf(arena, "%s" CLAIM, kept), "kind", json_text(values, "kind", ""));
-    return STATUS_OK;
+    *record = (struct undo_record){
+        .store = {.tool = archive->tool, .config = archive->config, .files = archive->files},
+        .name = "",
+        .kind = params->kind};
+    const struct store store = store_of(context, record);
+    TRY(choose(context->arena, archive, &store, params->object, &record->name, err));
+    TRY(refuse_second(&store, record->name, NULL, err));
+    record->kept = arena_printf(context->arena, "%s" OBJECT_KEPT "%s", record->name, context->uid);
+    record->claim = arena_printf(context->arena, "%s" CLAIM, record->kept);
+    return require_own(archive, &store, err);
 }
 
 /* --- inject ----------------------------------------------------------------------------------- */
@@ -436,7 +417,8 @@ static enum status copy_file(const char *from, int to, struct error *err)
 }
 
 /* By a file without a name: it ends with this process, however that ends. */
-static enum status put_spoilt_in_bucket(const struct object *object, struct error *err)
+static enum status put_spoilt_in_bucket(const struct store *store, const struct undo_record *record,
+                                        struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_FD int fd = open("/var/tmp", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
@@ -444,93 +426,85 @@ static enum status put_spoilt_in_bucket(const struct object *object, struct erro
 
     if (fd < 0)
         return error_system(err, "could not create a file in /var/tmp");
-    TRY(ask(arena, &object->store, "get", object->kept, path, NULL, err));
-    TRY(spoil(fd, object->kind, err));
-    return ask(arena, &object->store, "put", object->name, path, NULL, err);
+    TRY(ask(arena, store, "get", record->kept, path, NULL, err));
+    TRY(spoil(fd, record->kind, err));
+    return ask(arena, store, "put", record->name, path, NULL, err);
 }
 
 /* The spoilt one takes the object's name. */
-static enum status put_spoilt(const struct object *object, struct error *err)
+static enum status put_spoilt(const struct store *store, const struct undo_record *record,
+                              struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const struct store *store = &object->store;
 
     if (store->files == NULL)
-        return put_spoilt_in_bucket(object, err);
-    const char *path = path_of(arena, store, object->name);
+        return put_spoilt_in_bucket(store, record, err);
+    const char *path = path_of(arena, store, record->name);
     OWNED_FD int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0)
         return error_system(err, "could not create %s", path);
-    TRY(copy_file(path_of(arena, store, object->kept), fd, err));
-    return spoil(fd, object->kind, err);
+    TRY(copy_file(path_of(arena, store, record->kept), fd, err));
+    return spoil(fd, record->kind, err);
 }
 
-static enum status keep(const struct object *object, struct error *err)
+static enum status keep(const struct store *store, const struct undo_record *record,
+                        struct error *err)
 {
-    const struct store *store = &object->store;
-    const char *own = strstr(object->kept, OBJECT_KEPT);
-    enum status status = duplicate(store, object->name, object->claim, err);
+    const char *own = strstr(record->kept, OBJECT_KEPT);
+    enum status status = duplicate(store, record->name, record->claim, err);
 
     if (status == STATUS_OK)
-        status = refuse_second(store, object->name, own, err);
-    if (status == STATUS_CONFLICT && take_away(store, object->claim, NULL) != STATUS_OK)
+        status = refuse_second(store, record->name, own, err);
+    if (status == STATUS_CONFLICT && take_away(store, record->claim, NULL) != STATUS_OK)
         return status; /* the undo takes it away */
     /* from the object itself: the claim may have been made while somebody else's lay there */
-    return status == STATUS_OK ? duplicate(store, object->name, object->kept, err) : status;
+    return status == STATUS_OK ? duplicate(store, record->name, record->kept, err) : status;
 }
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    struct object object = {0};
-    enum status status = read_record(context, record, &object, err);
+    const struct store store = store_of(context, record);
 
-    if (status == STATUS_OK)
-        status = keep(&object, err);
+    TRY(keep(&store, record, err));
     KILL_POINT("inside-inject");
-    if (status == STATUS_OK)
-        status = take_away(&object.store, object.name, err);
-    if (status != STATUS_OK || strcmp(object.kind, "missing") == 0)
-        return status;
-    return put_spoilt(&object, err);
+    TRY(take_away(&store, record->name, err));
+    return choice_is(record->kind, "missing") ? STATUS_OK : put_spoilt(&store, record, err);
 }
 
 /* --- undo, observe ---------------------------------------------------------------------------- */
 
 /* Whatever lies in its place now is ours, or the same object archived again. */
-static enum status undo(const struct fault_context *context, const json_t *record,
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
-    struct object object = {0};
+    const struct store store = store_of(context, record);
     bool is_kept = false;
-    enum status status = read_record(context, record, &object, err);
 
-    if (status == STATUS_OK)
-        status = exists(&object.store, object.kept, &is_kept, err);
-    if (status == STATUS_OK && is_kept)
-        status = move(&object.store, object.kept, object.name, err);
+    TRY(exists(&store, record->kept, &is_kept, err));
+    if (is_kept)
+        TRY(move(&store, record->kept, record->name, err));
     KILL_POINT("inside-undo");
-    return status == STATUS_OK ? take_away(&object.store, object.claim, err) : status;
+    return record->claim[0] == '\0' ? STATUS_OK : take_away(&store, record->claim, err);
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
-    struct object object = {0};
+    const struct store store = store_of(context, record);
     bool is_kept = false, is_there = false;
 
-    TRY(read_record(context, record, &object, err));
-    TRY(exists(&object.store, object.kept, &is_kept, err));
-    TRY(exists(&object.store, object.name, &is_there, err));
-    bool by_others = is_there == (strcmp(object.kind, "missing") == 0);
+    TRY(exists(&store, record->kept, &is_kept, err));
+    TRY(exists(&store, record->name, &is_there, err));
+    bool by_others = is_there == (strcmp(record->kind, "missing") == 0);
     observation_set(ret_observation,
                     !is_kept    ? EFFECT_ABSENT
                     : by_others ? EFFECT_PARTIAL
                                 : EFFECT_ACTIVE,
-                    json_pack("{s:s}", "object", object.name), "%s is %s", object.name,
+                    json_pack("{s:s}", "object", record->name), "%s is %s", record->name,
                     !is_kept    ? "unchanged"
                     : by_others ? "modified by another process"
-                                : object.kind);
+                                : record->kind);
     return STATUS_OK;
 }
 
@@ -545,7 +519,7 @@ const struct fault fault_archive_object = {
              "too early",
     .application_data = "removes or damages an object of the archive until the undo restores it",
     .excludes = "archive-object",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "c1", .with = "object=segment kind=missing", .hold_ms = 2000},
     .needs = NEEDS_ARCHIVE,
     .supported = supported,

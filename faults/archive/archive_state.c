@@ -26,8 +26,8 @@ static enum status refuse_library(const char *library, struct error *err)
     return STATUS_UNSUPPORTED;
 }
 
-enum status archive_state(const json_t *server, int64_t deadline_ns, json_t **ret_state,
-                          struct error *err)
+enum status archive_state(const struct local_server *server, int64_t deadline_ns,
+                          json_t **ret_state, struct error *err)
 {
     OWNED_PG PGconn *connection = NULL;
     OWNED_JSON json_t *state = NULL;
@@ -60,10 +60,11 @@ const char *archive_subshell(struct arena *arena, const char *command)
 
 enum status archive_state_needs(const struct fault_context *context, struct error *err)
 {
-    OWNED_JSON json_t *server = local_server_json(context), *state = NULL;
+    const struct local_server server = local_server_of(context);
+    OWNED_JSON json_t *state = NULL;
 
     TRY(needs_local_server(context, err));
-    enum status status = archive_state(server, context->deadline_ns, &state, err);
+    enum status status = archive_state(&server, context->deadline_ns, &state, err);
     if (status == STATUS_UNSUPPORTED)
         return status;
     error_clear(err);

@@ -3,16 +3,17 @@
 #ifndef ORDEAL_FAULTS_ARCHIVE_STATE_H
 #define ORDEAL_FAULTS_ARCHIVE_STATE_H
 
+#include "faults/common/local_server.h"
 #include "faults/fault.h"
 #include "lib/base/arena.h"
 
 /*
  * {"archived", "failed", "waiting", "command"}: segments and attempts that it has counted, segments
- * that wait, archive_command. `server` is of local_server_json(). STATUS_UNSUPPORTED: it archives
+ * that wait, archive_command. STATUS_UNSUPPORTED: it archives
  * nothing.
  */
-MUST_CHECK enum status archive_state(const json_t *server, int64_t deadline_ns, json_t **ret_state,
-                                     struct error *err);
+MUST_CHECK enum status archive_state(const struct local_server *server, int64_t deadline_ns,
+                                     json_t **ret_state, struct error *err);
 /* For fault.supported: a server that does not answer now is no reason not to try later. */
 MUST_CHECK enum status archive_state_needs(const struct fault_context *context, struct error *err);
 /* The archive_command in such a state; STATUS_UNSUPPORTED when there is none. */

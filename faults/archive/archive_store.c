@@ -16,7 +16,6 @@
 #include "faults/settings/settings_fault.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/os/process.h"
 
 enum { SETTLE_MS = 5000, PACE_MS = 5 };
@@ -24,57 +23,41 @@ enum { SETTLE_MS = 5000, PACE_MS = 5 };
 /* Marks what was started with that environment. */
 #define MARK "ORDEAL_FAULT="
 
-static const struct param params[] = {
-    {.name = "kind",
-     .type = PARAM_CHOICE,
-     .choices = "error|slow|cut|damage",
-     .required = true,
-     .help = "error: reject requests; slow: delay them; cut: close the connection during an "
-             "upload; damage: change one byte of each upload"},
-    {.name = "code",
-     .type = PARAM_INTEGER,
-     .fallback = "503",
-     .minimum = 400,
-     .maximum = 599,
-     .help = "with error: HTTP status; S3 sends 503 when it throttles a client"},
-    {.name = "share",
-     .type = PARAM_PERCENTAGE,
-     .fallback = "100%",
-     .minimum = 1,
-     .maximum = 100,
-     .help = "share of the requests that are affected"},
-    {.name = "delay",
-     .type = PARAM_DURATION,
-     .fallback = "0s",
-     .maximum = 600000,
-     .help = "with slow: delay of each request"},
-    {.name = "rate",
-     .type = PARAM_THROUGHPUT,
-     .minimum = 1024,
-     .maximum = INT64_C(1) << 40,
-     .help = "with slow: total throughput of all requests"},
-    {0},
-};
+PARAMS(REQUIRED(CHOICE, kind, .choices = "error|slow|cut|damage",
+                .help = "error: reject requests; slow: delay them; cut: close the connection "
+                        "during an upload; damage: change one byte of each upload"),
+       DEFAULT(INTEGER, code, "503", .minimum = 400, .maximum = 599,
+               .help = "with error: HTTP status; S3 sends 503 when it throttles a client"),
+       DEFAULT(PERCENTAGE, share, "100%", .minimum = 1, .maximum = 100,
+               .help = "share of the requests that are affected"),
+       DEFAULT(DURATION, delay, "0s", .maximum = 600000,
+               .help = "with slow: delay of each request"),
+       OPTIONAL(THROUGHPUT, rate, .minimum = 1024, .maximum = INT64_C(1) << 40,
+                .help = "with slow: total throughput of all requests"));
 
-static enum status validate(const json_t *values, struct error *err)
+RECORD(EMBEDDED(settings_record, changes, UNDO_NEEDS), REQUIRED(A(store_way), way),
+       REQUIRED(A(burden), burden, UNDO_PART), REQUIRED(TEXT, mark, .prefix = MARK, UNDO_PART));
+
+static enum status validate(const struct fault_params *params, struct error *err)
 {
-    bool slow = strcmp(json_text(values, "kind", ""), "slow") == 0;
+    bool slow = choice_is(params->kind, "slow");
 
-    if (slow && json_number(values, "delay", 0) == 0 && json_object_get(values, "rate") == NULL)
+    if (slow && params->delay == 0 && !params->rate.known)
         return error_set(err, STATUS_INVALID, "kind slow needs a delay or a rate");
     return STATUS_OK;
 }
 
 static enum status need_store(const struct fault_context *context, struct error *err)
 {
-    OWNED_JSON json_t *way = NULL;
+    struct store_way way = {0};
 
     if (context->archive == NULL || context->archive->files != NULL) {
         error_set(err, STATUS_UNSUPPORTED, "the topology has no archive in an S3 bucket");
         error_hint(err, "Use archive.command, which works with any archive.");
         return STATUS_UNSUPPORTED;
     }
-    if (store_way_find(context->archive->tool, context->archive->config, &way, err) == STATUS_OK)
+    if (store_way_find(context->arena, context->archive->tool, context->archive->config, &way,
+                       err) == STATUS_OK)
         return STATUS_OK;
     error_context(err, "could not route the archiver through a proxy");
     error_hint(err,
@@ -84,10 +67,10 @@ static enum status need_store(const struct fault_context *context, struct error 
     return STATUS_UNSUPPORTED;
 }
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    (void) values;
+    (void) params;
     TRY(archive_state_needs(context, err));
     TRY(settings_supported(context, "archive_command", err));
     return need_store(context, err);
@@ -96,61 +79,60 @@ static enum status supported(const struct fault_context *context, const json_t *
 /* --- prepare ---------------------------------------------------------------------------------- */
 
 /* A failure of any kind is one that the server counts and tries again soon. */
-static const char *detour(struct arena *arena, const char *uid, const json_t *way,
+static const char *detour(struct arena *arena, const char *uid, const struct store_way *way,
                           const char *command)
 {
-    return arena_printf(arena, "export " MARK "%s %s; %s || exit 1", uid,
-                        json_text(way, "through", ""), archive_subshell(arena, command));
+    return arena_printf(arena, "export " MARK "%s %s; %s || exit 1", uid, way->through,
+                        archive_subshell(arena, command));
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *way = NULL, *burden = NULL, *list = NULL;
-    OWNED_JSON json_t *server = local_server_json(context), *state = NULL;
+    const struct local_server server = local_server_of(context);
+    OWNED_JSON json_t *state = NULL;
     const char *command = NULL;
 
-    TRY(archive_state(server, context->deadline_ns, &state, err));
+    (void) params;
+    TRY(archive_state(&server, context->deadline_ns, &state, err));
     TRY(archive_state_command(state, &command, err));
-    TRY(store_way_find(context->archive->tool, context->archive->config, &way, err));
-    TRY(burden_record(context, BURDEN_NODE, &burden, err));
-    list = json_pack("[{s:s, s:s}]", "name", "archive_command", "value",
-                     detour(arena, context->uid, way, command));
-    TRY(settings_record(context, list, false, ret_record, err));
-    json_object_update_new(*ret_record,
-                           json_pack("{s:O, s:O, s:O, s:o}", "way", way, "burden", burden, "asked",
-                                     values, "mark", json_sprintf(MARK "%s", context->uid)));
-    return STATUS_OK;
+    TRY(store_way_find(context->arena, context->archive->tool, context->archive->config,
+                       &record->way, err));
+    TRY(burden_record(context, BURDEN_NODE, &record->burden, err));
+    record->mark = arena_printf(context->arena, MARK "%s", context->uid);
+    OWNED_JSON json_t *list =
+        json_pack("[{s:s, s:s}]", "name", "archive_command", "value",
+                  detour(context->arena, context->uid, &record->way, command));
+    return settings_record(context, list, false, &record->changes, err);
 }
 
 /* --- inject, undo ----------------------------------------------------------------------------- */
 
-static struct store_proxy read_proxy(const json_t *record)
+static struct store_proxy proxy_of(const struct fault_params *params,
+                                   const struct undo_record *record)
 {
     static const char *const kinds[] = {[PROXY_SLOW] = "slow",
                                         [PROXY_ERROR] = "error",
                                         [PROXY_CUT] = "cut",
                                         [PROXY_DAMAGE] = "damage"};
-    const json_t *asked = json_object_get(record, "asked");
-    struct store_proxy proxy = store_way_proxy(json_object_get(record, "way"));
+    struct store_proxy proxy = store_way_proxy(&record->way);
 
-    proxy.code = (int) json_number(asked, "code", 0);
-    proxy.percent = json_number_value(json_object_get(asked, "share"));
-    proxy.delay_ms = json_number(asked, "delay", 0);
-    proxy.rate = json_number(asked, "rate", 0);
+    proxy.code = (int) params->code;
+    proxy.percent = params->share;
+    proxy.delay_ms = params->delay;
+    proxy.rate = params->rate.value;
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
-        if (strcmp(kinds[i], json_text(asked, "kind", "")) == 0)
+        if (strcmp(kinds[i], params->kind) == 0)
             proxy.kind = (enum proxy_kind) i;
     return proxy;
 }
 
-static enum status await_proxy(const json_t *burden, int64_t deadline_ns, struct error *err)
+static enum status await_proxy(const struct burden *burden, int64_t deadline_ns, struct error *err)
 {
     int64_t numbers[BURDEN_NUMBERS] = {0};
 
     for (;;) {
-        TRY(burden_look(burden, numbers, err));
+        TRY(burden_read_board(burden, numbers, err));
         if (numbers[PROXY_READY] > 0)
             return STATUS_OK;
         if (numbers[PROXY_READY] < 0)
@@ -161,45 +143,41 @@ static enum status await_proxy(const json_t *burden, int64_t deadline_ns, struct
     }
 }
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    const json_t *burden = json_object_get(record, "burden");
-    struct store_proxy proxy = read_proxy(record);
+    const struct burden *burden = &record->burden;
+    struct store_proxy proxy = proxy_of(context->params, record);
 
     TRY(burden_start(burden, "archive.store", store_proxy_run, &proxy, context->deadline_ns, err));
     TRY(await_proxy(burden, context->deadline_ns, err));
-    return settings_inject(context, record, err);
+    return settings_inject(context, &record->changes, err);
 }
 
-static enum status undo(const struct fault_context *context, const json_t *record,
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
-    const char *mark = NULL;
-
-    TRY(json_read(record, "record", err, "{s:s}", "mark", &mark));
-    if (strncmp(mark, MARK, strlen(MARK)) != 0)
-        return error_set(err, STATUS_INVALID, "record: \"%s\" is not the marker of a fault", mark);
-    enum status status = settings_undo(context, record, err);
+    enum status status = settings_undo(context, &record->changes, err);
     /* An archiver on the detour would try for minutes to reach a proxy that is gone, and nothing
        would be archived meanwhile. The server calls it anew. */
-    process_kill_marked(mark);
-    enum status ended = burden_end(json_object_get(record, "burden"), context->deadline_ns,
-                                   status == STATUS_OK ? err : NULL);
+    if (record->mark[0] != '\0')
+        process_kill_marked(record->mark);
+    enum status ended =
+        burden_end(&record->burden, context->deadline_ns, status == STATUS_OK ? err : NULL);
     return status == STATUS_OK ? ended : status;
 }
 
 /* --- observe ---------------------------------------------------------------------------------- */
 
 /* The setting is what it was: is the proxy gone, too? */
-static enum status see_burden(const json_t *record, struct observation *observation,
-                              struct error *err)
+static enum status observe_proxy(const struct undo_record *record, struct observation *observation,
+                                 struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     pid_t *pids = NULL;
     size_t count = 0;
 
-    TRY(burden_members(arena, json_object_get(record, "burden"), &pids, &count, err));
+    TRY(burden_members(arena, &record->burden, &pids, &count, err));
     if (count == 0)
         return STATUS_OK;
     json_decref(observation->numbers);
@@ -208,19 +186,19 @@ static enum status see_burden(const json_t *record, struct observation *observat
     return STATUS_OK;
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     int64_t numbers[BURDEN_NUMBERS] = {0};
 
-    TRY(settings_observe(context, record, ret_observation, err));
+    TRY(settings_observe(context, &record->changes, ret_observation, err));
     if (context->undone && ret_observation->effect == EFFECT_ABSENT)
-        return see_burden(record, ret_observation, err);
+        return observe_proxy(record, ret_observation, err);
     if (ret_observation->effect != EFFECT_ACTIVE)
         return STATUS_OK;
     json_decref(ret_observation->numbers);
     ret_observation->numbers = NULL;
-    if (burden_look(json_object_get(record, "burden"), numbers, NULL) != STATUS_OK) {
+    if (burden_read_board(&record->burden, numbers, NULL) != STATUS_OK) {
         observation_set(ret_observation, EFFECT_PARTIAL, NULL,
                         "the proxy has exited, so the archiver cannot reach the object storage");
         return STATUS_OK;
@@ -247,7 +225,8 @@ const struct fault fault_archive_store = {
     .application_data = "with kind damage, the archive may keep damaged WAL segments and backups",
     .excludes = "postgres-settings",
     .secret = "settings", /* an archive_command may have the store's key in it */
-    .params = params,
+    FAULT_TABLES,
+    .params_key = "asked",
     .limitation = "only the server's WAL archiving uses the faulty object storage; base backups "
                   "and restores are not affected",
     .example = {.target = "n1", .with = "kind=error share=50%", .hold_ms = 12000},

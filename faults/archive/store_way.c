@@ -27,9 +27,10 @@ static enum status free_port(int *ret_port, struct error *err)
     return STATUS_OK;
 }
 
-enum status store_way_find(const char *tool, const char *config, json_t **ret_way,
-                           struct error *err)
+enum status store_way_find(struct arena *arena, const char *tool, const char *config,
+                           struct store_way *way, struct error *err)
 {
+    OWNED_JSON json_t *answer = NULL;
     OWNED_RESULT struct process_result result = {0};
     char program[PATH_MAX], number[16];
     const char *const argv[] = {program, "reach", tool, config, number, NULL};
@@ -39,18 +40,18 @@ enum status store_way_find(const char *tool, const char *config, json_t **ret_wa
     snprintf(number, sizeof number, "%d", port);
     TRY(own_program_beside(program, sizeof program, "ordeal-s3", err));
     TRY(process_run(&(struct process_spec){.argv = argv, .timeout_ms = REACH_MS}, &result, err));
-    TRY(json_parse_text(buffer_text(&result.output), result.output.length, ret_way, err));
-    json_object_set_new(*ret_way, "proxy", json_integer(port));
-    return STATUS_OK;
+    TRY(json_parse_text(buffer_text(&result.output), result.output.length, &answer, err));
+    json_object_set_new(answer, "proxy", json_integer(port));
+    return fault_read_struct(arena, store_way_schema(), answer, way, err);
 }
 
-struct store_proxy store_way_proxy(const json_t *way)
+struct store_proxy store_way_proxy(const struct store_way *way)
 {
-    return (struct store_proxy){.port = (int) json_number(way, "proxy", 0),
-                                .sealed = json_flag(way, "through_tls", false),
-                                .store_port = (int) json_number(way, "port", 0),
-                                .store_tls = json_flag(way, "tls", true),
-                                .ca = json_text(way, "ca", NULL),
+    return (struct store_proxy){.port = (int) way->proxy,
+                                .sealed = way->through_tls,
+                                .store_port = (int) way->port,
+                                .store_tls = way->tls,
+                                .ca = way->ca,
                                 .kind = PROXY_SLOW,
                                 .percent = 100};
 }

@@ -19,7 +19,6 @@
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
 #include "lib/base/utf8.h"
-#include "lib/data/json.h"
 #include "lib/kernel/proc.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/own_process.h"
@@ -36,6 +35,26 @@ enum { BOARD_FD = 3, REPORT_FD = 4, FAR_FD = 10 };
 /* The first is the one by which members are found and killed. On version 2 it is the only one. */
 static const char *const controllers[] = {"freezer", "memory", "cpu", "blkio"};
 enum { CONTROLLERS = sizeof controllers / sizeof controllers[0] };
+
+/* NULL if there is none for that item of `controllers`. */
+static const char *group_at(const struct burden_groups *groups, size_t index)
+{
+    if (groups == NULL)
+        return NULL;
+    const char *const paths[CONTROLLERS] = {groups->freezer, groups->memory, groups->cpu,
+                                            groups->blkio};
+    return paths[index];
+}
+
+static const struct burden_groups *groups_of(struct arena *arena,
+                                             const char *const paths[CONTROLLERS])
+{
+    struct burden_groups *groups = arena_alloc(arena, sizeof *groups);
+
+    *groups = (struct burden_groups){
+        .freezer = paths[0], .memory = paths[1], .cpu = paths[2], .blkio = paths[3]};
+    return groups;
+}
 
 enum burden_scope burden_scope_from_name(const char *name)
 {
@@ -76,58 +95,57 @@ static const char *own_group(struct arena *arena, const char *home, enum burden_
  * groups of its own. On version 2 the one group is both, as it has no controllers of its own below
  * a group with processes.
  */
-static enum status choose_groups(struct arena *arena, const char *uid, enum burden_scope scope,
-                                 pid_t landmark, json_t *made, json_t *joined, struct error *err)
+static enum status choose_groups(const struct fault_context *context, enum burden_scope scope,
+                                 struct process_id landmark, struct burden *ret_burden,
+                                 struct error *err)
 {
     size_t hierarchies = cgroup_version() == CGROUP_V1 ? CONTROLLERS : 1;
-    enum status status = STATUS_OK;
+    const char *made[CONTROLLERS] = {0}, *joined[CONTROLLERS] = {0};
 
-    for (size_t i = 0; i < hierarchies && status == STATUS_OK; i++) {
+    for (size_t i = 0; i < hierarchies; i++) {
         const char *home = "";
+
         if (i > 0 && !cgroup_has(controllers[i]))
             continue;
-        status = cgroup_of_in(arena, controllers[i], landmark, &home, err);
-        bool makes = i == 0 || scope == BURDEN_NODE;
-        json_object_set_new(makes ? made : joined, controllers[i],
-                            json_string(makes ? own_group(arena, home, scope, uid) : home));
+        TRY(cgroup_of_in(context->arena, controllers[i], landmark.pid, &home, err));
+        if (i == 0 || scope == BURDEN_NODE)
+            made[i] = own_group(context->arena, home, scope, context->uid);
+        else
+            joined[i] = home;
     }
-    return status;
-}
-
-static enum status record(const struct fault_context *context, enum burden_scope scope,
-                          struct process_id landmark, json_t **ret_burden, struct error *err)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *made = json_object();
-    OWNED_JSON json_t *joined = json_object();
-
-    TRY(choose_groups(arena, context->uid, scope, landmark.pid, made, joined, err));
-    *ret_burden = json_pack("{s:s, s:O, s:O, s:{s:i, s:I}}", "scope",
-                            scope == BURDEN_SERVER ? "server" : "node", "groups", made, "joined",
-                            joined, "landmark", "pid", (int) landmark.pid, "start_ticks",
-                            (json_int_t) landmark.start_ticks);
+    *ret_burden = (struct burden){.scope = scope == BURDEN_SERVER ? "server" : "node",
+                                  .groups = groups_of(context->arena, made),
+                                  .joined = groups_of(context->arena, joined),
+                                  .landmark = recorded_id_of(landmark)};
     return STATUS_OK;
 }
 
 /* The caller is a job, so its parent is the agent. */
-static enum status record_without_group(const char *uid, json_t **ret_burden, struct error *err)
+static enum status record_without_group(const struct fault_context *context,
+                                        struct burden *ret_burden, struct error *err)
 {
     struct process_id agent = {0};
 
     TRY(process_identify(getppid(), &agent, err));
-    *ret_burden = json_pack("{s:s, s:s+, s:{s:i, s:I}}", "scope", "node", "board", BOARD_NAME "-",
-                            uid, "landmark", "pid", (int) agent.pid, "start_ticks",
-                            (json_int_t) agent.start_ticks);
+    *ret_burden =
+        (struct burden){.scope = "node",
+                        .board = arena_printf(context->arena, BOARD_NAME "-%s", context->uid),
+                        .landmark = recorded_id_of(agent)};
     return STATUS_OK;
 }
 
-static bool has_group(const json_t *burden)
+static bool has_group(const struct burden *burden)
 {
-    return json_text(burden, "board", NULL) == NULL;
+    return burden->board == NULL;
+}
+
+static const char *board_name(const struct burden *burden)
+{
+    return has_group(burden) ? BOARD_NAME : burden->board;
 }
 
 enum status burden_record(const struct fault_context *context, enum burden_scope scope,
-                          json_t **ret_burden, struct error *err)
+                          struct burden *ret_burden, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     /* on version 2 any of them is in the one group, and the burden itself needs no controller */
@@ -136,25 +154,26 @@ enum status burden_record(const struct fault_context *context, enum burden_scope
     struct process_id landmark = {0};
 
     if (pg_url_inherited() != NULL)
-        return record_without_group(context->uid, ret_burden, err);
+        return record_without_group(context, ret_burden, err);
     if (scope == BURDEN_SERVER)
         TRY(needs_own_group(arena, context, controller, &group, err));
     TRY(find_landmark(arena, context, &landmark, err));
-    return record(context, scope, landmark, ret_burden, err);
+    return choose_groups(context, scope, landmark, ret_burden, err);
 }
 
-enum status burden_record_among(const struct fault_context *context, pid_t pid, json_t **ret_burden,
-                                struct error *err)
+enum status burden_record_among(const struct fault_context *context, pid_t pid,
+                                struct burden *ret_burden, struct error *err)
 {
     struct process_id landmark = {0};
 
     TRY(process_identify(pid, &landmark, err));
-    return record(context, BURDEN_SERVER, landmark, ret_burden, err);
+    return choose_groups(context, BURDEN_SERVER, landmark, ret_burden, err);
 }
 
-static enum status read_group(const json_t *burden, const char **ret_group, struct error *err)
+static enum status read_group(const struct burden *burden, const char **ret_group,
+                              struct error *err)
 {
-    *ret_group = json_text(json_object_get(burden, "groups"), controllers[0], NULL);
+    *ret_group = group_at(burden->groups, 0);
     if (*ret_group == NULL)
         return error_set(err, STATUS_INVALID, "record: the helper process has no cgroup");
     return STATUS_OK;
@@ -163,7 +182,7 @@ static enum status read_group(const json_t *burden, const char **ret_group, stru
 /* --- the process ----------------------------------------------------------------------------- */
 
 struct start {
-    const json_t *groups, *joined;
+    const struct burden_groups *groups, *joined;
     const char *title;
     int (*run)(void *argument, struct burden_board *board);
     void *argument;
@@ -188,17 +207,14 @@ static _Noreturn void fail(const struct start *start, const char *step)
     _exit(1);
 }
 
-static void join_groups(const struct start *start, const json_t *groups)
+static void join_groups(const struct start *start, const struct burden_groups *groups)
 {
-    const char *controller;
-    json_t *group;
+    struct error err = {0};
 
-    json_object_foreach((json_t *) (uintptr_t) groups, controller, group)
-    {
-        struct error err = {0};
-        if (cgroup_join_in(controller, json_string_value(group), getpid(), &err) != STATUS_OK)
+    for (size_t i = 0; i < CONTROLLERS; i++)
+        if (group_at(groups, i) != NULL &&
+            cgroup_join_in(controllers[i], group_at(groups, i), getpid(), &err) != STATUS_OK)
             fail(start, err.message);
-    }
 }
 
 /* Only the board and the report are left, at their places. */
@@ -286,20 +302,16 @@ static enum status await_report(int fd, const char *title, int64_t deadline_ns, 
     return error_system(err, "could not start the helper process of %s: %s", title, report.step);
 }
 
-static enum status create_groups(const json_t *groups, struct error *err)
+static enum status create_groups(const struct burden_groups *groups, struct error *err)
 {
-    const char *controller;
-    json_t *group;
-
-    json_object_foreach((json_t *) (uintptr_t) groups, controller, group)
-    {
-        TRY(cgroup_create_in(controller, json_string_value(group), err));
-    }
+    for (size_t i = 0; i < CONTROLLERS; i++)
+        if (group_at(groups, i) != NULL)
+            TRY(cgroup_create_in(controllers[i], group_at(groups, i), err));
     return STATUS_OK;
 }
 
-/* It is born, and waits for the word to go on. */
-static enum status bear(struct start *start, int64_t deadline_ns, struct error *err)
+/* Forks the helper process, which waits for a byte from the job before it enters its cgroups. */
+static enum status fork_helper(struct start *start, int64_t deadline_ns, struct error *err)
 {
     int go[2], report[2];
 
@@ -327,15 +339,14 @@ static enum status bear(struct start *start, int64_t deadline_ns, struct error *
     return await_report(report_in, start->title, deadline_ns, err);
 }
 
-enum status burden_start(const json_t *burden, const char *title,
+enum status burden_start(const struct burden *burden, const char *title,
                          int (*run)(void *argument, struct burden_board *board), void *argument,
                          int64_t deadline_ns, struct error *err)
 {
     const char *group = NULL;
-    OWNED_FD int board = (int) syscall(SYS_memfd_create, json_text(burden, "board", BOARD_NAME),
-                                       1U /* MFD_CLOEXEC */);
-    struct start start = {.groups = json_object_get(burden, "groups"),
-                          .joined = json_object_get(burden, "joined"),
+    OWNED_FD int board = (int) syscall(SYS_memfd_create, board_name(burden), 1U /* MFD_CLOEXEC */);
+    struct start start = {.groups = burden->groups,
+                          .joined = burden->joined,
                           .title = title,
                           .run = run,
                           .argument = argument,
@@ -344,22 +355,22 @@ enum status burden_start(const json_t *burden, const char *title,
     if (has_group(burden))
         TRY(read_group(burden, &group, err));
     else
-        start.agent = process_id_from_json(json_object_get(burden, "landmark"));
+        start.agent = process_id_of(&burden->landmark);
     if (board < 0 || ftruncate(board, (off_t) sizeof(struct burden_board)) != 0)
         return error_system(err, "could not allocate the shared counters of %s", title);
     TRY(create_groups(start.groups, err));
-    return bear(&start, deadline_ns, err);
+    return fork_helper(&start, deadline_ns, err);
 }
 
 /* --- looking at it --------------------------------------------------------------------------- */
 
 /* A program that a burden has started has a file of its own there. */
-static int open_board(const json_t *burden, pid_t pid)
+static int open_board(const struct burden *burden, pid_t pid)
 {
     char path[48], wanted[NAME_MAX], target[NAME_MAX] = "";
 
     snprintf(path, sizeof path, "/proc/%d/fd/%d", (int) pid, BOARD_FD);
-    snprintf(wanted, sizeof wanted, "/memfd:%s", json_text(burden, "board", BOARD_NAME));
+    snprintf(wanted, sizeof wanted, "/memfd:%s", board_name(burden));
     if (readlink(path, target, sizeof target - 1) < 0)
         return -1;
     target[strcspn(target, " ")] = '\0'; /* " (deleted)" */
@@ -367,7 +378,7 @@ static int open_board(const json_t *burden, pid_t pid)
 }
 
 /* Of a burden without a group: its first process, with which the others end. */
-static bool find_member(const json_t *burden, struct process_id *ret_id)
+static bool find_member(const struct burden *burden, struct process_id *ret_id)
 {
     OWNED_DIR DIR *proc = proc_open();
 
@@ -381,7 +392,7 @@ static bool find_member(const json_t *burden, struct process_id *ret_id)
     return false;
 }
 
-enum status burden_members(struct arena *arena, const json_t *burden, pid_t **ret_pids,
+enum status burden_members(struct arena *arena, const struct burden *burden, pid_t **ret_pids,
                            size_t *ret_count, struct error *err)
 {
     const char *group = NULL;
@@ -396,28 +407,24 @@ enum status burden_members(struct arena *arena, const json_t *burden, pid_t **re
     return STATUS_OK;
 }
 
-static bool is_on_server(const json_t *burden)
+static bool is_on_server(const struct burden *burden)
 {
-    return burden_scope_from_name(json_text(burden, "scope", "server")) == BURDEN_SERVER;
+    return burden_scope_from_name(burden->scope) == BURDEN_SERVER;
 }
 
-bool burden_ended_with_server(const json_t *burden)
+bool burden_ended_with_server(const struct burden *burden)
 {
-    const json_t *landmark = json_object_get(burden, "landmark");
-    struct process_id server = process_id_from_json(landmark);
-
-    return is_on_server(burden) && server.pid != 0 && !process_alive(server);
+    return is_on_server(burden) && !process_alive(process_id_of(&burden->landmark));
 }
 
-const char *burden_group_in_server(const json_t *burden)
+const char *burden_group_in_server(const struct burden *burden)
 {
-    return cgroup_version() == CGROUP_V2 && is_on_server(burden)
-               ? json_text(json_object_get(burden, "groups"), controllers[0], NULL)
-               : NULL;
+    return cgroup_version() == CGROUP_V2 && is_on_server(burden) ? group_at(burden->groups, 0)
+                                                                 : NULL;
 }
 
-enum status burden_look(const json_t *burden, int64_t ret_numbers[BURDEN_NUMBERS],
-                        struct error *err)
+enum status burden_read_board(const struct burden *burden, int64_t ret_numbers[BURDEN_NUMBERS],
+                              struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct process_id member = {0};
@@ -444,25 +451,20 @@ enum status burden_look(const json_t *burden, int64_t ret_numbers[BURDEN_NUMBERS
 
 /* --- the end --------------------------------------------------------------------------------- */
 
-static enum status end_group(const json_t *burden, int64_t deadline_ns, struct error *err)
+static enum status end_group(const struct burden *burden, int64_t deadline_ns, struct error *err)
 {
-    const json_t *groups = json_object_get(burden, "groups");
-    const char *group = NULL, *controller;
-    json_t *path;
-    enum status status = read_group(burden, &group, err);
+    const char *group = NULL;
 
-    if (status == STATUS_OK)
-        status = cgroup_kill(group, deadline_ns, err);
+    TRY(read_group(burden, &group, err));
+    TRY(cgroup_kill(group, deadline_ns, err));
     KILL_POINT("inside-undo");
-    json_object_foreach((json_t *) (uintptr_t) groups, controller, path)
-    {
-        if (status == STATUS_OK)
-            status = cgroup_remove_in(controller, json_string_value(path), deadline_ns, err);
-    }
-    return status;
+    for (size_t i = 0; i < CONTROLLERS; i++)
+        if (group_at(burden->groups, i) != NULL)
+            TRY(cgroup_remove_in(controllers[i], group_at(burden->groups, i), deadline_ns, err));
+    return STATUS_OK;
 }
 
-enum status burden_end(const json_t *burden, int64_t deadline_ns, struct error *err)
+enum status burden_end(const struct burden *burden, int64_t deadline_ns, struct error *err)
 {
     struct process_id member = {0};
 
@@ -471,12 +473,6 @@ enum status burden_end(const json_t *burden, int64_t deadline_ns, struct error *
     if (!find_member(burden, &member) || process_signal(member, SIGKILL, NULL) == STATUS_NOT_FOUND)
         return STATUS_OK;
     return process_wait_gone(member, deadline_ns, err);
-}
-
-enum status burden_undo(const struct fault_context *context, const json_t *record,
-                        struct error *err)
-{
-    return burden_end(json_object_get(record, "burden"), context->deadline_ns, err);
 }
 
 /* The first number is written last, so that a reader finds the first text whole or not at all. */

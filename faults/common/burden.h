@@ -9,7 +9,7 @@
  *
  *     prepare:  burden_record(context, BURDEN_SERVER, &burden, err)   -> a member of the record
  *     inject:   burden_start(burden, "cpu.burn", burn, &plan, context->deadline_ns, err)
- *     observe:  burden_members(...), burden_look(...)
+ *     observe:  burden_members(...), burden_read_board(...)
  *     undo:     burden_end(burden, context->deadline_ns, err)
  *
  * It outlives the job that starts it, but not by accident: until it is in its group it dies with
@@ -26,6 +26,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
+#include "faults/common/process_set.h"
 #include "faults/fault.h"
 #include "lib/base/arena.h"
 
@@ -51,47 +52,57 @@ void burden_put_text(_Atomic int64_t numbers[BURDEN_TEXT_NUMBERS], const char *t
 /* "" if none was put there. */
 const char *burden_text(struct arena *arena, const int64_t numbers[BURDEN_TEXT_NUMBERS]);
 
+/* A cgroup by controller. The freezer's finds and kills the processes; version 2 has no other. */
+STRUCT(burden_groups, OPTIONAL(TEXT, freezer, .filled = true, UNDO_NEEDS),
+       OPTIONAL(TEXT, memory, UNDO_PART), OPTIONAL(TEXT, cpu, UNDO_PART),
+       OPTIONAL(TEXT, blkio, UNDO_PART));
+
+/*
+ * It has either its own `groups` and the server's that it has `joined`, or the name of a `board`.
+ * `landmark` is the process whose cgroups chose them.
+ */
+STRUCT(burden, REQUIRED(TEXT, scope), OPTIONAL(A(burden_groups), groups, UNDO_NEEDS),
+       OPTIONAL(A(burden_groups), joined), OPTIONAL(TEXT, board, UNDO_NEEDS),
+       REQUIRED(A(recorded_id), landmark));
+
 /* "server" or "node", as the parameter `scope` has it. */
 enum burden_scope burden_scope_from_name(const char *name);
 /*
- * Where it will be: {"scope", "groups": {controller: path}, "joined": {controller: path}}; the
- * first are its own; and "landmark", the process by which that was found. Changes nothing.
- * STATUS_UNSUPPORTED when PostgreSQL has no group of its own to count against.
+ * Chooses its cgroups, and changes nothing. STATUS_UNSUPPORTED when PostgreSQL has no cgroup of its
+ * own to count against.
  */
 MUST_CHECK enum status burden_record(const struct fault_context *context, enum burden_scope scope,
-                                     json_t **ret_burden, struct error *err);
+                                     struct burden *ret_burden, struct error *err);
 /* The same among the processes of another service: in the groups of that process. */
 MUST_CHECK enum status burden_record_among(const struct fault_context *context, pid_t pid,
-                                           json_t **ret_burden, struct error *err);
+                                           struct burden *ret_burden, struct error *err);
 /*
  * Make the group, and run `run(argument, board)` in it in a process of its own, named "ordeal
  * TITLE" in the list of processes. Returns when that process is in its group. It may fork; what it
  * does not free dies with it. It has no standard streams and nobody to report to but the board.
  */
-MUST_CHECK enum status burden_start(const json_t *burden, const char *title,
+MUST_CHECK enum status burden_start(const struct burden *burden, const char *title,
                                     int (*run)(void *argument, struct burden_board *board),
                                     void *argument, int64_t deadline_ns, struct error *err);
 /* Its processes; none when it never began or is over. */
-MUST_CHECK enum status burden_members(struct arena *arena, const json_t *burden, pid_t **ret_pids,
-                                      size_t *ret_count, struct error *err);
+MUST_CHECK enum status burden_members(struct arena *arena, const struct burden *burden,
+                                      pid_t **ret_pids, size_t *ret_count, struct error *err);
 /*
  * None of its processes lives: did the server end that it weighed on? A service manager ends
  * whoever is in the groups of a service with it, and the burden has then done its work until the
  * end.
  */
-bool burden_ended_with_server(const json_t *burden);
+bool burden_ended_with_server(const struct burden *burden);
 /*
  * The group of its processes where the kernel counts their waiting as the server's, too: on version
  * 2, below the server's own. NULL: they wait on their own account.
  */
-const char *burden_group_in_server(const json_t *burden);
+const char *burden_group_in_server(const struct burden *burden);
 /* The numbers as they are now; STATUS_NOT_FOUND when none of its processes lives. */
-MUST_CHECK enum status burden_look(const json_t *burden, int64_t ret_numbers[BURDEN_NUMBERS],
-                                   struct error *err);
-/* Kill and remove; fine when there is nothing. */
-MUST_CHECK enum status burden_end(const json_t *burden, int64_t deadline_ns, struct error *err);
-/* fault.undo for a record whose member "burden" is one: burden_end() of that member. */
-MUST_CHECK enum status burden_undo(const struct fault_context *context, const json_t *record,
-                                   struct error *err);
+MUST_CHECK enum status burden_read_board(const struct burden *burden,
+                                         int64_t ret_numbers[BURDEN_NUMBERS], struct error *err);
+/* Kills its processes and removes its cgroups, if there are any. Refuses a damaged one. */
+MUST_CHECK enum status burden_end(const struct burden *burden, int64_t deadline_ns,
+                                  struct error *err);
 
 #endif

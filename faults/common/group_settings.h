@@ -9,35 +9,45 @@
 #ifndef ORDEAL_FAULTS_GROUP_SETTINGS_H
 #define ORDEAL_FAULTS_GROUP_SETTINGS_H
 
-#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "faults/tables.h"
 #include "lib/base/arena.h"
 #include "lib/base/error.h"
 
-/* In the order in which they are set; they go back in the reverse one. */
-struct group_setting {
-    const char *file;
-    const char *value; /* exactly as the kernel gives it back */
-};
+/* Both values are written exactly as the kernel prints them. */
+STRUCT(group_setting, REQUIRED(TEXT, file, .filled = true, UNDO_NEEDS), REQUIRED(TEXT, value),
+       REQUIRED(TEXT, prior, UNDO_NEEDS));
+
+/* The settings are applied in their order, and restored in reverse. */
+STRUCT(group_settings, REQUIRED(TEXT, controller, UNDO_NEEDS),
+       REQUIRED(TEXT, group, .filled = true, UNDO_NEEDS),
+       REQUIRED(ARRAY(group_setting), settings, .filled = true, UNDO_PART));
 
 /* cgroup_get(), but a cgroup without the cpu or io controller reads as one without such limits. */
 MUST_CHECK enum status group_settings_get(struct arena *arena, const char *controller,
                                           const char *group, const char *file,
                                           const char **ret_text, struct error *err);
-/* {"controller", "group", "settings": [{"file", "value", "prior"}]}; changes nothing. */
-MUST_CHECK enum status group_settings_record(const char *controller, const char *group,
+/* Copies the settings and adds their prior values; changes nothing. */
+MUST_CHECK enum status group_settings_record(struct arena *arena, const char *controller,
+                                             const char *group,
                                              const struct group_setting *settings, size_t count,
-                                             json_t **ret_json, struct error *err);
-MUST_CHECK enum status group_settings_apply(const json_t *json, struct error *err);
-MUST_CHECK enum status group_settings_restore(const json_t *json, struct error *err);
+                                             struct group_settings *ret_cgroup, struct error *err);
+MUST_CHECK enum status group_settings_apply(const struct group_settings *cgroup, struct error *err);
+/* The same without the drop-in of group_unit.h. */
+MUST_CHECK enum status group_settings_write(const struct group_settings *cgroup, struct error *err);
+
+/* Skips what is damaged. */
+MUST_CHECK enum status group_settings_restore(const struct group_settings *cgroup,
+                                              struct error *err);
 
 struct group_settings_seen {
     size_t count, in_force; /* settings; those that have the fault's value now */
     bool gone;              /* there is no such group any more */
 };
-MUST_CHECK enum status group_settings_look(const json_t *json, struct group_settings_seen *ret_seen,
-                                           struct error *err);
+MUST_CHECK enum status group_settings_observe(const struct group_settings *cgroup,
+                                              struct group_settings_seen *ret_seen,
+                                              struct error *err);
 
 #endif

@@ -10,7 +10,6 @@
 
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/unit.h"
 
@@ -52,46 +51,43 @@ static const char *directory_of(struct arena *arena, const char *unit)
 }
 
 /* Drop-ins apply in the order of their names. Two faults may limit different disks. */
-static const char *path_of(struct arena *arena, const char *unit, const json_t *json)
+static const char *path_of(struct arena *arena, const char *unit, const char *controller,
+                           const char *disk)
 {
-    const json_t *first = json_array_get(json_object_get(json, "settings"), 0);
-
-    return arena_printf(arena, "%s/zz-ordeal-%s%s.conf", directory_of(arena, unit),
-                        json_text(json, "controller", ""), json_text(first, "disk", ""));
+    return arena_printf(arena, "%s/zz-ordeal-%s%s.conf", directory_of(arena, unit), controller,
+                        disk);
 }
 
-enum status group_unit_apply(const json_t *json, struct error *err)
+enum status group_unit_apply(const struct group_settings *cgroup, const char *disk,
+                             struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const char *group = json_text(json, "group", ""), *unit = unit_name_of_group(group);
+    const char *unit = unit_name_of_group(cgroup->group);
     const char *text = "# Written by Ordeal for the duration of a fault.\n[Service]\n";
-    const json_t *list = json_object_get(json, "settings");
 
     if (unit == NULL)
         return STATUS_OK;
-    for (size_t i = 0; i < json_array_size(list); i++)
-        text = arena_printf(arena, "%s%s", text,
-                            line_of(arena, json_text(json_array_get(list, i), "file", ""),
-                                    json_text(json_array_get(list, i), "value", "")));
+    EACH (setting, cgroup->settings)
+        text = arena_printf(arena, "%s%s", text, line_of(arena, setting->file, setting->value));
     if (mkdir(directory_of(arena, unit), 0755) != 0 && errno != EEXIST)
         return error_system(err, "could not create %s", directory_of(arena, unit));
-    const char *path = path_of(arena, unit, json);
+    const char *path = path_of(arena, unit, cgroup->controller, disk);
     OWNED_FD int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     if (fd < 0 || !file_write_all(fd, text, strlen(text)))
         return error_system(err, "could not write %s", path);
-    return cgroup_has_in(json_text(json, "controller", ""), group) ? STATUS_OK
-                                                                   : unit_reload_manager(err);
+    return cgroup_has_in(cgroup->controller, cgroup->group) ? STATUS_OK : unit_reload_manager(err);
 }
 
-enum status group_unit_restore(const json_t *json, struct error *err)
+enum status group_unit_restore(const char *controller, const char *group, const char *disk,
+                               struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const char *name = unit_name_of_group(json_text(json, "group", ""));
+    const char *name = unit_name_of_group(group);
     struct unit unit;
 
     if (name == NULL)
         return STATUS_OK;
-    const char *path = path_of(arena, name, json);
+    const char *path = path_of(arena, name, controller, disk);
     if (unlink(path) != 0 && errno != ENOENT)
         return error_system(err, "could not remove %s", path);
     rmdir(directory_of(arena, name)); /* fails if it has other drop-ins */

@@ -12,10 +12,8 @@ enum { CONNECT_MS = 3000, EITHER_WAY_MS = 5000, TURN_MS = 10 };
 
 enum status needs_local_server(const struct fault_context *context, struct error *err)
 {
-    OWNED_JSON json_t *server = local_server_json(context);
-
     TRY(needs_database(context, err));
-    if (server != NULL)
+    if (!local_server_of(context).damaged)
         return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED, "no PostgreSQL superuser is configured for node %s",
               context->node);
@@ -23,37 +21,48 @@ enum status needs_local_server(const struct fault_context *context, struct error
     return STATUS_UNSUPPORTED;
 }
 
-json_t *local_server_json(const struct fault_context *context)
+struct local_server local_server_of(const struct fault_context *context)
 {
     const struct fault_database *database = context->database;
     const char *address = context_address(context, context->node);
 
-    if (context->data_directory == NULL || database == NULL || address == NULL)
-        return NULL;
-    return json_pack("{s:s, s:i, s:s, s:s*, s:s*}", "address", address, "port", database->port,
-                     "user", database->superuser.user, "password_file",
-                     database->superuser.password_file, "ssl_root", database->ssl_root);
+    if (context->data_directory == NULL || database == NULL || address == NULL ||
+        database->superuser.user == NULL)
+        return (struct local_server){.damaged = true};
+    return (struct local_server){.address = address,
+                                 .port = database->port,
+                                 .user = database->superuser.user,
+                                 .password_file = database->superuser.password_file,
+                                 .ssl_root = database->ssl_root};
 }
 
-enum status local_server_connect(const json_t *server, int64_t deadline_ns, PGconn **ret_connection,
-                                 struct error *err)
+enum status local_server_connect(const struct local_server *server, int64_t deadline_ns,
+                                 PGconn **ret_connection, struct error *err)
 {
     int64_t limit_ns = deadline_within_ms(deadline_ns, CONNECT_MS);
     struct pg_target target = {
-        .host = json_text(server, "address", NULL),
-        .port = (int) json_number(server, "port", 0),
-        .user = json_text(server, "user", NULL),
-        .password_file = json_text(server, "password_file", NULL),
-        .database = json_text(server, "database", NULL),
-        .ssl_root = json_text(server, "ssl_root", NULL),
+        .host = server->address,
+        .port = (int) server->port,
+        .user = server->user,
+        .password_file = server->password_file,
+        .database = server->database,
+        .ssl_root = server->ssl_root,
         .application = "ordeal-fault",
     };
 
-    if (target.host == NULL || target.port == 0 || target.user == NULL)
+    if (server->damaged || server->port == 0)
         return error_set(err, STATUS_INVALID, "record: no PostgreSQL connection parameters");
     if (target.ssl_root != NULL)
         target.sslmode = "verify-ca";
     return pg_connect(&target, limit_ns, ret_connection, err);
+}
+
+enum status local_server_open(const struct fault_context *context, PGconn **ret_connection,
+                              struct error *err)
+{
+    const struct local_server server = local_server_of(context);
+
+    return local_server_connect(&server, context->deadline_ns, ret_connection, err);
 }
 
 enum status local_server_json_query(PGconn *connection, const char *sql, int count,
@@ -84,7 +93,7 @@ enum status local_server_either_way(
             running ? by_server(argument, deadline_ns, err) : on_disk(argument, limit_ns, err);
         if (status == STATUS_OK && (pg_postmaster(data_directory) != 0) == running)
             return STATUS_OK;
-        if (!wait_more(limit_ns, TURN_MS))
+        if (status == STATUS_INVALID || !wait_more(limit_ns, TURN_MS))
             return status == STATUS_OK
                        ? error_set(err, STATUS_TIMEOUT, "PostgreSQL keeps restarting")
                        : status;

@@ -15,13 +15,20 @@
 
 /* The node serves a PostgreSQL, and somebody may log in there. */
 MUST_CHECK enum status needs_local_server(const struct fault_context *context, struct error *err);
-/* {"address", "port", "user", "password_file"?, "ssl_root"?} for a record; NULL without a server.
- * A "database" may be added: the server's own is the default.
- */
-json_t *local_server_json(const struct fault_context *context);
-/* `server` as above; STATUS_INVALID when it is none. Waits for three seconds at most. */
-MUST_CHECK enum status local_server_connect(const json_t *server, int64_t deadline_ns,
+/* Without `database`, a session uses the server's default. */
+STRUCT(local_server, REQUIRED(TEXT, address, .filled = true, UNDO_NEEDS),
+       REQUIRED(BITS(16), port, UNDO_NEEDS), REQUIRED(TEXT, user, UNDO_NEEDS),
+       OPTIONAL(TEXT, password_file, UNDO_NEEDS), OPTIONAL(TEXT, ssl_root, UNDO_NEEDS),
+       OPTIONAL(TEXT, database, UNDO_NEEDS));
+
+/* It is `damaged` if the node has no server or no superuser. */
+struct local_server local_server_of(const struct fault_context *context);
+/* STATUS_INVALID for a damaged one. Waits for three seconds at most. */
+MUST_CHECK enum status local_server_connect(const struct local_server *server, int64_t deadline_ns,
                                             PGconn **ret_connection, struct error *err);
+/* The same with the server and the deadline of the context. */
+MUST_CHECK enum status local_server_open(const struct fault_context *context,
+                                         PGconn **ret_connection, struct error *err);
 /* First column of the only row, parsed: JSON that PostgreSQL made. */
 MUST_CHECK enum status local_server_json_query(PGconn *connection, const char *sql, int count,
                                                const char *const *values, int64_t deadline_ns,

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "faults/database.h"
+#include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/data/json.h"
@@ -163,18 +164,28 @@ int context_ssh_port(const struct fault_context *context, const char *node)
     return 0;
 }
 
-enum status touches_every_disk(const struct fault_context *context, const json_t *values,
-                               json_t *paths, struct error *err)
+enum status touches_every_disk(const struct fault_context *context,
+                               const struct fault_params *params, json_t *paths, struct error *err)
 {
     (void) context;
-    (void) values;
+    (void) params;
     (void) err;
     json_array_append_new(paths, json_string("/"));
     return STATUS_OK;
 }
 
-enum fault_failure failure_of_node(const json_t *values)
+enum status undo_nothing(const struct fault_context *context, const struct undo_record *record,
+                         struct error *err)
 {
-    (void) values;
+    (void) context;
+    (void) record;
+    (void) err;
+    KILL_POINT("inside-undo");
+    return STATUS_OK;
+}
+
+enum fault_failure failure_of_node(const struct fault_params *params)
+{
+    (void) params;
     return FAILURE_NODE;
 }

@@ -36,11 +36,15 @@ MUST_CHECK enum status needs_group_of(struct arena *arena, pid_t pid, const char
                                       const char *controller, const char **ret_group,
                                       struct error *err);
 /* fault.touches of one that ends a node before its disks are flushed: it may cost any of them. */
-enum status touches_every_disk(const struct fault_context *context, const json_t *values,
-                               json_t *paths, struct error *err);
+enum status touches_every_disk(const struct fault_context *context,
+                               const struct fault_params *params, json_t *paths, struct error *err);
 
 /* fault.failure of one that takes its whole node away, whatever its parameters. */
-enum fault_failure failure_of_node(const json_t *values);
+enum fault_failure failure_of_node(const struct fault_params *params);
+
+/* fault.undo of one that leaves nothing to take back: the run's recovery restores service. */
+enum status undo_nothing(const struct fault_context *context, const struct undo_record *record,
+                         struct error *err);
 
 /* The address of a node of the topology; NULL when it has no such node. */
 const char *context_address(const struct fault_context *context, const char *node);

@@ -13,6 +13,8 @@
 
 enum { WITNESS_MS = 500, WRITTEN_IN_FULL = 100 };
 
+STRUCT(listed_process, EMBEDDED(recorded_id, id, UNDO_NEEDS), REQUIRED(TEXT, class));
+
 bool process_word_is_many(const char *word)
 {
     return strcmp(word, "backend") == 0 || strcmp(word, "walsender") == 0;
@@ -122,7 +124,7 @@ static void draw(struct pg_processes *set, size_t count, int64_t seed)
     }
 }
 
-/* A fault that is to hit some clients would be seen by nobody if it hit who only looks. */
+/* No client would notice a fault that hit only Ordeal's own sampling session. */
 static void spare(struct pg_processes *set, pid_t pid)
 {
     size_t kept = 0;
@@ -221,7 +223,7 @@ enum status process_choose_on_node(struct arena *arena, const struct fault_conte
  * Thousands of backends must fit into an undo record. After the first ones, a process of the same
  * class as the one before it is written as the differences of its pid and its start time.
  */
-json_t *process_set_to_json(const struct pg_processes *set)
+static json_t *write_processes(const struct pg_processes *set)
 {
     json_t *list = json_array();
 
@@ -234,47 +236,62 @@ json_t *process_set_to_json(const struct pg_processes *set)
                                   json_pack("[i, I]", (int) (process->id.pid - process[-1].id.pid),
                                             ticks - (json_int_t) process[-1].id.start_ticks));
         else
-            json_array_append_new(list, json_pack("{s:i, s:I, s:s}", "pid", (int) process->id.pid,
-                                                  "start_ticks", ticks, "class",
-                                                  pg_class_name(process->class)));
+            json_array_append_new(list, JSON_OF(listed_process, .id = recorded_id_of(process->id),
+                                                .class = pg_class_name(process->class)));
     }
     return list;
 }
 
-/* `process` is the one before it on entry. */
-static enum status read_next_process(const json_t *json, struct pg_process *process,
-                                     struct error *err)
+/* On entry, `process` is the previous item, or has pid 0 if that is unknown. */
+static enum schema_damage read_next_process(struct arena *arena, const json_t *json,
+                                            struct pg_process *process)
 {
-    static const char what[] = "record, process";
-    const char *class = pg_class_name(process->class);
+    struct listed_process listed = {0};
     json_int_t ticks = 0;
     int pid = 0;
-    bool relative = json_is_array(json) && process->id.pid != 0;
 
-    TRY(relative ? json_read(json, what, err, "[i, I !]", &pid, &ticks)
-                 : json_read(json, what, err, "{s:i, s:I, s:s !}", "pid", &pid, "start_ticks",
-                             &ticks, "class", &class));
-    if (!relative)
-        process->id = (struct process_id){0};
-    process->id.pid = (pid_t) ((unsigned) process->id.pid + (unsigned) pid);
-    process->id.start_ticks += (uint64_t) ticks;
-    return pg_class_from_name(class, &process->class, err);
+    if (process->id.pid != 0 &&
+        json_read(json, "process", NULL, "[i, I !]", &pid, &ticks) == STATUS_OK) {
+        process->id.pid = (pid_t) ((unsigned) process->id.pid + (unsigned) pid);
+        process->id.start_ticks += (uint64_t) ticks;
+        return SCHEMA_INTACT;
+    }
+    if (schema_salvage(arena, listed_process_schema(), json, &listed, NULL) == SCHEMA_UNUSABLE) {
+        process->id.pid = 0;
+        return SCHEMA_UNUSABLE;
+    }
+    process->id = process_id_of(&listed.id);
+    return pg_class_from_name(listed.class, &process->class, NULL) == STATUS_OK ? SCHEMA_INTACT
+                                                                                : SCHEMA_USABLE;
 }
 
-enum status process_set_from_json(struct arena *arena, const json_t *json,
-                                  struct pg_processes *ret_set, struct error *err)
+enum schema_damage process_set_salvage(struct arena *arena, const struct process_record *record,
+                                       struct pg_processes *ret_set)
 {
-    struct pg_processes set = {0};
+    size_t count = values_count(record->processes);
     struct pg_process process = {.title = ""};
+    enum schema_damage worst = SCHEMA_INTACT;
 
-    if (!json_is_array(json))
-        return error_set(err, STATUS_INVALID, "record: no list of processes");
-    set.items = arena_array(arena, json_array_size(json), sizeof *set.items);
-    for (size_t i = 0; i < json_array_size(json); i++) {
-        TRY(read_next_process(json_array_get(json, i), &process, err));
-        set.items[set.count++] = process;
+    *ret_set = (struct pg_processes){.items = arena_array(arena, count, sizeof process)};
+    for (size_t i = 0; i < count; i++) {
+        enum schema_damage damage =
+            read_next_process(arena, values_at(record->processes, i).json, &process);
+
+        if (damage != SCHEMA_UNUSABLE)
+            ret_set->items[ret_set->count++] = process;
+        if (damage > worst)
+            worst = damage;
     }
-    *ret_set = set;
+    return worst;
+}
+
+enum status process_set_read(struct arena *arena, const struct process_record *record,
+                             struct pg_processes *ret_set, struct error *err)
+{
+    if (process_set_salvage(arena, record, ret_set) != SCHEMA_INTACT)
+        return error_set(err, STATUS_INVALID, "record: a process is unreadable");
+    if ((process_word_is_daemon(record->process) ? record->daemon : record->data_directory) == NULL)
+        return error_set(err, STATUS_INVALID, "record: no daemon or data_directory");
     return STATUS_OK;
 }
 
@@ -286,26 +303,29 @@ bool process_set_has(const struct pg_processes *set, struct process_id id)
     return false;
 }
 
-json_t *process_record(const struct fault_context *context, const char *process, json_t *processes)
+struct process_record process_record(const struct fault_context *context, const char *process,
+                                     const struct pg_processes *set)
 {
     bool daemon = process_word_is_daemon(process);
 
-    return json_pack("{s:s, s:s, s:s, s:s?, s:i, s:o}", "process", process,
-                     daemon ? "daemon" : "data_directory",
-                     daemon ? daemon_name(context, process) : context->data_directory, "node",
-                     context->node, "address", context_address(context, context->node), "port",
-                     context->database_port, "processes", processes);
+    return (struct process_record){.process = process,
+                                   .daemon = daemon ? daemon_name(context, process) : NULL,
+                                   .data_directory = daemon ? NULL : context->data_directory,
+                                   .node = context->node,
+                                   .address = context_address(context, context->node),
+                                   .port = context->database_port,
+                                   .processes = {json_own(context->arena, write_processes(set))}};
 }
 
-enum status process_witness_death(const struct fault_context *context, const json_t *record,
-                                  const char *victim, struct observation *ret_observation,
-                                  struct error *err)
+enum status process_witness_death(const struct fault_context *context,
+                                  const struct process_record *record, const char *victim,
+                                  struct observation *ret_observation, struct error *err)
 {
-    const char *address = json_text(record, "address", NULL);
-    int port = (int) json_number(record, "port", 0);
+    const char *address = record->address;
+    int port = (int) record->port;
     enum tcp_outcome outcome = TCP_SILENT;
 
-    if (!process_word_has_postmaster(json_text(record, "process", "")) || address == NULL) {
+    if (!process_word_has_postmaster(record->process) || address == NULL) {
         observation_set(ret_observation, EFFECT_UNKNOWN, NULL, "%s cannot observe the exit of %s",
                         context->node, victim);
         return STATUS_OK;
@@ -319,21 +339,20 @@ enum status process_witness_death(const struct fault_context *context, const jso
     return STATUS_OK;
 }
 
-enum status process_can_signal(const struct fault_context *context, const json_t *values,
+enum status process_can_signal(const struct fault_context *context, const char *word,
                                struct error *err)
 {
-    TRY(process_word_needs(context, json_text(values, "process", ""), err));
+    TRY(process_word_needs(context, word, err));
     TRY(needs_pidfd(err));
     return needs_capability(CAP_KILL, "CAP_KILL", err);
 }
 
-json_t *process_id_to_json(struct process_id id)
+struct recorded_id recorded_id_of(struct process_id id)
 {
-    return json_pack("{s:i, s:I}", "pid", (int) id.pid, "start_ticks", (json_int_t) id.start_ticks);
+    return (struct recorded_id){.pid = id.pid, .start_ticks = (int64_t) id.start_ticks};
 }
 
-struct process_id process_id_from_json(const json_t *json)
+struct process_id process_id_of(const struct recorded_id *recorded)
 {
-    return (struct process_id){.pid = (pid_t) json_number(json, "pid", 0),
-                               .start_ticks = (uint64_t) json_number(json, "start_ticks", 0)};
+    return (struct process_id){(pid_t) recorded->pid, (uint64_t) recorded->start_ticks};
 }

@@ -45,36 +45,41 @@ unsigned process_word_impact(const char *word, bool killed);
 /* STATUS_UNSUPPORTED when this node cannot have such a process. */
 MUST_CHECK enum status process_word_needs(const struct fault_context *context, const char *word,
                                           struct error *err);
-/* fault.supported of one that signals the processes of its parameter `process`. */
-MUST_CHECK enum status process_can_signal(const struct fault_context *context, const json_t *values,
+/* For fault.supported of one that signals these processes. */
+MUST_CHECK enum status process_can_signal(const struct fault_context *context, const char *word,
                                           struct error *err);
 /* process_choose(), or every process of the daemon that the choice names. */
 MUST_CHECK enum status process_choose_on_node(struct arena *arena,
                                               const struct fault_context *context,
                                               const struct process_choice *choice,
                                               struct pg_processes *ret_chosen, struct error *err);
-/* [{"pid", "start_ticks", "class"}] and back; titles are not kept. */
-json_t *process_set_to_json(const struct pg_processes *set);
-MUST_CHECK enum status process_set_from_json(struct arena *arena, const json_t *json,
-                                             struct pg_processes *ret_set, struct error *err);
-/* {"pid", "start_ticks"} and back; a missing member gives an id that no process has. */
-json_t *process_id_to_json(struct process_id id);
-struct process_id process_id_from_json(const json_t *json);
 bool process_set_has(const struct pg_processes *set, struct process_id id);
 
-/*
- * The part that the records of process faults have in common: {"process", "data_directory",
- * "node", "address", "port", "processes"}; for a daemon, its name as "daemon" instead of
- * "data_directory". Takes `processes`.
- */
-json_t *process_record(const struct fault_context *context, const char *process, json_t *processes);
+STRUCT(recorded_id, REQUIRED(BITS(31), pid, UNDO_NEEDS),
+       REQUIRED(BITS(63), start_ticks, UNDO_NEEDS));
+
+struct recorded_id recorded_id_of(struct process_id id);
+struct process_id process_id_of(const struct recorded_id *recorded);
+
+/* What the records of process faults have in common. It has `daemon` or `data_directory`. */
+STRUCT(process_record, REQUIRED(TEXT, process, UNDO_PART), OPTIONAL(TEXT, daemon),
+       OPTIONAL(TEXT, data_directory, UNDO_PART), REQUIRED(TEXT, node), NULLABLE(TEXT, address),
+       REQUIRED(BITS(16), port), REQUIRED(VALUE_LIST, processes, UNDO_PART));
+
+struct process_record process_record(const struct fault_context *context, const char *process,
+                                     const struct pg_processes *set);
+/* The recorded processes, without their titles. STATUS_INVALID if any is damaged. */
+MUST_CHECK enum status process_set_read(struct arena *arena, const struct process_record *record,
+                                        struct pg_processes *ret_set, struct error *err);
+/* For an undo: those that can be identified. SCHEMA_UNUSABLE if any other is left out. */
+enum schema_damage process_set_salvage(struct arena *arena, const struct process_record *record,
+                                       struct pg_processes *ret_set);
 /*
  * `witness` of a fault with such a record: another node sees the death of a postmaster, since its
  * port refuses. Of anybody else, called `victim` in the text, it cannot tell.
  */
-MUST_CHECK enum status process_witness_death(const struct fault_context *context,
-                                             const json_t *record, const char *victim,
-                                             struct observation *ret_observation,
-                                             struct error *err);
+MUST_CHECK enum status
+process_witness_death(const struct fault_context *context, const struct process_record *record,
+                      const char *victim, struct observation *ret_observation, struct error *err);
 
 #endif

@@ -32,7 +32,7 @@ static const char look[] = PG_AS_CONFIGURED(
     " LEFT JOIN pg_settings ON lower(name) = lower(wanted)",
     "$1::json::jsonb ? name");
 
-enum status server_settings_look(PGconn *connection, const json_t *list, int64_t deadline_ns,
+enum status server_settings_read(PGconn *connection, const json_t *list, int64_t deadline_ns,
                                  json_t **ret_seen, struct error *err)
 {
     OWNED_JSON json_t *names = json_array();

@@ -18,7 +18,7 @@
  * Of each of `list` (lists have a "name" in each item) it is what a session begins with, `shown`
  * as people have it; without a context nobody knows that name.
  */
-MUST_CHECK enum status server_settings_look(PGconn *connection, const json_t *list,
+MUST_CHECK enum status server_settings_read(PGconn *connection, const json_t *list,
                                             int64_t deadline_ns, json_t **ret_seen,
                                             struct error *err);
 /*

@@ -9,8 +9,6 @@
 
 #include "faults/connections/storm_fault.h"
 #include "faults/connections/storm_process.h"
-#include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 enum {
     CLIENTS = 20,
@@ -25,52 +23,28 @@ enum {
     DURATION_MAX_MS = 3600000
 };
 
-static const struct param params[] = {
-    {.name = "kind",
-     .type = PARAM_CHOICE,
-     .choices = "reconnect|hold|half-done|in-transaction",
-     .fallback = "reconnect",
-     .help = "what a client does after connecting"},
-    {.name = "clients",
-     .type = PARAM_INTEGER,
-     .minimum = 1,
-     .maximum = STORM_CLIENTS_MAX,
-     .help = "maximum number of concurrent clients; default 20, or 1000 with rate"},
-    {.name = "rate",
-     .type = PARAM_RATE,
-     .minimum = 0,
-     .maximum = RATE_MAX,
-     .help = "connections started per second, even if the server falls behind; by default each "
-             "client reconnects when it is done"},
-    {.name = "saturate",
-     .type = PARAM_BOOLEAN,
-     .fallback = "no",
-     .help = "require rate to exceed the server's capacity; the effect is partial while the server "
-             "keeps up"},
-    {.name = "query",
-     .type = PARAM_STRING,
-     .fallback = "SELECT 1",
-     .help = "first query of each connection"},
-    STORM_TARGET_PARAMS,
-    {.name = "timeout",
-     .type = PARAM_DURATION,
-     .fallback = "10s",
-     .minimum = 1,
-     .maximum = DURATION_MAX_MS,
-     .help = "how long a client waits for its first result"},
-    {.name = "retry",
-     .type = PARAM_DURATION,
-     .fallback = "100ms",
-     .maximum = DURATION_MAX_MS,
-     .help = "pause after a failed connection attempt"},
-    {0},
-};
+PARAMS(DEFAULT(CHOICE, kind, "reconnect", .choices = "reconnect|hold|half-done|in-transaction",
+               .help = "what a client does after connecting"),
+       OPTIONAL(INTEGER, clients, .minimum = 1, .maximum = STORM_CLIENTS_MAX,
+                .help = "maximum number of concurrent clients; default 20, or 1000 with rate"),
+       OPTIONAL(RATE, rate, .minimum = 0, .maximum = RATE_MAX,
+                .help = "connections started per second, even if the server falls behind; by "
+                        "default each client reconnects when it is done"),
+       DEFAULT(BOOLEAN, saturate, "no",
+               .help = "require rate to exceed the server's capacity; the effect is partial while "
+                       "the server keeps up"),
+       DEFAULT(STRING, query, "SELECT 1", .help = "first query of each connection"),
+       STORM_TARGET_PARAMS,
+       DEFAULT(DURATION, timeout, "10s", .minimum = 1, .maximum = DURATION_MAX_MS,
+               .help = "how long a client waits for its first result"),
+       DEFAULT(DURATION, retry, "100ms", .maximum = DURATION_MAX_MS,
+               .help = "pause after a failed connection attempt"));
 
 /* --- the plan -------------------------------------------------------------------------------- */
 
-static enum storm_kind kind_of(const json_t *values)
+static enum storm_kind kind_of(const struct fault_params *params)
 {
-    const char *name = json_text(values, "kind", "");
+    const char *name = params->kind;
 
     return strcmp(name, "hold") == 0             ? STORM_HOLD
            : strcmp(name, "half-done") == 0      ? STORM_HALF_DONE
@@ -78,31 +52,33 @@ static enum storm_kind kind_of(const json_t *values)
                                                  : STORM_RECONNECT;
 }
 
-static size_t clients_of(const json_t *values)
+static size_t clients_of(const struct fault_params *params)
 {
-    bool open_loop = json_number_value(json_object_get(values, "rate")) > 0;
+    bool open_loop = params->rate.value > 0;
 
-    return (size_t) json_number(values, "clients", open_loop ? CLIENTS_OPEN_LOOP : CLIENTS);
+    if (params->clients.known)
+        return (size_t) params->clients.value;
+    return open_loop ? CLIENTS_OPEN_LOOP : CLIENTS;
 }
 
-/* Clients who stay come one after the other when there is a rate, and then nobody more does. */
-static int64_t settles_ms(const json_t *values)
+/* With a rate, clients that hold their connection need time until all have connected. */
+static int64_t settles_ms(const struct fault_params *params)
 {
-    double rate = json_number_value(json_object_get(values, "rate"));
+    double rate = params->rate.value;
 
-    if (kind_of(values) == STORM_RECONNECT)
+    if (kind_of(params) == STORM_RECONNECT)
         return SETTLED_MS;
-    return 2 * SETTLED_MS + (rate > 0 ? (int64_t) (1000 * (double) clients_of(values) / rate) : 0);
+    return 2 * SETTLED_MS + (rate > 0 ? (int64_t) (1000 * (double) clients_of(params) / rate) : 0);
 }
 
-static enum status validate(const json_t *values, struct error *err)
+static enum status validate(const struct fault_params *params, struct error *err)
 {
-    bool open_loop = json_number_value(json_object_get(values, "rate")) > 0;
+    bool open_loop = params->rate.value > 0;
 
-    if (!open_loop && json_object_get(values, "rate") != NULL)
+    if (!open_loop && params->rate.known)
         return error_set(err, STATUS_INVALID,
                          "rate must be above 0; without it, each client reconnects at once");
-    if (!json_flag(values, "saturate", false) || (open_loop && kind_of(values) == STORM_RECONNECT))
+    if (!params->saturate || (open_loop && kind_of(params) == STORM_RECONNECT))
         return STATUS_OK;
     error_set(err, STATUS_INVALID, "saturate requires rate and kind: reconnect");
     error_hint(err,
@@ -110,30 +86,29 @@ static enum status validate(const json_t *values, struct error *err)
     return STATUS_INVALID;
 }
 
-static enum status fit_url(json_t *values, int64_t connections, struct error *err)
+static enum status fit_url(struct fault_params *params, int64_t connections, struct error *err)
 {
-    OWNED_JSON json_t *fitted = json_copy(values);
+    int64_t clients = (int64_t) clients_of(params);
 
-    TRY(storm_refuse_url(strcmp(json_text(values, "query", ""), "SELECT 1") != 0, "query",
+    TRY(storm_refuse_url(strcmp(params->query, "SELECT 1") != 0, "query",
                          "it could touch the application's tables", err));
-    TRY(storm_refuse_url(json_flag(values, "saturate", false) || kind_of(values) == STORM_HALF_DONE,
+    TRY(storm_refuse_url(params->saturate || kind_of(params) == STORM_HALF_DONE,
                          "saturate or kind: half-done", "it aims at keeping other clients out",
                          err));
-    json_object_set_new(fitted, "clients", json_integer((json_int_t) clients_of(values)));
-    TRY(storm_fit_url(fitted, "clients", NULL, 0, connections, err));
-    if (clients_of(fitted) < clients_of(values))
-        json_object_update(values, fitted);
+    TRY(storm_fit_url(STORM_ROUTE(params), &clients, NULL, 0, connections, err));
+    if ((size_t) clients < clients_of(params))
+        params->clients = (struct opt_int) KNOWN(clients);
     return STATUS_OK;
 }
 
-static struct storm_plan plan_of(const json_t *values)
+static struct storm_plan plan_of(const struct fault_params *params)
 {
-    return (struct storm_plan){.kind = kind_of(values),
-                               .clients = clients_of(values),
-                               .rate = json_number_value(json_object_get(values, "rate")),
-                               .timeout_ms = json_number(values, "timeout", 0),
-                               .retry_ms = json_number(values, "retry", 0),
-                               .sql = json_text(values, "query", "")};
+    return (struct storm_plan){.kind = kind_of(params),
+                               .clients = clients_of(params),
+                               .rate = params->rate.value,
+                               .timeout_ms = params->timeout,
+                               .retry_ms = params->retry,
+                               .sql = params->query};
 }
 
 static int run_clients(void *argument, struct burden_board *board)
@@ -192,9 +167,9 @@ static json_t *logins_json(const int64_t *numbers)
     return json;
 }
 
-static json_t *numbers_json(const json_t *values, const int64_t *numbers)
+static json_t *numbers_json(const struct fault_params *params, const int64_t *numbers)
 {
-    enum storm_kind kind = kind_of(values);
+    enum storm_kind kind = kind_of(params);
     double seconds = (double) numbers[STORM_ELAPSED_US] / 1e6;
     int64_t ended = numbers[STORM_DONE] + numbers[STORM_FAILED];
     json_t *json = json_pack(
@@ -229,43 +204,44 @@ static json_t *numbers_json(const json_t *values, const int64_t *numbers)
 }
 
 /*
- * Clients that stay: are all of them there now, or as many as the server lets in? It turns others
- * away then, nobody more has got in for a while, and whoever lost his session is back.
+ * Are all clients connected, or as many as the server admits? A full server has refused some
+ * recently, its number of sessions has stopped growing, and lost sessions have been replaced.
  */
-static bool are_there(const json_t *values, const int64_t *numbers)
+static bool are_there(const struct fault_params *params, const int64_t *numbers)
 {
     int64_t there = numbers[STORM_OPEN] + numbers[STORM_STALLED];
-    int64_t recent_ms = RECENT_MS + json_number(values, "retry", 0);
+    int64_t recent_ms = RECENT_MS + params->retry;
     bool full = numbers[STORM_FULL_MS] >= 0 && numbers[STORM_FULL_MS] <= recent_ms &&
                 numbers[STORM_MOST_MS] >= SETTLED_MS;
 
-    return there >= (int64_t) clients_of(values) ||
+    return there >= (int64_t) clients_of(params) ||
            (full && there > 0 && 100 * there >= ABOUT_PERCENT * numbers[STORM_MOST]);
 }
 
 /* Of an open loop: starts that are late, and those that came to nothing. */
-static bool is_beyond(const json_t *values, const int64_t *numbers)
+static bool is_beyond(const struct fault_params *params, const int64_t *numbers)
 {
     double seconds = (double) numbers[STORM_ELAPSED_US] / 1e6;
-    double due = seconds * json_number_value(json_object_get(values, "rate"));
+    double due = seconds * params->rate.value;
     double missed = (double) (numbers[STORM_BEHIND] + numbers[STORM_FAILED]);
 
     return due > 0 && 100 * missed >= BEYOND_PERCENT * due;
 }
 
-static enum effect effect_of(const json_t *values, const int64_t *numbers)
+static enum effect effect_of(const struct fault_params *params, const int64_t *numbers)
 {
     bool there =
-        kind_of(values) == STORM_RECONNECT ? numbers[STORM_DONE] > 0 : are_there(values, numbers);
-    bool keeps_up = json_flag(values, "saturate", false) && !is_beyond(values, numbers);
+        kind_of(params) == STORM_RECONNECT ? numbers[STORM_DONE] > 0 : are_there(params, numbers);
+    bool keeps_up = params->saturate && !is_beyond(params, numbers);
 
     return there && !keeps_up && !is_own_limit(numbers) ? EFFECT_ACTIVE : EFFECT_PARTIAL;
 }
 
 /* What its clients do now. */
-static void describe_clients(const json_t *values, const int64_t *numbers, struct buffer *text)
+static void describe_clients(const struct fault_params *params, const int64_t *numbers,
+                             struct buffer *text)
 {
-    enum storm_kind kind = kind_of(values);
+    enum storm_kind kind = kind_of(params);
     double seconds = (double) numbers[STORM_ELAPSED_US] / 1e6;
 
     if (kind == STORM_RECONNECT)
@@ -274,19 +250,20 @@ static void describe_clients(const json_t *values, const int64_t *numbers, struc
                       (double) numbers[STORM_P50_US] / 1000, (double) numbers[STORM_P99_US] / 1000);
     else if (kind == STORM_HALF_DONE)
         buffer_printf(text, "%" PRId64 " of %zu clients are stalled before login",
-                      numbers[STORM_STALLED], clients_of(values));
+                      numbers[STORM_STALLED], clients_of(params));
     else
         buffer_printf(text, "%" PRId64 " of %zu clients have a session", numbers[STORM_OPEN],
-                      clients_of(values));
+                      clients_of(params));
     if (numbers[STORM_BACK_US] > 0)
         buffer_printf(text, ", the previous number reconnected after %.1f s",
                       (double) numbers[STORM_BACK_US] / 1e6);
 }
 
 /* What they are to the server: with a pooler between them less than one would think. */
-static void describe_server(const json_t *values, const int64_t *numbers, struct buffer *text)
+static void describe_server(const struct fault_params *params, const int64_t *numbers,
+                            struct buffer *text)
 {
-    enum storm_kind kind = kind_of(values);
+    enum storm_kind kind = kind_of(params);
 
     if (kind == STORM_RECONNECT && numbers[STORM_SERVER_CONNECTIONS] > 0)
         buffer_printf(text, ", %.1f ms of server CPU time each%s",
@@ -309,20 +286,20 @@ static void describe_logins(const int64_t *numbers, struct buffer *text)
         buffer_puts(text, ", replication logins were not tried");
 }
 
-static void describe(const json_t *values, const int64_t *numbers, struct buffer *text)
+static void describe(const struct fault_params *params, const int64_t *numbers, struct buffer *text)
 {
     if (numbers[STORM_DONE] + numbers[STORM_FAILED] + numbers[STORM_STALLED] == 0) {
-        buffer_printf(text, "%zu clients are connecting", clients_of(values));
+        buffer_printf(text, "%zu clients are connecting", clients_of(params));
         return;
     }
-    describe_clients(values, numbers, text);
-    describe_server(values, numbers, text);
+    describe_clients(params, numbers, text);
+    describe_server(params, numbers, text);
     buffer_printf(text, ", %" PRId64 " failed", numbers[STORM_FAILED]);
     if (pg_url_inherited() == NULL)
         describe_logins(numbers, text);
     if (is_own_limit(numbers))
         buffer_puts(text, "; limited by the load generator");
-    else if (json_flag(values, "saturate", false) && !is_beyond(values, numbers))
+    else if (params->saturate && !is_beyond(params, numbers))
         buffer_puts(text, "; the server keeps up");
 }
 
@@ -335,23 +312,22 @@ static const struct storm_fault storm_fault = {
     .numbers = numbers_json,
 };
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    return storm_fault_supported(&storm_fault, context, values, err);
+    return storm_fault_supported(&storm_fault, context, params, STORM_ROUTE(params), err);
 }
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    return storm_fault_inject(&storm_fault, context, record, err);
+    return storm_fault_inject(&storm_fault, context, record, STORM_ROUTE(context->params), err);
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
-    (void) context;
-    return storm_fault_observe(&storm_fault, record, ret_observation, err);
+    return storm_fault_observe(&storm_fault, context->params, record, ret_observation, err);
 }
 
 static const struct fault_metric totals[] = {
@@ -382,13 +358,12 @@ static const struct fault_plot plots[] = {
     {0},
 };
 
-static unsigned causes(const json_t *values, const json_t *numbers)
+static unsigned causes(const struct fault_params *params, const json_t *numbers)
 {
-    enum { STORM_CLIENTS = 10 }; /* fewer measure a login; both defaults are higher */
+    enum { STORM_CLIENTS = 10 }; /* fewer measure a login */
 
     (void) numbers;
-    return json_number(values, "clients", STORM_CLIENTS) >= STORM_CLIENTS ? CAUSES_CONNECTION_STORM
-                                                                          : 0;
+    return clients_of(params) >= STORM_CLIENTS ? CAUSES_CONNECTION_STORM : 0;
 }
 
 const struct fault fault_postgres_connect_storm = {
@@ -403,7 +378,8 @@ const struct fault fault_postgres_connect_storm = {
              "cannot connect may promote another node",
     .application_data = "with query, runs that SQL with all privileges of the workload's user",
     .excludes = "postgres-connect-storm",
-    .params = params,
+    FAULT_TABLES,
+    .params_key = "params",
     .metrics = &metrics,
     .plots = plots,
     .example = {.target = "c1", .hold_ms = 3000},
@@ -414,7 +390,7 @@ const struct fault fault_postgres_connect_storm = {
     .prepare = storm_prepare,
     .inject = inject,
     .observe = observe,
-    .undo = burden_undo,
+    .undo = storm_undo,
     .settles_ms = settles_ms,
     .causes = causes,
 };

@@ -8,8 +8,6 @@
 
 #include "faults/connections/ramp.h"
 #include "faults/connections/storm_fault.h"
-#include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 _Static_assert((int) RAMP_NUMBERS <= (int) BURDEN_NUMBERS, "the rows do not fit on the board");
 
@@ -30,83 +28,57 @@ static const char catalog_query[] =
     " JOIN pg_type t ON t.oid = a.atttypid LEFT JOIN pg_index i ON i.indexrelid = c.oid"
     " WHERE format_type(t.oid, a.atttypmod) <> '' AND pg_table_is_visible(c.oid)";
 
-static const struct param params[] = {
-    {.name = "connections",
-     .type = PARAM_INTEGER,
-     .fallback = "100",
-     .minimum = 1,
-     .maximum = STORM_CLIENTS_MAX,
-     .help =
-         "final number of connections, unless the server runs out of connections or memory first"},
-    {.name = "step",
-     .type = PARAM_INTEGER,
-     .minimum = 1,
-     .maximum = STORM_CLIENTS_MAX,
-     .help = "connections added in each step; default one fifth of the total"},
-    {.name = "hold",
-     .type = PARAM_DURATION,
-     .fallback = "5s",
-     .minimum = 1,
-     .maximum = DURATION_MAX_MS,
-     .help = "how long memory is measured before the first step and after each step"},
-    {.name = "query",
-     .type = PARAM_STRING,
-     .fallback = "SELECT 1",
-     .help = "query that each connection runs after each step; catalog: a join of catalog tables"},
-    {.name = "trickle",
-     .type = PARAM_RATE,
-     .minimum = 0,
-     .maximum = RATE_MAX,
-     .help =
-         "total queries per second during the measurement; by default the connections are idle"},
-    {.name = "fill",
-     .type = PARAM_PERCENTAGE,
-     .minimum = 1,
-     .maximum = 10000,
-     .help = "share of the server's memory limit that all connections allocate in equal parts, in "
-             "addition to their normal use"},
-    {.name = "phases",
-     .type = PARAM_BOOLEAN,
-     .fallback = "no",
-     .help = "after the last step, measure three more times: idle, after SELECT 1, and after a "
-             "catalog join"},
-    {.name = "reach",
-     .type = PARAM_CHOICE,
-     .choices = "swap|crash",
-     .help = "outcome required for the effect to count as active"},
-    {.name = "available",
-     .type = PARAM_SIZE,
-     .minimum = 1,
-     .maximum = INT64_MAX,
-     .help = "stop adding steps when MemAvailable on the server's host falls to this value"},
-    {.name = "close",
-     .type = PARAM_PERCENTAGE,
-     .minimum = 1,
-     .maximum = 100,
-     .help =
-         "share of the connections closed after the last step, before memory is measured again"},
-    STORM_TARGET_PARAMS,
-    {0},
-};
+PARAMS(
+    DEFAULT(INTEGER, connections, "100", .minimum = 1, .maximum = STORM_CLIENTS_MAX,
+            .help = "final number of connections, unless the server runs out of connections or "
+                    "memory first"),
+    OPTIONAL(INTEGER, step, .minimum = 1, .maximum = STORM_CLIENTS_MAX,
+             .help = "connections added in each step; default one fifth of the total"),
+    DEFAULT(DURATION, hold, "5s", .minimum = 1, .maximum = DURATION_MAX_MS,
+            .help = "how long memory is measured before the first step and after each step"),
+    DEFAULT(
+        STRING, query, "SELECT 1",
+        .help =
+            "query that each connection runs after each step; catalog: a join of catalog tables"),
+    OPTIONAL(
+        RATE, trickle, .minimum = 0, .maximum = RATE_MAX,
+        .help =
+            "total queries per second during the measurement; by default the connections are idle"),
+    OPTIONAL(PERCENTAGE, fill, .minimum = 1, .maximum = 10000,
+             .help = "share of the server's memory limit that all connections allocate in equal "
+                     "parts, in addition to their normal use"),
+    DEFAULT(BOOLEAN, phases, "no",
+            .help = "after the last step, measure three more times: idle, after SELECT 1, and "
+                    "after a catalog join"),
+    OPTIONAL(CHOICE, reach, .choices = "swap|crash",
+             .help = "outcome required for the effect to count as active"),
+    OPTIONAL(
+        SIZE, available, .minimum = 1, .maximum = INT64_MAX,
+        .help = "stop adding steps when MemAvailable on the server's host falls to this value"),
+    OPTIONAL(
+        PERCENTAGE, close, .minimum = 1, .maximum = 100,
+        .help =
+            "share of the connections closed after the last step, before memory is measured again"),
+    STORM_TARGET_PARAMS);
 
 /* --- the plan -------------------------------------------------------------------------------- */
 
-static struct ramp_plan ramp_of(const json_t *values)
+static struct ramp_plan ramp_of(const struct fault_params *params)
 {
-    size_t most = (size_t) json_number(values, "connections", 0);
-    double close = json_number_value(json_object_get(values, "close")) / 100;
-    const char *query = json_text(values, "query", "");
+    size_t most = (size_t) params->connections;
+    double close = params->close.value / 100;
+    const char *query = params->query;
 
-    return (struct ramp_plan){
-        .most = most,
-        .step = (size_t) json_number(values, "step", (json_int_t) ((most + PARTS - 1) / PARTS)),
-        .hold_ms = json_number(values, "hold", 0),
-        .available_bytes = json_number(values, "available", 0),
-        .close = (size_t) ((double) most * close),
-        .fill = json_number_value(json_object_get(values, "fill")) / 100,
-        .trickle = json_number_value(json_object_get(values, "trickle")),
-        .question = strcmp(query, "catalog") == 0 ? catalog_query : query,
-        .catalog = json_flag(values, "phases", false) ? catalog_query : NULL};
+    return (struct ramp_plan){.most = most,
+                              .step = params->step.known ? (size_t) params->step.value
+                                                         : (most + PARTS - 1) / PARTS,
+                              .hold_ms = params->hold,
+                              .available_bytes = params->available.value,
+                              .close = (size_t) ((double) most * close),
+                              .fill = params->fill.value / 100,
+                              .trickle = params->trickle.value,
+                              .question = strcmp(query, "catalog") == 0 ? catalog_query : query,
+                              .catalog = params->phases ? catalog_query : NULL};
 }
 
 static size_t steps_of(const struct ramp_plan *ramp)
@@ -114,9 +86,9 @@ static size_t steps_of(const struct ramp_plan *ramp)
     return (ramp->most + ramp->step - 1) / ramp->step;
 }
 
-static enum status validate(const json_t *values, struct error *err)
+static enum status validate(const struct fault_params *params, struct error *err)
 {
-    struct ramp_plan ramp = ramp_of(values);
+    struct ramp_plan ramp = ramp_of(params);
 
     if (steps_of(&ramp) <= RAMP_STEPS_MAX)
         return STATUS_OK;
@@ -127,37 +99,36 @@ static enum status validate(const json_t *values, struct error *err)
 }
 
 /* The steps shrink with the total, so that there are no more of them. */
-static enum status fit_url(json_t *values, int64_t connections, struct error *err)
+static enum status fit_url(struct fault_params *params, int64_t connections, struct error *err)
 {
-    struct ramp_plan ramp = ramp_of(values);
+    struct ramp_plan ramp = ramp_of(params);
     size_t steps = steps_of(&ramp);
 
     TRY(storm_refuse_url(ramp.question != catalog_query && strcmp(ramp.question, "SELECT 1") != 0,
                          "query", "it could touch the application's tables", err));
-    TRY(storm_refuse_url(
-        ramp.fill > 0 || ramp.available_bytes > 0 || json_object_get(values, "reach") != NULL,
-        "fill, available or reach", "it aims at using up the server's memory", err));
-    TRY(storm_fit_url(values, "connections", NULL, 0, connections, err));
-    size_t most = ramp_of(values).most;
+    TRY(storm_refuse_url(ramp.fill > 0 || ramp.available_bytes > 0 || params->reach != NULL,
+                         "fill, available or reach", "it aims at using up the server's memory",
+                         err));
+    TRY(storm_fit_url(STORM_ROUTE(params), &params->connections, NULL, 0, connections, err));
+    size_t most = ramp_of(params).most;
     if (most < ramp.most)
-        json_object_set_new(values, "step",
-                            json_integer((json_int_t) ((most + steps - 1) / steps)));
+        params->step = (struct opt_int) KNOWN((int64_t) ((most + steps - 1) / steps));
     return STATUS_OK;
 }
 
 /* Memory is measured before, after each step and in each phase, and when some have left. */
-static int64_t settles_ms(const json_t *values)
+static int64_t settles_ms(const struct fault_params *params)
 {
-    struct ramp_plan ramp = ramp_of(values);
+    struct ramp_plan ramp = ramp_of(params);
     int64_t holds =
         1 + (int64_t) steps_of(&ramp) + (ramp.catalog != NULL ? 3 : 0) + (ramp.close > 0);
 
     return holds * ramp.hold_ms;
 }
 
-static struct storm_plan plan_of(const json_t *values)
+static struct storm_plan plan_of(const struct fault_params *params)
 {
-    struct ramp_plan ramp = ramp_of(values);
+    struct ramp_plan ramp = ramp_of(params);
 
     return (struct storm_plan){.kind = STORM_HOLD,
                                .clients = ramp.most,
@@ -170,7 +141,7 @@ static struct storm_plan plan_of(const json_t *values)
 static int run_clients(void *argument, struct burden_board *board)
 {
     const struct storm_clients *clients = argument;
-    struct ramp_plan ramp = ramp_of(clients->values);
+    struct ramp_plan ramp = ramp_of(clients->params);
 
     return ramp_climb(&ramp, &clients->plan, &clients->target, board->numbers);
 }
@@ -262,9 +233,9 @@ static json_t *each_json(const int64_t *more, const int64_t *less)
     return each;
 }
 
-static json_t *numbers_json(const json_t *values, const int64_t *numbers)
+static json_t *numbers_json(const struct fault_params *params, const int64_t *numbers)
 {
-    (void) values;
+    (void) params;
     const int64_t *top = find_row(numbers, RAMP_STEP), *closed = find_row(numbers, RAMP_CLOSED);
 
     return json_pack("{s:I, s:I, s:I, s:I, s:b, s:o, s:o, s:o, s:o}", "open",
@@ -312,35 +283,34 @@ static double asked_rate(const int64_t *numbers)
     return count > 0 ? sum / count : -1;
 }
 
-static bool asks_too_little(const json_t *values, const int64_t *numbers)
+static bool asks_too_little(const struct fault_params *params, const int64_t *numbers)
 {
     double asked = asked_rate(numbers);
     double cap = (double) numbers[RAMP_TRICKLE_CAP] / 1000;
 
-    return asked >= 0 && 100 * asked < ASKED_PERCENT * (cap > 0 ? cap : ramp_of(values).trickle);
+    return asked >= 0 && 100 * asked < ASKED_PERCENT * (cap > 0 ? cap : ramp_of(params).trickle);
 }
 
-static enum effect effect_of(const json_t *values, const int64_t *numbers)
+static enum effect effect_of(const struct fault_params *params, const int64_t *numbers)
 {
-    const char *reach = json_text(values, "reach", "");
-
-    if ((strcmp(reach, "crash") == 0 && numbers[RAMP_STATE] != RAMP_CRASHED) ||
-        (strcmp(reach, "swap") == 0 && !has_swapped(numbers)) || asks_too_little(values, numbers))
+    if ((choice_is(params->reach, "crash") && numbers[RAMP_STATE] != RAMP_CRASHED) ||
+        (choice_is(params->reach, "swap") && !has_swapped(numbers)) ||
+        asks_too_little(params, numbers))
         return EFFECT_PARTIAL;
     return states[numbers[RAMP_STATE]].effect;
 }
 
-static void describe(const json_t *values, const int64_t *numbers, struct buffer *text)
+static void describe(const struct fault_params *params, const int64_t *numbers, struct buffer *text)
 {
     const int64_t *top = find_row(numbers, RAMP_STEP), *before = find_row(numbers, RAMP_BEFORE);
     const char *gap = ";";
 
     buffer_printf(text, "up to %" PRId64 " connections, %s", numbers[RAMP_REACHED],
                   states[numbers[RAMP_STATE]].text);
-    if (asks_too_little(values, numbers) ||
+    if (asks_too_little(params, numbers) ||
         (numbers[RAMP_TRICKLE_CAP] > 0 && asked_rate(numbers) >= 0))
         buffer_printf(text, ", %.0f of %.0f queries/s were answered", asked_rate(numbers),
-                      ramp_of(values).trickle);
+                      ramp_of(params).trickle);
     for (size_t i = 0; i < MEASURES; i++) {
         double mib = each_mib(top, before, measures[i].column);
         if (mib < 0 || measures[i].words == NULL)
@@ -359,23 +329,22 @@ static const struct storm_fault storm_fault = {
     .numbers = numbers_json,
 };
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    return storm_fault_supported(&storm_fault, context, values, err);
+    return storm_fault_supported(&storm_fault, context, params, STORM_ROUTE(params), err);
 }
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    return storm_fault_inject(&storm_fault, context, record, err);
+    return storm_fault_inject(&storm_fault, context, record, STORM_ROUTE(context->params), err);
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
-    (void) context;
-    return storm_fault_observe(&storm_fault, record, ret_observation, err);
+    return storm_fault_observe(&storm_fault, context->params, record, ret_observation, err);
 }
 
 static const struct fault_metric totals[] = {
@@ -422,14 +391,12 @@ static const struct fault_plot plots[] = {
     {0},
 };
 
-static unsigned causes(const json_t *values, const json_t *numbers)
+static unsigned causes(const struct fault_params *params, const json_t *numbers)
 {
-    const char *reach = json_text(values, "reach", "");
-
     (void) numbers;
-    if (strcmp(reach, "swap") == 0)
+    if (choice_is(params->reach, "swap"))
         return CAUSES_SWAPPING;
-    return strcmp(reach, "crash") == 0 ? CAUSES_OOM_KILL : 0;
+    return choice_is(params->reach, "crash") ? CAUSES_OOM_KILL : 0;
 }
 
 const struct fault fault_postgres_connections = {
@@ -443,7 +410,8 @@ const struct fault fault_postgres_connections = {
     .loses = "whatever a server crash loses, if memory runs out before the last step",
     .application_data = "with query, runs that SQL with all privileges of the workload's user",
     .excludes = "postgres-connections",
-    .params = params,
+    FAULT_TABLES,
+    .params_key = "params",
     .metrics = &metrics,
     .plots = plots,
     .example = {.target = "c1", .with = "connections=20 step=10 hold=1s", .hold_ms = 5000},
@@ -456,7 +424,7 @@ const struct fault fault_postgres_connections = {
     .prepare = storm_prepare,
     .inject = inject,
     .observe = observe,
-    .undo = burden_undo,
+    .undo = storm_undo,
     .settles_ms = settles_ms,
     .causes = causes,
 };

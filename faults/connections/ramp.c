@@ -42,7 +42,7 @@ static void turn(const struct climb *climb, int64_t until_ns)
     atomic_store(&climb->numbers[RAMP_OPEN], (int64_t) counts->open);
     atomic_store(&climb->numbers[RAMP_LOST_SESSIONS], counts->lost);
     atomic_store(&climb->numbers[RAMP_FAILED], counts->failed);
-    storm_tell_errors(counts, &climb->numbers[RAMP_FIRST_ERROR]);
+    storm_publish_errors(counts, &climb->numbers[RAMP_FIRST_ERROR]);
     if ((int64_t) counts->open > atomic_load(&climb->numbers[RAMP_REACHED]))
         atomic_store(&climb->numbers[RAMP_REACHED], (int64_t) counts->open);
 }

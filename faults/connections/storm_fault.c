@@ -6,7 +6,6 @@
 #include "faults/common/needs.h"
 #include "faults/connections/storm_sources.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 enum status storm_can_hold(const struct storm_plan *plan, struct error *err)
 {
@@ -26,21 +25,15 @@ enum status storm_refuse_url(bool condition, const char *what, const char *why, 
     return STATUS_UNSUPPORTED;
 }
 
-static int64_t sessions_of(const json_t *values, const char *name)
-{
-    return name != NULL ? json_number(values, name, 0) : 0;
-}
-
-enum status storm_fit_url(json_t *values, const char *first, const char *second, int64_t fixed,
+enum status storm_fit_url(struct storm_route route, int64_t *first, int64_t *second, int64_t fixed,
                           int64_t connections, struct error *err)
 {
     enum { SPARE = 2 }; /* one observes; one finds the primary again, or undoes */
-    int64_t one = sessions_of(values, first), other = sessions_of(values, second);
+    int64_t one = first != NULL ? *first : 0, other = second != NULL ? *second : 0;
     int64_t room = connections - SPARE - fixed, least = (one > 0) + (other > 0);
 
-    TRY(storm_refuse_url(json_object_get(values, "port") != NULL ||
-                             strcmp(json_text(values, "tls", ""), "topology") != 0,
-                         "port or tls", "the string decides both", err));
+    TRY(storm_refuse_url(route.port.known || !choice_is(route.tls, "topology"), "port or tls",
+                         "the string decides both", err));
     if (room < least) {
         error_set(err, STATUS_UNSUPPORTED,
                   "the fault needs %lld connections, but may use only %lld",
@@ -48,37 +41,33 @@ enum status storm_fit_url(json_t *values, const char *first, const char *second,
         error_hint(err, "Allow Ordeal more connections, or raise max_connections.");
         return STATUS_UNSUPPORTED;
     }
-    if (one + other <= room)
+    if (first == NULL || one + other <= room)
         return STATUS_OK;
     if (other > 0) {
         other = MAX(1, other * room / (one + other));
-        json_object_set_new(values, second, json_integer(other));
+        *second = other;
     }
-    json_object_set_new(values, first, json_integer(room - other));
+    *first = room - other;
     return STATUS_OK;
 }
 
-enum status storm_prepare(const struct fault_context *context, const json_t *values,
-                          json_t **ret_record, struct error *err)
+enum status storm_prepare(const struct fault_context *context, const struct fault_params *params,
+                          struct undo_record *record, struct error *err)
 {
-    json_t *burden = NULL;
-
-    TRY(burden_record(context, BURDEN_NODE, &burden, err));
-    *ret_record = json_pack("{s:o, s:O}", "burden", burden, "params", values);
-    return STATUS_OK;
+    (void) params;
+    return burden_record(context, BURDEN_NODE, &record->burden, err);
 }
 
-enum status storm_parts(const struct fault_context *context, const json_t *record,
-                        const json_t **ret_burden, const json_t **ret_values, struct error *err)
+enum status storm_undo(const struct fault_context *context, const struct undo_record *record,
+                       struct error *err)
 {
-    TRY(json_read(record, "record", err, "{s:o, s:o}", "burden", ret_burden, "params", ret_values));
-    return needs_endpoint(context, err);
+    return burden_end(&record->burden, context->deadline_ns, err);
 }
 
-enum status storm_look(const json_t *record, int64_t ret_numbers[BURDEN_NUMBERS],
-                       struct observation *ret_observation, struct error *err)
+enum status storm_read_board(const struct undo_record *record, int64_t ret_numbers[BURDEN_NUMBERS],
+                             struct observation *ret_observation, struct error *err)
 {
-    enum status status = burden_look(json_object_get(record, "burden"), ret_numbers, err);
+    enum status status = burden_read_board(&record->burden, ret_numbers, err);
 
     ret_observation->effect = EFFECT_UNKNOWN;
     if (status != STATUS_NOT_FOUND)
@@ -89,24 +78,26 @@ enum status storm_look(const json_t *record, int64_t ret_numbers[BURDEN_NUMBERS]
 }
 
 static enum status plan_clients(struct arena *arena, const struct storm_fault *fault,
-                                const struct fault_context *context, const json_t *values,
+                                const struct fault_context *context,
+                                const struct fault_params *params, struct storm_route route,
                                 struct storm_clients *ret_clients, struct error *err)
 {
-    *ret_clients = (struct storm_clients){.target = storm_target_read(arena, context, values),
-                                          .plan = fault->plan(values),
-                                          .values = values};
+    *ret_clients = (struct storm_clients){.target = storm_target_read(arena, context, route),
+                                          .plan = fault->plan(params),
+                                          .params = params};
     return storm_aim(arena, &ret_clients->target, &ret_clients->plan, err);
 }
 
 enum status storm_fault_supported(const struct storm_fault *fault,
-                                  const struct fault_context *context, const json_t *values,
+                                  const struct fault_context *context,
+                                  const struct fault_params *params, struct storm_route route,
                                   struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct storm_clients clients;
 
     TRY(needs_endpoint(context, err));
-    TRY(plan_clients(arena, fault, context, values, &clients, err));
+    TRY(plan_clients(arena, fault, context, params, route, &clients, err));
     if (clients.plan.login.url != NULL && clients.target.pooled &&
         clients.plan.kind == STORM_IN_TRANSACTION) {
         error_set(err, STATUS_UNSUPPORTED,
@@ -118,29 +109,30 @@ enum status storm_fault_supported(const struct storm_fault *fault,
 }
 
 enum status storm_fault_inject(const struct storm_fault *fault, const struct fault_context *context,
-                               const json_t *record, struct error *err)
+                               const struct undo_record *record, struct storm_route route,
+                               struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const json_t *burden = NULL, *values = NULL;
     struct storm_clients clients;
 
-    TRY(storm_parts(context, record, &burden, &values, err));
-    TRY(plan_clients(arena, fault, context, values, &clients, err));
-    return burden_start(burden, fault->name, fault->run, &clients, context->deadline_ns, err);
+    TRY(needs_endpoint(context, err));
+    TRY(plan_clients(arena, fault, context, context->params, route, &clients, err));
+    return burden_start(&record->burden, fault->name, fault->run, &clients, context->deadline_ns,
+                        err);
 }
 
-enum status storm_fault_observe(const struct storm_fault *fault, const json_t *record,
+enum status storm_fault_observe(const struct storm_fault *fault, const struct fault_params *params,
+                                const struct undo_record *record,
                                 struct observation *ret_observation, struct error *err)
 {
-    const json_t *values = json_object_get(record, "params");
     int64_t numbers[BURDEN_NUMBERS] = {0};
     OWNED_BUFFER struct buffer text = BUFFER(sizeof ret_observation->text);
 
-    TRY(storm_look(record, numbers, ret_observation, err));
+    TRY(storm_read_board(record, numbers, ret_observation, err));
     if (ret_observation->effect == EFFECT_ABSENT)
         return STATUS_OK;
-    fault->describe(values, numbers, &text);
-    observation_set(ret_observation, fault->effect(values, numbers),
-                    fault->numbers(values, numbers), "%s", buffer_text(&text));
+    fault->describe(params, numbers, &text);
+    observation_set(ret_observation, fault->effect(params, numbers),
+                    fault->numbers(params, numbers), "%s", buffer_text(&text));
     return STATUS_OK;
 }

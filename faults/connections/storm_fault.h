@@ -13,16 +13,21 @@
 
 /* Of storm_target_read(). */
 #define STORM_TARGET_PARAMS                                                                        \
-    {.name = "tls",                                                                                \
-     .type = PARAM_CHOICE,                                                                         \
-     .choices = "topology|on|off|direct",                                                          \
-     .fallback = "topology",                                                                       \
-     .help = "topology: on if the topology has an ssl-root; direct: TLS without negotiation, "     \
-             "PostgreSQL 17 and later"},                                                           \
-    {                                                                                              \
-        .name = "port", .type = PARAM_INTEGER, .minimum = 1, .maximum = UINT16_MAX,                \
-        .help = "port on the database hosts; by default clients use the endpoint"                  \
-    }
+    DEFAULT(CHOICE, tls, "topology", .choices = "topology|on|off|direct",                          \
+            .help = "topology: on if the topology has an ssl-root; direct: TLS without "           \
+                    "negotiation, PostgreSQL 17 and later"),                                       \
+        OPTIONAL(INTEGER, port, .minimum = 1, .maximum = UINT16_MAX,                               \
+                 .help = "port on the database hosts; by default clients use the endpoint")
+
+#define STORM_ROUTE(params) ((struct storm_route){(params)->tls, (params)->port})
+
+/* Where the undo of a stress drops its schema. */
+STRUCT(stress_database, REQUIRED(TEXT, name, UNDO_NEEDS), REQUIRED(BITS(16), port, UNDO_NEEDS),
+       REQUIRED(TEXT, user, UNDO_NEEDS), OPTIONAL(TEXT, password_file, UNDO_NEEDS),
+       OPTIONAL(TEXT, ssl_root, UNDO_NEEDS), REQUIRED(TEXTS, hosts, UNDO_NEEDS));
+
+/* Only a stress has `database`, and only without a connection string. */
+RECORD(REQUIRED(A(burden), burden, UNDO_NEEDS), OPTIONAL(A(stress_database), database, UNDO_PART));
 
 /*
  * For fault.supported, with a plan that has been aimed: may one process have so many files open,
@@ -36,47 +41,51 @@ MUST_CHECK enum status storm_refuse_url(bool condition, const char *what, const 
  * For fault.fit_url: lowers the parameters `first` and `second` (or NULL), which count sessions, in
  * proportion, and neither to 0. `fixed` is the number of the fault's other clients.
  */
-MUST_CHECK enum status storm_fit_url(json_t *values, const char *first, const char *second,
+MUST_CHECK enum status storm_fit_url(struct storm_route route, int64_t *first, int64_t *second,
                                      int64_t fixed, int64_t connections, struct error *err);
-/* fault.prepare: the record is {"burden", "params"}. */
-enum status storm_prepare(const struct fault_context *context, const json_t *values,
-                          json_t **ret_record, struct error *err);
-/* For fault.inject: both parts of the record, where there is an endpoint to go to. */
-MUST_CHECK enum status storm_parts(const struct fault_context *context, const json_t *record,
-                                   const json_t **ret_burden, const json_t **ret_values,
-                                   struct error *err);
+/* fault.prepare and fault.undo. The descriptor's params_key is "params". */
+enum status storm_prepare(const struct fault_context *context, const struct fault_params *params,
+                          struct undo_record *record, struct error *err);
+enum status storm_undo(const struct fault_context *context, const struct undo_record *record,
+                       struct error *err);
 /*
  * For fault.observe: the numbers of the process as they are now. When it is gone, the observation
  * is complete: EFFECT_ABSENT.
  */
-MUST_CHECK enum status storm_look(const json_t *record, int64_t ret_numbers[BURDEN_NUMBERS],
-                                  struct observation *ret_observation, struct error *err);
+MUST_CHECK enum status storm_read_board(const struct undo_record *record,
+                                        int64_t ret_numbers[BURDEN_NUMBERS],
+                                        struct observation *ret_observation, struct error *err);
 
 /* The clients of one fault, as its parameters describe them. */
 struct storm_clients {
     struct storm_target target;
     struct storm_plan plan;
-    const json_t *values; /* the parameters */
+    const struct fault_params *params;
 };
 
 /* What differs between faults that consist only of such clients. */
 struct storm_fault {
     const char *name;
-    struct storm_plan (*plan)(const json_t *values);       /* without its hosts */
-    int (*run)(void *clients, struct burden_board *board); /* of a struct storm_clients */
-    void (*describe)(const json_t *values, const int64_t *numbers, struct buffer *text);
-    enum effect (*effect)(const json_t *values, const int64_t *numbers);
-    json_t *(*numbers)(const json_t *values, const int64_t *numbers);
+    struct storm_plan (*plan)(const struct fault_params *params); /* without its hosts */
+    int (*run)(void *clients, struct burden_board *board);        /* of a struct storm_clients */
+    void (*describe)(const struct fault_params *params, const int64_t *numbers,
+                     struct buffer *text);
+    enum effect (*effect)(const struct fault_params *params, const int64_t *numbers);
+    json_t *(*numbers)(const struct fault_params *params, const int64_t *numbers);
 };
 
 /* fault.supported, fault.inject and fault.observe of such a fault. */
 MUST_CHECK enum status storm_fault_supported(const struct storm_fault *fault,
                                              const struct fault_context *context,
-                                             const json_t *values, struct error *err);
+                                             const struct fault_params *params,
+                                             struct storm_route route, struct error *err);
 MUST_CHECK enum status storm_fault_inject(const struct storm_fault *fault,
-                                          const struct fault_context *context, const json_t *record,
-                                          struct error *err);
-MUST_CHECK enum status storm_fault_observe(const struct storm_fault *fault, const json_t *record,
+                                          const struct fault_context *context,
+                                          const struct undo_record *record,
+                                          struct storm_route route, struct error *err);
+MUST_CHECK enum status storm_fault_observe(const struct storm_fault *fault,
+                                           const struct fault_params *params,
+                                           const struct undo_record *record,
                                            struct observation *ret_observation, struct error *err);
 
 #endif

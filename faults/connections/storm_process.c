@@ -14,12 +14,11 @@
 #include "faults/connections/storm_watch.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/os/process.h"
 #include "lib/pg/pg.h"
 #include "lib/pg/pg_guest.h"
 
-enum { TELL_MS = 100, PASSWORD_SIZE = 512, POOLER_TEST_MS = 2000 };
+enum { PUBLISH_MS = 100, PASSWORD_SIZE = 512, POOLER_TEST_MS = 2000 };
 
 /* --- where it goes --------------------------------------------------------------------------- */
 
@@ -61,24 +60,25 @@ static bool url_may_pool(const struct pg_url *url, int64_t deadline_ns)
 }
 
 struct storm_target storm_target_read(struct arena *arena, const struct fault_context *context,
-                                      const json_t *values)
+                                      struct storm_route route)
 {
     const struct fault_database *database = context->database;
     const struct pg_url *url = pg_url_inherited();
     bool has_address = database->endpoint_address != NULL;
-    int port =
-        (int) json_number(values, "port", has_address ? database->endpoint_port : database->port);
+    int port = route.port.known ? (int) route.port.value
+               : has_address    ? database->endpoint_port
+                                : database->port;
     bool routed = has_address && port == database->endpoint_port;
 
-    return (struct storm_target){
-        .database = database,
-        .address = routed ? database->endpoint_address : NULL,
-        .port = port,
-        .pooled = url != NULL ? url_may_pool(url, context->deadline_ns)
-                  : routed    ? endpoint_may_pool(database)
-                              : port != database->port,
-        .application = arena_printf(arena, "ordeal %s", context->uid),
-        .encryption = encryption_of(json_text(values, "tls", ""), database->ssl_root != NULL)};
+    return (struct storm_target){.database = database,
+                                 .address = routed ? database->endpoint_address : NULL,
+                                 .port = port,
+                                 .pooled = url != NULL ? url_may_pool(url, context->deadline_ns)
+                                           : routed    ? endpoint_may_pool(database)
+                                                       : port != database->port,
+                                 .application = arena_printf(arena, "ordeal %s", context->uid),
+                                 .encryption =
+                                     encryption_of(route.tls, database->ssl_root != NULL)};
 }
 
 /* Appends the host's addresses to `hosts`, until that has `most`. */
@@ -232,8 +232,8 @@ static void error_words(int64_t number, char *text, size_t size)
     snprintf(text, size, "%s: %s", wire_phase_name((enum wire_phase)(code >> 16)), reason);
 }
 
-void storm_tell_errors(const struct storm_counts *counts,
-                       _Atomic int64_t numbers[STORM_ERROR_NUMBERS])
+void storm_publish_errors(const struct storm_counts *counts,
+                          _Atomic int64_t numbers[STORM_ERROR_NUMBERS])
 {
     for (size_t i = 0; i < STORM_ERRORS; i++) {
         atomic_store(&numbers[2 * i], error_code(&counts->errors[i]));
@@ -279,7 +279,7 @@ static int64_t waited_us(int schedstat)
     return strtoll(end, NULL, 10) / 1000;
 }
 
-static void tell_latency(const struct storm_counts *counts, _Atomic int64_t *numbers)
+static void publish_latency(const struct storm_counts *counts, _Atomic int64_t *numbers)
 {
     static const struct {
         enum storm_number number;
@@ -297,7 +297,7 @@ static int64_t since_ms(int64_t boot_ns)
     return (clock_boot_ns() - boot_ns) / NS_PER_MS;
 }
 
-static void tell(const struct storm_counts *counts, _Atomic int64_t *numbers)
+static void publish_counts(const struct storm_counts *counts, _Atomic int64_t *numbers)
 {
     const struct {
         enum storm_number number;
@@ -319,8 +319,8 @@ static void tell(const struct storm_counts *counts, _Atomic int64_t *numbers)
 
     for (size_t i = 0; i < sizeof told / sizeof told[0]; i++)
         atomic_store(&numbers[told[i].number], told[i].value);
-    storm_tell_errors(counts, &numbers[STORM_FIRST_ERROR]);
-    tell_latency(counts, numbers);
+    storm_publish_errors(counts, &numbers[STORM_FIRST_ERROR]);
+    publish_latency(counts, numbers);
 }
 
 /* --- the storm ------------------------------------------------------------------------------- */
@@ -342,12 +342,12 @@ int storm_rage(const struct storm_plan *plan, const struct storm_target *target,
         return 1;
     int64_t begun_ns = clock_boot_ns(), begun_us = own_cpu_us(), waited = waited_us(schedstat);
     for (;;) {
-        storm_turn(storm, deadline_in_ms(TELL_MS));
+        storm_turn(storm, deadline_in_ms(PUBLISH_MS));
         int64_t used_us = own_cpu_us() - begun_us;
         atomic_store(&numbers[STORM_CPU_US], used_us);
         atomic_store(&numbers[STORM_BUSY_US], used_us + waited_us(schedstat) - waited);
         atomic_store(&numbers[STORM_QUEUE_PERCENT], (int64_t) (100 * storm_queue(storm)));
-        tell(storm_counts(storm), numbers);
+        publish_counts(storm_counts(storm), numbers);
         atomic_store(&numbers[STORM_ELAPSED_US], (clock_boot_ns() - begun_ns) / 1000);
     }
 }

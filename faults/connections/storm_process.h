@@ -64,13 +64,19 @@ struct storm_target {
     enum wire_encryption encryption;
 };
 
+/* The parameters that say where clients connect to. */
+struct storm_route {
+    const char *tls;
+    struct opt_int port;
+};
+
 /*
  * The parameters `tls` (topology, on, off, direct) and `port`, and the fault's uid. The target is
  * the endpoint's address, if there is one and `port` names no other port; one login finds out
  * whether that is a pooler.
  */
 struct storm_target storm_target_read(struct arena *arena, const struct fault_context *context,
-                                      const json_t *values);
+                                      struct storm_route route);
 /*
  * Fill hosts and login of a plan; the texts live as long as the arena. Fails where the storm could
  * not begin: a name without an address, a password that cannot be read, a CA file that is none.
@@ -88,8 +94,8 @@ const char *storm_if_we_die(struct arena *arena, int version, const char *before
 int storm_rage(const struct storm_plan *plan, const struct storm_target *target,
                _Atomic int64_t *numbers);
 
-void storm_tell_errors(const struct storm_counts *counts,
-                       _Atomic int64_t numbers[STORM_ERROR_NUMBERS]);
+void storm_publish_errors(const struct storm_counts *counts,
+                          _Atomic int64_t numbers[STORM_ERROR_NUMBERS]);
 /* {"53300": 12, "connect: Connection refused": 3} */
 json_t *storm_errors_json(const int64_t numbers[STORM_ERROR_NUMBERS]);
 

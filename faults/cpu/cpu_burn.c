@@ -3,7 +3,6 @@
  * cpu.burn: processes that do nothing but use processor time, beside PostgreSQL or among its own.
  */
 #include <inttypes.h>
-#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -11,47 +10,35 @@
 #include "faults/common/needs.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/os/cgroup.h"
 
-enum { WORKERS_MAX = 4096, LOOK_MS = 50, PACE_MS = 1 };
+enum { WORKERS_MAX = 4096, SAMPLE_MS = 50, PACE_MS = 1 };
 
-static const struct param params[] = {
-    {.name = "workers",
-     .type = PARAM_INTEGER,
-     .minimum = 1,
-     .maximum = WORKERS_MAX,
-     .help = "number of busy processes; default one per CPU"},
-    {.name = "scope",
-     .type = PARAM_CHOICE,
-     .choices = "node|server",
-     .fallback = "node",
-     .help = "node: outside PostgreSQL's cgroup; server: inside it, sharing its CPU quota"},
-    {0},
-};
+PARAMS(
+    OPTIONAL(INTEGER, workers, .minimum = 1, .maximum = WORKERS_MAX,
+             .help = "number of busy processes; default one per CPU"),
+    DEFAULT(CHOICE, scope, "node", .choices = "node|server",
+            .help = "node: outside PostgreSQL's cgroup; server: inside it, sharing its CPU quota"));
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+RECORD(REQUIRED(A(burden), burden, UNDO_NEEDS), REQUIRED(INT, workers));
+
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *group = NULL;
 
     TRY(needs_database(context, err));
-    if (strcmp(json_text(values, "scope", ""), "server") != 0)
+    if (!choice_is(params->scope, "server"))
         return STATUS_OK;
     return needs_own_group(arena, context, "cpu", &group, err);
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    json_t *burden = NULL;
-
-    TRY(burden_record(context, burden_scope_from_name(json_text(values, "scope", "")), &burden,
-                      err));
-    *ret_record = json_pack("{s:o, s:I}", "burden", burden, "workers",
-                            json_number(values, "workers", sysconf(_SC_NPROCESSORS_ONLN)));
-    return STATUS_OK;
+    record->workers = params->workers.known ? params->workers.value : sysconf(_SC_NPROCESSORS_ONLN);
+    return burden_record(context, burden_scope_from_name(params->scope), &record->burden, err);
 }
 
 /* The first of them is the parent of the others. */
@@ -67,11 +54,11 @@ static int burn(void *argument, struct burden_board *board)
     return 0;
 }
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    const json_t *burden = json_object_get(record, "burden");
-    int64_t workers = json_number(record, "workers", 0);
+    const struct burden *burden = &record->burden;
+    int64_t workers = record->workers;
 
     TRY(burden_start(burden, "cpu.burn", burn, &workers, context->deadline_ns, err));
     /* The first worker forks the others. */
@@ -106,19 +93,20 @@ struct burning {
     double percent; /* of one processor, all together */
 };
 
-static enum status look(const json_t *record, struct burning *ret_burning, struct error *err)
+static enum status measure_workers(const struct undo_record *record, struct burning *ret_burning,
+                                   struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     pid_t *pids = NULL;
     struct burning seen = {0};
 
-    TRY(burden_members(arena, json_object_get(record, "burden"), &pids, &seen.alive, err));
+    TRY(burden_members(arena, &record->burden, &pids, &seen.alive, err));
     int64_t *before_ns = arena_array(arena, seen.alive, sizeof *before_ns);
     int64_t began_ns = clock_boot_ns(), sum_ns = 0;
     for (size_t i = 0; i < seen.alive; i++)
         before_ns[i] = used_ns(pids[i]);
     if (seen.alive > 0)
-        sleep_ms(LOOK_MS);
+        sleep_ms(SAMPLE_MS);
     for (size_t i = 0; i < seen.alive; i++) {
         int64_t more_ns = used_ns(pids[i]) - before_ns[i];
         seen.busy += more_ns > 0;
@@ -129,15 +117,15 @@ static enum status look(const json_t *record, struct burning *ret_burning, struc
     return STATUS_OK;
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
-    size_t workers = (size_t) json_number(record, "workers", 0);
+    size_t workers = (size_t) record->workers;
     struct burning seen = {0};
 
     (void) context;
-    TRY(look(record, &seen, err));
-    if (seen.alive == 0 && burden_ended_with_server(json_object_get(record, "burden"))) {
+    TRY(measure_workers(record, &seen, err));
+    if (seen.alive == 0 && burden_ended_with_server(&record->burden)) {
         observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", true),
                         "PostgreSQL has exited, and no busy process is running");
         return STATUS_OK;
@@ -149,8 +137,14 @@ static enum status observe(const struct fault_context *context, const json_t *re
                     json_pack("{s:I, s:I, s:f}", "alive", (json_int_t) seen.alive, "busy",
                               (json_int_t) seen.busy, "cpu_percent", seen.percent),
                     "%zu of %zu busy processes are running and used %.0f %% of one CPU over %d ms",
-                    seen.alive, workers, seen.percent, LOOK_MS);
+                    seen.alive, workers, seen.percent, SAMPLE_MS);
     return STATUS_OK;
+}
+
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
+                        struct error *err)
+{
+    return burden_end(&record->burden, context->deadline_ns, err);
 }
 
 const struct fault fault_cpu_burn = {
@@ -164,12 +158,12 @@ const struct fault fault_cpu_burn = {
     .loses = "nothing directly; an HA manager may mistake a slow node for a failed one and promote "
              "another",
     .excludes = "cpu-burn",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n3", .hold_ms = 3000},
     .tests = {.single_server = "workers=2", .minimal = "workers=1"},
     .supported = supported,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,
-    .undo = burden_undo,
+    .undo = undo,
 };

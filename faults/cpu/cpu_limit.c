@@ -14,29 +14,26 @@
 #include "faults/fault.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/cgroup_values.h"
 
 enum { LEAST_QUOTA_US = 1000, US_PER_MS = 1000, NO_QUOTA = -1 };
 
-static const struct param params[] = {
-    {.name = "cpu",
-     .type = PARAM_PERCENTAGE,
-     .required = true,
-     .minimum = 1,
-     .maximum = 100000,
-     .help = "CPU quota of PostgreSQL: 50% is half a CPU, 200% is two CPUs"},
-    {0},
-};
+PARAMS(REQUIRED(PERCENTAGE, cpu, .minimum = 1, .maximum = 100000,
+                .help = "CPU quota of PostgreSQL: 50% is half a CPU, 200% is two CPUs"));
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+STRUCT(recorded_quota, EMBEDDED(group_settings, cgroup, UNDO_NEEDS), REQUIRED(INT, period_us));
+
+RECORD(REQUIRED(A(recorded_quota), quota, UNDO_NEEDS), REQUIRED(REAL, percent),
+       REQUIRED(INT, throttled_before), REQUIRED(BITS(62), throttled_us_before));
+
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *group = NULL;
 
-    (void) values;
+    (void) params;
     return needs_own_group(arena, context, "cpu", &group, err);
 }
 
@@ -67,7 +64,7 @@ static enum status read_quota(struct arena *arena, const char *group, struct quo
 }
 
 static enum status record_quota(struct arena *arena, const char *group, double percent,
-                                json_t **ret_json, struct error *err)
+                                struct recorded_quota *ret_quota, struct error *err)
 {
     struct quota now = {0};
 
@@ -83,68 +80,60 @@ static enum status record_quota(struct arena *arena, const char *group, double p
         .file = first ? "cpu.cfs_quota_us" : "cpu.max",
         .value = first ? arena_printf(arena, "%" PRId64, quota_us)
                        : arena_printf(arena, "%" PRId64 " %" PRId64, quota_us, now.period_us)};
-    TRY(group_settings_record("cpu", group, &setting, 1, ret_json, err));
-    json_object_set_new(*ret_json, "period_us", json_integer(now.period_us));
-    return STATUS_OK;
+    ret_quota->period_us = now.period_us;
+    return group_settings_record(arena, "cpu", group, &setting, 1, &ret_quota->cgroup, err);
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    double percent = json_number_value(json_object_get(values, "cpu"));
     struct cgroup_cpu before = {0};
     const char *group = NULL;
-    json_t *quota = NULL;
 
-    TRY(needs_own_group(arena, context, "cpu", &group, err));
+    TRY(needs_own_group(context->arena, context, "cpu", &group, err));
     if (cgroup_has_in("cpu", group))
         TRY(cgroup_cpu(group, &before, err));
-    TRY(record_quota(arena, group, percent, &quota, err));
-    *ret_record =
-        json_pack("{s:o, s:f, s:I, s:I}", "quota", quota, "percent", percent, "throttled_before",
-                  before.throttled, "throttled_us_before", before.throttled_us);
-    return STATUS_OK;
+    record->percent = params->cpu;
+    record->throttled_before = before.throttled;
+    record->throttled_us_before = before.throttled_us;
+    return record_quota(context->arena, group, params->cpu, &record->quota, err);
 }
 
 /* --- inject and undo ------------------------------------------------------------------------- */
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
     (void) context;
-    return group_settings_apply(json_object_get(record, "quota"), err);
+    return group_settings_apply(&record->quota.cgroup, err);
 }
 
-static enum status undo(const struct fault_context *context, const json_t *record,
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
     (void) context;
-    return group_settings_restore(json_object_get(record, "quota"), err);
+    return group_settings_restore(&record->quota.cgroup, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
-/* A busy server uses its quota up within two periods: so long it is waited for. */
-static enum status look(const json_t *record, const char *group, struct cgroup_cpu *cpu,
-                        struct error *err)
+/* A busy server uses its quota up within two periods, so this waits that long. */
+static enum status await_throttling(const struct undo_record *record, struct cgroup_cpu *cpu,
+                                    struct error *err)
 {
-    int64_t period_us = json_number(json_object_get(record, "quota"), "period_us", 0);
-    int64_t before = json_number(record, "throttled_before", 0);
-
-    TRY(cgroup_cpu(group, cpu, err));
-    if (cpu->throttled > before)
+    TRY(cgroup_cpu(record->quota.cgroup.group, cpu, err));
+    if (cpu->throttled > record->throttled_before)
         return STATUS_OK;
-    sleep_ms(2 * period_us / US_PER_MS);
-    return cgroup_cpu(group, cpu, err);
+    sleep_ms(2 * record->quota.period_us / US_PER_MS);
+    return cgroup_cpu(record->quota.cgroup.group, cpu, err);
 }
 
-static void describe(const json_t *record, const struct cgroup_cpu *cpu,
+static void describe(const struct undo_record *record, const struct cgroup_cpu *cpu,
                      struct observation *observation)
 {
-    int64_t throttled = cpu->throttled - json_number(record, "throttled_before", 0);
-    int64_t ms = (cpu->throttled_us - json_number(record, "throttled_us_before", 0)) / US_PER_MS;
-    double percent = json_number_value(json_object_get(record, "percent"));
+    int64_t throttled = cpu->throttled - record->throttled_before;
+    int64_t ms = (cpu->throttled_us - record->throttled_us_before) / US_PER_MS;
+    double percent = record->percent;
     json_t *numbers = json_pack("{s:f, s:I, s:I}", "cpu_percent", percent, "times_held_back",
                                 throttled, "held_back_ms", ms);
 
@@ -159,17 +148,16 @@ static void describe(const json_t *record, const struct cgroup_cpu *cpu,
                         percent);
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
-    const json_t *quota = json_object_get(record, "quota");
     struct group_settings_seen seen = {0};
     struct cgroup_cpu cpu = {0};
 
     (void) context;
-    TRY(group_settings_look(quota, &seen, err));
+    TRY(group_settings_observe(&record->quota.cgroup, &seen, err));
     if (seen.in_force > 0) {
-        TRY(look(record, json_text(quota, "group", ""), &cpu, err));
+        TRY(await_throttling(record, &cpu, err));
         describe(record, &cpu, ret_observation);
     } else
         observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", seen.gone),
@@ -189,7 +177,7 @@ const struct fault fault_cpu_limit = {
     .loses = "nothing directly; an HA manager may mistake a slow node for a failed one and promote "
              "another",
     .excludes = "cpu-limit",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n1", .with = "cpu=20%", .hold_ms = 3000},
     .needs = NEEDS_CPU_LOAD,
     .tests = {.quick = "cpu=1%", .single_server = "cpu=5%"},

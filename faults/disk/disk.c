@@ -10,7 +10,6 @@
 
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
-#include "lib/data/json.h"
 
 enum { NAMES_MAX = 512 };
 
@@ -47,12 +46,9 @@ static enum status check_root(const struct fault_volume *volume, bool root_allow
     return STATUS_UNSUPPORTED;
 }
 
-enum status disk_choose(const struct fault_context *context, const json_t *params,
-                        bool root_allowed, const struct fault_volume **ret_volume,
-                        struct error *err)
+enum status disk_choose(const struct fault_context *context, const char *name, bool root_allowed,
+                        const struct fault_volume **ret_volume, struct error *err)
 {
-    const char *name = json_text(params, "volume", "");
-
     for (size_t i = 0; i < context->volume_count; i++) {
         const struct fault_volume *volume = &context->volumes[i];
         if (strcmp(volume->name, name) != 0)
@@ -114,13 +110,6 @@ enum status disk_find_mount(struct arena *arena, const char *path, struct mount_
     return STATUS_OK;
 }
 
-enum status disk_read_path(const json_t *record, const char **ret_path, struct error *err)
-{
-    *ret_path = json_text(record, "path", "");
-    return (*ret_path)[0] == '/' ? STATUS_OK
-                                 : error_set(err, STATUS_INVALID, "record: no volume path");
-}
-
 enum status disk_check_type(const struct fault_volume *volume, const char *const *types,
                             const char *what_cannot_be_done, struct error *err)
 {
@@ -153,23 +142,16 @@ enum status disk_find_dependent(struct arena *arena, const struct mount_entry *m
     return status;
 }
 
-enum status disk_touches(const struct fault_context *context, const json_t *params, json_t *paths,
+enum status disk_touches(const struct fault_context *context, const char *name, json_t *paths,
                          struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct fault_volume *volume = NULL;
     struct mount_entry mount = {0};
 
-    if (disk_choose(context, params, true, &volume, NULL) != STATUS_OK)
+    if (disk_choose(context, name, true, &volume, NULL) != STATUS_OK)
         return STATUS_OK; /* supported() says so */
     TRY(disk_find_mount(arena, volume->path, &mount, err));
     json_array_append_new(paths, json_string(mount.point));
     return STATUS_OK;
-}
-
-enum status disk_open_recorded(const json_t *record, const char **ret_path, int *ret_fd,
-                               struct error *err)
-{
-    TRY(disk_read_path(record, ret_path, err));
-    return disk_open(*ret_path, ret_fd, err);
 }

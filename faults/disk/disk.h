@@ -19,10 +19,7 @@
 
 /* The parameter by which a step names its volume. */
 #define DISK_PARAM_VOLUME                                                                          \
-    {                                                                                              \
-        .name = "volume", .type = PARAM_STRING, .fallback = "data",                                \
-        .help = "name of the node's volume in the topology"                                        \
-    }
+    DEFAULT(STRING, volume, "data", .help = "name of the node's volume in the topology")
 
 /*
  * The folder of a volume, for what is done to its whole file system. STATUS_NOT_FOUND when no file
@@ -41,21 +38,23 @@ MUST_CHECK enum status disk_open(const char *point, int *ret_fd, struct error *e
 MUST_CHECK enum status disk_shut_down(int fd, const char *point, struct error *err);
 
 /*
- * The volume of the parameters. STATUS_UNSUPPORTED when this node has none of that name, it is not
+ * Finds a volume. STATUS_UNSUPPORTED when this node has none of that name, it is not
  * mounted, or it lies on the root file system and `root_allowed` is false.
  */
-MUST_CHECK enum status disk_choose(const struct fault_context *context, const json_t *params,
+MUST_CHECK enum status disk_choose(const struct fault_context *context, const char *name,
                                    bool root_allowed, const struct fault_volume **ret_volume,
                                    struct error *err);
 /* `touches` of a fault: all of the file system on which the volume lies. */
-MUST_CHECK enum status disk_touches(const struct fault_context *context, const json_t *params,
+MUST_CHECK enum status disk_touches(const struct fault_context *context, const char *name,
                                     json_t *paths, struct error *err);
-/* `path` of a disk fault's record. */
-MUST_CHECK enum status disk_read_path(const json_t *record, const char **ret_path,
-                                      struct error *err);
-/* disk_open() of that path. */
-MUST_CHECK enum status disk_open_recorded(const json_t *record, const char **ret_path, int *ret_fd,
-                                          struct error *err);
+/* Defines touches() for a fault with DISK_PARAM_VOLUME. */
+#define DISK_TOUCHES                                                                               \
+    static enum status touches(const struct fault_context *context,                                \
+                               const struct fault_params *params, json_t *paths,                   \
+                               struct error *err)                                                  \
+    {                                                                                              \
+        return disk_touches(context, params->volume, paths, err);                                  \
+    }
 /* STATUS_UNSUPPORTED for a file system of none of these types (NULL ends them). */
 MUST_CHECK enum status disk_check_type(const struct fault_volume *volume, const char *const *types,
                                        const char *what_cannot_be_done, struct error *err);

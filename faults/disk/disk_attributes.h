@@ -6,14 +6,14 @@
 #ifndef ORDEAL_FAULTS_DISK_ATTRIBUTES_H
 #define ORDEAL_FAULTS_DISK_ATTRIBUTES_H
 
-#include <jansson.h>
-
 #include "lib/base/error.h"
+#include "lib/schema/schema.h"
 
-/* Adds "attributes": {NAME: hexadecimal value} to a fault's record. */
-MUST_CHECK enum status disk_attributes_record(const char *path, json_t *record, struct error *err);
+/* Each name with its value in hexadecimal. */
+MUST_CHECK enum status disk_attributes_record(struct arena *arena, const char *path,
+                                              struct values *ret_attributes, struct error *err);
 /* Sets those of the record on the open directory; `path` is for messages. */
-MUST_CHECK enum status disk_attributes_restore(int fd, const char *path, const json_t *record,
+MUST_CHECK enum status disk_attributes_restore(int fd, const char *path, struct values attributes,
                                                struct error *err);
 
 #endif

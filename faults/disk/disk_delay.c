@@ -10,25 +10,16 @@
 #include "faults/disk/disk_table.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 enum { DELAY_MAX_MS = 2000, SAMPLES_MAX = 5, SAMPLING_MS = 100, TEXT_MAX = 200 };
 
-static const struct param params[] = {
-    DISK_PARAM_VOLUME,
-    {.name = "delay",
-     .type = PARAM_DURATION,
-     .required = true,
-     .minimum = 1,
-     .maximum = DELAY_MAX_MS,
-     .help = "time added to each operation"},
-    {.name = "operations",
-     .type = PARAM_CHOICE,
-     .choices = "all|reads|writes|flushes",
-     .fallback = "all",
-     .help = "which operations are delayed"},
-    {0},
-};
+PARAMS(DISK_PARAM_VOLUME,
+       REQUIRED(DURATION, delay, .minimum = 1, .maximum = DELAY_MAX_MS,
+                .help = "time added to each operation"),
+       DEFAULT(CHOICE, operations, "all", .choices = "all|reads|writes|flushes",
+               .help = "which operations are delayed"));
+
+RECORD(REQUIRED(MS, delay_ms), REQUIRED(TEXT, operations), EMBEDDED(disk_table, layer, UNDO_NEEDS));
 
 static const char *const latency_keys[DISK_OPERATIONS] = {
     [DISK_READ] = "read_latency_ms",
@@ -38,66 +29,62 @@ static const char *const latency_keys[DISK_OPERATIONS] = {
 
 /* ---- supported and prepare ---- */
 
-static enum status check_flushes(const json_t *record, struct error *err)
+static enum status check_flushes(const struct undo_record *record, struct error *err)
 {
-    if (strcmp(json_text(record, "operations", ""), "flushes") != 0 || disk_takes_flushes(record))
+    if (strcmp(record->operations, "flushes") != 0 || disk_takes_flushes(record->layer.device))
         return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED,
               "the disk of volume %s has no volatile write cache, so it receives no flushes",
-              json_text(record, "volume", ""));
+              record->layer.volume);
     error_hint(err, "Delay its writes instead.");
     return STATUS_UNSUPPORTED;
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    OWNED_JSON json_t *record =
-        json_pack("{s:I, s:s}", "delay_ms", (json_int_t) json_number(values, "delay", 0),
-                  "operations", json_text(values, "operations", ""));
     const struct fault_volume *volume = NULL;
 
-    TRY(disk_choose(context, values, false, &volume, err));
-    TRY(disk_table_record(volume, "delay", record, err));
-    TRY(check_flushes(record, err));
-    *ret_record = json_incref(record);
-    return STATUS_OK;
+    record->delay_ms = params->delay;
+    record->operations = params->operations;
+    TRY(disk_choose(context, params->volume, false, &volume, err));
+    TRY(disk_table_record(context->arena, volume, "delay", &record->layer, err));
+    return check_flushes(record, err);
 }
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    OWNED_JSON json_t *record = NULL;
-
-    return prepare(context, values, &record, err);
+    return prepare(context, params, &(struct undo_record){0}, err);
 }
 
 /* ---- inject and undo ---- */
 
-static int delay_of(const json_t *record, enum disk_operation operation)
+static int delay_of(const struct undo_record *record, enum disk_operation operation)
 {
-    return disk_operation_chosen(record, operation) ? (int) json_number(record, "delay_ms", 0) : 0;
+    return disk_operation_chosen(record->operations, operation) ? (int) record->delay_ms : 0;
 }
 
 /* "DEVICE OFFSET DELAY" for reads, for writes and for flushes. */
-static const char *delay_params(struct arena *arena, const char *linear, const json_t *record)
+static const char *delay_params(struct arena *arena, const char *linear,
+                                const struct undo_record *record)
 {
     return arena_printf(arena, "%s %d %s %d %s %d", linear, delay_of(record, DISK_READ), linear,
                         delay_of(record, DISK_WRITE), linear, delay_of(record, DISK_FLUSH));
 }
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
     (void) context;
-    return disk_table_replace(record, delay_params, err);
+    return disk_table_replace(&record->layer, delay_params, record, err);
 }
 
-static enum status undo(const struct fault_context *context, const json_t *record,
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
     (void) context;
-    return disk_table_restore(record, err);
+    return disk_table_restore(&record->layer, err);
 }
 
 /* ---- observe ---- */
@@ -110,14 +97,16 @@ static int compare_latencies(const void *left, const void *right)
 }
 
 /* Of one operation where the delay is long. Returns 0, or the errno of a failure. */
-static int median_latency(const json_t *record, enum disk_operation operation, int64_t *ret_ns)
+static int median_latency(const struct undo_record *record, enum disk_operation operation,
+                          int64_t *ret_ns)
 {
     int64_t latencies[SAMPLES_MAX] = {0}, deadline_ns = deadline_in_ms(SAMPLING_MS);
     size_t count = 0;
     int problem;
 
     do
-        problem = disk_probe(record, operation, &latencies[count++]);
+        problem =
+            disk_probe(record->layer.device, record->layer.path, operation, &latencies[count++]);
     while (problem == 0 && count < SAMPLES_MAX && !deadline_passed(deadline_ns));
     qsort(latencies, count, sizeof latencies[0], compare_latencies);
     *ret_ns = latencies[count / 2];
@@ -128,17 +117,17 @@ static int median_latency(const json_t *record, enum disk_operation operation, i
  * The kernel counts the delay in timer ticks. The first has already begun, and the count can lag
  * behind the clock in a virtual machine.
  */
-static int64_t least_latency_ns(const json_t *record)
+static int64_t least_latency_ns(const struct undo_record *record)
 {
     struct timespec tick = {0};
 
     clock_getres(CLOCK_MONOTONIC_COARSE, &tick);
-    return json_number(record, "delay_ms", 0) * NS_PER_MS / 10 * 9 - tick.tv_nsec;
+    return record->delay_ms * NS_PER_MS / 10 * 9 - tick.tv_nsec;
 }
 
 /* Is the operation as slow as it should be? */
-static bool measure(const json_t *record, enum disk_operation operation, json_t *numbers,
-                    struct buffer *text)
+static bool measure(const struct undo_record *record, enum disk_operation operation,
+                    json_t *numbers, struct buffer *text)
 {
     int64_t latency_ns = 0;
     int problem = median_latency(record, operation, &latency_ns);
@@ -154,27 +143,26 @@ static bool measure(const json_t *record, enum disk_operation operation, json_t 
     return latency_ns >= least_latency_ns(record);
 }
 
-static void measure_all(const json_t *record, struct observation *observation)
+static void measure_all(const struct undo_record *record, struct observation *observation)
 {
     OWNED_BUFFER struct buffer text = BUFFER(TEXT_MAX);
     json_t *numbers = json_object();
     bool delayed = true;
 
     for (enum disk_operation operation = 0; operation < DISK_OPERATIONS; operation++)
-        if (disk_operation_chosen(record, operation) &&
-            (operation != DISK_FLUSH || disk_takes_flushes(record)))
+        if (disk_operation_chosen(record->operations, operation) &&
+            (operation != DISK_FLUSH || disk_takes_flushes(record->layer.device)))
             delayed = measure(record, operation, numbers, &text) && delayed;
     observation_set(observation, delayed && text.length > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL,
-                    numbers, "volume %s with a delay of %lld ms: %s",
-                    json_text(record, "volume", ""), (long long) json_number(record, "delay_ms", 0),
-                    buffer_text(&text));
+                    numbers, "volume %s with a delay of %lld ms: %s", record->layer.volume,
+                    (long long) record->delay_ms, buffer_text(&text));
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     (void) context;
-    TRY(disk_table_observe(record, ret_observation, err));
+    TRY(disk_table_observe(&record->layer, ret_observation, err));
     if (ret_observation->effect == EFFECT_ACTIVE)
         measure_all(record, ret_observation);
     return STATUS_OK;
@@ -190,6 +178,8 @@ static const struct fault_metric totals[] = {
 static const char *const shown_params[] = {"delay", "operations", NULL};
 static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
 
+DISK_TOUCHES
+
 const struct fault fault_disk_delay = {
     .abi = FAULT_ABI,
     .name = "disk.delay",
@@ -201,14 +191,14 @@ const struct fault fault_disk_delay = {
     .loses = "nothing directly; an HA manager may mistake a slow node for a failed one and promote "
              "another",
     .excludes = "disk",
-    .params = params,
+    FAULT_TABLES,
     .limitation = "the disk delay is the same for every operation and does not limit how many run "
                   "at once; a degraded drive has a long tail of latencies and less throughput",
     .metrics = &metrics,
     .example = {.target = "n3", .with = "delay=20ms", .hold_ms = 3000},
     .needs = NEEDS_DEVICE_MAPPER,
     .supported = supported,
-    .touches = disk_touches,
+    .touches = touches,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,

@@ -80,7 +80,7 @@ bool disk_device_exists(const char *sysfs, const char *device)
     return disk_device_directory(sysfs, device, folder);
 }
 
-json_t *disk_device_mark(const char *sysfs, const char *device)
+const struct disk_mark *disk_device_mark(struct arena *arena, const char *sysfs, const char *device)
 {
     char folder[PATH_MAX], text[NAME_MAX_BYTES];
     size_t i = 0, count = sizeof marks / sizeof marks[0];
@@ -94,8 +94,13 @@ json_t *disk_device_mark(const char *sysfs, const char *device)
         i++;
     if (i == count && !read_any(folder, loop_mark, text))
         return NULL;
-    return json_pack("{s:s, s:s, s:i}", "by", i < count ? marks[i] : loop_mark, "is", text,
-                     "partition", partition);
+    if (json_own(arena, json_string(text)) == NULL) /* a record holds only UTF-8 */
+        return NULL;
+    struct disk_mark *mark = arena_alloc(arena, sizeof *mark);
+    *mark = (struct disk_mark){.by = i < count ? marks[i] : loop_mark,
+                               .is = arena_strdup(arena, text),
+                               .partition = partition};
+    return mark;
 }
 
 /* "sda2", "nvme0n1p2": a "p" stands after a disk whose own name ends with a number. */
@@ -107,10 +112,10 @@ static const char *device_path(struct arena *arena, const char *disk, int partit
                           : arena_printf(arena, "/dev/%s%s%d", disk, number ? "p" : "", partition);
 }
 
-const char *disk_device_find(struct arena *arena, const char *sysfs, const json_t *mark)
+const char *disk_device_find(struct arena *arena, const char *sysfs, const struct disk_mark *mark)
 {
     const char *blocks = arena_printf(arena, "%s/block", sysfs);
-    const char *by = json_text(mark, "by", ""), *is = json_text(mark, "is", "");
+    const char *by = mark->by, *is = mark->is;
     OWNED_DIR DIR *folder = opendir(blocks);
     const struct dirent *entry;
     const char *found = NULL;
@@ -121,8 +126,7 @@ const char *disk_device_find(struct arena *arena, const char *sysfs, const json_
             !read_any(arena_printf(arena, "%s/%s", blocks, entry->d_name), by, text) ||
             strcmp(text, is) != 0)
             continue;
-        const char *path =
-            device_path(arena, entry->d_name, (int) json_number(mark, "partition", 0));
+        const char *path = device_path(arena, entry->d_name, (int) mark->partition);
         if (access(path, F_OK) != 0)
             continue;
         /* a loop device that is still held has the same image as its successor */

@@ -12,14 +12,20 @@
 #include <limits.h>
 #include <stdbool.h>
 
+#include "faults/tables.h"
 #include "lib/base/arena.h"
 
 /* The directory of a device under "devices"; a partition's is inside that of its disk. */
 bool disk_device_directory(const char *sysfs, const char *device, char folder[PATH_MAX]);
-/* {"by": "wwid", "is": "eui.1234", "partition": 2}; NULL when nothing of it stays. */
-json_t *disk_device_mark(const char *sysfs, const char *device);
+/* For example, `by` "wwid" it `is` "eui.1234". Partition 0 is the whole disk. */
+STRUCT(disk_mark, REQUIRED(TEXT, by, UNDO_NEEDS), REQUIRED(TEXT, is, UNDO_NEEDS),
+       REQUIRED(BITS(31), partition, UNDO_NEEDS));
+
+/* NULL when the device has no lasting identifier. */
+const struct disk_mark *disk_device_mark(struct arena *arena, const char *sysfs,
+                                         const char *device);
 /* Its path in /dev now; NULL: it is not there, or a second disk has the same mark. */
-const char *disk_device_find(struct arena *arena, const char *sysfs, const json_t *mark);
+const char *disk_device_find(struct arena *arena, const char *sysfs, const struct disk_mark *mark);
 /*
  * Does the kernel have that device? The number of one that was taken away is nobody else's for as
  * long as its file system is mounted, which may answer from memory all that time.

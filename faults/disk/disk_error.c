@@ -19,28 +19,23 @@
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 enum { TEXT_MAX = 200, OPTIONS_MAX = 4096 };
 
-static const struct param params[] = {
-    DISK_PARAM_VOLUME,
-    {.name = "operations",
-     .type = PARAM_CHOICE,
-     .choices = "writes|reads|all",
-     .fallback = "writes",
-     .help = "which operations fail; writes include flushes"},
-    {0},
-};
+PARAMS(DISK_PARAM_VOLUME, DEFAULT(CHOICE, operations, "writes", .choices = "writes|reads|all",
+                                  .help = "which operations fail; writes include flushes"));
 
 /* ---- supported and prepare ---- */
 
+RECORD(REQUIRED(TEXT, operations), EMBEDDED(disk_table, layer, UNDO_NEEDS),
+       EMBEDDED(disk_mount, mount, UNDO_NEEDS));
+
 /* flakey got the feature error_reads without a new version number. */
-static enum status check_kernel(const json_t *values, struct error *err)
+static enum status check_kernel(const struct fault_params *params, struct error *err)
 {
     struct utsname host = {0};
 
-    if (disk_operation_chosen(values, DISK_WRITE) ||
+    if (disk_operation_chosen(params->operations, DISK_WRITE) ||
         (uname(&host) == 0 && strverscmp(host.release, "6.4") >= 0))
         return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED, "failing only reads needs Linux 6.4, and this is %s",
@@ -74,127 +69,124 @@ static enum status check_survivable(const struct fault_volume *volume, struct er
     return STATUS_UNSUPPORTED;
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    OWNED_JSON json_t *record =
-        json_pack("{s:s}", "operations", json_text(values, "operations", ""));
-    OWNED_JSON json_t *remount = NULL;
     const struct fault_volume *volume = NULL;
 
-    TRY(disk_choose(context, values, false, &volume, err));
+    record->operations = params->operations;
+    TRY(disk_choose(context, params->volume, false, &volume, err));
     TRY(check_survivable(volume, err));
-    TRY(disk_table_record(volume, "flakey", record, err));
-    TRY(check_kernel(values, err));
-    TRY(disk_remount_record(context, volume, &remount, err));
-    json_object_update(record, remount);
-    *ret_record = json_incref(record);
-    return STATUS_OK;
+    TRY(disk_table_record(context->arena, volume, "flakey", &record->layer, err));
+    TRY(check_kernel(params, err));
+    return disk_remount_record(context, volume, &record->mount, err);
 }
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    OWNED_JSON json_t *record = NULL;
-
-    return prepare(context, values, &record, err);
+    return prepare(context, params, &(struct undo_record){0}, err);
 }
 
 /* ---- inject and undo ---- */
 
 /* Up for 0 s and down for 1 s in turn is always down. With no feature, every operation fails. */
-static const char *flakey_params(struct arena *arena, const char *linear, const json_t *record)
+static const char *flakey_params(struct arena *arena, const char *linear,
+                                 const struct undo_record *record)
 {
-    const char *features = !disk_operation_chosen(record, DISK_READ)    ? "1 error_writes"
-                           : !disk_operation_chosen(record, DISK_WRITE) ? "1 error_reads"
-                                                                        : "0";
+    const char *features = !disk_operation_chosen(record->operations, DISK_READ) ? "1 error_writes"
+                           : !disk_operation_chosen(record->operations, DISK_WRITE)
+                               ? "1 error_reads"
+                               : "0";
 
     return arena_printf(arena, "%s 0 1 %s", linear, features);
 }
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
     (void) context;
-    return disk_table_replace(record, flakey_params, err);
+    return disk_table_replace(&record->layer, flakey_params, record, err);
 }
 
 /* An ext4 whose journal has aborted may keep its mount flags, and show it only in a real write. */
-static bool has_turned_read_only(const json_t *record)
+static bool has_turned_read_only(const struct undo_record *record)
 {
     int64_t latency_ns = 0;
-    bool same_boot = false;
 
-    return strcmp(json_text(record, "type", ""), "ext4") == 0 &&
-           strncmp(json_text(record, "options", ""), "rw", 2) == 0 &&
-           clock_is_this_boot(json_text(record, "boot_id", ""), &same_boot, NULL) == STATUS_OK &&
-           same_boot && disk_probe(record, DISK_WRITE, &latency_ns) == EROFS;
+    return strcmp(record->mount.type, "ext4") == 0 &&
+           strncmp(record->mount.options, "rw", 2) == 0 &&
+           disk_remount_is_this_boot(&record->mount) &&
+           disk_probe(record->layer.device, record->layer.path, DISK_WRITE, &latency_ns) == EROFS;
 }
 
 /* The file system goes first: once the table is back, nothing shows that writes were lost. */
-static enum status undo(const struct fault_context *context, const json_t *record,
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
     bool failing = false;
 
-    TRY(disk_table_is_live(record, &failing, err));
+    TRY(disk_table_is_live(&record->layer, &failing, err));
     if (failing)
-        TRY(disk_remount_shut_down(record, err));
-    TRY(disk_table_restore(record, err));
+        TRY(disk_remount_shut_down(&record->mount, err));
+    TRY(disk_table_restore(&record->layer, err));
     if (!failing && has_turned_read_only(record))
-        TRY(disk_remount_shut_down(record, err));
-    return disk_remount(record, context->deadline_ns, err);
+        TRY(disk_remount_shut_down(&record->mount, err));
+    return disk_remount(&record->mount, context->deadline_ns, err);
 }
 
 /* ---- observe ---- */
 
 /* A file system that has noticed the errors may refuse writes as read-only. */
-static bool fails(const json_t *record, enum disk_operation operation, struct buffer *text)
+static bool fails(const struct undo_record *record, enum disk_operation operation,
+                  struct buffer *text)
 {
     int64_t latency_ns = 0;
-    int problem = disk_probe(record, operation, &latency_ns);
+    int problem = disk_probe(record->layer.device, record->layer.path, operation, &latency_ns);
 
     buffer_printf(text, "%s%s %s%s", text->length > 0 ? ", " : "", disk_operation_name(operation),
                   problem == 0 ? "succeed" : "fail: ", problem == 0 ? "" : strerror(problem));
     return problem == EIO || problem == EROFS;
 }
 
-static void try_all(const json_t *record, struct observation *observation)
+static void try_all(const struct undo_record *record, struct observation *observation)
 {
     OWNED_BUFFER struct buffer text = BUFFER(TEXT_MAX);
     bool failing = true;
 
     for (enum disk_operation operation = DISK_READ; operation <= DISK_WRITE; operation++)
-        if (disk_operation_chosen(record, operation))
+        if (disk_operation_chosen(record->operations, operation))
             failing = fails(record, operation, &text) && failing;
     observation_set(observation, failing ? EFFECT_ACTIVE : EFFECT_PARTIAL, NULL, "volume %s: %s",
-                    json_text(record, "volume", ""), buffer_text(&text));
+                    record->mount.volume, buffer_text(&text));
 }
 
 /* Without the fault's table, a file system that still fails is what is left of the effect. */
-static enum status observe_file_system(const json_t *record, struct observation *observation,
-                                       struct error *err)
+static enum status observe_file_system(const struct undo_record *record,
+                                       struct observation *observation, struct error *err)
 {
-    TRY(disk_remount_observe(record, observation, err));
+    TRY(disk_remount_observe(&record->mount, observation, err));
     if (observation->effect == EFFECT_ACTIVE)
         observation->effect = EFFECT_PARTIAL;
     else if (observation->effect == EFFECT_ABSENT && has_turned_read_only(record))
         observation_set(observation, EFFECT_PARTIAL, NULL, "volume %s has become read-only",
-                        json_text(record, "volume", ""));
+                        record->mount.volume);
     return STATUS_OK;
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     (void) context;
-    TRY(disk_table_observe(record, ret_observation, err));
+    TRY(disk_table_observe(&record->layer, ret_observation, err));
     if (ret_observation->effect == EFFECT_ABSENT)
         return observe_file_system(record, ret_observation, err);
     if (ret_observation->effect == EFFECT_ACTIVE)
         try_all(record, ret_observation);
     return STATUS_OK;
 }
+
+DISK_TOUCHES
 
 const struct fault fault_disk_error = {
     .abi = FAULT_ABI,
@@ -207,14 +199,14 @@ const struct fault fault_disk_error = {
     .restores = "remount with log replay, then restart and rejoin through the HA manager",
     .loses = "unsynced writes to the volume, and all sessions of a server that uses it",
     .excludes = "disk",
-    .params = params,
+    FAULT_TABLES,
     .limitation = "the disk errors affect every block, and the volume is mounted again afterwards; "
                   "single bad blocks and a server that runs on after a failed write are not tested",
     .example = {.target = "n3", .hold_ms = 3000},
     .needs = NEEDS_DEVICE_MAPPER,
     .destroys = DESTROYS_SERVER,
     .supported = supported,
-    .touches = disk_touches,
+    .touches = touches,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,

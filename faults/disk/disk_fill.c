@@ -25,7 +25,6 @@
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 #define MIB (INT64_C(1024) * 1024)
 
@@ -44,52 +43,32 @@ enum {
 static const char folder_prefix[] = "pgsql_tmp.ordeal-";
 static const char file_name[] = "blocks";
 
-static const struct param params[] = {
-    DISK_PARAM_VOLUME,
-    {.name = "of",
-     .type = PARAM_CHOICE,
-     .choices = "blocks|inodes",
-     .fallback = "blocks",
-     .help = "what runs out: space for data, or inodes for new files"},
-    {.name = "leave",
-     .type = PARAM_SIZE,
-     .fallback = "0B",
-     .help = "space left free for PostgreSQL"},
-    {.name = "leave-inodes",
-     .type = PARAM_INTEGER,
-     .fallback = "0",
-     .minimum = 0,
-     .maximum = INT64_MAX,
-     .help = "number of inodes left free"},
-    {.name = "root",
-     .type = PARAM_BOOLEAN,
-     .fallback = "no",
-     .help = "allow a volume on the node's root file system"},
-    {0},
-};
+PARAMS(DISK_PARAM_VOLUME,
+       DEFAULT(CHOICE, of, "blocks", .choices = "blocks|inodes",
+               .help = "what runs out: space for data, or inodes for new files"),
+       DEFAULT(SIZE, leave, "0B", .help = "space left free for PostgreSQL"),
+       FIELD(DEFAULT, INTEGER, leave_inodes, "leave-inodes", "0", .minimum = 0,
+             .maximum = INT64_MAX, .help = "number of inodes left free"),
+       DEFAULT(BOOLEAN, root, "no", .help = "allow a volume on the node's root file system"));
 
-/* A record, read. */
-struct fill {
-    const char *volume, *path, *folder;
-    const char *point; /* where the file system is mounted on which the path lies */
-    bool inodes;
-    int64_t leave; /* bytes or inodes */
-};
+/* `point` is the mount point of `path`. `leave` counts bytes or inodes, as `of` says. */
+RECORD(REQUIRED(TEXT, volume), REQUIRED(TEXT, path, .prefix = "/", UNDO_PART),
+       OPTIONAL(TEXT, point, UNDO_PART), REQUIRED(TEXT, folder, UNDO_NEEDS), REQUIRED(TEXT, of),
+       REQUIRED(BITS(63), leave));
 
-static enum status read_record(const json_t *record, struct fill *fill, struct error *err)
+static bool of_inodes(const struct undo_record *record)
 {
-    *fill = (struct fill){.volume = json_text(record, "volume", ""),
-                          .path = json_text(record, "path", ""),
-                          .folder = json_text(record, "folder", ""),
-                          .point = json_text(record, "point", ""),
-                          .inodes = strcmp(json_text(record, "of", ""), "inodes") == 0,
-                          .leave = json_number(record, "leave", 0)};
-    const char *name = strrchr(fill->folder, '/');
+    return choice_is(record->of, "inodes");
+}
 
-    /* undo empties this folder: never any other */
-    if (fill->path[0] != '/' || name == NULL ||
-        strncmp(name + 1, folder_prefix, sizeof folder_prefix - 1) != 0)
-        return error_set(err, STATUS_INVALID, "record: not a fill directory: \"%s\"", fill->folder);
+/* The undo empties this directory, so it must be one of Ordeal's. */
+static enum status check_folder(const struct undo_record *record, struct error *err)
+{
+    const char *name = strrchr(record->folder, '/');
+
+    if (name == NULL || strncmp(name + 1, folder_prefix, sizeof folder_prefix - 1) != 0)
+        return error_set(err, STATUS_INVALID, "record: not a fill directory: \"%s\"",
+                         record->folder);
     return STATUS_OK;
 }
 
@@ -99,17 +78,17 @@ struct room {
     int64_t free, total; /* bytes or inodes, for everybody but root */
 };
 
-static enum status look(const struct fill *fill, struct room *room, struct error *err)
+static enum status read_room(const struct undo_record *record, struct room *room, struct error *err)
 {
     struct statvfs info;
 
-    if (statvfs(fill->path, &info) != 0)
-        return error_system(err, "could not read the free space of volume %s (%s)", fill->volume,
-                            fill->path);
-    room->free =
-        fill->inodes ? (int64_t) info.f_favail : (int64_t) info.f_bavail * (int64_t) info.f_frsize;
-    room->total =
-        fill->inodes ? (int64_t) info.f_files : (int64_t) info.f_blocks * (int64_t) info.f_frsize;
+    if (statvfs(record->path, &info) != 0)
+        return error_system(err, "could not read the free space of volume %s (%s)", record->volume,
+                            record->path);
+    room->free = of_inodes(record) ? (int64_t) info.f_favail
+                                   : (int64_t) info.f_bavail * (int64_t) info.f_frsize;
+    room->total = of_inodes(record) ? (int64_t) info.f_files
+                                    : (int64_t) info.f_blocks * (int64_t) info.f_frsize;
     return STATUS_OK;
 }
 
@@ -120,72 +99,53 @@ static bool is_full(int problem)
 
 /* ---- supported and prepare ---- */
 
-static struct fill wanted(const json_t *values, const struct fault_volume *volume)
+static enum status check_room(const struct undo_record *record, const struct room *room,
+                              struct error *err)
 {
-    bool inodes = strcmp(json_text(values, "of", ""), "inodes") == 0;
-
-    return (struct fill){.volume = volume->name,
-                         .path = volume->path,
-                         .inodes = inodes,
-                         .leave = json_number(values, inodes ? "leave-inodes" : "leave", 0)};
-}
-
-static enum status check_room(const struct fill *fill, const struct room *room, struct error *err)
-{
-    const char *unit = fill->inodes ? "inodes" : "bytes";
+    const char *unit = of_inodes(record) ? "inodes" : "bytes";
 
     if (room->total == 0)
-        return error_set(err, STATUS_UNSUPPORTED, "volume %s does not report its %s", fill->volume,
-                         unit);
-    if (room->free <= fill->leave)
+        return error_set(err, STATUS_UNSUPPORTED, "volume %s does not report its %s",
+                         record->volume, unit);
+    if (room->free <= record->leave)
         return error_set(err, STATUS_REFUSED,
                          "volume %s has only %" PRId64
                          " %s free, and the fault must leave %" PRId64,
-                         fill->volume, room->free, unit, fill->leave);
-    if (!fill->inodes || room->free - fill->leave <= INODES_MAX)
+                         record->volume, room->free, unit, record->leave);
+    if (!of_inodes(record) || room->free - record->leave <= INODES_MAX)
         return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED,
               "volume %s has %" PRId64 " free inodes; at most %d files can be created in %d s",
-              fill->volume, room->free, INODES_MAX, INODES_MS / 1000);
+              record->volume, room->free, INODES_MAX, INODES_MS / 1000);
     error_hint(err, "Use a volume created with fewer inodes, or set leave-inodes.");
     return STATUS_UNSUPPORTED;
 }
 
-static enum status choose(const struct fault_context *context, const json_t *values,
-                          struct fill *fill, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
     const struct fault_volume *volume = NULL;
+    struct mount_entry mount;
     struct room room = {0};
 
-    TRY(disk_choose(context, values, json_flag(values, "root", false), &volume, err));
-    *fill = wanted(values, volume);
-    TRY(look(fill, &room, err));
-    return check_room(fill, &room, err);
+    TRY(disk_choose(context, params->volume, params->root, &volume, err));
+    TRY(disk_find_mount(context->arena, volume->path, &mount, err));
+    *record = (struct undo_record){.volume = volume->name,
+                                   .path = volume->path,
+                                   .point = mount.point,
+                                   .folder = arena_printf(context->arena, "%s/%s%s", volume->path,
+                                                          folder_prefix, context->uid),
+                                   .of = params->of};
+    record->leave = of_inodes(record) ? params->leave_inodes : params->leave;
+    TRY(read_room(record, &room, err));
+    return check_room(record, &room, err);
 }
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    struct fill fill;
-
     TRY(needs_capability(CAP_DAC_OVERRIDE, "CAP_DAC_OVERRIDE", err));
-    return choose(context, values, &fill, err);
-}
-
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct mount_entry mount;
-    struct fill fill;
-
-    TRY(choose(context, values, &fill, err));
-    TRY(disk_find_mount(arena, fill.path, &mount, err));
-    *ret_record = json_pack("{s:s, s:s, s:s, s:o, s:s, s:I}", "volume", fill.volume, "path",
-                            fill.path, "point", mount.point, "folder",
-                            json_sprintf("%s/%s%s", fill.path, folder_prefix, context->uid), "of",
-                            fill.inodes ? "inodes" : "blocks", "leave", (json_int_t) fill.leave);
-    return STATUS_OK;
+    return prepare(context, params, &(struct undo_record){0}, err);
 }
 
 /* ---- taking blocks ---- */
@@ -228,32 +188,33 @@ static enum status take_piece(int fd, int64_t bytes, bool *ret_fits, struct erro
     return STATUS_OK;
 }
 
-static int64_t piece(const struct fill *fill, const struct room *room)
+static int64_t piece(const struct undo_record *record, const struct room *room)
 {
-    int64_t bytes = room->free - fill->leave;
+    int64_t bytes = room->free - record->leave;
 
     return MAX(bytes, BLOCK);
 }
 
-static enum status take_blocks(const struct fault_context *context, const struct fill *fill,
-                               int folder, int64_t deadline_ns, struct error *err)
+static enum status take_blocks(const struct fault_context *context,
+                               const struct undo_record *record, int folder, int64_t deadline_ns,
+                               struct error *err)
 {
     OWNED_FD int fd = openat(folder, file_name, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     bool fits = true;
     struct room room = {0};
 
     if (fd < 0)
-        return error_system(err, "could not create %s/%s", fill->folder, file_name);
-    enum status status = look(fill, &room, err);
+        return error_system(err, "could not create %s/%s", record->folder, file_name);
+    enum status status = read_room(record, &room, err);
     if (status == STATUS_OK)
-        status = take_piece(fd, piece(fill, &room) / 2, &fits, err);
+        status = take_piece(fd, piece(record, &room) / 2, &fits, err);
     context_preparing(context, clock_boot_ns()); /* half of the room is still free */
     KILL_POINT("inside-inject");
     while (status == STATUS_OK && fits && !deadline_passed(deadline_ns)) {
-        status = look(fill, &room, err);
-        if (status != STATUS_OK || room.free <= fill->leave)
+        status = read_room(record, &room, err);
+        if (status != STATUS_OK || room.free <= record->leave)
             break;
-        status = take_piece(fd, piece(fill, &room), &fits, err);
+        status = take_piece(fd, piece(record, &room), &fits, err);
     }
     return status;
 }
@@ -276,26 +237,27 @@ static enum status make_files(int folder, int64_t *number, int64_t count, bool *
     return STATUS_OK;
 }
 
-/* Not after all the time that there is: somebody else will want those files removed then. */
-static enum status check_pace(const struct fill *fill, const struct room *room, int64_t made,
-                              int64_t elapsed_ms, int64_t left_ms, struct error *err)
+/* Gives up early when the files cannot be created in time, since removing them takes as long. */
+static enum status check_pace(const struct undo_record *record, const struct room *room,
+                              int64_t made, int64_t elapsed_ms, int64_t left_ms, struct error *err)
 {
-    int64_t wanted = room->free - fill->leave, within = made * left_ms / elapsed_ms;
+    int64_t wanted = room->free - record->leave, within = made * left_ms / elapsed_ms;
 
     if (wanted <= within)
         return STATUS_OK;
     error_set(err, STATUS_REFUSED,
               "volume %s needs %" PRId64 " more files to be full: that takes %" PRId64
               " s at %" PRId64 " files/s, but only %" PRId64 " s are left",
-              fill->volume, wanted, wanted * elapsed_ms / made / 1000, made * 1000 / elapsed_ms,
+              record->volume, wanted, wanted * elapsed_ms / made / 1000, made * 1000 / elapsed_ms,
               left_ms / 1000);
     error_hint(err, "Use a volume created with fewer inodes, or set leave-inodes: %" PRId64 ".",
                room->free - within / 2);
     return STATUS_REFUSED;
 }
 
-static enum status take_inodes(const struct fault_context *context, const struct fill *fill,
-                               int folder, int64_t deadline_ns, struct error *err)
+static enum status take_inodes(const struct fault_context *context,
+                               const struct undo_record *record, int folder, int64_t deadline_ns,
+                               struct error *err)
 {
     int64_t begun_ns = clock_boot_ns(), pace_ns = deadline_in_ms(PACE_MS);
     enum status status = STATUS_OK;
@@ -304,17 +266,17 @@ static enum status take_inodes(const struct fault_context *context, const struct
     struct room room = {0};
 
     while (status == STATUS_OK && fits && !deadline_passed(deadline_ns)) {
-        status = look(fill, &room, err);
-        if (status != STATUS_OK || room.free <= fill->leave)
+        status = read_room(record, &room, err);
+        if (status != STATUS_OK || room.free <= record->leave)
             break;
         if (number > 0 && deadline_passed(pace_ns)) {
-            status = check_pace(fill, &room, number, (clock_boot_ns() - begun_ns) / NS_PER_MS,
+            status = check_pace(record, &room, number, (clock_boot_ns() - begun_ns) / NS_PER_MS,
                                 deadline_left_ms(deadline_ns), err);
             pace_ns = INT64_MAX;
         }
         if (status != STATUS_OK)
             break;
-        int64_t count = room.free - fill->leave;
+        int64_t count = room.free - record->leave;
         if (count > INODES_STEP)
             context_preparing(context, clock_boot_ns());
         status = make_files(folder, &number, MIN(count, INODES_STEP), &fits, err);
@@ -326,129 +288,128 @@ static enum status take_inodes(const struct fault_context *context, const struct
 
 /* ---- inject and undo ---- */
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    struct fill fill;
-
-    TRY(read_record(record, &fill, err));
-    if (mkdir(fill.folder, 0700) != 0)
-        return error_system(err, "could not create %s", fill.folder);
-    OWNED_FD int folder = open(fill.folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    TRY(check_folder(record, err));
+    if (mkdir(record->folder, 0700) != 0)
+        return error_system(err, "could not create %s", record->folder);
+    OWNED_FD int folder = open(record->folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (folder < 0)
-        return error_system(err, "could not open %s", fill.folder);
-    int64_t deadline_ns = deadline_in_ms(fill.inodes ? INODES_MS : FILL_MS);
+        return error_system(err, "could not open %s", record->folder);
+    int64_t deadline_ns = deadline_in_ms(of_inodes(record) ? INODES_MS : FILL_MS);
     if (context->deadline_ns < deadline_ns)
         deadline_ns = context->deadline_ns;
-    return fill.inodes ? take_inodes(context, &fill, folder, deadline_ns, err)
-                       : take_blocks(context, &fill, folder, deadline_ns, err);
+    return of_inodes(record) ? take_inodes(context, record, folder, deadline_ns, err)
+                             : take_blocks(context, record, folder, deadline_ns, err);
 }
 
-static enum status empty_folder(const struct fill *fill, int fd, struct error *err)
+static enum status empty_folder(const struct undo_record *record, int fd, struct error *err)
 {
     OWNED_DIR DIR *folder = fdopendir(fd);
     const struct dirent *entry;
 
     if (folder == NULL) {
         close(fd);
-        return error_system(err, "could not read %s", fill->folder);
+        return error_system(err, "could not read %s", record->folder);
     }
     for (errno = 0; (entry = readdir(folder)) != NULL; errno = 0)
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
             unlinkat(dirfd(folder), entry->d_name, 0) != 0 && errno != ENOENT)
-            return error_system(err, "could not remove %s/%s", fill->folder, entry->d_name);
-    return errno == 0 ? STATUS_OK : error_system(err, "could not read %s", fill->folder);
+            return error_system(err, "could not remove %s/%s", record->folder, entry->d_name);
+    return errno == 0 ? STATUS_OK : error_system(err, "could not read %s", record->folder);
 }
 
 /* After a restart of the node a volume may be mounted late: then nothing is seen of what fills it.
  */
-static enum status check_mounted(const struct fill *fill, struct error *err)
+static enum status check_mounted(const struct undo_record *record, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct mount_entry mount;
 
-    if (fill->point[0] == '\0') /* of a version that did not record it */
+    if (record->point == NULL || record->path[0] == '\0') /* an older or damaged record */
         return STATUS_OK;
-    TRY(disk_find_mount(arena, fill->path, &mount, err));
-    if (strcmp(mount.point, fill->point) == 0)
+    TRY(disk_find_mount(arena, record->path, &mount, err));
+    if (strcmp(mount.point, record->point) == 0)
         return STATUS_OK;
-    error_set(err, STATUS_FAILED, "volume %s is not mounted on %s", fill->volume, fill->point);
+    error_set(err, STATUS_FAILED, "volume %s is not mounted on %s", record->volume, record->point);
     error_hint(err, "Mount the volume. Ordeal then removes the fill files.");
     return STATUS_FAILED;
 }
 
-static enum status remove_folder(const struct fill *fill, struct error *err)
+static enum status remove_folder(const struct undo_record *record, struct error *err)
 {
-    int fd = open(fill->folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    int fd = open(record->folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 
     if (fd < 0)
-        return errno == ENOENT ? check_mounted(fill, err)
-                               : error_system(err, "could not open %s", fill->folder);
-    enum status status = empty_folder(fill, fd, err);
+        return errno == ENOENT ? check_mounted(record, err)
+                               : error_system(err, "could not open %s", record->folder);
+    enum status status = empty_folder(record, fd, err);
     KILL_POINT("inside-undo");
-    if (status == STATUS_OK && rmdir(fill->folder) != 0 && errno != ENOENT)
-        return error_system(err, "could not remove %s", fill->folder);
+    if (status == STATUS_OK && rmdir(record->folder) != 0 && errno != ENOENT)
+        return error_system(err, "could not remove %s", record->folder);
     return status;
 }
 
 /* The record is closed after this: a power cut must not bring back what nobody would remove then.
  */
-static enum status undo(const struct fault_context *context, const json_t *record,
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
-    struct fill fill;
-
     (void) context;
-    TRY(read_record(record, &fill, err));
-    TRY(remove_folder(&fill, err));
-    OWNED_FD int fd = open(fill.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    TRY(check_folder(record, err));
+    TRY(remove_folder(record, err));
+    if (record->path[0] == '\0')
+        return STATUS_OK;
+    OWNED_FD int fd = open(record->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT)
         return STATUS_OK;
     return fd >= 0 && fsync(fd) == 0 ? STATUS_OK
-                                     : error_system(err, "could not sync %s", fill.path);
+                                     : error_system(err, "could not sync %s", record->path);
 }
 
 /* ---- observe ---- */
 
-static void describe(const struct fill *fill, const struct room *room, bool ours,
+static void describe(const struct undo_record *record, const struct room *room, bool ours,
                      struct observation *observation)
 {
-    int64_t slack = fill->inodes ? SLACK_INODES : SLACK_BYTES;
-    enum effect effect = !ours                               ? EFFECT_ABSENT
-                         : room->free <= fill->leave + slack ? EFFECT_ACTIVE
-                                                             : EFFECT_PARTIAL;
+    int64_t slack = of_inodes(record) ? SLACK_INODES : SLACK_BYTES;
+    enum effect effect = !ours                                 ? EFFECT_ABSENT
+                         : room->free <= record->leave + slack ? EFFECT_ACTIVE
+                                                               : EFFECT_PARTIAL;
     json_t *numbers = json_pack("{s:I, s:I, s:I}", "free", (json_int_t) room->free, "total",
-                                (json_int_t) room->total, "leave", (json_int_t) fill->leave);
+                                (json_int_t) room->total, "leave", (json_int_t) record->leave);
 
-    if (fill->inodes)
+    if (of_inodes(record))
         observation_set(observation, effect, numbers,
-                        "volume %s has %" PRId64 " of %" PRId64 " inodes free%s", fill->volume,
+                        "volume %s has %" PRId64 " of %" PRId64 " inodes free%s", record->volume,
                         room->free, room->total, ours ? "" : ", and no fill files");
     else
         observation_set(observation, effect, numbers,
-                        "volume %s has %.1f of %.0f MiB free for PostgreSQL%s", fill->volume,
+                        "volume %s has %.1f of %.0f MiB free for PostgreSQL%s", record->volume,
                         (double) room->free / MIB, (double) room->total / MIB,
                         ours ? "" : ", and no fill files");
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     struct room room = {0};
-    struct fill fill;
     struct stat info;
 
     (void) context;
-    TRY(read_record(record, &fill, err));
-    TRY(look(&fill, &room, err));
-    bool ours = lstat(fill.folder, &info) == 0;
+    TRY(check_folder(record, err));
+    TRY(read_room(record, &room, err));
+    bool ours = lstat(record->folder, &info) == 0;
     if (!ours && errno != ENOENT)
-        return error_system(err, "could not look up %s", fill.folder);
-    if (!ours && check_mounted(&fill, err) != STATUS_OK)
+        return error_system(err, "could not look up %s", record->folder);
+    if (!ours && check_mounted(record, err) != STATUS_OK)
         return STATUS_FAILED;
-    describe(&fill, &room, ours, ret_observation);
+    describe(record, &room, ours, ret_observation);
     return STATUS_OK;
 }
+
+DISK_TOUCHES
 
 const struct fault fault_disk_fill = {
     .abi = FAULT_ABI,
@@ -461,11 +422,11 @@ const struct fault fault_disk_fill = {
     .loses = "nothing directly; PostgreSQL stops when it cannot write WAL, and service returns by "
              "crash recovery or failover",
     .excludes = "disk",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n3", .with = "leave=16MiB", .hold_ms = 3000},
     .tests = {.quick = ""},
     .supported = supported,
-    .touches = disk_touches,
+    .touches = touches,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,

@@ -17,71 +17,67 @@
 #include "faults/disk/disk_health.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
-static const struct param params[] = {
-    DISK_PARAM_VOLUME,
-    {0},
-};
+PARAMS(DISK_PARAM_VOLUME);
 
 /* ---- supported and prepare ---- */
 
+RECORD(REQUIRED(TEXT, volume), REQUIRED(TEXT, path, .prefix = "/", UNDO_NEEDS));
+
 static const char *const types[] = {"xfs", "ext4", "ext3", "btrfs", "f2fs", NULL};
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
     const struct fault_volume *volume = NULL;
 
-    TRY(disk_choose(context, values, false, &volume, err));
+    TRY(disk_choose(context, params->volume, false, &volume, err));
     TRY(needs_capability(CAP_SYS_ADMIN, "CAP_SYS_ADMIN", err));
     return disk_check_type(volume, types, "frozen", err);
 }
 
 /* The volume of the parameters is the mount that holds it: a freeze takes all of that. */
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     const struct fault_volume *volume = NULL;
     struct disk_state state;
     struct mount_entry mount;
 
-    TRY(disk_choose(context, values, false, &volume, err));
-    TRY(disk_find_mount(arena, volume->path, &mount, err));
+    TRY(disk_choose(context, params->volume, false, &volume, err));
+    TRY(disk_find_mount(context->arena, volume->path, &mount, err));
     TRY(disk_look(mount.point, &state, err));
     /* what a backup has frozen would be thawed by our undo */
     if (state.health != DISK_ANSWERS)
         return error_set(err, STATUS_REFUSED, "volume %s (%s) %s even before the fault",
                          volume->name, mount.point, disk_health_text(state.health));
-    *ret_record = json_pack("{s:s, s:s}", "volume", volume->name, "path", mount.point);
+    *record = (struct undo_record){.volume = volume->name, .path = mount.point};
     return STATUS_OK;
 }
 
 /* ---- inject and undo ---- */
 
-/* It returns when whoever was writing is through, and what was dirty is on the disk. */
-static enum status inject(const struct fault_context *context, const json_t *record,
+/* FIFREEZE returns when the writes in progress have ended and dirty pages are on the disk. */
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    const char *path = NULL;
     OWNED_FD int fd = -1;
-    enum status status = disk_open_recorded(record, &path, &fd, err);
 
     (void) context;
-    if (status == STATUS_OK && ioctl(fd, FIFREEZE, 0) != 0)
-        status = error_system(err, "could not freeze %s", path);
+    TRY(disk_open(record->path, &fd, err));
+    if (ioctl(fd, FIFREEZE, 0) != 0)
+        return error_system(err, "could not freeze %s", record->path);
     KILL_POINT("inside-inject");
-    return status;
+    return STATUS_OK;
 }
 
 /* EINVAL: it is not frozen. A volume that is not there any more took its freeze along. */
-static enum status undo(const struct fault_context *context, const json_t *record,
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
-    const char *path = NULL;
+    const char *path = record->path;
     OWNED_FD int fd = -1;
-    enum status status = disk_open_recorded(record, &path, &fd, err);
+    enum status status = disk_open(path, &fd, err);
 
     (void) context;
     if (status == STATUS_OK && ioctl(fd, FITHAW, 0) != 0 && errno != EINVAL)
@@ -92,14 +88,13 @@ static enum status undo(const struct fault_context *context, const json_t *recor
 
 /* ---- observe ---- */
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
-    const char *path = NULL, *volume = json_text(record, "volume", "");
+    const char *path = record->path, *volume = record->volume;
     struct disk_state state;
 
     (void) context;
-    TRY(disk_read_path(record, &path, err));
     TRY(disk_look(path, &state, err));
     json_t *numbers = json_pack("{s:I}", "hung_ms", (json_int_t) state.hung_ms);
     if (state.health == DISK_HANGS)
@@ -112,11 +107,13 @@ static enum status observe(const struct fault_context *context, const json_t *re
     return STATUS_OK;
 }
 
-static enum fault_failure failure(const json_t *values)
+static enum fault_failure failure(const struct fault_params *params)
 {
-    (void) values;
+    (void) params;
     return FAILURE_HANG;
 }
+
+DISK_TOUCHES
 
 const struct fault fault_disk_freeze = {
     .abi = FAULT_ABI,
@@ -129,10 +126,10 @@ const struct fault fault_disk_freeze = {
     .loses = "nothing directly; blocked writes resume after the fault, including those of a former "
              "primary",
     .excludes = "disk",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n3", .hold_ms = 3000},
     .supported = supported,
-    .touches = disk_touches,
+    .touches = touches,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,

@@ -15,135 +15,102 @@
 #include "faults/disk/disk_limits.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
-enum { LOOK_MS = 100, SETTLE_MS = 1000, IOPS_MAX = 100000000 };
+enum { POLL_MS = 100, SETTLE_MS = 1000, IOPS_MAX = 100000000 };
 
-static const struct param params[] = {
-    DISK_PARAM_VOLUME,
-    {.name = "read-iops",
-     .type = PARAM_INTEGER,
-     .minimum = 1,
-     .maximum = IOPS_MAX,
-     .help = "reads per second"},
-    {.name = "write-iops",
-     .type = PARAM_INTEGER,
-     .minimum = 1,
-     .maximum = IOPS_MAX,
-     .help = "synchronous writes per second"},
-    {.name = "read-rate",
-     .type = PARAM_THROUGHPUT,
-     .minimum = 4096,
-     .maximum = INT64_MAX,
-     .help = "read throughput"},
-    {.name = "write-rate",
-     .type = PARAM_THROUGHPUT,
-     .minimum = 4096,
-     .maximum = INT64_MAX,
-     .help = "write throughput"},
-    {0},
-};
+PARAMS(DISK_PARAM_VOLUME,
+       FIELD(OPTIONAL, INTEGER, read_iops, "read-iops", .minimum = 1, .maximum = IOPS_MAX,
+             .help = "reads per second"),
+       FIELD(OPTIONAL, INTEGER, write_iops, "write-iops", .minimum = 1, .maximum = IOPS_MAX,
+             .help = "synchronous writes per second"),
+       FIELD(OPTIONAL, THROUGHPUT, read_rate, "read-rate", .minimum = 4096, .maximum = INT64_MAX,
+             .help = "read throughput"),
+       FIELD(OPTIONAL, THROUGHPUT, write_rate, "write-rate", .minimum = 4096, .maximum = INT64_MAX,
+             .help = "write throughput"));
 
-static const char *const names[DISK_LIMITS] = {
-    [DISK_READS] = "read-iops",
-    [DISK_WRITES] = "write-iops",
-    [DISK_READ_BYTES] = "read-rate",
-    [DISK_WRITE_BYTES] = "write-rate",
-};
+RECORD(EMBEDDED(disk_limits, limits, UNDO_NEEDS));
 
-static enum status validate(const json_t *values, struct error *err)
+static enum status validate(const struct fault_params *params, struct error *err)
 {
-    for (size_t i = 0; i < DISK_LIMITS; i++)
-        if (json_object_get(values, names[i]) != NULL)
-            return STATUS_OK;
+    if (params->read_iops.known || params->write_iops.known || params->read_rate.known ||
+        params->write_rate.known)
+        return STATUS_OK;
     return error_set(err, STATUS_INVALID,
                      "one of read-iops, write-iops, read-rate and write-rate is required");
 }
 
 /* --- prepare --------------------------------------------------------------------------------- */
 
-static enum status record_limits(const struct fault_context *context, const json_t *values,
-                                 json_t **ret_json, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *disks = json_object();
     const struct fault_volume *volume = NULL;
     struct mount_entry mount = {0};
     const char *group = NULL;
-    int64_t per_second[DISK_LIMITS];
+    const int64_t per_second[DISK_LIMITS] = {[DISK_READS] = params->read_iops.value,
+                                             [DISK_WRITES] = params->write_iops.value,
+                                             [DISK_READ_BYTES] = params->read_rate.value,
+                                             [DISK_WRITE_BYTES] = params->write_rate.value};
 
-    TRY(needs_own_group(arena, context, "blkio", &group, err));
-    for (size_t i = 0; i < DISK_LIMITS; i++)
-        per_second[i] = (int64_t) json_number_value(json_object_get(values, names[i]));
-    TRY(disk_choose(context, values, true, &volume, err));
-    TRY(disk_find_mount(arena, volume->path, &mount, err));
+    TRY(needs_own_group(context->arena, context, "blkio", &group, err));
+    TRY(disk_choose(context, params->volume, true, &volume, err));
+    TRY(disk_find_mount(context->arena, volume->path, &mount, err));
     disk_limits_add_disk(context->sysfs != NULL ? context->sysfs : "/sys", mount.device, disks);
     if (json_object_size(disks) > 0)
-        return disk_limits_record(group, disks, per_second, ret_json, err);
+        return disk_limits_record(context->arena, group, disks, per_second, &record->limits, err);
     error_set(err, STATUS_UNSUPPORTED, "volume %s is not on a disk whose I/O can be limited: %s",
               volume->name, mount.source);
     error_hint(err, "Use a file system on a block device, such as ext4 or XFS.");
     return STATUS_UNSUPPORTED;
 }
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    OWNED_JSON json_t *ignored = NULL;
-
-    return record_limits(context, values, &ignored, err);
-}
-
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
-{
-    return record_limits(context, values, ret_record, err);
+    return prepare(context, params, &(struct undo_record){0}, err);
 }
 
 /* --- inject and undo ------------------------------------------------------------------------- */
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
     (void) context;
-    return group_settings_apply(record, err);
+    return disk_limits_apply(&record->limits, err);
 }
 
-static enum status undo(const struct fault_context *context, const json_t *record,
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
     (void) context;
-    return disk_limits_restore(record, err);
+    return disk_limits_restore(&record->limits, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
-static bool is_set(const json_t *record, enum disk_limit limit)
+static bool is_set(const struct undo_record *record, enum disk_limit limit)
 {
-    const json_t *setting;
-    size_t i;
-
-    json_array_foreach(json_object_get(record, "settings"), i, setting)
-    {
-        if (json_number(setting, "limit", -1) == (int64_t) limit)
+    EACH (setting, record->limits.settings)
+        if (setting->limit == limit)
             return true;
-    }
     return false;
 }
 
 /* Right after the limits were set a single operation says nothing. */
-static enum status look(const struct fault_context *context, const json_t *record,
-                        struct disk_use use[DISK_LIMITS], struct error *err)
+static enum status measure_use(const struct fault_context *context,
+                               const struct undo_record *record, struct disk_use use[DISK_LIMITS],
+                               struct error *err)
 {
     do {
         for (enum disk_limit limit = 0; limit < DISK_LIMITS; limit++)
-            TRY(disk_limits_use(record, limit, &use[limit], err));
+            TRY(disk_limits_use(&record->limits, limit, &use[limit], err));
     } while (!context->undone && use[0].elapsed_ms < SETTLE_MS &&
-             wait_more(context->deadline_ns, LOOK_MS));
+             wait_more(context->deadline_ns, POLL_MS));
     return STATUS_OK;
 }
 
-static void describe(const json_t *record, const struct disk_use use[DISK_LIMITS],
+static void describe(const struct undo_record *record, const struct disk_use use[DISK_LIMITS],
                      struct observation *observation)
 {
     static const char *const words[DISK_LIMITS] = {"reads", "writes", "bytes read",
@@ -171,18 +138,16 @@ static void describe(const json_t *record, const struct disk_use use[DISK_LIMITS
                     felt ? "" : ": it did not reach the limit");
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     struct group_settings_seen seen = {0};
     struct disk_use use[DISK_LIMITS] = {{0}};
 
-    if (json_array_size(json_object_get(record, "settings")) == 0)
-        return error_set(err, STATUS_INVALID, "record: no limits");
-    TRY(disk_limits_look(record, &seen, err));
+    TRY(disk_limits_observe(&record->limits, &seen, err));
 
     if (seen.in_force > 0) {
-        TRY(look(context, record, use, err));
+        TRY(measure_use(context, record, use, err));
         describe(record, use, ret_observation);
     } else
         observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", seen.count == 0),
@@ -212,7 +177,7 @@ const struct fault fault_disk_limit = {
     .loses = "nothing directly; an HA manager may mistake a slow node for a failed one and promote "
              "another",
     .excludes = "memory", /* whose swap-reads are the same settings */
-    .params = params,
+    FAULT_TABLES,
     .limitation =
         "the disk limit caps operations or bytes per second and adds no latency: each permitted "
         "operation or flush takes as long as before, without the network delay of remote storage",

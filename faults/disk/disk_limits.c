@@ -12,9 +12,11 @@
 #include "faults/common/group_unit.h"
 #include "lib/base/arena.h"
 #include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
+#include "lib/data/array.h"
 #include "lib/os/cgroup.h"
+#include "lib/os/cgroup_values.h"
 
 enum { DEVICE_SIZE = 32 };
 
@@ -126,121 +128,122 @@ static const char *text_of(struct arena *arena, enum disk_limit limit, const cha
     return arena_printf(arena, "%s %s%" PRId64, disk, limits[limit].key, per_second);
 }
 
-static enum status add_setting(const char *group, enum disk_limit limit, const char *disk,
-                               int64_t per_second, json_t *settings, struct error *err)
+static enum status add_setting(struct arena *arena, enum disk_limit limit, const char *disk,
+                               int64_t per_second, struct disk_limits *record, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    int64_t now = 0, done = 0;
+    struct disk_setting setting = {.limit = limit, .disk = arena_strdup(arena, disk)};
+    int64_t now = 0;
 
-    TRY(read_limit(arena, group, limit, disk, &now, err));
-    TRY(count(arena, group, limit, disk, &done, err));
-    if (now > 0 && now < per_second)
-        per_second = now;
-    json_array_append_new(settings,
-                          json_pack("{s:s, s:s, s:s, s:i, s:s, s:I, s:I}", "file",
-                                    is_first() ? limits[limit].file : "io.max", "prior",
-                                    text_of(arena, limit, disk, now), "value",
-                                    text_of(arena, limit, disk, per_second), "limit", (int) limit,
-                                    "disk", disk, "per_second", (json_int_t) per_second, "before",
-                                    (json_int_t) done));
+    TRY(read_limit(arena, record->group, limit, disk, &now, err));
+    TRY(count(arena, record->group, limit, disk, &setting.before, err));
+    setting.per_second = now > 0 && now < per_second ? now : per_second;
+    setting.line = (struct group_setting){.file = is_first() ? limits[limit].file : "io.max",
+                                          .prior = text_of(arena, limit, disk, now),
+                                          .value = text_of(arena, limit, disk, setting.per_second)};
+    ARRAY_APPEND(arena, record->settings.items, record->settings.count, setting);
     return STATUS_OK;
 }
 
-enum status disk_limits_record(const char *group, const json_t *disks,
-                               const int64_t per_second[DISK_LIMITS], json_t **ret_json,
+enum status disk_limits_record(struct arena *arena, const char *group, const json_t *disks,
+                               const int64_t per_second[DISK_LIMITS], struct disk_limits *record,
                                struct error *err)
 {
-    OWNED_JSON json_t *settings = json_array();
-    const char *disk;
-    json_t *flag;
-
-    json_object_foreach((json_t *) (uintptr_t) disks, disk, flag)
-    {
+    *record = (struct disk_limits){.controller = "blkio", .group = group};
+    EACH_KEY (disk, (struct values){disks})
         for (enum disk_limit limit = 0; limit < DISK_LIMITS; limit++)
             if (per_second[limit] > 0)
-                TRY(add_setting(group, limit, disk, per_second[limit], settings, err));
-    }
-    *ret_json = json_pack("{s:s, s:s, s:O, s:I}", "controller", "blkio", "group", group, "settings",
-                          settings, "since_ns", (json_int_t) clock_boot_ns());
+                TRY(add_setting(arena, limit, disk, per_second[limit], record, err));
+    record->since_ns = clock_boot_ns();
     return STATUS_OK;
 }
 
-enum status disk_limits_restore(const json_t *json, struct error *err)
+/* The drop-in is named after the first disk. */
+enum status disk_limits_apply(const struct disk_limits *record, struct error *err)
 {
-    OWNED_JSON json_t *copy = json_deep_copy(json), *in_force = json_array();
-    json_t *setting;
-    size_t i;
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct group_settings cgroup = {.controller = record->controller, .group = record->group};
 
-    if (json_array_size(json_object_get(json, "settings")) == 0)
-        return error_set(err, STATUS_INVALID, "record: no limits");
-    json_array_foreach(json_object_get(json, "settings"), i, setting)
-    {
-        struct group_settings_seen seen = {0};
-        json_object_set_new(copy, "settings", json_pack("[O]", setting));
-        TRY(disk_limits_look(copy, &seen, err));
-        if (seen.in_force > 0)
-            json_array_append(in_force, setting);
+    for (size_t i = 0; i < record->settings.count; i++)
+        ARRAY_APPEND(arena, cgroup.settings.items, cgroup.settings.count,
+                     record->settings.items[i].line);
+    TRY(group_unit_apply(&cgroup, record->settings.items[0].disk, err));
+    return group_settings_write(&cgroup, err);
+}
+
+/* Adds one setting to `seen`, unless its cgroup is gone. */
+static enum status observe_setting(const char *group, const struct disk_setting *setting,
+                                   struct group_settings_seen *seen, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    int64_t now = 0;
+
+    if (setting->limit < 0)
+        return error_set(err, STATUS_INVALID, "record: unknown kind of limit");
+    enum status status =
+        read_limit(arena, group, (enum disk_limit) setting->limit, setting->disk, &now, err);
+    if (status == STATUS_NOT_FOUND) {
+        error_clear(err);
+        return STATUS_OK;
     }
-    json_object_set(copy, "settings", in_force);
-    if (json_array_size(in_force) > 0)
-        TRY(group_settings_restore(copy, err));
-    /* the drop-in is named after the first disk of the whole record */
-    return group_unit_restore(json, err);
+    seen->count++;
+    seen->in_force += now == setting->per_second;
+    return status;
+}
+
+enum status disk_limits_restore(const struct disk_limits *record, struct error *err)
+{
+    if (record->damaged || record->settings.count == 0)
+        return STATUS_OK;
+    for (size_t i = record->settings.count; i > 0; i--) {
+        const struct disk_setting *setting = &record->settings.items[i - 1];
+        struct group_settings_seen seen = {0};
+
+        if (!setting->damaged)
+            TRY(observe_setting(record->group, setting, &seen, err));
+        if (seen.in_force == 0)
+            continue;
+        enum status status =
+            cgroup_set("blkio", record->group, setting->line.file, setting->line.prior, err);
+        KILL_POINT("inside-undo");
+        if (status != STATUS_NOT_FOUND)
+            TRY(status);
+    }
+    const char *disk = record->settings.items[0].disk;
+    return disk[0] == '\0' ? STATUS_OK : group_unit_restore("blkio", record->group, disk, err);
 }
 
 /* --- what came of it ------------------------------------------------------------------------- */
 
-enum status disk_limits_use(const json_t *json, enum disk_limit limit, struct disk_use *ret_use,
-                            struct error *err)
+enum status disk_limits_use(const struct disk_limits *record, enum disk_limit limit,
+                            struct disk_use *ret_use, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const char *group = json_text(json, "group", "");
-    int64_t elapsed_ms = (clock_boot_ns() - json_number(json, "since_ns", 0)) / NS_PER_MS;
-    struct disk_use most = {.done = -1, .elapsed_ms = elapsed_ms};
-    enum status status = STATUS_OK;
-    const json_t *setting;
-    size_t i;
+    struct disk_use most = {.done = -1,
+                            .elapsed_ms = (clock_boot_ns() - record->since_ns) / NS_PER_MS};
 
-    json_array_foreach(json_object_get(json, "settings"), i, setting)
-    {
+    EACH (setting, record->settings) {
         int64_t done = 0;
-        if (json_number(setting, "limit", -1) != (int64_t) limit || status != STATUS_OK)
+
+        if (setting->limit != limit)
             continue;
-        status = count(arena, group, limit, json_text(setting, "disk", ""), &done, err);
-        done -= json_number(setting, "before", 0);
-        if (done <= most.done)
+        TRY(count(arena, record->group, limit, setting->disk, &done, err));
+        if (done - setting->before <= most.done)
             continue;
-        most.done = done;
-        most.allowed = json_number(setting, "per_second", 0) * elapsed_ms / 1000;
+        most.done = done - setting->before;
+        most.allowed = setting->per_second * most.elapsed_ms / 1000;
     }
     if (most.done < 0)
         most.done = 0;
     *ret_use = most;
-    return status;
+    return STATUS_OK;
 }
 
-enum status disk_limits_look(const json_t *json, struct group_settings_seen *seen,
-                             struct error *err)
+enum status disk_limits_observe(const struct disk_limits *record, struct group_settings_seen *seen,
+                                struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    enum status status = STATUS_OK;
-    const json_t *setting;
-    size_t i;
-
-    json_array_foreach(json_object_get(json, "settings"), i, setting)
-    {
-        int64_t now = 0;
-        status = read_limit(arena, json_text(json, "group", ""),
-                            (enum disk_limit) json_number(setting, "limit", 0),
-                            json_text(setting, "disk", ""), &now, err);
-        if (status != STATUS_OK)
-            break;
-        seen->count++;
-        seen->in_force += now == json_number(setting, "per_second", 0);
-    }
-    if (status == STATUS_NOT_FOUND)
-        error_clear(err);
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status; /* that group took its limits along */
+    EACH (setting, record->settings)
+        TRY(observe_setting(record->group, setting, seen, err));
+    return STATUS_OK;
 }
 
 bool disk_use_is_throttled(const struct disk_use *use)

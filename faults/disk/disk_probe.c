@@ -11,7 +11,6 @@
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 enum { BLOCK_BYTES = 4096 };
 
@@ -23,42 +22,37 @@ const char *disk_operation_name(enum disk_operation operation)
     return names[operation];
 }
 
-bool disk_operation_chosen(const json_t *values, enum disk_operation operation)
+bool disk_operation_chosen(const char *chosen, enum disk_operation operation)
 {
-    const char *chosen = json_text(values, "operations", "");
-
     return strcmp(chosen, "all") == 0 || strcmp(chosen, disk_operation_name(operation)) == 0;
 }
 
-bool disk_takes_flushes(const json_t *record)
+bool disk_takes_flushes(const char *device)
 {
     char path[PATH_MAX], mode[32];
 
-    snprintf(path, sizeof path, "/sys/dev/block/%s/queue/write_cache",
-             json_text(record, "device", ""));
+    snprintf(path, sizeof path, "/sys/dev/block/%s/queue/write_cache", device);
     return file_read_text(path, mode, sizeof mode) > 0 && strcmp(mode, "write back\n") == 0;
 }
 
 /* Read-only, because udev probes a device again when a writer closes it. */
-static int open_device(const json_t *record)
+static int open_device(const char *device)
 {
     char folder[PATH_MAX], path[PATH_MAX];
 
-    if (!disk_device_directory("/sys", json_text(record, "device", ""), folder))
+    if (!disk_device_directory("/sys", device, folder))
         return -1;
     snprintf(path, sizeof path, "/dev%s", strrchr(folder, '/'));
     return open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
 }
 
-static int open_unnamed(const json_t *record)
-{
-    return open(json_text(record, "path", ""), O_TMPFILE | O_WRONLY | O_DIRECT | O_CLOEXEC, 0600);
-}
-
-int disk_probe(const json_t *record, enum disk_operation operation, int64_t *ret_latency_ns)
+int disk_probe(const char *device, const char *path, enum disk_operation operation,
+               int64_t *ret_latency_ns)
 {
     _Alignas(BLOCK_BYTES) char block[BLOCK_BYTES] = {0};
-    OWNED_FD int fd = operation == DISK_WRITE ? open_unnamed(record) : open_device(record);
+    OWNED_FD int fd = operation == DISK_WRITE
+                          ? open(path, O_TMPFILE | O_WRONLY | O_DIRECT | O_CLOEXEC, 0600)
+                          : open_device(device);
 
     if (fd < 0)
         return errno;

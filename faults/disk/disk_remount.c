@@ -23,19 +23,13 @@
 #include "lib/kernel/proc.h"
 #include "lib/pg/pg_processes.h"
 
-enum { RELEASE_MS = 5000, LOOK_MS = 20, HOLDERS_MAX = 5, TEXT_MAX = 512 };
+enum { RELEASE_MS = 5000, POLL_MS = 20, HOLDERS_MAX = 5, TEXT_MAX = 512 };
 
 /* ---- the look ---- */
 
-static const char *sysfs_of(const json_t *record)
+static bool was_read_only(const struct disk_mount *record)
 {
-    return json_text(record, "sysfs", "/sys");
-}
-
-static bool was_read_only(const json_t *record)
-{
-    return strncmp(json_text(record, "options", ""), "ro", 2) == 0 ||
-           strncmp(json_text(record, "super", ""), "ro", 2) == 0;
+    return strncmp(record->options, "ro", 2) == 0 || strncmp(record->super, "ro", 2) == 0;
 }
 
 /*
@@ -43,14 +37,14 @@ static bool was_read_only(const json_t *record)
  * write, which an idle one may not have for minutes, it answers from memory. So the device is asked
  * for first.
  */
-static enum status look(const json_t *record, const char *point, struct disk_state *ret_state,
-                        struct error *err)
+static enum status read_health(const struct disk_mount *record, const char *point,
+                               struct disk_state *ret_state, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct mount_entry mount;
 
     TRY(disk_find_mount(arena, point, &mount, err));
-    if (strcmp(mount.point, point) == 0 && !disk_device_exists(sysfs_of(record), mount.device)) {
+    if (strcmp(mount.point, point) == 0 && !disk_device_exists(record->sysfs, mount.device)) {
         *ret_state = (struct disk_state){.health = DISK_FAILS};
         return STATUS_OK;
     }
@@ -60,75 +54,75 @@ static enum status look(const json_t *record, const char *point, struct disk_sta
     return STATUS_OK;
 }
 
-enum status disk_remount_observe(const json_t *record, struct observation *ret_observation,
-                                 struct error *err)
+enum status disk_remount_observe(const struct disk_mount *record,
+                                 struct observation *ret_observation, struct error *err)
 {
     static const enum effect effects[] = {[DISK_ANSWERS] = EFFECT_ABSENT,
                                           [DISK_HANGS] = EFFECT_PARTIAL,
                                           [DISK_FAILS] = EFFECT_ACTIVE,
                                           [DISK_READ_ONLY] = EFFECT_PARTIAL,
                                           [DISK_NOT_MOUNTED] = EFFECT_PARTIAL};
-    const char *point = NULL;
+    const char *point = record->path;
     struct disk_state state;
 
-    TRY(disk_read_path(record, &point, err));
-    TRY(look(record, point, &state, err));
+    TRY(read_health(record, point, &state, err));
     observation_set(ret_observation, effects[state.health], NULL, "volume %s (%s) %s",
-                    json_text(record, "volume", ""), point, disk_health_text(state.health));
+                    record->volume, point, disk_health_text(state.health));
     return STATUS_OK;
 }
 
 /* ---- the device below ---- */
 
 /* Is the block device of that path the disk of the record? */
-static bool is_its_disk(const json_t *record, const char *path)
+static bool is_its_disk(const struct disk_mount *record, const char *path)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     struct stat info;
     char device[32];
 
     if (stat(path, &info) != 0 || !S_ISBLK(info.st_mode))
         return false;
     snprintf(device, sizeof device, "%u:%u", major(info.st_rdev), minor(info.st_rdev));
-    OWNED_JSON json_t *mark = disk_device_mark(sysfs_of(record), device);
-    return json_equal(mark, json_object_get(record, "disk"));
+    const struct disk_mark *mark = disk_device_mark(arena, record->sysfs, device);
+    return mark != NULL && strcmp(mark->by, record->disk->by) == 0 &&
+           strcmp(mark->is, record->disk->is) == 0 && mark->partition == record->disk->partition;
 }
 
 /* NULL also when another disk has the same, as virtual and cheap ones may. */
-static json_t *unique_mark(const char *sysfs, const char *device)
+static const struct disk_mark *unique_mark(struct arena *arena, const char *sysfs,
+                                           const char *device)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *mark = disk_device_mark(sysfs, device);
+    const struct disk_mark *mark = disk_device_mark(arena, sysfs, device);
 
-    return mark != NULL && disk_device_find(arena, sysfs, mark) != NULL ? json_incref(mark) : NULL;
+    return mark != NULL && disk_device_find(arena, sysfs, mark) != NULL ? mark : NULL;
 }
 
-bool disk_remount_is_this_boot(const json_t *record)
+bool disk_remount_is_this_boot(const struct disk_mount *record)
 {
     bool same_boot = false;
 
-    return clock_is_this_boot(json_text(record, "boot_id", ""), &same_boot, NULL) == STATUS_OK &&
-           same_boot;
+    return clock_is_this_boot(record->boot_id, &same_boot, NULL) == STATUS_OK && same_boot;
 }
 
-const char *disk_remount_source(struct arena *arena, const json_t *record)
+const char *disk_remount_source(struct arena *arena, const struct disk_mount *record)
 {
-    const json_t *mark = json_object_get(record, "disk");
-    const char *source = json_text(record, "source", "");
+    const struct disk_mark *mark = record->disk;
+    const char *source = record->source;
 
     if (mark == NULL) /* its name ends with the boot */
-        return disk_remount_is_this_boot(record) ? source : json_text(record, "link", NULL);
-    const char *found = disk_device_find(arena, sysfs_of(record), mark);
+        return disk_remount_is_this_boot(record) ? source : record->link;
+    const char *found = disk_device_find(arena, record->sysfs, mark);
     /* the name of before may be a nicer one than the kernel's */
     return found != NULL && is_its_disk(record, source) ? source : found;
 }
 
-bool disk_remount_has_other_disk(const json_t *record)
+bool disk_remount_has_other_disk(const struct disk_mount *record)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct mount_entry mount;
 
-    return !disk_remount_is_this_boot(record) && json_object_get(record, "disk") != NULL &&
-           disk_find_mount(arena, json_text(record, "path", ""), &mount, NULL) == STATUS_OK &&
+    return !disk_remount_is_this_boot(record) && record->disk != NULL &&
+           disk_find_mount(arena, record->path, &mount, NULL) == STATUS_OK &&
            !is_its_disk(record, mount.source);
 }
 
@@ -231,10 +225,10 @@ static enum status check_daemon(const struct fault_volume *volume, const char *p
 }
 
 enum status disk_remount_record(const struct fault_context *context,
-                                const struct fault_volume *volume, json_t **ret_record,
+                                const struct fault_volume *volume, struct disk_mount *record,
                                 struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
+    struct arena *arena = context->arena;
     const char *dependent = NULL;
     struct mount_entry mount;
     char boot_id[BOOT_ID_SIZE];
@@ -251,25 +245,31 @@ enum status disk_remount_record(const struct fault_context *context,
         return refuse_mount(volume, "another mount is nested in it or uses the same device, ",
                             dependent, err);
     const char *sysfs = context->sysfs != NULL ? context->sysfs : "/sys";
-    OWNED_JSON json_t *links = disk_device_links(mount.source);
-    *ret_record = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:s?, s:s, s:o*, s:O*}",
-                            "boot_id", boot_id, "volume", volume->name, "path", mount.point,
-                            "source", mount.source, "type", mount.type, "options", mount.options,
-                            "super", mount.super, "clears_itself", clears_itself(mount.source),
-                            "data_directory", context->data_directory, "sysfs", sysfs, "disk",
-                            unique_mark(sysfs, mount.device), "link", json_array_get(links, 0));
+    const json_t *links = json_own(arena, disk_device_links(mount.source));
+    *record = (struct disk_mount){.boot_id = arena_strdup(arena, boot_id),
+                                  .volume = volume->name,
+                                  .path = mount.point,
+                                  .source = mount.source,
+                                  .type = mount.type,
+                                  .options = mount.options,
+                                  .super = mount.super,
+                                  .clears_itself = clears_itself(mount.source),
+                                  .data_directory = context->data_directory,
+                                  .sysfs = sysfs,
+                                  .disk = unique_mark(arena, sysfs, mount.device),
+                                  .link = json_string_value(json_array_get(links, 0))};
     return STATUS_OK;
 }
 
-enum status disk_remount_check_mark(const json_t *record, struct error *err)
+enum status disk_remount_check_mark(const struct disk_mount *record, struct error *err)
 {
-    if (json_object_get(record, "disk") != NULL)
+    if (record->disk != NULL)
         return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED,
               "the disk of volume %s (%s) has no serial number or other identifier of its own, so "
               "it could "
               "not be found under a new device name",
-              json_text(record, "volume", ""), json_text(record, "source", ""));
+              record->volume, record->source);
     error_hint(err, "Give a virtual disk a serial number, or use disk.shutdown.");
     return STATUS_UNSUPPORTED;
 }
@@ -320,12 +320,12 @@ static enum status end_server(const char *data_directory, const char *point, int
 
 /* ---- unmount and mount ---- */
 
-enum status disk_remount_shut_down(const json_t *record, struct error *err)
+enum status disk_remount_shut_down(const struct disk_mount *record, struct error *err)
 {
-    const char *point = NULL;
+    const char *point = record->path;
     OWNED_FD int fd = -1;
     struct error why = {0};
-    enum status status = disk_open_recorded(record, &point, &fd, &why);
+    enum status status = disk_open(point, &fd, &why);
 
     if (status == STATUS_OK)
         return disk_shut_down(fd, point, err);
@@ -342,7 +342,7 @@ static enum status unmount(const char *point, int64_t deadline_ns, struct error 
     while (umount2(point, UMOUNT_NOFOLLOW) != 0) {
         if (errno != EBUSY)
             return error_system(err, "could not unmount %s", point);
-        if (!wait_more(release_ns, LOOK_MS)) {
+        if (!wait_more(release_ns, POLL_MS)) {
             name_holders(point, &holders);
             error_set(err, STATUS_CONFLICT,
                       "could not unmount %s, which is in use by these processes: %s", point,
@@ -388,56 +388,55 @@ static unsigned long sort_options(struct arena *arena, const char *options, stru
     return flags;
 }
 
-static enum status mount_as_before(const json_t *record, const char *source, const char *point,
-                                   struct error *err)
+static enum status mount_as_before(const struct disk_mount *record, const char *source,
+                                   const char *point, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_BUFFER struct buffer own = BUFFER(PATH_MAX);
-    unsigned long flags = sort_options(arena, json_text(record, "options", ""), &own) |
-                          sort_options(arena, json_text(record, "super", ""), &own);
+    unsigned long flags =
+        sort_options(arena, record->options, &own) | sort_options(arena, record->super, &own);
 
     if ((flags & (MS_NOATIME | MS_RELATIME)) == 0)
         flags |= MS_STRICTATIME;
-    if (mount(source, point, json_text(record, "type", ""), flags, buffer_text(&own)) != 0)
+    if (mount(source, point, record->type, flags, buffer_text(&own)) != 0)
         return error_system(err, "could not mount %s on %s", source, point);
     return STATUS_OK;
 }
 
-/* Nobody holds it any more, and its device stays. */
-static enum status release(const json_t *record, const char *point, int64_t deadline_ns,
+/* Ends the server that uses the volume and unmounts it. A loop device stays attached. */
+static enum status release(const struct disk_mount *record, const char *point, int64_t deadline_ns,
                            struct error *err)
 {
-    const char *data_directory = json_text(record, "data_directory", NULL);
+    const char *data_directory = record->data_directory;
 
     if (data_directory != NULL)
         TRY(end_server(data_directory, point, deadline_ns, err));
-    if (json_flag(record, "clears_itself", false))
-        TRY(let_clear_itself(json_text(record, "source", ""), false, err));
+    if (record->clears_itself)
+        TRY(let_clear_itself(record->source, false, err));
     return unmount(point, deadline_ns, err);
 }
 
-enum status disk_release(const json_t *record, int64_t deadline_ns, struct error *err)
+enum status disk_release(const struct disk_mount *record, int64_t deadline_ns, struct error *err)
 {
-    const char *point = NULL;
+    const char *point = record->path;
     struct disk_state state;
     bool same_boot = false;
 
-    TRY(disk_read_path(record, &point, err));
-    TRY(clock_is_this_boot(json_text(record, "boot_id", ""), &same_boot, err));
+    TRY(clock_is_this_boot(record->boot_id, &same_boot, err));
     if (!same_boot) /* what fails since another boot is not our doing */
         return STATUS_OK;
-    TRY(look(record, point, &state, err));
+    TRY(read_health(record, point, &state, err));
     return state.health == DISK_FAILS || state.health == DISK_READ_ONLY
                ? release(record, point, deadline_ns, err)
                : STATUS_OK;
 }
 
-static enum status mount_from(const json_t *record, const char *source, const char *point,
-                              struct error *err)
+static enum status mount_from(const struct disk_mount *record, const char *source,
+                              const char *point, struct error *err)
 {
     if (source == NULL) {
-        error_set(err, STATUS_NOT_FOUND, "the disk of volume %s (%s) is missing",
-                  json_text(record, "volume", ""), point);
+        error_set(err, STATUS_NOT_FOUND, "the disk of volume %s (%s) is missing", record->volume,
+                  point);
         error_hint(err, "Mount the volume to end the fault.");
         return STATUS_NOT_FOUND;
     }
@@ -452,25 +451,23 @@ static enum status mount_from(const json_t *record, const char *source, const ch
     return STATUS_CONFLICT;
 }
 
-enum status disk_mount_again(const json_t *record, struct error *err)
+enum status disk_mount_again(const struct disk_mount *record, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const char *source = disk_remount_source(arena, record), *point = NULL;
+    const char *source = disk_remount_source(arena, record), *point = record->path;
     struct disk_state state;
 
-    TRY(disk_read_path(record, &point, err));
-    TRY(look(record, point, &state, err));
+    TRY(read_health(record, point, &state, err));
     if (state.health == DISK_NOT_MOUNTED)
         TRY(mount_from(record, source, point, err));
-    if (source != NULL && json_flag(record, "clears_itself", false))
+    if (source != NULL && record->clears_itself)
         TRY(let_clear_itself(source, true, err));
     return STATUS_OK;
 }
 
-enum status disk_remount(const json_t *record, int64_t deadline_ns, struct error *err)
+enum status disk_remount(const struct disk_mount *record, int64_t deadline_ns, struct error *err)
 {
-    enum status status = disk_release(record, deadline_ns, err);
-
+    TRY(disk_release(record, deadline_ns, err));
     KILL_POINT("inside-undo");
-    return status == STATUS_OK ? disk_mount_again(record, err) : status;
+    return disk_mount_again(record, err);
 }

@@ -11,41 +11,53 @@
 #define ORDEAL_FAULTS_DISK_REMOUNT_H
 
 #include "faults/disk/disk.h"
+#include "faults/disk/disk_device.h"
 #include "faults/disk/disk_health.h"
 
+/* What mounts the volume again. `link` is the first of disk_device_links(). */
+STRUCT(disk_mount, REQUIRED(TEXT, boot_id, .filled = true, UNDO_NEEDS), REQUIRED(TEXT, volume),
+       REQUIRED(TEXT, path, .prefix = "/", UNDO_NEEDS), REQUIRED(TEXT, source, UNDO_NEEDS),
+       REQUIRED(TEXT, type, UNDO_NEEDS), REQUIRED(TEXT, options, UNDO_NEEDS),
+       REQUIRED(TEXT, super, UNDO_NEEDS), REQUIRED(FLAG, clears_itself, UNDO_NEEDS),
+       NULLABLE(TEXT, data_directory, UNDO_PART), REQUIRED(TEXT, sysfs, UNDO_NEEDS),
+       OPTIONAL(A(disk_mark), disk, UNDO_NEEDS), OPTIONAL(TEXT, link));
+
 /*
- * The part of a record that mounts the volume again: {"boot_id", "volume", "path", "source",
- * "type", "options", "super", "clears_itself", "data_directory", "sysfs"}, and "disk", the mark of
- * disk_device.h, and "link", its first link, when it has them. STATUS_UNSUPPORTED when it could not
- * be brought back: other mounts depend on it, a daemon such as Patroni holds it, or it is a part of
- * a file system only.
+ * STATUS_UNSUPPORTED when the volume could not be brought back: other mounts depend on it, a daemon
+ * such as Patroni holds it, or it is only a part of a file system.
  */
 MUST_CHECK enum status disk_remount_record(const struct fault_context *context,
-                                           const struct fault_volume *volume, json_t **ret_record,
-                                           struct error *err);
+                                           const struct fault_volume *volume,
+                                           struct disk_mount *record, struct error *err);
+/* prepare() and inject() of disk.shutdown, with which node.erase begins. */
+MUST_CHECK enum status disk_shutdown_prepare(const struct fault_context *context, const char *name,
+                                             struct disk_mount *record, struct error *err);
+MUST_CHECK enum status disk_shutdown_inject(const struct disk_mount *record, struct error *err);
 /* STATUS_UNSUPPORTED when nothing stays of its disk by which another boot could find it. */
-MUST_CHECK enum status disk_remount_check_mark(const json_t *record, struct error *err);
+MUST_CHECK enum status disk_remount_check_mark(const struct disk_mount *record, struct error *err);
 /* Of such a record: active while every access fails. */
-MUST_CHECK enum status disk_remount_observe(const json_t *record,
+MUST_CHECK enum status disk_remount_observe(const struct disk_mount *record,
                                             struct observation *ret_observation, struct error *err);
 /* Its device as it is called now; NULL: it is not there. */
-const char *disk_remount_source(struct arena *arena, const json_t *record);
-bool disk_remount_is_this_boot(const json_t *record);
+const char *disk_remount_source(struct arena *arena, const struct disk_mount *record);
+bool disk_remount_is_this_boot(const struct disk_mount *record);
 /* A boot has put something else at its path, as when fstab names drives that swapped names. */
-bool disk_remount_has_other_disk(const json_t *record);
+bool disk_remount_has_other_disk(const struct disk_mount *record);
 /* Shuts its file system down; fine when that has failed already or is not mounted. */
-MUST_CHECK enum status disk_remount_shut_down(const json_t *record, struct error *err);
+MUST_CHECK enum status disk_remount_shut_down(const struct disk_mount *record, struct error *err);
 /*
  * Unmounted, when it fails or has become read-only in the boot of the record; the first half of
  * disk_remount().
  */
-MUST_CHECK enum status disk_release(const json_t *record, int64_t deadline_ns, struct error *err);
+MUST_CHECK enum status disk_release(const struct disk_mount *record, int64_t deadline_ns,
+                                    struct error *err);
 /*
  * The second half: mounted as it was, when it is not mounted; fine when it answers. In another
  * boot, too, which may have come while there was nothing to mount.
  */
-MUST_CHECK enum status disk_mount_again(const json_t *record, struct error *err);
+MUST_CHECK enum status disk_mount_again(const struct disk_mount *record, struct error *err);
 /* Both. Fine when it answers. Needs only the record. */
-MUST_CHECK enum status disk_remount(const json_t *record, int64_t deadline_ns, struct error *err);
+MUST_CHECK enum status disk_remount(const struct disk_mount *record, int64_t deadline_ns,
+                                    struct error *err);
 
 #endif

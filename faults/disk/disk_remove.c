@@ -16,16 +16,14 @@
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
-enum { LOOK_MS = 20 };
+enum { POLL_MS = 20 };
 
-static const struct param params[] = {
-    DISK_PARAM_VOLUME,
-    {0},
-};
+PARAMS(DISK_PARAM_VOLUME);
 
 /* ---- supported and prepare ---- */
+
+RECORD(EMBEDDED(disk_mount, mount, UNDO_NEEDS), REQUIRED(TEXT, controller, .prefix = "/"));
 
 static enum status check_alone(struct arena *arena, const char *sysfs, const char *controller,
                                const struct mount_entry *own, struct error *err)
@@ -46,39 +44,31 @@ static enum status check_alone(struct arena *arena, const char *sysfs, const cha
     return STATUS_UNSUPPORTED;
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
     const char *sysfs = context->sysfs != NULL ? context->sysfs : "/sys";
-    OWNED_ARENA struct arena *arena = arena_new();
     const struct fault_volume *volume = NULL;
-    const char *controller = NULL;
-    OWNED_JSON json_t *record = NULL;
     struct mount_entry mount;
 
-    TRY(disk_choose(context, values, false, &volume, err));
-    TRY(disk_find_mount(arena, volume->path, &mount, err));
-    TRY(nvme_find(arena, sysfs, mount.device, &controller, err));
-    TRY(check_alone(arena, sysfs, controller, &mount, err));
-    TRY(disk_remount_record(context, volume, &record, err));
-    TRY(disk_remount_check_mark(record, err));
-    json_object_set_new(record, "controller", json_string(controller));
-    *ret_record = json_incref(record);
-    return STATUS_OK;
+    TRY(disk_choose(context, params->volume, false, &volume, err));
+    TRY(disk_find_mount(context->arena, volume->path, &mount, err));
+    TRY(nvme_find(context->arena, sysfs, mount.device, &record->controller, err));
+    TRY(check_alone(context->arena, sysfs, record->controller, &mount, err));
+    TRY(disk_remount_record(context, volume, &record->mount, err));
+    return disk_remount_check_mark(&record->mount, err);
 }
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    OWNED_JSON json_t *record = NULL;
-
     TRY(needs_capability(CAP_SYS_ADMIN, "CAP_SYS_ADMIN", err));
-    return prepare(context, values, &record, err);
+    return prepare(context, params, &(struct undo_record){0}, err);
 }
 
 /* ---- the bus ---- */
 
-static enum status tell(const char *folder, const char *file, struct error *err)
+static enum status trigger(const char *folder, const char *file, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *path = arena_printf(arena, "%s/%s", folder, file);
@@ -89,70 +79,60 @@ static enum status tell(const char *folder, const char *file, struct error *err)
     return STATUS_OK;
 }
 
-static enum status read_controller(const json_t *record, const char **ret_controller,
-                                   struct error *err)
-{
-    *ret_controller = json_text(record, "controller", "");
-    return (*ret_controller)[0] == '/'
-               ? STATUS_OK
-               : error_set(err, STATUS_INVALID, "record: no NVMe controller");
-}
-
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    const char *controller = NULL;
-    enum status status = read_controller(record, &controller, err);
-
     (void) context;
-    if (status == STATUS_OK)
-        status = tell(controller, "remove", err);
+    TRY(disk_remount_check_mark(&record->mount, err));
+    TRY(trigger(record->controller, "remove", err));
     KILL_POINT("inside-inject");
-    return status;
+    return STATUS_OK;
 }
 
 /* Until the disk is there again, under whatever name. */
-static enum status search_bus(const json_t *record, int64_t deadline_ns, struct error *err)
+static enum status search_bus(const struct undo_record *record, int64_t deadline_ns,
+                              struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
 
-    if (disk_remount_source(arena, record) != NULL)
+    if (disk_remount_source(arena, &record->mount) != NULL)
         return STATUS_OK;
-    TRY(tell(arena_printf(arena, "%s/bus/pci", json_text(record, "sysfs", "")), "rescan", err));
-    while (disk_remount_source(arena, record) == NULL)
-        if (!wait_more(deadline_ns, LOOK_MS))
+    TRY(trigger(arena_printf(arena, "%s/bus/pci", record->mount.sysfs), "rescan", err));
+    while (disk_remount_source(arena, &record->mount) == NULL)
+        if (!wait_more(deadline_ns, POLL_MS))
             return error_set(err, STATUS_TIMEOUT, "NVMe controller %s did not reappear on the bus",
-                             json_text(json_object_get(record, "disk"), "is", "?"));
+                             record->mount.disk->is);
     return STATUS_OK;
 }
 
 /* The dead mount goes first: as long as it holds the old device, the name of that is taken. */
-static enum status undo(const struct fault_context *context, const json_t *record,
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
-    enum status status = disk_release(record, context->deadline_ns, err);
-
+    TRY(disk_release(&record->mount, context->deadline_ns, err));
     KILL_POINT("inside-undo");
-    if (status == STATUS_OK)
-        status = search_bus(record, context->deadline_ns, err);
-    return status == STATUS_OK ? disk_mount_again(record, err) : status;
+    if (record->mount.disk == NULL) /* its old name may be another disk's by now */
+        return error_set(err, STATUS_INVALID, "record: no identifier of the disk");
+    TRY(search_bus(record, context->deadline_ns, err));
+    return disk_mount_again(&record->mount, err);
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
-    const char *controller = NULL;
+    const char *controller = record->controller;
 
     (void) context;
-    TRY(read_controller(record, &controller, err));
     /* a boot has searched the bus, and may have given the controller another address */
-    if (access(controller, F_OK) == 0 || !disk_remount_is_this_boot(record))
-        return disk_remount_observe(record, ret_observation, err);
+    if (access(controller, F_OK) == 0 || !disk_remount_is_this_boot(&record->mount))
+        return disk_remount_observe(&record->mount, ret_observation, err);
     observation_set(ret_observation, EFFECT_ACTIVE, NULL,
                     "NVMe controller %s of volume %s is not on the bus",
-                    strrchr(controller, '/') + 1, json_text(record, "volume", ""));
+                    strrchr(controller, '/') + 1, record->mount.volume);
     return STATUS_OK;
 }
+
+DISK_TOUCHES
 
 const struct fault fault_disk_remove = {
     .abi = FAULT_ABI,
@@ -164,12 +144,12 @@ const struct fault fault_disk_remove = {
     .restores = "bus rescan and remount, then restart and rejoin through the HA manager",
     .loses = "unsynced writes to the volume, and all sessions of a server that uses it",
     .excludes = "disk",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n3", .hold_ms = 3000},
     .needs = NEEDS_NVME,
     .destroys = DESTROYS_SERVER,
     .supported = supported,
-    .touches = disk_touches,
+    .touches = touches,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,

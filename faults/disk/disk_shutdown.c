@@ -12,60 +12,67 @@
 #include "faults/disk/disk_remount.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
-static const struct param params[] = {
-    DISK_PARAM_VOLUME,
-    {0},
-};
+PARAMS(DISK_PARAM_VOLUME);
+
+RECORD(EMBEDDED(disk_mount, mount, UNDO_NEEDS));
 
 static const char *const types[] = {"xfs", "ext4", NULL};
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+enum status disk_shutdown_prepare(const struct fault_context *context, const char *name,
+                                  struct disk_mount *record, struct error *err)
 {
     const struct fault_volume *volume = NULL;
 
-    TRY(disk_choose(context, values, false, &volume, err));
+    TRY(disk_choose(context, name, false, &volume, err));
     TRY(disk_check_type(volume, types, "shut down", err));
-    return disk_remount_record(context, volume, ret_record, err);
+    return disk_remount_record(context, volume, record, err);
 }
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
+{
+    return disk_shutdown_prepare(context, params->volume, &record->mount, err);
+}
+
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    OWNED_JSON json_t *record = NULL;
-
     TRY(needs_capability(CAP_SYS_ADMIN, "CAP_SYS_ADMIN", err));
-    return prepare(context, values, &record, err);
+    return prepare(context, params, &(struct undo_record){0}, err);
 }
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+enum status disk_shutdown_inject(const struct disk_mount *record, struct error *err)
+{
+    OWNED_FD int fd = -1;
+
+    TRY(disk_open(record->path, &fd, err));
+    TRY(disk_shut_down(fd, record->path, err));
+    KILL_POINT("inside-inject");
+    return STATUS_OK;
+}
+
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    const char *path = NULL;
-    OWNED_FD int fd = -1;
-    enum status status = disk_open_recorded(record, &path, &fd, err);
-
     (void) context;
-    if (status == STATUS_OK)
-        status = disk_shut_down(fd, path, err);
-    KILL_POINT("inside-inject");
-    return status;
+    return disk_shutdown_inject(&record->mount, err);
 }
 
-static enum status undo(const struct fault_context *context, const json_t *record,
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
-    return disk_remount(record, context->deadline_ns, err);
+    return disk_remount(&record->mount, context->deadline_ns, err);
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     (void) context;
-    return disk_remount_observe(record, ret_observation, err);
+    return disk_remount_observe(&record->mount, ret_observation, err);
 }
+
+DISK_TOUCHES
 
 const struct fault fault_disk_shutdown = {
     .abi = FAULT_ABI,
@@ -77,11 +84,11 @@ const struct fault fault_disk_shutdown = {
     .restores = "remount with log replay, then restart and rejoin through the HA manager",
     .loses = "unsynced writes to the volume, and all sessions of a server that uses it",
     .excludes = "disk",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n3", .hold_ms = 3000},
     .destroys = DESTROYS_SERVER,
     .supported = supported,
-    .touches = disk_touches,
+    .touches = touches,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,

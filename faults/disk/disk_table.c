@@ -104,10 +104,9 @@ static enum status check_volume(struct arena *arena, const struct fault_volume *
     return check_independent(volume, number, err);
 }
 
-enum status disk_table_record(const struct fault_volume *volume, const char *target, json_t *record,
-                              struct error *err)
+enum status disk_table_record(struct arena *arena, const struct fault_volume *volume,
+                              const char *target, struct disk_table *record, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     struct mapper_device device = {0};
     struct mount_entry mount = {0};
     char boot_id[BOOT_ID_SIZE];
@@ -116,10 +115,13 @@ enum status disk_table_record(const struct fault_volume *volume, const char *tar
     TRY(disk_find_mount(arena, volume->path, &mount, err));
     TRY(check_volume(arena, volume, mapper_number(mount.device), &device, err));
     TRY(check_usable(&device, target, err));
-    json_object_update_new(
-        record, json_pack("{s:s, s:s, s:s, s:s, s:o, s:s, s:O}", "boot_id", boot_id, "volume",
-                          volume->name, "path", mount.point, "device", mount.device, "uuid",
-                          json_lossy_string(device.uuid), "target", target, "table", device.live));
+    *record = (struct disk_table){.boot_id = arena_strdup(arena, boot_id),
+                                  .volume = volume->name,
+                                  .path = mount.point,
+                                  .device = mount.device,
+                                  .uuid = device.uuid,
+                                  .target = target,
+                                  .table = {device.live}};
     return STATUS_OK;
 }
 
@@ -128,28 +130,25 @@ enum status disk_table_record(const struct fault_volume *volume, const char *tar
 struct layer {
     dev_t number;
     const char *target, *volume;
-    json_t *original;
+    const json_t *original;
     struct mapper_device now; /* all zero: the device of the record no longer exists */
 };
 
 /* A table does not outlast its boot, and the number of a removed device is used again. */
-static enum status read_layer(struct arena *arena, const json_t *record, struct layer *layer,
-                              struct error *err)
+static enum status read_layer(struct arena *arena, const struct disk_table *record,
+                              struct layer *layer, struct error *err)
 {
-    const char *boot_id = "", *device = "", *uuid = "";
     struct mapper_device now = {0};
     bool same_boot = false;
 
-    *layer = (struct layer){0};
-    TRY(json_read(record, "record", err, "{s:s, s:s, s:s, s:s, s:s, s:o}", "boot_id", &boot_id,
-                  "volume", &layer->volume, "device", &device, "uuid", &uuid, "target",
-                  &layer->target, "table", &layer->original));
-    TRY(clock_is_this_boot(boot_id, &same_boot, err));
+    *layer = (struct layer){
+        .target = record->target, .volume = record->volume, .original = record->table.json};
+    TRY(clock_is_this_boot(record->boot_id, &same_boot, err));
     if (!same_boot)
         return STATUS_OK;
-    layer->number = mapper_number(device);
+    layer->number = mapper_number(record->device);
     enum status status = mapper_read(arena, layer->number, &now, err);
-    if (status == STATUS_OK && strcmp(now.uuid, uuid) == 0)
+    if (status == STATUS_OK && strcmp(now.uuid, record->uuid) == 0)
         layer->now = now;
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
@@ -172,7 +171,7 @@ static bool has_inactive(const struct layer *layer)
     return json_array_size(layer->now.inactive) > 0;
 }
 
-enum status disk_table_is_live(const json_t *record, bool *ret_live, struct error *err)
+enum status disk_table_is_live(const struct disk_table *record, bool *ret_live, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct layer layer;
@@ -185,9 +184,9 @@ enum status disk_table_is_live(const json_t *record, bool *ret_live, struct erro
 /* ---- replace ---- */
 
 static json_t *table_of_fault(struct arena *arena, const struct layer *layer,
-                              disk_table_params *params, const json_t *record)
+                              disk_table_params *params, const struct undo_record *record)
 {
-    json_t *table = json_own(arena, json_deep_copy(layer->original));
+    json_t *table = json_own(arena, json_deep_copy(layer->now.live));
 
     for (size_t i = 0; i < json_array_size(table); i++) {
         json_t *segment = json_array_get(table, i);
@@ -198,12 +197,13 @@ static json_t *table_of_fault(struct arena *arena, const struct layer *layer,
     return table;
 }
 
-enum status disk_table_replace(const json_t *record, disk_table_params *params, struct error *err)
+enum status disk_table_replace(const struct disk_table *table, disk_table_params *params,
+                               const struct undo_record *record, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct layer layer;
 
-    TRY(read_layer(arena, record, &layer, err));
+    TRY(read_layer(arena, table, &layer, err));
     if (!is_original(&layer, layer.now.live) || has_inactive(&layer) || layer.now.suspended)
         return error_set(err, STATUS_CONFLICT,
                          "another program has changed the device of volume %s", layer.volume);
@@ -216,8 +216,8 @@ enum status disk_table_replace(const json_t *record, disk_table_params *params, 
 /* ---- restore ---- */
 
 /* LVM suspends a device briefly. A suspension that lasts is left from a swap that failed. */
-static enum status read_settled(struct arena *arena, const json_t *record, struct layer *layer,
-                                struct error *err)
+static enum status read_settled(struct arena *arena, const struct disk_table *record,
+                                struct layer *layer, struct error *err)
 {
     int64_t deadline_ns = deadline_in_ms(SUSPENSION_MS);
 
@@ -260,7 +260,7 @@ static enum status tidy(const struct layer *layer, struct error *err)
     return STATUS_OK;
 }
 
-enum status disk_table_restore(const json_t *record, struct error *err)
+enum status disk_table_restore(const struct disk_table *record, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct layer layer;
@@ -286,7 +286,7 @@ static const char *unfinished(const struct layer *layer)
                                                        : NULL;
 }
 
-enum status disk_table_observe(const json_t *record, struct observation *ret_observation,
+enum status disk_table_observe(const struct disk_table *record, struct observation *ret_observation,
                                struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();

@@ -14,23 +14,29 @@
 
 /* Returns the parameters of the fault's segment for those of a linear one, "DEVICE OFFSET". */
 typedef const char *disk_table_params(struct arena *arena, const char *linear,
-                                      const json_t *record);
+                                      const struct undo_record *record);
+
+/* `table` is the original one. It is loaded only if it maps the same sectors as the live one. */
+STRUCT(disk_table, REQUIRED(TEXT, boot_id, .filled = true, UNDO_NEEDS), REQUIRED(TEXT, volume),
+       REQUIRED(TEXT, path), REQUIRED(TEXT, device, UNDO_NEEDS), REQUIRED(TEXT, uuid, UNDO_NEEDS),
+       REQUIRED(TEXT, target, UNDO_NEEDS), REQUIRED(VALUE_LIST, table, UNDO_NEEDS));
 
 /*
- * Adds to a record {"boot_id", "volume", "path", "device", "uuid", "target", "table"}; "table" is
- * the original. STATUS_UNSUPPORTED when the volume has no linear layer or the kernel lacks the
- * target; STATUS_REFUSED while another program is changing the device.
+ * STATUS_UNSUPPORTED when the volume has no linear layer or the kernel lacks the target;
+ * STATUS_REFUSED while another program is changing the device.
  */
-MUST_CHECK enum status disk_table_record(const struct fault_volume *volume, const char *target,
-                                         json_t *record, struct error *err);
-MUST_CHECK enum status disk_table_replace(const json_t *record, disk_table_params *params,
-                                          struct error *err);
+MUST_CHECK enum status disk_table_record(struct arena *arena, const struct fault_volume *volume,
+                                         const char *target, struct disk_table *record,
+                                         struct error *err);
+MUST_CHECK enum status disk_table_replace(const struct disk_table *table, disk_table_params *params,
+                                          const struct undo_record *record, struct error *err);
 /* Does the device's live table have the fault's target? */
-MUST_CHECK enum status disk_table_is_live(const json_t *record, bool *ret_live, struct error *err);
-/* Leaves the device resumed, with no table of the fault. Fine when it has none. */
-MUST_CHECK enum status disk_table_restore(const json_t *record, struct error *err);
-/* Active: the fault's table is live. Partial: loaded only, modified, or the device is suspended. */
-MUST_CHECK enum status disk_table_observe(const json_t *record, struct observation *ret_observation,
+MUST_CHECK enum status disk_table_is_live(const struct disk_table *record, bool *ret_live,
                                           struct error *err);
+/* Leaves the device resumed, with no table of the fault. Fine when it has none. */
+MUST_CHECK enum status disk_table_restore(const struct disk_table *record, struct error *err);
+/* Active: the fault's table is live. Partial: loaded only, modified, or the device is suspended. */
+MUST_CHECK enum status disk_table_observe(const struct disk_table *record,
+                                          struct observation *ret_observation, struct error *err);
 
 #endif

@@ -8,7 +8,6 @@
 #include "faults/common/group_settings.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/cgroup_values.h"
 #include "lib/os/work.h"
@@ -35,21 +34,22 @@ static int64_t lowest_limit(const struct cgroup_memory *now, int64_t bytes)
 }
 
 /* Version 1 limits memory and swap together, and wants that above the memory at every moment. */
-static enum status settings_for(const char *group, const struct cgroup_memory *now, int64_t limit,
-                                int64_t swap_bytes, json_t **ret_limits, struct error *err)
+static enum status settings_for(struct arena *arena, const char *group,
+                                const struct cgroup_memory *now, int64_t limit, int64_t swap_bytes,
+                                struct group_settings *ret_limits, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     bool first = cgroup_version() == CGROUP_V1;
     int64_t swap = whole_pages((now->swap_bytes > 0 ? now->swap_bytes : 0) + swap_bytes);
-    const struct group_setting memory = {first ? "memory.limit_in_bytes" : "memory.max",
-                                         arena_printf(arena, "%" PRId64, limit)};
+    const struct group_setting memory = {.file = first ? "memory.limit_in_bytes" : "memory.max",
+                                         .value = arena_printf(arena, "%" PRId64, limit)};
     const struct group_setting in_swap = {
-        first ? "memory.memsw.limit_in_bytes" : "memory.swap.max",
-        arena_printf(arena, "%" PRId64, first ? limit + swap : swap)};
+        .file = first ? "memory.memsw.limit_in_bytes" : "memory.swap.max",
+        .value = arena_printf(arena, "%" PRId64, first ? limit + swap : swap)};
     const struct group_setting both[] = {first ? memory : in_swap, first ? in_swap : memory};
-    enum status status = swap_bytes == HEADROOM_ANY_SWAP
-                             ? group_settings_record("memory", group, &memory, 1, ret_limits, err)
-                             : group_settings_record("memory", group, both, 2, ret_limits, err);
+    enum status status =
+        swap_bytes == HEADROOM_ANY_SWAP
+            ? group_settings_record(arena, "memory", group, &memory, 1, ret_limits, err)
+            : group_settings_record(arena, "memory", group, both, 2, ret_limits, err);
 
     if (status != STATUS_NOT_FOUND)
         return status;
@@ -58,16 +58,16 @@ static enum status settings_for(const char *group, const struct cgroup_memory *n
     return STATUS_UNSUPPORTED;
 }
 
-enum status headroom_record(const char *group, int64_t bytes, int64_t swap_bytes,
-                            json_t **ret_limits, struct error *err)
+enum status headroom_record(struct arena *arena, const char *group, int64_t bytes,
+                            int64_t swap_bytes, struct headroom *ret_limits, struct error *err)
 {
     struct cgroup_memory now = {0};
 
     TRY(cgroup_memory(group, &now, err));
-    TRY(settings_for(group, &now, lowest_limit(&now, bytes), swap_bytes, ret_limits, err));
-    json_object_set_new(*ret_limits, "headroom_bytes", json_integer(bytes));
-    json_object_set_new(*ret_limits, "swap_headroom_bytes", json_integer(swap_bytes));
-    return STATUS_OK;
+    *ret_limits =
+        (struct headroom){.headroom_bytes = KNOWN(bytes), .swap_headroom_bytes = KNOWN(swap_bytes)};
+    return settings_for(arena, group, &now, lowest_limit(&now, bytes), swap_bytes,
+                        &ret_limits->cgroup, err);
 }
 
 /* Only a new low counts, so that a cache that fills again cannot prolong the injection. */
@@ -86,28 +86,29 @@ static enum status report(const struct fault_context *context, const struct cgro
                                      : STATUS_OK;
 }
 
-enum status headroom_step(const struct fault_context *context, const json_t *limits,
+enum status headroom_step(const struct fault_context *context, const struct headroom *limits,
                           struct headroom_progress *progress, struct error *err)
 {
-    const char *group = json_text(limits, "group", "");
-    OWNED_JSON json_t *step = NULL;
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *group = limits->cgroup.group;
+    struct group_settings step;
     struct cgroup_memory now = {0};
     struct error cause = {0};
-    enum status status = cgroup_memory(group, &now, err);
 
-    if (status != STATUS_OK)
-        return status;
+    if (!limits->headroom_bytes.known || !limits->swap_headroom_bytes.known)
+        return error_set(err, STATUS_INVALID, "record: no headroom");
+    TRY(cgroup_memory(group, &now, err));
     if (deadline_passed(context->deadline_ns))
         return error_set(err, STATUS_TIMEOUT,
                          "cgroup %s did not drop its page cache in time: %" PRId64 " MiB are left",
                          group, now.droppable_bytes / MIB);
     TRY(report(context, &now, progress, err));
-    int64_t lowest = lowest_limit(&now, json_number(limits, "headroom_bytes", 0));
+    int64_t lowest = lowest_limit(&now, limits->headroom_bytes.value);
     int64_t next = whole_pages(now.usage_bytes - STEP_BYTES);
-    status = settings_for(group, &now, MAX(next, lowest),
-                          json_number(limits, "swap_headroom_bytes", 0), &step, &cause);
+    enum status status = settings_for(arena, group, &now, MAX(next, lowest),
+                                      limits->swap_headroom_bytes.value, &step, &cause);
     if (status == STATUS_OK)
-        status = group_settings_apply(step, &cause);
+        status = group_settings_apply(&step, &cause);
     progress->done = status == STATUS_OK && next <= lowest;
     if (status != STATUS_OK && cause.errnum == EBUSY) { /* version 1 waits for no writeback */
         sleep_ms(WRITEBACK_MS);
@@ -121,15 +122,15 @@ enum status headroom_step(const struct fault_context *context, const json_t *lim
 enum status headroom_approach(const struct fault_context *context, const char *group,
                               int64_t limit_bytes, struct error *err)
 {
-    OWNED_JSON json_t *limits = NULL;
+    struct headroom limits;
     struct cgroup_memory now = {0};
 
-    TRY(headroom_record(group, STEP_BYTES, HEADROOM_ANY_SWAP, &limits, err));
+    TRY(headroom_record(context->arena, group, STEP_BYTES, HEADROOM_ANY_SWAP, &limits, err));
     for (struct headroom_progress progress = {0}; !progress.done;) {
         TRY(cgroup_memory(group, &now, err));
         if (MIN(now.droppable_bytes, now.usage_bytes - limit_bytes) < 2 * STEP_BYTES)
             break;
-        TRY(headroom_step(context, limits, &progress, err));
+        TRY(headroom_step(context, &limits, &progress, err));
     }
     return STATUS_OK;
 }

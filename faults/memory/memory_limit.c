@@ -26,38 +26,30 @@
 #include "lib/os/cgroup_values.h"
 
 #define MIB (INT64_C(1024) * 1024)
-enum { SHRINK_MS = 5000, WRITEBACK_MS = 5, SETTLE_MS = 500, LOOK_MS = 20 };
+enum { SHRINK_MS = 5000, WRITEBACK_MS = 5, SETTLE_MS = 500, POLL_MS = 20 };
 
-static const struct param params[] = {
-    {.name = "memory",
-     .type = PARAM_SIZE,
-     .required = true,
-     .minimum = 4 * MIB,
-     .maximum = INT64_MAX,
-     .help = "memory limit for the server, including its page cache"},
-    {.name = "swap",
-     .type = PARAM_SIZE,
-     .maximum = INT64_MAX,
-     .help = "swap limit in addition to memory; by default the swap limit grows by as much as the "
-             "memory limit shrinks"},
-    {.name = "high",
-     .type = PARAM_SIZE,
-     .minimum = 4 * MIB,
-     .maximum = INT64_MAX,
-     .help = "cgroup v2 only: memory use above which allocations are throttled"},
-    {.name = "swap-reads",
-     .type = PARAM_RATE,
-     .minimum = 1,
-     .maximum = 1000000,
-     .help = "limit on reads from each swap disk, to model a slow disk; default unlimited"},
-    {0},
-};
+PARAMS(
+    REQUIRED(SIZE, memory, .minimum = 4 * MIB, .maximum = INT64_MAX,
+             .help = "memory limit for the server, including its page cache"),
+    OPTIONAL(SIZE, swap, .maximum = INT64_MAX,
+             .help = "swap limit in addition to memory; by default the swap limit grows by as much "
+                     "as the memory limit shrinks"),
+    OPTIONAL(SIZE, high, .minimum = 4 * MIB, .maximum = INT64_MAX,
+             .help = "cgroup v2 only: memory use above which allocations are throttled"),
+    FIELD(OPTIONAL, RATE, swap_reads, "swap-reads", .minimum = 1, .maximum = 1000000,
+          .help = "limit on reads from each swap disk, to model a slow disk; default unlimited"));
 
-static enum status validate(const json_t *values, struct error *err)
+/* `high` is -1 if it was not given. */
+RECORD(REQUIRED(A(group_settings), limits, UNDO_PART), OPTIONAL(A(disk_limits), reads, UNDO_PART),
+       REQUIRED(BITS(63), memory), REQUIRED(BITS(63), high), REQUIRED(BITS(62), usage_before),
+       REQUIRED(BITS(62), at_limit_before), REQUIRED(BITS(62), at_high_before),
+       REQUIRED(INT, oom_kills_before));
+
+static enum status validate(const struct fault_params *params, struct error *err)
 {
-    int64_t high = json_number(values, "high", 0);
+    int64_t high = params->high.value;
 
-    if (high > json_number(values, "memory", 0))
+    if (high > params->memory)
         return error_set(err, STATUS_INVALID,
                          "high is greater than memory and would have no effect");
     return STATUS_OK;
@@ -67,30 +59,31 @@ static enum status validate(const json_t *values, struct error *err)
  * NULL when they are not limited. On version 1 the server may be in another group of that
  * controller.
  */
-static enum status record_reads(const struct fault_context *context, const json_t *values,
-                                json_t **ret_json, struct error *err)
+static enum status record_reads(const struct fault_context *context,
+                                const struct fault_params *params,
+                                const struct disk_limits **ret_reads, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    const json_t *per_second = json_object_get(values, "swap-reads");
     const char *group = NULL;
 
-    if (per_second == NULL)
+    if (!params->swap_reads.known)
         return STATUS_OK;
-    TRY(needs_own_group(arena, context, "blkio", &group, err));
-    return swap_reads_record(group, context->sysfs, (int64_t) json_number_value(per_second),
-                             ret_json, err);
+    struct disk_limits *reads = arena_alloc(context->arena, sizeof *reads);
+    *ret_reads = reads;
+    TRY(needs_own_group(context->arena, context, "blkio", &group, err));
+    return swap_reads_record(context->arena, group, context->sysfs,
+                             (int64_t) params->swap_reads.value, reads, err);
 }
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *reads = NULL;
+    const struct disk_limits *reads = NULL;
     const char *group = NULL;
 
     TRY(needs_own_group(arena, context, "memory", &group, err));
-    TRY(record_reads(context, values, &reads, err));
-    if (cgroup_version() == CGROUP_V2 || json_object_get(values, "high") == NULL)
+    TRY(record_reads(context, params, &reads, err));
+    if (cgroup_version() == CGROUP_V2 || !params->high.known)
         return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED, "cgroup v1 does not support \"high\"");
     error_hint(err, "Omit high, or boot with systemd.unified_cgroup_hierarchy=1.");
@@ -173,12 +166,12 @@ static enum status plan_v2(struct plan *plan, struct error *err)
     return STATUS_OK;
 }
 
-/* As the kernel keeps it. */
-static int64_t whole_pages(const json_t *values, const char *name)
+/* The kernel rounds a limit down. */
+static int64_t whole_pages(int64_t bytes)
 {
-    int64_t bytes = json_number(values, name, -1), page = sysconf(_SC_PAGESIZE);
+    int64_t page = sysconf(_SC_PAGESIZE);
 
-    return bytes < 0 ? -1 : bytes / page * page;
+    return bytes / page * page;
 }
 
 static enum status make_plan(struct plan *plan, struct error *err)
@@ -193,27 +186,25 @@ static enum status make_plan(struct plan *plan, struct error *err)
     return cgroup_version() == CGROUP_V1 ? plan_v1(plan, err) : plan_v2(plan, err);
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct plan plan = {.arena = arena,
-                        .memory = whole_pages(values, "memory"),
-                        .swap = whole_pages(values, "swap"),
-                        .high = whole_pages(values, "high")};
-    OWNED_JSON json_t *reads = NULL;
-    json_t *limits = NULL;
+    struct plan plan = {.arena = context->arena,
+                        .memory = whole_pages(params->memory),
+                        .swap = params->swap.known ? whole_pages(params->swap.value) : -1,
+                        .high = params->high.known ? whole_pages(params->high.value) : -1};
 
-    TRY(needs_own_group(arena, context, "memory", &plan.group, err));
+    TRY(needs_own_group(context->arena, context, "memory", &plan.group, err));
     TRY(make_plan(&plan, err));
-    TRY(record_reads(context, values, &reads, err));
-    TRY(group_settings_record("memory", plan.group, plan.settings, plan.count, &limits, err));
-    *ret_record =
-        json_pack("{s:o, s:O*, s:I, s:I, s:I, s:I, s:I, s:I}", "limits", limits, "reads", reads,
-                  "memory", plan.memory, "high", plan.high, "usage_before", plan.before.usage_bytes,
-                  "at_limit_before", plan.before.at_limit, "at_high_before", plan.before.at_high,
-                  "oom_kills_before", plan.before.oom_kills);
-    return STATUS_OK;
+    *record = (struct undo_record){.memory = plan.memory,
+                                   .high = plan.high,
+                                   .usage_before = plan.before.usage_bytes,
+                                   .at_limit_before = plan.before.at_limit,
+                                   .at_high_before = plan.before.at_high,
+                                   .oom_kills_before = plan.before.oom_kills};
+    TRY(record_reads(context, params, &record->reads, err));
+    return group_settings_record(context->arena, "memory", plan.group, plan.settings, plan.count,
+                                 &record->limits, err);
 }
 
 /* --- inject and undo ------------------------------------------------------------------------- */
@@ -222,7 +213,8 @@ static enum status prepare(const struct fault_context *context, const json_t *va
  * Version 1 refuses a limit as soon as one pass over the memory frees nothing, which is so while
  * all that could go is on its way to swap already.
  */
-static enum status shrink(const json_t *limits, int64_t deadline_ns, struct error *err)
+static enum status shrink(const struct group_settings *limits, int64_t deadline_ns,
+                          struct error *err)
 {
     int64_t until_ns = deadline_within_ms(deadline_ns, SHRINK_MS);
     enum status status = group_settings_apply(limits, err);
@@ -232,20 +224,17 @@ static enum status shrink(const json_t *limits, int64_t deadline_ns, struct erro
     return status;
 }
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    const json_t *reads = json_object_get(record, "reads");
-    const json_t *limits = json_object_get(record, "limits");
     struct error cause = {0};
 
-    if (limits != NULL) /* shrink() refuses a record without them */
-        TRY(headroom_approach(context, json_text(limits, "group", ""),
-                              json_number(record, "memory", INT64_MAX), err));
-    enum status status = reads == NULL ? STATUS_OK : group_settings_apply(reads, &cause);
+    TRY(headroom_approach(context, record->limits.group, record->memory, err));
+    enum status status =
+        record->reads == NULL ? STATUS_OK : disk_limits_apply(record->reads, &cause);
 
     if (status == STATUS_OK)
-        status = shrink(limits, context->deadline_ns, &cause);
+        status = shrink(&record->limits, context->deadline_ns, &cause);
     if (status != STATUS_OK && cause.errnum == EBUSY) {
         error_set(err, STATUS_FAILED, "could not reduce PostgreSQL's memory to the limit: %s",
                   cause.message);
@@ -257,34 +246,31 @@ static enum status inject(const struct fault_context *context, const json_t *rec
     return status;
 }
 
-static enum status undo(const struct fault_context *context, const json_t *record,
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
-    const json_t *reads = json_object_get(record, "reads");
-
     (void) context;
-    TRY(group_settings_restore(json_object_get(record, "limits"), err));
-    return reads == NULL ? STATUS_OK : disk_limits_restore(reads, err);
+    TRY(group_settings_restore(&record->limits, err));
+    return record->reads == NULL ? STATUS_OK : disk_limits_restore(record->reads, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
-/* The first look comes right after the limits, when a single read says nothing. */
-static enum status look_at_reads(const struct fault_context *context, const json_t *record,
-                                 struct disk_use *ret_use, struct error *err)
+/* Right after the limits are set, a single read says nothing, so this waits for more. */
+static enum status measure_reads(const struct fault_context *context,
+                                 const struct undo_record *record, struct disk_use *ret_use,
+                                 struct error *err)
 {
-    const json_t *reads = json_object_get(record, "reads");
-
-    if (reads == NULL)
+    if (record->reads == NULL)
         return STATUS_OK;
     do
-        TRY(disk_limits_use(reads, DISK_READS, ret_use, err));
+        TRY(disk_limits_use(record->reads, DISK_READS, ret_use, err));
     while (!context->undone && ret_use->elapsed_ms < SETTLE_MS &&
-           wait_more(context->deadline_ns, LOOK_MS));
+           wait_more(context->deadline_ns, POLL_MS));
     return STATUS_OK;
 }
 
-/* Whoever is fenced reads no more: what was seen before that counts. */
+/* A fenced server reads no more, so the earlier observation counts. */
 static bool has_ended(const char *group)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -295,12 +281,12 @@ static bool has_ended(const char *group)
            count == 0;
 }
 
-static void describe_reads(const json_t *record, const struct disk_use *use,
+static void describe_reads(const struct undo_record *record, const struct disk_use *use,
                            struct observation *observation)
 {
     size_t length = strlen(observation->text);
 
-    if (json_object_get(record, "reads") == NULL)
+    if (record->reads == NULL)
         return;
     json_object_set_new(observation->numbers, "reads", json_integer(use->done));
     json_object_set_new(observation->numbers, "reads_allowed", json_integer(use->allowed));
@@ -311,20 +297,20 @@ static void describe_reads(const json_t *record, const struct disk_use *use,
         return;
     if (observation->effect == EFFECT_ACTIVE)
         observation->effect = EFFECT_PARTIAL;
-    if (!has_ended(json_text(json_object_get(record, "limits"), "group", "")))
+    if (!has_ended(record->limits.group))
         return;
     observation->effect = EFFECT_ABSENT;
     json_object_set_new(observation->numbers, "over", json_true());
 }
 
-static void describe(const json_t *record, const struct cgroup_memory *now, bool whole,
+static void describe(const struct undo_record *record, const struct cgroup_memory *now, bool whole,
                      struct observation *observation)
 {
-    int64_t limit = json_number(record, "memory", 0), high = json_number(record, "high", -1);
-    int64_t usage_before = json_number(record, "usage_before", 0);
-    int64_t refused = now->at_limit - json_number(record, "at_limit_before", 0);
-    int64_t kills = now->oom_kills - json_number(record, "oom_kills_before", 0);
-    int64_t slowed = high < 0 ? 0 : now->at_high - json_number(record, "at_high_before", 0);
+    int64_t limit = record->memory, high = record->high;
+    int64_t usage_before = record->usage_before;
+    int64_t refused = now->at_limit - record->at_limit_before;
+    int64_t kills = now->oom_kills - record->oom_kills_before;
+    int64_t slowed = high < 0 ? 0 : now->at_high - record->at_high_before;
     bool felt = usage_before > (high < 0 ? limit : high) || refused > 0 || slowed > 0;
     char slowed_text[48] = "";
     json_t *numbers =
@@ -343,20 +329,19 @@ static void describe(const json_t *record, const struct cgroup_memory *now, bool
                     felt ? "" : ": it did not reach the limit");
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
-    const json_t *limits = json_object_get(record, "limits");
     struct group_settings_seen seen = {0};
     struct disk_use use = {0};
     struct cgroup_memory now = {0};
 
-    TRY(group_settings_look(limits, &seen, err));
-    if (!seen.gone)
-        TRY(disk_limits_look(json_object_get(record, "reads"), &seen, err));
+    TRY(group_settings_observe(&record->limits, &seen, err));
+    if (!seen.gone && record->reads != NULL)
+        TRY(disk_limits_observe(record->reads, &seen, err));
     if (seen.in_force > 0) {
-        TRY(look_at_reads(context, record, &use, err));
-        TRY(cgroup_memory(json_text(limits, "group", ""), &now, err));
+        TRY(measure_reads(context, record, &use, err));
+        TRY(cgroup_memory(record->limits.group, &now, err));
         describe(record, &now, seen.in_force == seen.count, ret_observation);
         if (!context->undone)
             describe_reads(record, &use, ret_observation);
@@ -375,17 +360,17 @@ static const struct fault_plot plots[] = {
     {0},
 };
 
-static void forecast(const struct fault_context *context, const json_t *values,
+static void forecast(const struct fault_context *context, const struct fault_params *params,
                      struct forecast *ret_forecast)
 {
-    (void) values;
+    (void) params;
     service_forecast(context, "backend", UNIT_OUT_OF_MEMORY, ret_forecast);
     ret_forecast->impact = 0; /* an OOM kill is only a risk */
 }
 
-static unsigned causes(const json_t *values, const json_t *numbers)
+static unsigned causes(const struct fault_params *params, const json_t *numbers)
 {
-    (void) values;
+    (void) params;
     return (numbers == NULL || json_number(numbers, "swap_bytes", 0) >= MIB ? CAUSES_SWAPPING : 0) |
            (numbers == NULL || json_number(numbers, "oom_kills", 0) > 0 ? CAUSES_OOM_KILL : 0);
 }
@@ -401,7 +386,7 @@ const struct fault fault_memory_limit = {
     .loses = "nothing directly; if PostgreSQL needs more than the limit, the OOM killer kills one "
              "of its processes and all sessions end",
     .excludes = "memory",
-    .params = params,
+    FAULT_TABLES,
     .plots = plots,
     .example = {.target = "n3", .with = "memory=16MiB", .hold_ms = 3000},
     .needs = NEEDS_MEMORY_CGROUP,

@@ -23,7 +23,6 @@
 #include "faults/memory/oom_scores.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/kernel/proc.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/cgroup_values.h"
@@ -38,32 +37,35 @@
 
 enum { PACE_MS = 1, REACTION_MS = 1000, COMM_SIZE = 32 };
 
-static const struct param params[] = {
-    {.name = "process",
-     .type = PARAM_CHOICE,
-     .required = true,
-     .choices = "postmaster|backend|checkpointer|walwriter|walsender|walreceiver|startup|archiver|"
-                "archive-command|named",
-     .help = "process to kill, the oldest of its kind; archive-command: the command that the "
-             "archiver is running; named: a process outside PostgreSQL"},
-    {.name = "name",
-     .type = PARAM_STRING,
-     .help = "with named: the process name as ps -o comm shows it, such as that of an HA manager"},
-    {0},
-};
+PARAMS(
+    REQUIRED(CHOICE, process,
+             .choices = "postmaster|backend|checkpointer|walwriter|walsender|walreceiver|startup|"
+                        "archiver|archive-command|named",
+             .help = "process to kill, the oldest of its kind; archive-command: the command that "
+                     "the archiver is running; named: a process outside PostgreSQL"),
+    OPTIONAL(
+        STRING, name,
+        .help =
+            "with named: the process name as ps -o comm shows it, such as that of an HA manager"));
 
-static bool is_named(const json_t *values)
+/* `oom_kills` and `log_position` are those before the fault. `name` may be "". */
+RECORD(EMBEDDED(process_record, target), REQUIRED(TEXT, name), REQUIRED(A(recorded_id), chosen),
+       OPTIONAL(TRISTATE, unit_stops), REQUIRED(BITS(63), log_position),
+       REQUIRED(A(headroom), limits, UNDO_PART), REQUIRED(INT, oom_kills),
+       REQUIRED(A(oom_scores), scores, UNDO_PART), REQUIRED(A(burden), burden, UNDO_PART));
+
+static bool is_named(const struct fault_params *params)
 {
-    return strcmp(json_text(values, "process", ""), NAMED) == 0;
+    return params->name != NULL;
 }
 
-static enum status validate(const json_t *values, struct error *err)
+static enum status validate(const struct fault_params *params, struct error *err)
 {
-    if (is_named(values) == (json_text(values, "name", NULL) != NULL))
+    if (is_named(params) == choice_is(params->process, NAMED))
         return STATUS_OK;
     return error_set(err, STATUS_INVALID,
-                     is_named(values) ? "process: named requires the parameter name"
-                                      : "name requires process: named");
+                     is_named(params) ? "name requires process: named"
+                                      : "process: named requires the parameter name");
 }
 
 /* --- the chosen process ---------------------------------------------------------------------- */
@@ -92,14 +94,15 @@ static enum status find_named(const char *wanted, struct process_id *ret_id, str
 }
 
 static enum status find_chosen(struct arena *arena, const struct fault_context *context,
-                               const json_t *values, struct process_id *ret_id, struct error *err)
+                               const struct fault_params *params, struct process_id *ret_id,
+                               struct error *err)
 {
     struct process_choice choice = {
-        .process = json_text(values, "process", ""), .count = 1, .spared = context->own_session};
+        .process = params->process, .count = 1, .spared = context->own_session};
     struct pg_processes chosen = {0};
 
-    if (is_named(values))
-        TRY(find_named(json_text(values, "name", ""), ret_id, err));
+    if (is_named(params))
+        TRY(find_named(params->name, ret_id, err));
     else
         TRY(process_choose(arena, context->data_directory, &choice, &chosen, err));
     if (chosen.count > 0)
@@ -133,9 +136,10 @@ static enum status kills_one(struct arena *arena, const char *group, struct erro
 
 /* A node without such a process cannot do it: an optional step goes on without. */
 static enum status there_is_one(struct arena *arena, const struct fault_context *context,
-                                const json_t *values, struct process_id *ret_id, struct error *err)
+                                const struct fault_params *params, struct process_id *ret_id,
+                                struct error *err)
 {
-    enum status status = find_chosen(arena, context, values, ret_id, err);
+    enum status status = find_chosen(arena, context, params, ret_id, err);
 
     if (status != STATUS_NOT_FOUND)
         return status;
@@ -144,7 +148,7 @@ static enum status there_is_one(struct arena *arena, const struct fault_context 
     return STATUS_UNSUPPORTED;
 }
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -155,59 +159,50 @@ static enum status supported(const struct fault_context *context, const json_t *
     TRY(needs_database(context, err));
     TRY(needs_pidfd(err));
     TRY(oom_log_position(&position, err));
-    TRY(there_is_one(arena, context, values, &chosen, err));
-    TRY(needs_group_of(arena, chosen.pid,
-                       is_named(values) ? json_text(values, "name", "") : "PostgreSQL", "memory",
+    TRY(there_is_one(arena, context, params, &chosen, err));
+    TRY(needs_group_of(arena, chosen.pid, is_named(params) ? params->name : "PostgreSQL", "memory",
                        &group, err));
     return kills_one(arena, group, err);
 }
 
 /* --- prepare --------------------------------------------------------------------------------- */
 
-static enum status record_limits(const char *group, json_t *record, struct error *err)
+/* "walwriter", or the name of a named one. */
+static const char *process_word(const struct fault_params *params)
 {
-    json_t *limits = NULL;
-    struct cgroup_memory now = {0};
-
-    TRY(cgroup_memory(group, &now, err));
-    TRY(headroom_record(group, ROOM_BYTES, 0, &limits, err));
-    json_object_set_new(record, "limits", limits);
-    json_object_set_new(record, "oom_kills", json_integer(now.oom_kills));
-    return STATUS_OK;
+    return is_named(params) ? params->name : params->process;
 }
 
-/* "walwriter", or the name of a named one. Of parameters and of a record alike. */
-static const char *process_word(const json_t *values)
+static const char *victim_of(const struct undo_record *record)
 {
-    return json_text(values, is_named(values) ? "name" : "process", "");
+    return choice_is(record->target.process, NAMED) ? record->name : record->target.process;
 }
 
-static void forecast_service(const struct fault_context *context, const json_t *values,
+static void forecast_service(const struct fault_context *context, const struct fault_params *params,
                              struct forecast *forecast)
 {
-    if (!is_named(values) || process_word_is_daemon(process_word(values)))
-        service_forecast(context, process_word(values), UNIT_OUT_OF_MEMORY, forecast);
+    if (!is_named(params) || process_word_is_daemon(process_word(params)))
+        service_forecast(context, process_word(params), UNIT_OUT_OF_MEMORY, forecast);
 }
 
-static void forecast(const struct fault_context *context, const json_t *values,
+static void forecast(const struct fault_context *context, const struct fault_params *params,
                      struct forecast *ret_forecast)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct process_id named = {0};
     const char *group = NULL;
-    enum status status = is_named(values) ? find_named(process_word(values), &named, NULL)
+    enum status status = is_named(params) ? find_named(process_word(params), &named, NULL)
                                           : needs_own_group(arena, context, "memory", &group, NULL);
 
     if (status == STATUS_OK && group == NULL)
         status = needs_group_of(arena, named.pid, "it", "memory", &group, NULL);
-    forecast_service(context, values, ret_forecast);
+    forecast_service(context, params, ret_forecast);
     if (status == STATUS_OK)
         headroom_forecast(group, ROOM_BYTES, ret_forecast);
 }
 
-/* Who tells what the server does about it: all but its sessions, of which there may be thousands.
- */
-static json_t *without_sessions(struct pg_processes *all)
+/* The other processes show how the server reacts, and there may be thousands of sessions. */
+static void drop_sessions(struct pg_processes *all)
 {
     size_t kept = 0;
 
@@ -215,79 +210,75 @@ static json_t *without_sessions(struct pg_processes *all)
         if (all->items[i].class != PG_BACKEND)
             all->items[kept++] = all->items[i];
     all->count = kept;
-    return process_set_to_json(all);
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *record = NULL;
     struct pg_processes all = {0};
     struct process_id chosen = {0};
-    const char *group = NULL;
-    json_t *scores = NULL, *burden = NULL;
+    struct cgroup_memory now = {0};
     struct forecast service = {0};
-    int64_t position = 0;
+    const char *group = NULL;
 
-    TRY(find_chosen(arena, context, values, &chosen, err));
-    TRY(pg_processes_list(arena, context->data_directory, &all, err));
-    record = process_record(context, json_text(values, "process", ""), without_sessions(&all));
-    json_object_set_new(record, "name", json_string(json_text(values, "name", "")));
-    json_object_set_new(record, "chosen", process_id_to_json(chosen));
-    forecast_service(context, values, &service);
-    json_object_set_new(record, "unit_stops", json_boolean((service.impact & IMPACT_SERVER) != 0));
-    TRY(oom_log_position(&position, err));
-    json_object_set_new(record, "log_position", json_integer(position));
-    TRY(needs_group_of(arena, chosen.pid, "it", "memory", &group, err));
-    TRY(record_limits(group, record, err));
-    TRY(oom_scores_record(group, chosen, &scores, err));
-    json_object_set_new(record, "scores", scores);
-    TRY(burden_record_among(context, chosen.pid, &burden, err));
-    json_object_set_new(record, "burden", burden);
-    *ret_record = json_incref(record);
-    return STATUS_OK;
+    TRY(find_chosen(context->arena, context, params, &chosen, err));
+    TRY(pg_processes_list(context->arena, context->data_directory, &all, err));
+    drop_sessions(&all);
+    forecast_service(context, params, &service);
+    *record = (struct undo_record){.target = process_record(context, params->process, &all),
+                                   .name = is_named(params) ? params->name : "",
+                                   .chosen = recorded_id_of(chosen),
+                                   .unit_stops = KNOWN((service.impact & IMPACT_SERVER) != 0)};
+    TRY(oom_log_position(&record->log_position, err));
+    TRY(needs_group_of(context->arena, chosen.pid, "it", "memory", &group, err));
+    TRY(cgroup_memory(group, &now, err));
+    record->oom_kills = now.oom_kills;
+    TRY(headroom_record(context->arena, group, ROOM_BYTES, 0, &record->limits, err));
+    TRY(oom_scores_record(context->arena, group, chosen, &record->scores, err));
+    return burden_record_among(context, chosen.pid, &record->burden, err);
 }
 
 /* --- inject and undo ------------------------------------------------------------------------- */
 
-static const char *group_of(const json_t *record)
+static const char *group_of(const struct undo_record *record)
 {
-    return json_text(json_object_get(record, "limits"), "group", "");
+    return record->limits.cgroup.group;
 }
 
-/* Limits first: whoever waits for memory gets it at once, and nobody more has to die. */
-static enum status undo(const struct fault_context *context, const json_t *record,
+/* The limits go first, so that waiting processes get their memory and no other one is killed. */
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
-    enum status limits = group_settings_restore(json_object_get(record, "limits"), err);
-    const json_t *postmaster = json_array_get(json_object_get(record, "processes"), 0);
+    enum status limits = group_settings_restore(&record->limits.cgroup, err);
+    struct pg_processes server;
 
-    TRY(burden_undo(context, record, err));
-    TRY(oom_scores_restore(json_object_get(record, "scores"), process_id_from_json(postmaster),
-                           err));
+    process_set_salvage(context->arena, &record->target, &server);
+    if (!record->burden.damaged)
+        TRY(burden_end(&record->burden, context->deadline_ns, err));
+    TRY(oom_scores_restore(&record->scores,
+                           server.count > 0 ? server.items[0].id : (struct process_id){0}, err));
     return limits;
 }
 
-/* A group that is gone has no more of them. */
-static bool was_somebody_killed(const struct fault_context *context, const json_t *record)
+/* False if the cgroup is gone. */
+static bool has_new_kill(const struct fault_context *context, const struct undo_record *record)
 {
     struct cgroup_memory now = {0};
     int64_t poll_ns = clock_boot_ns();
 
     if (cgroup_memory(group_of(record), &now, NULL) != STATUS_OK)
         return false;
-    if (now.oom_kills > json_number(record, "oom_kills", 0))
+    if (now.oom_kills > record->oom_kills)
         return true;
     context_preparing(context, poll_ns);
     return false;
 }
 
-static enum status check_hog(const struct fault_context *context, const json_t *burden,
+static enum status check_hog(const struct fault_context *context, const struct burden *burden,
                              bool *ret_ended, struct error *err)
 {
     int64_t board[BURDEN_NUMBERS] = {0};
-    enum status status = burden_look(burden, board, err);
+    enum status status = burden_read_board(burden, board, err);
 
     *ret_ended = status == STATUS_NOT_FOUND;
     errno = (int) board[OOM_HOG_ERRNO];
@@ -306,7 +297,7 @@ static enum status check_hog(const struct fault_context *context, const json_t *
     return *ret_ended ? STATUS_OK : status;
 }
 
-static enum status start_hog(const struct fault_context *context, const json_t *record,
+static enum status start_hog(const struct fault_context *context, const struct undo_record *record,
                              struct error *err)
 {
     struct cgroup_memory now = {0};
@@ -315,29 +306,29 @@ static enum status start_hog(const struct fault_context *context, const json_t *
     struct oom_hog hog = {.group = group_of(record),
                           .total_bytes =
                               now.limit_bytes + (now.swap_bytes > 0 ? now.swap_bytes : 0)};
-    return burden_start(json_object_get(record, "burden"), OOM_HOG_TITLE, oom_hog_run, &hog,
-                        context->deadline_ns, err);
+    return burden_start(&record->burden, OOM_HOG_TITLE, oom_hog_run, &hog, context->deadline_ns,
+                        err);
 }
 
 /* The lower limit alone may be enough for the kill. */
-static enum status exhaust_memory(const struct fault_context *context, const json_t *record,
-                                  struct error *err)
+static enum status exhaust_memory(const struct fault_context *context,
+                                  const struct undo_record *record, struct error *err)
 {
     struct headroom_progress progress = {0};
     bool started = false, ended = false;
     enum status status = STATUS_OK;
 
-    while (status == STATUS_OK && !ended && !was_somebody_killed(context, record)) {
+    while (status == STATUS_OK && !ended && !has_new_kill(context, record)) {
         if (!progress.done) {
-            status = headroom_step(context, json_object_get(record, "limits"), &progress, err);
+            status = headroom_step(context, &record->limits, &progress, err);
         } else if (!started) {
             status = start_hog(context, record, err);
             started = true;
         } else {
-            status = check_hog(context, json_object_get(record, "burden"), &ended, err);
+            status = check_hog(context, &record->burden, &ended, err);
             sleep_ms(PACE_MS);
         }
-        oom_scores_spare_children(json_object_get(record, "scores"));
+        oom_scores_spare_children(&record->scores);
     }
     return status;
 }
@@ -347,15 +338,15 @@ struct reaction {
     bool recovering; /* the postmaster has begun anew, with a new startup process or checkpointer */
 };
 
-static enum status look_at_server(const json_t *record, struct reaction *ret_reaction,
+static enum status observe_server(const struct undo_record *record, struct reaction *ret_reaction,
                                   struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct pg_processes before = {0}, now = {0};
     struct reaction reaction = {0};
 
-    TRY(process_set_from_json(arena, json_object_get(record, "processes"), &before, err));
-    TRY(pg_processes_list(arena, json_text(record, "data_directory", ""), &now, err));
+    TRY(process_set_read(arena, &record->target, &before, err));
+    TRY(pg_processes_list(arena, record->target.data_directory, &now, err));
     reaction.postmaster_gone = before.count > 0 && !process_alive(before.items[0].id);
     for (size_t i = 0; i < now.count; i++)
         if ((now.items[i].class == PG_STARTUP || now.items[i].class == PG_CHECKPOINTER) &&
@@ -366,40 +357,37 @@ static enum status look_at_server(const json_t *record, struct reaction *ret_rea
 }
 
 /* What PostgreSQL does about it begins within milliseconds, or not at all. */
-static enum status await_reaction(const json_t *record, struct error *err)
+static enum status await_reaction(const struct undo_record *record, struct error *err)
 {
     int64_t deadline_ns = deadline_in_ms(REACTION_MS);
     struct reaction reaction = {0};
 
     do
-        TRY(look_at_server(record, &reaction, err));
+        TRY(observe_server(record, &reaction, err));
     while (!reaction.postmaster_gone && !reaction.recovering && wait_more(deadline_ns, PACE_MS));
     return STATUS_OK;
 }
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    enum status status = oom_scores_apply(json_object_get(record, "scores"), err);
-
-    if (status == STATUS_OK)
-        status = exhaust_memory(context, record, err);
+    TRY(oom_scores_apply(&record->scores, err));
+    TRY(exhaust_memory(context, record, err));
     /* the kill of another program is the whole effect, and the server may never react to it */
-    if (context->ret_effect_ns != NULL && is_named(record))
+    if (context->ret_effect_ns != NULL && choice_is(record->target.process, NAMED))
         *context->ret_effect_ns = clock_boot_ns();
-    if (status == STATUS_OK)
-        status = undo(context, record, err);
-    return status == STATUS_OK ? await_reaction(record, err) : status;
+    TRY(undo(context, record, err));
+    return await_reaction(record, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
-static const char *reaction_text(const json_t *record, const struct reaction *reaction)
+static const char *reaction_text(const struct undo_record *record, const struct reaction *reaction)
 {
-    return json_flag(record, "unit_stops", false) ? "systemd is stopping PostgreSQL's unit"
-           : reaction->postmaster_gone            ? "the postmaster has exited"
-           : reaction->recovering ? "PostgreSQL ended all sessions and is recovering"
-                                  : "PostgreSQL is still running";
+    return record->unit_stops.value    ? "systemd is stopping PostgreSQL's unit"
+           : reaction->postmaster_gone ? "the postmaster has exited"
+           : reaction->recovering      ? "PostgreSQL ended all sessions and is recovering"
+                                       : "PostgreSQL is still running";
 }
 
 /* The first was the chosen one, and any other the hog. */
@@ -415,10 +403,10 @@ static bool is_as_chosen(const struct oom_kill *kills, size_t count,
     return true;
 }
 
-static void describe(const json_t *record, const struct oom_kill *kills, size_t count,
+static void describe(const struct undo_record *record, const struct oom_kill *kills, size_t count,
                      const struct reaction *reaction, struct observation *observation)
 {
-    const char *chosen = process_word(record);
+    const char *chosen = victim_of(record);
     const struct oom_kill *wrong = NULL;
     json_t *numbers = json_pack("{s:I, s:b, s:b}", "oom_kills", (json_int_t) count,
                                 "postmaster_gone", reaction->postmaster_gone, "sessions_ended",
@@ -426,8 +414,7 @@ static void describe(const json_t *record, const struct oom_kill *kills, size_t 
 
     if (count == 0)
         observation_set(observation, EFFECT_ABSENT, numbers, "the OOM killer killed no process");
-    else if (is_as_chosen(kills, count, &wrong) &&
-             !process_alive(process_id_from_json(json_object_get(record, "chosen"))))
+    else if (is_as_chosen(kills, count, &wrong) && !process_alive(process_id_of(&record->chosen)))
         observation_set(observation, EFFECT_ACTIVE, numbers, "the OOM killer killed %s%s; %s",
                         chosen, count > 1 ? ", then the fault's helper process" : "",
                         reaction_text(record, reaction));
@@ -442,52 +429,49 @@ static void describe(const json_t *record, const struct oom_kill *kills, size_t 
                         "the OOM killer chose %s, but the process is still running", chosen);
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    struct oom_query query = {.group = json_text(json_object_get(record, "limits"), "group", NULL),
-                              .position = json_number(record, "log_position", 0),
-                              .kills_before = json_number(record, "oom_kills", 0)};
+    struct oom_query query = {.group = group_of(record),
+                              .position = record->log_position,
+                              .kills_before = record->oom_kills};
     struct oom_kill *kills = NULL;
     struct reaction reaction = {0};
     size_t count = 0;
 
     (void) context;
-    TRY(look_at_server(record, &reaction, err));
-    if (query.group == NULL)
-        return error_set(err, STATUS_INVALID, "record: no cgroup");
+    TRY(observe_server(record, &reaction, err));
     TRY(oom_log_read(arena, &query, &kills, &count, err));
     describe(record, kills, count, &reaction, ret_observation);
     return STATUS_OK;
 }
 
-static enum status witness(const struct fault_context *context, const json_t *record,
+static enum status witness(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
-    return process_witness_death(context, record, process_word(record), ret_observation, err);
+    return process_witness_death(context, &record->target, victim_of(record), ret_observation, err);
 }
 
-static enum fault_failure failure(const json_t *values)
+static enum fault_failure failure(const struct fault_params *params)
 {
-    if (process_word_is_manager(json_text(values, "name", "")))
+    if (is_named(params) && process_word_is_manager(params->name))
         return FAILURE_MANAGER_EXIT;
-    return process_word_has_postmaster(json_text(values, "process", "")) ? FAILURE_POSTGRES
-                                                                         : FAILURE_OTHER;
+    return process_word_has_postmaster(params->process) ? FAILURE_POSTGRES : FAILURE_OTHER;
 }
 
-static unsigned causes(const json_t *values, const json_t *numbers)
+static unsigned causes(const struct fault_params *params, const json_t *numbers)
 {
     (void) numbers;
-    return strcmp(json_text(values, "process", ""), "named") != 0 ? CAUSES_OOM_KILL : 0;
+    return !choice_is(params->process, "named") ? CAUSES_OOM_KILL : 0;
 }
 
-static unsigned impact(const json_t *values)
+static unsigned impact(const struct fault_params *params)
 {
-    const char *name = json_text(values, "name", NULL);
+    const char *name = params->name;
 
     if (name == NULL)
-        return process_word_impact(json_text(values, "process", ""), true);
+        return process_word_impact(params->process, true);
     return process_word_is_daemon(name) ? process_word_impact(name, true) : 0;
 }
 
@@ -504,7 +488,7 @@ const struct fault fault_memory_oom = {
     .loses = "sessions and transactions in flight; with synchronous_commit = off also the last "
              "acknowledged commits",
     .excludes = "memory",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n3", .with = "process=checkpointer"},
     .needs = NEEDS_MEMORY_CGROUP,
     .destroys = DESTROYS_PROCESSES,

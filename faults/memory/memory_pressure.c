@@ -40,41 +40,35 @@ enum {
 #define SMALL_BYTES 0x1p31             /* any ramp can allocate this much */
 #define ALLOCATION_RATE (200 * 0x1p20) /* bytes a second, on a busy host */
 
-static const struct param params[] = {
-    {.name = "swap-in",
-     .type = PARAM_THROUGHPUT,
-     .help = "set point: swap-in rate of PostgreSQL's cgroup"},
-    {.name = "usage",
-     .type = PARAM_STRING,
-     .help = "set point: memory use of PostgreSQL's cgroup without page cache, as a percentage of "
-             "its limit or a size"},
-    {.name = "psi-some",
-     .type = PARAM_PERCENTAGE,
-     .minimum = 1,
-     .maximum = 90,
-     .help = "set point: share of time in which some task in PostgreSQL's cgroup waits for memory"},
-    {.name = "psi-full",
-     .type = PARAM_PERCENTAGE,
-     .minimum = 1,
-     .maximum = 90,
-     .help = "set point: share of time in which all tasks in PostgreSQL's cgroup wait for memory"},
-    {.name = "available", .type = PARAM_SIZE, .help = "set point: MemAvailable of the whole host"},
-    {.name = "host-swap-in",
-     .type = PARAM_THROUGHPUT,
-     .help = "set point: swap-in rate of the whole host"},
-    {.name = "until",
-     .type = PARAM_CHOICE,
-     .choices = "oom",
-     .help = "instead of a set point: allocate memory until the OOM killer acts in PostgreSQL's "
-             "cgroup"},
-    {.name = "ramp",
-     .type = PARAM_DURATION,
-     .fallback = "10s",
-     .help = "time to move from the initial value to the set point"},
-    {0},
-};
+PARAMS(
+    FIELD(OPTIONAL, THROUGHPUT, swap_in, "swap-in",
+          .help = "set point: swap-in rate of PostgreSQL's cgroup"),
+    OPTIONAL(STRING, usage,
+             .help = "set point: memory use of PostgreSQL's cgroup without page cache, as a "
+                     "percentage of its limit or a size"),
+    FIELD(
+        OPTIONAL, PERCENTAGE, psi_some, "psi-some", .minimum = 1, .maximum = 90,
+        .help =
+            "set point: share of time in which some task in PostgreSQL's cgroup waits for memory"),
+    FIELD(OPTIONAL, PERCENTAGE, psi_full, "psi-full", .minimum = 1, .maximum = 90,
+          .help =
+              "set point: share of time in which all tasks in PostgreSQL's cgroup wait for memory"),
+    OPTIONAL(SIZE, available, .help = "set point: MemAvailable of the whole host"),
+    FIELD(OPTIONAL, THROUGHPUT, host_swap_in, "host-swap-in",
+          .help = "set point: swap-in rate of the whole host"),
+    OPTIONAL(CHOICE, until, .choices = "oom",
+             .help = "instead of a set point: allocate memory until the OOM killer acts in "
+                     "PostgreSQL's cgroup"),
+    DEFAULT(DURATION, ramp, "10s", .help = "time to move from the initial value to the set point"));
 
-/* What each of them is to the kernel and to the control law. */
+/* `memory` and `pressure` are cgroups. The undo keeps `limits` unless it has ended the helper. */
+RECORD(REQUIRED(A(burden), burden, UNDO_NEEDS), OPTIONAL(A(headroom), limits, UNDO_PART),
+       REQUIRED(TEXT, set_point), REQUIRED(TEXT, memory), REQUIRED(TEXT, pressure),
+       REQUIRED(REAL, target), REQUIRED(REAL, base), REQUIRED(MS, ramp_ms),
+       REQUIRED(BITS(63), limit_bytes), REQUIRED(BITS(63), room_bytes),
+       REQUIRED(BITS(63), most_bytes), REQUIRED(BITS(63), log_place));
+
+/* What each set point is to the kernel and to the control law. */
 struct set_point {
     const char *name;
     enum pressure_measure measure;
@@ -102,12 +96,27 @@ static const struct set_point *find_set_point(const char *name)
     return NULL;
 }
 
+/* The parameter of a set point, in the unit of its gauge. `usage` and `until` have no number. */
+static struct opt_real given_value(const struct fault_params *params, const struct set_point *point)
+{
+    const struct opt_real given[] = {
+        [MEASURE_SWAP_IN] = {(double) params->swap_in.value, params->swap_in.known},
+        [MEASURE_USAGE] = {0, params->usage != NULL},
+        [MEASURE_PSI_SOME] = {params->psi_some.value / 100, params->psi_some.known},
+        [MEASURE_PSI_FULL] = {params->psi_full.value / 100, params->psi_full.known},
+        [MEASURE_AVAILABLE] = {-(double) params->available.value, params->available.known},
+        [MEASURE_HOST_SWAP_IN] = {(double) params->host_swap_in.value, params->host_swap_in.known},
+        [MEASURE_OOM_KILLS] = {0, params->until != NULL}};
+
+    return given[point->measure];
+}
+
 /* Of parameters that are valid: one of them is there. */
-static const struct set_point *given_set_point(const json_t *values)
+static const struct set_point *given_set_point(const struct fault_params *params)
 {
     size_t i = 0;
 
-    while (i < SET_POINTS - 1 && json_object_get(values, set_points[i].name) == NULL)
+    while (i < SET_POINTS - 1 && !given_value(params, &set_points[i]).known)
         i++;
     return &set_points[i];
 }
@@ -134,14 +143,14 @@ static enum status read_usage(const char *text, int64_t limit_bytes, double *ret
                      text);
 }
 
-static enum status validate(const json_t *values, struct error *err)
+static enum status validate(const struct fault_params *params, struct error *err)
 {
-    const char *usage = json_text(values, "usage", NULL);
+    const char *usage = params->usage;
     size_t count = 0;
     double ignored;
 
     for (size_t i = 0; i < SET_POINTS; i++)
-        count += json_object_get(values, set_points[i].name) != NULL;
+        count += given_value(params, &set_points[i]).known;
     if (count == 1)
         return usage == NULL ? STATUS_OK : read_usage(usage, INT64_MAX, &ignored, err);
     return error_set(err, STATUS_INVALID,
@@ -150,11 +159,11 @@ static enum status validate(const json_t *values, struct error *err)
                      count);
 }
 
-static int64_t settles_ms(const json_t *values)
+static int64_t settles_ms(const struct fault_params *params)
 {
-    bool level = given_set_point(values)->law == PRESSURE_LEVEL;
+    bool level = given_set_point(params)->law == PRESSURE_LEVEL;
 
-    return json_number(values, "ramp", 0) + (level ? LEVEL_MS : WINDOW_MS + NOTE_MS);
+    return params->ramp + (level ? LEVEL_MS : WINDOW_MS + NOTE_MS);
 }
 
 /* The cgroup as the fault will find it, or leave it. */
@@ -187,12 +196,12 @@ static enum status find_group(struct arena *arena, const struct fault_context *c
  * The memory that the fault's own limit leaves to be taken; 0 where the cgroup's limit will do. For
  * an OOM kill that must be its own, else the kernel chooses among all who share it.
  */
-static enum status choose_headroom(const struct set_point *point, const json_t *values,
+static enum status choose_headroom(const struct set_point *point, const struct fault_params *params,
                                    struct host *host, struct error *err)
 {
     struct pressure_limits *limits = &host->limits;
     bool oom = point->measure == MEASURE_OOM_KILLS, usage = point->measure == MEASURE_USAGE;
-    double used = 0, in_ramp = (double) json_number(values, "ramp", 0) / 1000 * ALLOCATION_RATE;
+    double used = 0, in_ramp = (double) params->ramp / 1000 * ALLOCATION_RATE;
     int64_t above = 0;
 
     TRY(pressure_gauge_once(MEASURE_USAGE, &host->group, &used, err));
@@ -227,10 +236,10 @@ static enum status needs_swap(const struct fault_context *context, const struct 
 
 /* All that must be there; fills what prepare() goes on with. The host itself needs nothing. */
 static enum status examine(struct arena *arena, const struct fault_context *context,
-                           const json_t *values, struct host *host, struct error *err)
+                           const struct fault_params *params, struct host *host, struct error *err)
 {
     OWNED_GAUGE struct pressure_gauge gauge = {.files = {-1, -1}};
-    const struct set_point *point = given_set_point(values);
+    const struct set_point *point = given_set_point(params);
 
     *host = (struct host){.group = {.memory = "", .pressure = ""},
                           .limits = {INT64_MAX, INT64_MAX, INT64_MAX}};
@@ -239,17 +248,17 @@ static enum status examine(struct arena *arena, const struct fault_context *cont
     TRY(find_group(arena, context, &host->group, err));
     TRY(pressure_limits_read(&host->group, &host->limits, err));
     TRY(needs_swap(context, point, &host->limits, err));
-    TRY(choose_headroom(point, values, host, err));
+    TRY(choose_headroom(point, params, host, err));
     return pressure_gauge_open(&gauge, point->measure, &host->group, err);
 }
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct host host;
 
-    return examine(arena, context, values, &host, err);
+    return examine(arena, context, params, &host, err);
 }
 
 /* --- measuring ------------------------------------------------------------------------------- */
@@ -286,53 +295,45 @@ static const char *words(const struct set_point *point, double value, char text[
 /* --- the record ------------------------------------------------------------------------------ */
 
 struct pressure {
-    const json_t *burden;
-    const json_t *limits; /* NULL: the fault sets none */
+    const struct burden *burden;
     const struct set_point *point;
     struct pressure_plan plan;
 };
 
-static enum status read_record(const json_t *record, struct pressure *ret_pressure,
+static enum status read_record(const struct undo_record *record, struct pressure *ret_pressure,
                                struct error *err)
 {
-    struct pressure pressure = {.limits = json_object_get(record, "limits")};
-    const char *name = "";
-    json_int_t ramp_ms = 0, limit = 0, room = 0, most = 0, log_place = 0;
+    const struct set_point *point = find_set_point(record->set_point);
 
-    TRY(json_read(record, "record", err, "{s:o, s:s, s:s, s:s, s:F, s:F, s:I, s:I, s:I, s:I, s:I}",
-                  "burden", &pressure.burden, "set_point", &name, "memory",
-                  &pressure.plan.group.memory, "pressure", &pressure.plan.group.pressure, "target",
-                  &pressure.plan.goal.target, "base", &pressure.plan.goal.base, "ramp_ms", &ramp_ms,
-                  "limit_bytes", &limit, "room_bytes", &room, "most_bytes", &most, "log_place",
-                  &log_place));
-    pressure.point = find_set_point(name);
-    if (pressure.point == NULL) {
-        error_set(err, STATUS_INVALID, "record: no set point \"%s\"", name);
+    if (point == NULL) {
+        error_set(err, STATUS_INVALID, "record: no set point \"%s\"", record->set_point);
         return STATUS_INVALID;
     }
-    pressure.plan.measure = pressure.point->measure;
-    pressure.plan.goal.law = pressure.point->law;
-    pressure.plan.goal.ramp_ns = ramp_ms * NS_PER_MS;
-    pressure.plan.goal.limit_bytes = limit;
-    pressure.plan.goal.room_bytes = room;
-    pressure.plan.goal.most_bytes = most;
-    pressure.plan.group.fault = burden_group_in_server(pressure.burden);
-    pressure.plan.log_place = log_place;
-    *ret_pressure = pressure;
+    *ret_pressure =
+        (struct pressure){.burden = &record->burden,
+                          .point = point,
+                          .plan = {.measure = point->measure,
+                                   .group = {.memory = record->memory,
+                                             .pressure = record->pressure,
+                                             .fault = burden_group_in_server(&record->burden)},
+                                   .goal = {.law = point->law,
+                                            .target = record->target,
+                                            .base = record->base,
+                                            .ramp_ns = record->ramp_ms * NS_PER_MS,
+                                            .limit_bytes = record->limit_bytes,
+                                            .room_bytes = record->room_bytes,
+                                            .most_bytes = record->most_bytes},
+                                   .log_place = record->log_place}};
     return STATUS_OK;
 }
 
-static enum status read_target(const struct set_point *point, const json_t *values,
+static enum status read_target(const struct set_point *point, const struct fault_params *params,
                                const struct pressure_limits *limits, double *ret_target,
                                struct error *err)
 {
-    const json_t *value = json_object_get(values, point->name);
-
     if (point->measure == MEASURE_USAGE)
-        return read_usage(json_string_value(value), limits->memory_bytes, ret_target, err);
-    *ret_target = point->law == PRESSURE_STALL          ? json_number_value(value) / 100
-                  : point->measure == MEASURE_AVAILABLE ? -json_number_value(value)
-                                                        : json_number_value(value);
+        return read_usage(params->usage, limits->memory_bytes, ret_target, err);
+    *ret_target = given_value(params, point).value;
     return STATUS_OK;
 }
 
@@ -371,7 +372,7 @@ static enum status find_room(const struct set_point *point, const struct pressur
     return STATUS_OK;
 }
 
-/* Whoever shares memory with PostgreSQL is not to die for it: its own limit is to come first. */
+/* PostgreSQL must reach its own limit first, or the OOM killer could choose another service. */
 static enum status check_neighbours(const struct fault_context *context,
                                     const struct set_point *point,
                                     const struct pressure_group *group,
@@ -394,49 +395,50 @@ static enum status check_neighbours(const struct fault_context *context,
 }
 
 static enum status find_goal(const struct fault_context *context, const struct set_point *point,
-                             const json_t *values, const struct pressure_group *group,
+                             const struct fault_params *params, const struct pressure_group *group,
                              const struct pressure_limits *limits, struct pressure_goal *goal,
                              struct error *err)
 {
-    TRY(read_target(point, values, limits, &goal->target, err));
+    TRY(read_target(point, params, limits, &goal->target, err));
     TRY(measure_base(point, group, &goal->base, err));
     TRY(check_base(context, point, goal->target, goal->base, err));
     TRY(find_room(point, group, limits, goal, err));
     return check_neighbours(context, point, group, goal, err);
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    const struct set_point *point = given_set_point(values);
+    const struct set_point *point = given_set_point(params);
     bool oom = point->measure == MEASURE_OOM_KILLS;
-    OWNED_JSON json_t *burden = NULL, *limits = NULL;
     struct host host;
     struct pressure_goal goal = {0};
-    int64_t log_place = 0;
 
-    TRY(examine(arena, context, values, &host, err));
+    TRY(examine(context->arena, context, params, &host, err));
+    TRY(find_goal(context, point, params, &host.group, &host.limits, &goal, err));
+    *record = (struct undo_record){.set_point = point->name,
+                                   .memory = host.group.memory,
+                                   .pressure = host.group.pressure,
+                                   .target = goal.target,
+                                   .base = goal.base,
+                                   .ramp_ms = params->ramp,
+                                   .limit_bytes = goal.limit_bytes,
+                                   .room_bytes = goal.room_bytes,
+                                   .most_bytes = goal.most_bytes};
     TRY(burden_record(context, point->measure == MEASURE_AVAILABLE ? BURDEN_NODE : BURDEN_SERVER,
-                      &burden, err));
-    TRY(find_goal(context, point, values, &host.group, &host.limits, &goal, err));
+                      &record->burden, err));
     if (oom)
-        TRY(oom_log_position(&log_place, err));
-    if (host.headroom > 0)
-        TRY(headroom_record(host.group.memory, host.headroom,
-                            oom ? host.limits.swap_bytes : HEADROOM_ANY_SWAP, &limits, err));
-    *ret_record =
-        json_pack("{s:O, s:O*, s:s, s:s, s:s, s:f, s:f, s:I, s:I, s:I, s:I, s:I}", "burden", burden,
-                  "limits", limits, "set_point", point->name, "memory", host.group.memory,
-                  "pressure", host.group.pressure, "target", goal.target, "base", goal.base,
-                  "ramp_ms", (json_int_t) json_number(values, "ramp", 0), "limit_bytes",
-                  (json_int_t) goal.limit_bytes, "room_bytes", (json_int_t) goal.room_bytes,
-                  "most_bytes", (json_int_t) goal.most_bytes, "log_place", (json_int_t) log_place);
-    return STATUS_OK;
+        TRY(oom_log_position(&record->log_place, err));
+    if (host.headroom <= 0)
+        return STATUS_OK;
+    struct headroom *limits = arena_alloc(context->arena, sizeof *limits);
+    record->limits = limits;
+    return headroom_record(context->arena, host.group.memory, host.headroom,
+                           oom ? host.limits.swap_bytes : HEADROOM_ANY_SWAP, limits, err);
 }
 
 /* A level is reached by allocating all of the way to it; the others begin at the limit. */
-static void forecast_ramp(const struct set_point *point, const json_t *values,
+static void forecast_ramp(const struct set_point *point, const struct fault_params *params,
                           const struct host *host, struct forecast *forecast)
 {
     bool level = point->law == PRESSURE_LEVEL && point->measure != MEASURE_OOM_KILLS;
@@ -444,7 +446,7 @@ static void forecast_ramp(const struct set_point *point, const json_t *values,
 
     if (pressure_gauge_once(level ? point->measure : MEASURE_USAGE, &host->group, &used, NULL) !=
             STATUS_OK ||
-        (level && read_target(point, values, &host->limits, &target, NULL) != STATUS_OK) ||
+        (level && read_target(point, params, &host->limits, &target, NULL) != STATUS_OK) ||
         target <= used)
         return;
     double bytes = target - used +
@@ -453,23 +455,23 @@ static void forecast_ramp(const struct set_point *point, const json_t *values,
     forecast_add(
         forecast, "the ramp allocates %.0f MiB, which needs about %.0f s%s", bytes / 0x1p20,
         seconds,
-        seconds * 1000 > (double) settles_ms(values) ? ", so `for` must be longer than that" : "");
+        seconds * 1000 > (double) settles_ms(params) ? ", so `for` must be longer than that" : "");
 }
 
-static void forecast(const struct fault_context *context, const json_t *values,
+static void forecast(const struct fault_context *context, const struct fault_params *params,
                      struct forecast *ret_forecast)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const struct set_point *point = given_set_point(values);
+    const struct set_point *point = given_set_point(params);
     struct host host;
 
-    if (examine(arena, context, values, &host, NULL) != STATUS_OK) {
+    if (examine(arena, context, params, &host, NULL) != STATUS_OK) {
         ret_forecast->lacks_swap = point->law == PRESSURE_FLOW && host.limits.swap_bytes <= 0;
         return;
     }
     if (host.headroom > 0)
         headroom_forecast(host.group.memory, host.headroom, ret_forecast);
-    forecast_ramp(point, values, &host, ret_forecast);
+    forecast_ramp(point, params, &host, ret_forecast);
     if (point->measure == MEASURE_OOM_KILLS)
         service_forecast(context, "backend", UNIT_OUT_OF_MEMORY, ret_forecast);
 }
@@ -484,7 +486,7 @@ static int press(void *argument, struct burden_board *board)
 }
 
 /* What is dirty stays in memory, so the limit can end up above the one that was planned. */
-static enum status set_limit(const struct fault_context *context, const json_t *limits,
+static enum status set_limit(const struct fault_context *context, const struct headroom *limits,
                              struct pressure_plan *plan, struct error *err)
 {
     struct cgroup_memory now = {0};
@@ -498,27 +500,25 @@ static enum status set_limit(const struct fault_context *context, const json_t *
     return STATUS_OK;
 }
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
     struct pressure pressure = {0};
 
     TRY(read_record(record, &pressure, err));
-    if (pressure.limits != NULL)
-        TRY(set_limit(context, pressure.limits, &pressure.plan, err));
+    if (record->limits != NULL)
+        TRY(set_limit(context, record->limits, &pressure.plan, err));
     return burden_start(pressure.burden, "memory.pressure", press, &pressure.plan,
                         context->deadline_ns, err);
 }
 
-static enum status undo(const struct fault_context *context, const json_t *record,
+/* The helper process ends first, since it could grow without the limit. */
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
-    struct pressure pressure = {0};
-
-    TRY(read_record(record, &pressure, err));
-    /* first: without the limit it could grow */
-    TRY(burden_end(pressure.burden, context->deadline_ns, err));
-    return pressure.limits != NULL ? group_settings_restore(pressure.limits, err) : STATUS_OK;
+    TRY(burden_end(&record->burden, context->deadline_ns, err));
+    return record->limits != NULL ? group_settings_restore(&record->limits->cgroup, err)
+                                  : STATUS_OK;
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
@@ -660,14 +660,14 @@ static enum status observe_end(const struct fault_context *context, const struct
     return STATUS_OK;
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     int64_t numbers[BURDEN_NUMBERS] = {0};
     struct pressure pressure = {0};
 
     TRY(read_record(record, &pressure, err));
-    enum status status = burden_look(pressure.burden, numbers, err);
+    enum status status = burden_read_board(pressure.burden, numbers, err);
     if (status == STATUS_NOT_FOUND)
         return observe_end(context, &pressure, ret_observation, err);
     if (status != STATUS_OK)
@@ -677,7 +677,7 @@ static enum status observe(const struct fault_context *context, const json_t *re
             ? observe_kills(context, &pressure, numbers[PRESSURE_HELD_BYTES], ret_observation, err)
             : observe_set_point(&pressure, numbers, ret_observation, err);
     size_t length = status == STATUS_OK ? strlen(ret_observation->text) : 0;
-    if (status == STATUS_OK && pressure.limits != NULL)
+    if (status == STATUS_OK && record->limits != NULL)
         snprintf(ret_observation->text + length, sizeof ret_observation->text - length,
                  "; it has limited the cgroup to %" PRId64 " MiB",
                  pressure.plan.goal.limit_bytes >> 20);
@@ -693,9 +693,9 @@ static const struct fault_plot plots[] = {
     {0},
 };
 
-static unsigned causes(const json_t *values, const json_t *numbers)
+static unsigned causes(const struct fault_params *params, const json_t *numbers)
 {
-    enum pressure_measure measure = given_set_point(values)->measure;
+    enum pressure_measure measure = given_set_point(params)->measure;
 
     if (json_flag(numbers, "without_swap", false))
         return CAUSES_OOM_KILL | CAUSES_OOM_WITHOUT_SWAP;
@@ -714,7 +714,7 @@ const struct fault fault_memory_pressure = {
     .loses =
         "nothing directly; above the limit the OOM killer kills a process and PostgreSQL restarts",
     .excludes = "memory",
-    .params = params,
+    FAULT_TABLES,
     .plots = plots,
     .example = {.target = "n3", .with = "usage=80%", .hold_ms = 12000},
     .needs = NEEDS_MEMORY_CGROUP,

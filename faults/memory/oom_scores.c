@@ -11,7 +11,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
+#include "lib/data/array.h"
 #include "lib/os/cgroup.h"
 
 enum { NEVER = -1000, PASSES = 10 }; /* OOM_SCORE_ADJ_MIN of linux/oom.h */
@@ -63,18 +63,18 @@ static enum status write_score(struct process_id id, int score, struct error *er
 
 /* --- the record ------------------------------------------------------------------------------ */
 
-static void add(json_t *listed, struct process_id id, int value, int prior)
+static void add(struct arena *arena, struct oom_scores *scores, struct process_id id, int value,
+                int prior)
 {
-    json_array_append_new(listed,
-                          json_pack("{s:i, s:I, s:i, s:i}", "pid", (int) id.pid, "start_ticks",
-                                    (json_int_t) id.start_ticks, "value", value, "prior", prior));
+    const struct oom_score score = {.id = recorded_id_of(id), .value = value, .prior = prior};
+
+    ARRAY_APPEND(arena, scores->processes.items, scores->processes.count, score);
 }
 
-/* Whoever has 0 before and after needs no line: there may be thousands. */
-static enum status add_others(const char *group, struct process_id chosen, json_t *listed,
-                              struct error *err)
+/* A process with the score 0 before and after is not listed: there may be thousands. */
+static enum status add_others(struct arena *arena, const char *group, struct process_id chosen,
+                              struct oom_scores *scores, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     pid_t *pids = NULL;
     size_t count = 0;
     enum status status = cgroup_members_in(arena, "memory", group, &pids, &count, err);
@@ -88,72 +88,57 @@ static enum status add_others(const char *group, struct process_id chosen, json_
         if (status == STATUS_NOT_FOUND) /* it ended meanwhile */
             status = STATUS_OK;
         else if (status == STATUS_OK && id.pid != chosen.pid && (score > 0 || score == NEVER))
-            add(listed, id, score > 0 ? 0 : NEVER, score);
+            add(arena, scores, id, score > 0 ? 0 : NEVER, score);
     }
     return status;
 }
 
-enum status oom_scores_record(const char *group, struct process_id chosen, json_t **ret_scores,
-                              struct error *err)
+enum status oom_scores_record(struct arena *arena, const char *group, struct process_id chosen,
+                              struct oom_scores *scores, struct error *err)
 {
-    OWNED_JSON json_t *listed = json_array();
     char boot_id[BOOT_ID_SIZE];
     int prior = 0;
 
     TRY(clock_boot_id(boot_id, err));
-    TRY(add_others(group, chosen, listed, err));
+    *scores = (struct oom_scores){.group = group, .boot_id = arena_strdup(arena, boot_id)};
+    TRY(add_others(arena, group, chosen, scores, err));
     TRY(read_score(chosen, &prior, err));
-    add(listed, chosen, OOM_SCORE_CHOSEN, prior);
-    *ret_scores =
-        json_pack("{s:s, s:s, s:O}", "group", group, "boot_id", boot_id, "processes", listed);
+    add(arena, scores, chosen, OOM_SCORE_CHOSEN, prior);
     return STATUS_OK;
 }
 
-static enum status write_listed(const json_t *scores, const char *which, struct error *err)
+static enum status write_listed(const struct oom_scores *scores, bool prior, struct error *err)
 {
-    const json_t *listed = json_object_get(scores, "processes"), *one;
-    enum status status = STATUS_OK;
-    size_t i;
-
-    if (json_array_size(listed) == 0)
-        return error_set(err, STATUS_INVALID, "record: no OOM scores");
-    json_array_foreach(listed, i, one)
-    {
-        status = write_score(process_id_from_json(one), (int) json_number(one, which, 0), err);
-        if (status == STATUS_NOT_FOUND)
-            status = STATUS_OK;
-        if (status != STATUS_OK)
-            break;
+    EACH (one, scores->processes) {
+        if (one->damaged)
+            continue;
+        enum status status =
+            write_score(process_id_of(&one->id), (int) (prior ? one->prior : one->value), err);
+        if (status != STATUS_NOT_FOUND)
+            TRY(status);
     }
-    return status;
+    return STATUS_OK;
 }
 
 /* --- whom the kernel is not to take at all --------------------------------------------------- */
 
 /* By the record, it had the score before, or is the chosen one and has that one's. */
-static bool had(const json_t *scores, struct process_id id, int score)
+static bool had(const struct oom_scores *scores, struct process_id id, int score)
 {
-    const json_t *one;
-    size_t i;
-
-    json_array_foreach(json_object_get(scores, "processes"), i, one)
-    {
-        if (process_id_from_json(one).pid == id.pid &&
-            process_id_from_json(one).start_ticks == id.start_ticks)
-            return json_number(one, "prior", 0) == score || score == OOM_SCORE_CHOSEN;
-    }
+    EACH (one, scores->processes)
+        if (one->id.pid == id.pid && process_id_of(&one->id).start_ticks == id.start_ticks)
+            return one->prior == score || score == OOM_SCORE_CHOSEN;
     return false;
 }
 
 /* Members of the group with one score get another; how many did. */
-static size_t change_members(const json_t *scores, int from, int to)
+static size_t change_members(const struct oom_scores *scores, int from, int to)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     pid_t *pids = NULL;
     size_t count = 0, changed = 0;
 
-    if (cgroup_members_in(arena, "memory", json_text(scores, "group", ""), &pids, &count, NULL) !=
-        STATUS_OK)
+    if (cgroup_members_in(arena, "memory", scores->group, &pids, &count, NULL) != STATUS_OK)
         return 0; /* a group that is gone has none */
     for (size_t i = 0; i < count; i++) {
         struct process_id id;
@@ -166,12 +151,11 @@ static size_t change_members(const json_t *scores, int from, int to)
     return changed;
 }
 
-void oom_scores_spare_children(const json_t *scores)
+void oom_scores_spare_children(const struct oom_scores *scores)
 {
-    const json_t *listed = json_object_get(scores, "processes");
-    const json_t *chosen = json_array_get(listed, json_array_size(listed) - 1);
+    const struct oom_score *chosen = &scores->processes.items[scores->processes.count - 1];
 
-    change_members(scores, OOM_SCORE_CHOSEN, (int) json_number(chosen, "prior", 0));
+    change_members(scores, OOM_SCORE_CHOSEN, (int) chosen->prior);
 }
 
 /* A fork() that is under way has copied the score, but its child is not in the group yet. */
@@ -184,15 +168,26 @@ static void await_fork(struct process_id parent, int64_t deadline_ns)
     while ((state == 'R' || state == 'D') && wait_more(deadline_ns, 1));
 }
 
-/* A child that was born meanwhile has its parent's score. Nobody of another boot lives. */
-static enum status release(const json_t *scores, struct process_id postmaster, struct error *err)
+/* Only a complete list tells which processes had the fault's scores before. */
+static bool is_complete(const struct oom_scores *scores)
+{
+    for (size_t i = 0; i < scores->processes.count; i++)
+        if (scores->processes.items[i].damaged)
+            return false;
+    return scores->processes.count > 0 && scores->group[0] != '\0';
+}
+
+/* A child forked meanwhile has its parent's score. No process survives a boot. */
+static enum status release(const struct oom_scores *scores, struct process_id postmaster,
+                           struct error *err)
 {
     int64_t deadline_ns = deadline_in_ms(FORK_MS);
     bool same_boot = false;
-    enum status status = clock_is_this_boot(json_text(scores, "boot_id", ""), &same_boot, err);
+    enum status status = clock_is_this_boot(scores->boot_id, &same_boot, err);
 
-    for (int passes = 0; same_boot && passes <= PASSES; passes++) {
-        await_fork(postmaster, deadline_ns);
+    for (int passes = 0; same_boot && is_complete(scores) && passes <= PASSES; passes++) {
+        if (postmaster.pid != 0)
+            await_fork(postmaster, deadline_ns);
         oom_scores_spare_children(scores);
         if (change_members(scores, NEVER, 0) == 0)
             break;
@@ -200,9 +195,9 @@ static enum status release(const json_t *scores, struct process_id postmaster, s
     return status;
 }
 
-enum status oom_scores_apply(const json_t *scores, struct error *err)
+enum status oom_scores_apply(const struct oom_scores *scores, struct error *err)
 {
-    enum status status = write_listed(scores, "value", err);
+    enum status status = write_listed(scores, false, err);
 
     if (status == STATUS_OK)
         change_members(scores, 0, NEVER); /* without the privilege they keep 0 */
@@ -210,10 +205,10 @@ enum status oom_scores_apply(const json_t *scores, struct error *err)
     return status;
 }
 
-enum status oom_scores_restore(const json_t *scores, struct process_id postmaster,
+enum status oom_scores_restore(const struct oom_scores *scores, struct process_id postmaster,
                                struct error *err)
 {
-    enum status status = write_listed(scores, "prior", err);
+    enum status status = write_listed(scores, true, err);
     enum status released = release(scores, postmaster, status == STATUS_OK ? err : NULL);
 
     KILL_POINT("inside-undo");

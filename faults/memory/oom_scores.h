@@ -11,27 +11,32 @@
 #ifndef ORDEAL_FAULTS_OOM_SCORES_H
 #define ORDEAL_FAULTS_OOM_SCORES_H
 
-#include <jansson.h>
-
+#include "faults/common/process_set.h"
 #include "lib/base/error.h"
 #include "lib/os/process.h"
 
 enum { OOM_SCORE_CHOSEN = 1000 };
 
-/*
- * {"group", "boot_id", "processes": [{"pid", "start_ticks", "value", "prior"}]}, the chosen one
- * last, without those who have 0; changes nothing.
- */
-MUST_CHECK enum status oom_scores_record(const char *group, struct process_id chosen,
-                                         json_t **ret_scores, struct error *err);
-MUST_CHECK enum status oom_scores_apply(const json_t *scores, struct error *err);
+STRUCT(oom_score, EMBEDDED(recorded_id, id, UNDO_NEEDS), REQUIRED(BITS(10), value),
+       REQUIRED(BITS(10), prior, UNDO_NEEDS));
+
+/* The chosen process is the last one. Processes with the score 0 are not listed. */
+STRUCT(oom_scores, REQUIRED(TEXT, group, .filled = true, UNDO_PART),
+       REQUIRED(TEXT, boot_id, UNDO_PART),
+       REQUIRED(ARRAY(oom_score), processes, .filled = true, UNDO_PART));
+
+/* Changes nothing. */
+MUST_CHECK enum status oom_scores_record(struct arena *arena, const char *group,
+                                         struct process_id chosen, struct oom_scores *scores,
+                                         struct error *err);
+MUST_CHECK enum status oom_scores_apply(const struct oom_scores *scores, struct error *err);
 /*
  * Children that the chosen process has forked since have its score, and get its prior one. Until
  * then the kernel prefers their parent, which is larger.
  */
-void oom_scores_spare_children(const json_t *scores);
-/* Of those who live, and of the children that the postmaster forks meanwhile; idempotent. */
-MUST_CHECK enum status oom_scores_restore(const json_t *scores, struct process_id postmaster,
-                                          struct error *err);
+void oom_scores_spare_children(const struct oom_scores *scores);
+/* Also restores children forked meanwhile. It is idempotent, and skips what is damaged. */
+MUST_CHECK enum status oom_scores_restore(const struct oom_scores *scores,
+                                          struct process_id postmaster, struct error *err);
 
 #endif

@@ -43,10 +43,9 @@ static enum status add_area(const char *sysfs, const char *area, json_t *disks, 
     return STATUS_OK;
 }
 
-enum status swap_reads_record(const char *group, const char *sysfs, int64_t per_second,
-                              json_t **ret_json, struct error *err)
+enum status swap_reads_record(struct arena *arena, const char *group, const char *sysfs,
+                              int64_t per_second, struct disk_limits *record, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *disks = json_object(); /* each disk once, however many areas it has */
     struct swap_area *areas = NULL;
     size_t count = swaps_read(arena, &areas);
@@ -54,8 +53,8 @@ enum status swap_reads_record(const char *group, const char *sysfs, int64_t per_
     for (size_t i = 0; i < count; i++)
         TRY(add_area(sysfs != NULL ? sysfs : "/sys", areas[i].path, disks, err));
     if (json_object_size(disks) > 0)
-        return disk_limits_record(group, disks, (const int64_t[DISK_LIMITS]){per_second}, ret_json,
-                                  err);
+        return disk_limits_record(arena, group, disks, (const int64_t[DISK_LIMITS]){per_second},
+                                  record, err);
     error_set(err, STATUS_UNSUPPORTED,
               count > 0 ? "swap is not on a disk whose reads can be limited"
                         : "this node has no swap");

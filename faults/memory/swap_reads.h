@@ -7,9 +7,9 @@
 #ifndef ORDEAL_FAULTS_SWAP_READS_H
 #define ORDEAL_FAULTS_SWAP_READS_H
 
-#include <jansson.h>
 #include <stdint.h>
 
+#include "faults/disk/disk_limits.h"
 #include "lib/base/error.h"
 
 /*
@@ -17,7 +17,8 @@
  * of the controller "blkio", `sysfs` NULL: "/sys". STATUS_UNSUPPORTED without swap, or where no
  * disk can be found below it.
  */
-MUST_CHECK enum status swap_reads_record(const char *group, const char *sysfs, int64_t per_second,
-                                         json_t **ret_json, struct error *err);
+MUST_CHECK enum status swap_reads_record(struct arena *arena, const char *group, const char *sysfs,
+                                         int64_t per_second, struct disk_limits *record,
+                                         struct error *err);
 
 #endif

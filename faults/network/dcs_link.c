@@ -6,6 +6,7 @@
 
 #include "faults/common/daemons.h"
 #include "faults/common/tcp_table.h"
+#include "faults/network/partition.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
@@ -21,37 +22,39 @@ static bool is_user_of_clients(const struct fault_context *context, uid_t uid)
 }
 
 static void record_member(const struct fault_context *context, const struct tcp_table *sockets,
-                          const json_t *etcd, json_t *link)
+                          const json_t *etcd, struct dcs_link *link)
 {
+    json_t *ports = json_own(context->arena, json_array());
     int port = context->ha.dcs_port;
 
+    link->own_ports.json = ports;
     for (size_t i = 0; i < sockets->count; i++) {
         const struct tcp_socket *socket = &sockets->items[i];
         if ((socket->listening ? socket->local_port : socket->remote_port) != port ||
             !tcp_socket_is_among(socket, etcd))
             continue;
         if (!socket->listening && tcp_socket_is_local(socket))
-            json_array_append_new(json_object_get(link, "own_ports"),
-                                  json_integer(socket->local_port));
+            json_array_append_new(ports, json_integer(socket->local_port));
         if (socket->listening && !is_user_of_clients(context, socket->uid))
-            json_object_set_new(link, "own_uid", json_integer(socket->uid));
+            link->own_uid = (struct opt_int) KNOWN(socket->uid);
     }
 }
 
-enum status dcs_link_record(const struct fault_context *context, json_t *record, struct error *err)
+enum status dcs_link_record(const struct fault_context *context, const struct dcs_link **ret_link,
+                            struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
+    struct dcs_link *link = arena_alloc(context->arena, sizeof *link);
+    const char **known = arena_array(context->arena, context->peer_count + 1, sizeof *known);
     struct daemon_processes etcd = {0};
     struct tcp_table sockets = {0};
 
-    TRY(tcp_table_read(arena, &sockets, err));
-    json_t *link = json_pack("{s:[], s:[]}", "own_ports", "known");
+    TRY(tcp_table_read(context->arena, &sockets, err));
     for (size_t i = 0; i < context->peer_count; i++)
-        json_array_append_new(json_object_get(link, "known"),
-                              json_string(context->peers[i].address));
-    if (daemon_find(arena, "etcd", &etcd, NULL) == STATUS_OK)
-        record_member(context, &sockets, daemon_open_files(arena, &etcd), link);
-    json_object_set_new(record, "dcs_link", link);
+        known[i] = context->peers[i].address;
+    link->known = (struct texts){context->peer_count, known};
+    if (daemon_find(context->arena, "etcd", &etcd, NULL) == STATUS_OK)
+        record_member(context, &sockets, daemon_open_files(context->arena, &etcd), link);
+    *ret_link = link;
     return STATUS_OK;
 }
 
@@ -72,14 +75,15 @@ bool dcs_link_has_local_etcd(void)
 
 /* --- the rules ------------------------------------------------------------------------------- */
 
-size_t dcs_link_object_rules(const json_t *link)
+size_t dcs_link_object_rules(const struct dcs_link *link)
 {
-    return json_number(link, "own_uid", -1) >= 0 ? 1 : 0;
+    return link->own_uid.known ? 1 : 0;
 }
 
-void dcs_link_write_objects(const json_t *link, int port, int priority, struct buffer *script)
+void dcs_link_write_objects(const struct dcs_link *link, int port, int priority,
+                            struct buffer *script)
 {
-    const json_t *ports = json_object_get(link, "own_ports");
+    const json_t *ports = link->own_ports.json;
     size_t count = json_array_size(ports);
     bool learns = dcs_link_object_rules(link) > 0;
 
@@ -93,7 +97,7 @@ void dcs_link_write_objects(const json_t *link, int port, int priority, struct b
         buffer_printf(script,
                       "chain learn {\ntype filter hook output priority %d; policy accept;\n"
                       "oif \"lo\" tcp dport %d meta skuid %lld add @own { tcp sport }\n}\n",
-                      priority, port, (long long) json_number(link, "own_uid", -1));
+                      priority, port, (long long) link->own_uid.value);
 }
 
 void dcs_link_write_exemption(int port, bool input, struct buffer *script)
@@ -111,42 +115,47 @@ struct connections {
     char unknown_host[INET6_ADDRSTRLEN];
 };
 
-/* A list of addresses, or of objects that have one. */
-static bool leads_to_any(const struct tcp_socket *socket, const json_t *hosts)
+static bool leads_to_peer(const struct tcp_socket *socket, const struct partition *record)
 {
-    for (size_t i = 0; i < json_array_size(hosts); i++) {
-        const json_t *host = json_array_get(hosts, i);
-        if (tcp_socket_leads_to(socket, json_is_string(host) ? json_string_value(host)
-                                                             : json_text(host, "address", "")))
+    EACH (peer, record->peers)
+        if (tcp_socket_leads_to(socket, peer->address))
             return true;
-    }
     return false;
 }
 
-static bool is_exempt(const struct tcp_socket *socket, const json_t *link)
+static bool leads_to_any(const struct tcp_socket *socket, struct texts addresses)
 {
-    const json_t *ports = json_object_get(link, "own_ports");
+    EACH (address, addresses)
+        if (tcp_socket_leads_to(socket, *address))
+            return true;
+    return false;
+}
+
+static bool is_exempt(const struct tcp_socket *socket, const struct dcs_link *link)
+{
+    const json_t *ports = link->own_ports.json;
 
     for (size_t i = 0; i < json_array_size(ports); i++)
         if (json_integer_value(json_array_get(ports, i)) == socket->local_port)
             return true;
-    return json_number(link, "own_uid", -1) == socket->uid;
+    return link->own_uid.known && link->own_uid.value == socket->uid;
 }
 
-static struct connections count_connections(const json_t *record, const struct tcp_table *sockets)
+static struct connections count_connections(const struct partition *record,
+                                            const struct tcp_table *sockets)
 {
-    const json_t *link = json_object_get(record, "dcs_link");
+    const struct dcs_link *link = record->dcs_link;
     struct connections connections = {0};
 
     for (size_t i = 0; i < sockets->count; i++) {
         const struct tcp_socket *socket = &sockets->items[i];
-        if (socket->listening || socket->remote_port != json_number(record, "port", 0))
+        if (socket->listening || socket->remote_port != record->port)
             continue;
         if (tcp_socket_is_local(socket)) {
             connections.cut += !is_exempt(socket, link);
-        } else if (leads_to_any(socket, json_object_get(record, "peers"))) {
+        } else if (leads_to_peer(socket, record)) {
             connections.cut++;
-        } else if (leads_to_any(socket, json_object_get(link, "known"))) {
+        } else if (leads_to_any(socket, link->known)) {
             connections.spared++;
         } else {
             connections.unknown++;
@@ -156,7 +165,7 @@ static struct connections count_connections(const json_t *record, const struct t
     return connections;
 }
 
-enum status dcs_link_observe(const json_t *record, struct observation *observation,
+enum status dcs_link_observe(const struct partition *record, struct observation *observation,
                              struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -173,7 +182,7 @@ enum status dcs_link_observe(const json_t *record, struct observation *observati
         observation, leaks ? EFFECT_PARTIAL : observation->effect, numbers,
         "only DCS client connections (port %d) are cut, to %d of %d hosts including this one; "
         "established: %zu cut, %zu not cut%s; %d of %d rules in place",
-        (int) json_number(record, "port", 0), (int) json_number(numbers, "cut", 0),
+        (int) record->port, (int) json_number(numbers, "cut", 0),
         (int) json_number(numbers, "peers", 0), seen.cut, seen.spared + seen.unknown,
         seen.unknown > 0 ? arena_printf(arena, " (%s is not in the topology)", seen.unknown_host)
                          : "",

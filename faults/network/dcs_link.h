@@ -13,20 +13,26 @@
 #include "faults/fault.h"
 #include "lib/base/buffer.h"
 
-/* Adds "dcs_link": {"own_ports", "own_uid"?, "known"} to the record of a partition. */
-MUST_CHECK enum status dcs_link_record(const struct fault_context *context, json_t *record,
-                                       struct error *err);
+/* The ports and the user of etcd's connections to itself, and the addresses of the topology. */
+STRUCT(dcs_link, REQUIRED(VALUE_LIST, own_ports), REQUIRED(TEXTS, known),
+       OPTIONAL(BITS(32), own_uid));
+
+struct partition;
+
+MUST_CHECK enum status dcs_link_record(const struct fault_context *context,
+                                       const struct dcs_link **ret_link, struct error *err);
 /* The set of exempt ports and the chain that adds to it; and how many rules that chain has. */
-void dcs_link_write_objects(const json_t *link, int port, int priority, struct buffer *script);
-size_t dcs_link_object_rules(const json_t *link);
+void dcs_link_write_objects(const struct dcs_link *link, int port, int priority,
+                            struct buffer *script);
+size_t dcs_link_object_rules(const struct dcs_link *link);
 /* One rule for the input or output chain. */
 void dcs_link_write_exemption(int port, bool input, struct buffer *script);
 /*
  * Completes an observation of new connections with the established ones. One that leads to a DCS
  * host unknown to the topology is not cut, which makes the effect partial.
  */
-MUST_CHECK enum status dcs_link_observe(const json_t *record, struct observation *observation,
-                                        struct error *err);
+MUST_CHECK enum status dcs_link_observe(const struct partition *record,
+                                        struct observation *observation, struct error *err);
 /* Does an etcd member run here, and not just a proxy or a gateway? */
 bool dcs_link_has_local_etcd(void);
 

@@ -11,7 +11,6 @@
 #include "faults/network/ssh_hops.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 enum {
     SCRIPT_MAX = 256 * 1024,
@@ -39,49 +38,45 @@ static int64_t limit_of(int64_t rate)
     return MAX(packets, RATE_LIMIT_MIN);
 }
 
-static struct impairment impairment_of(const struct fault_context *context, const json_t *record)
+static struct impairment impairment_of(const struct fault_context *context,
+                                       const struct fault_params *params,
+                                       const struct undo_record *record)
 {
-    const json_t *asked = json_object_get(record, "asked");
-    int64_t delay_ms = json_number(asked, "delay", 0), rate = json_number(asked, "rate", 0);
-
     return (struct impairment){.record = record,
-                               .table = json_text(record, "table", ""),
-                               .kind = delay_ms > 0 ? IMPAIR_DELAY
-                                       : rate > 0   ? IMPAIR_RATE
-                                                    : IMPAIR_LOSS,
-                               .delay_ms = delay_ms,
-                               .jitter_ms = json_number(asked, "jitter", 0),
-                               .loss_percent = json_number_value(json_object_get(asked, "loss")),
-                               .rate = rate,
-                               .limit = limit_of(rate),
+                               .table = record->selection.table,
+                               .kind = params->delay > 0  ? IMPAIR_DELAY
+                                       : params->rate > 0 ? IMPAIR_RATE
+                                                          : IMPAIR_LOSS,
+                               .delay_ms = params->delay,
+                               .jitter_ms = params->jitter,
+                               .loss_percent = params->loss,
+                               .rate = params->rate,
+                               .limit = limit_of(params->rate),
                                .deadline_ns = context->deadline_ns};
 }
 
 /* NULL, with STATUS_INVALID in `err`, if the record is not one of these faults. */
-static const struct impairment_backend *backend_of(const json_t *record, struct error *err)
+static const struct impairment_backend *backend_of(const struct undo_record *record,
+                                                   struct error *err)
 {
-    if (nft_check_name(json_text(record, "table", ""), err) != STATUS_OK)
+    if (nft_check_name(record->selection.table, err) != STATUS_OK)
         return NULL;
-    for (size_t i = 0; i < BACKENDS; i++)
-        if (json_object_get(record, backends[i]->name) != NULL)
-            return backends[i];
+    if (record->netem != NULL || record->queue != NULL)
+        return record->netem != NULL ? &netem_backend : &packet_queue_backend;
     error_set(err, STATUS_INVALID, "record: it names neither netem nor a queue");
     return NULL;
 }
 
-static enum status choose_backend(const struct fault_context *context, json_t *record,
+static enum status choose_backend(const struct fault_context *context,
+                                  const struct fault_params *params, struct undo_record *record,
                                   struct error *err)
 {
-    const struct impairment impairment = impairment_of(context, record);
+    const struct impairment impairment = impairment_of(context, params, record);
     struct error why[BACKENDS] = {0};
 
-    for (size_t i = 0; i < BACKENDS; i++) {
-        json_t *plan = NULL;
-        if (backends[i]->plan(context, &impairment, &plan, &why[i]) == STATUS_OK) {
-            json_object_set_new(record, backends[i]->name, plan);
+    for (size_t i = 0; i < BACKENDS; i++)
+        if (backends[i]->plan(context, &impairment, record, &why[i]) == STATUS_OK)
             return STATUS_OK;
-        }
-    }
     error_set(err, STATUS_UNSUPPORTED, "cannot use netem (%s) or a userspace queue (%s)",
               why[0].message, why[1].message);
     error_hint(err, "netem needs tc, Linux 5.16 and the modules sch_netem, veth and "
@@ -90,31 +85,32 @@ static enum status choose_backend(const struct fault_context *context, json_t *r
     return STATUS_UNSUPPORTED;
 }
 
-enum status impairment_prepare(const struct fault_context *context, const json_t *values,
-                               json_t **ret_record, struct error *err)
-{
-    struct partition_order order = partition_order_of(values);
-    OWNED_JSON json_t *record = NULL;
+#define ORDER(params) PARTITION_ORDER(params, "out", "drop")
 
-    order.direction = "out";
-    TRY(partition_record(context, &order, &record, err));
-    json_object_del(record, "any_dcs"); /* netem must know the route to every peer */
-    json_object_set_new(record, "asked", json_deep_copy(values));
-    enum status status = choose_backend(context, record, err);
-    json_object_set_new(record, "prepared_ns", json_integer(clock_boot_ns()));
-    if (status == STATUS_OK)
-        *ret_record = json_incref(record);
-    return status;
+enum status impairment_validate(const struct fault_params *params, struct error *err)
+{
+    return partition_validate(ORDER(params), err);
 }
 
-enum status impairment_supported(const struct fault_context *context, const json_t *values,
-                                 struct error *err)
+enum status impairment_prepare(const struct fault_context *context,
+                               const struct fault_params *params, struct undo_record *record,
+                               struct error *err)
 {
-    OWNED_JSON json_t *record = NULL;
+    TRY(partition_record(context, ORDER(params), &record->selection, err));
+    record->selection.any_dcs = false; /* netem must know the route to every peer */
+    TRY(choose_backend(context, params, record, err));
+    record->prepared_ns = clock_boot_ns();
+    return STATUS_OK;
+}
+
+enum status impairment_supported(const struct fault_context *context,
+                                 const struct fault_params *params, struct error *err)
+{
+    struct undo_record record = {0};
 
     TRY(partition_needs(err));
-    TRY(impairment_prepare(context, values, &record, err));
-    return partition_check(context, record, err);
+    TRY(impairment_prepare(context, params, &record, err));
+    return partition_check(context, &record.selection, err);
 }
 
 /* --- inject and undo ------------------------------------------------------------------------- */
@@ -131,7 +127,7 @@ enum status impairment_select(const struct impairment *impairment, const char *h
     buffer_printf(&script, "table inet %s {\ncounter " IMPAIRMENT_MISSED " { }\n",
                   impairment->table);
     buffer_printf(&script, "chain " IMPAIRMENT_CHAIN " {\n%s}\n", rules);
-    TRY(partition_write_selection(impairment->record, &chain, &script, err));
+    TRY(partition_write_selection(&impairment->record->selection, &chain, &script, err));
     buffer_puts(&script, "}\n");
     return nft_apply(buffer_text(&script), impairment->deadline_ns, err);
 }
@@ -144,46 +140,49 @@ enum status impairment_deselect(const struct impairment *impairment, struct erro
     return nft_apply(buffer_text(&script), impairment->deadline_ns, err);
 }
 
-enum status impairment_inject(const struct fault_context *context, const json_t *record,
+enum status impairment_inject(const struct fault_context *context, const struct undo_record *record,
                               struct error *err)
 {
     const struct impairment_backend *backend = backend_of(record, err);
-    const struct impairment impairment = impairment_of(context, record);
+    const struct impairment impairment = impairment_of(context, context->params, record);
 
     return backend == NULL ? STATUS_INVALID : backend->start(&impairment, err);
 }
 
-enum status impairment_undo(const struct fault_context *context, const json_t *record,
+enum status impairment_undo(const struct fault_context *context, const struct undo_record *record,
                             struct error *err)
 {
-    const struct impairment_backend *backend = backend_of(record, err);
-    const struct impairment impairment = impairment_of(context, record);
+    const struct impairment impairment = {
+        .record = record, .table = record->selection.table, .deadline_ns = context->deadline_ns};
 
-    return backend == NULL ? STATUS_INVALID : backend->stop(&impairment, err);
+    TRY(nft_check_name(impairment.table, err));
+    const struct impairment_backend *backend = backend_of(record, err);
+    if (backend != NULL)
+        return backend->stop(&impairment, err);
+    TRY(impairment_deselect(&impairment, NULL)); /* this ends the effect, but leaves the queue */
+    return STATUS_INVALID;
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
 /* One that the fault selects. */
-static int port_to_probe(const json_t *record, const char *peer)
+static int port_to_probe(const struct undo_record *record, const char *peer)
 {
-    int port = (int) json_number(record, "port", 0);
-    int agent_port = (int) json_number(record, "control_port", 0);
+    int port = (int) record->selection.port;
+    int agent_port = (int) record->selection.control_port;
 
     if (port != 0)
         return port;
-    return ssh_hops_include(json_object_get(record, "hops"), json_text(record, "address", ""), peer,
-                            agent_port)
-               ? (int) json_number(record, "database_port", 0)
+    return ssh_hops_include(&record->selection.ssh, record->selection.address, peer, agent_port)
+               ? (int) record->selection.database_port
                : agent_port;
 }
 
 /* The time to connect to the first peer, which includes the network's round trip; 0: unknown. */
 static double probe_delay_ms(const struct impairment *impairment)
 {
-    const json_t *record = impairment->record;
-    const char *peer =
-        json_text(json_array_get(json_object_get(record, "peers"), 0), "address", "");
+    const struct undo_record *record = impairment->record;
+    const char *peer = record->selection.peers.items[0].address;
     int64_t began_ns = clock_boot_ns();
     int64_t timeout_ms = impairment->delay_ms + impairment->jitter_ms + PROBE_SLACK_MS;
     enum tcp_outcome outcome = TCP_SILENT;
@@ -232,7 +231,7 @@ static void describe_rate(const struct impairment *impairment,
                           const struct impairment_counts *counts, json_t *numbers,
                           struct buffer *text)
 {
-    int64_t elapsed_ns = clock_boot_ns() - json_number(impairment->record, "prepared_ns", 0);
+    int64_t elapsed_ns = clock_boot_ns() - impairment->record->prepared_ns;
     double rate = (double) counts->bytes * (double) NS_PER_SECOND / (double) elapsed_ns;
 
     json_object_set_new(numbers, "bytes_per_second", json_real(rate));
@@ -287,11 +286,12 @@ static enum status find_table(const struct impairment *impairment, bool *ret_exi
     return STATUS_OK;
 }
 
-enum status impairment_observe(const struct fault_context *context, const json_t *record,
+enum status impairment_observe(const struct fault_context *context,
+                               const struct undo_record *record,
                                struct observation *ret_observation, struct error *err)
 {
     const struct impairment_backend *backend = backend_of(record, err);
-    const struct impairment impairment = impairment_of(context, record);
+    const struct impairment impairment = impairment_of(context, context->params, record);
     struct impairment_counts counts = {0};
     bool selects = false;
     int64_t missed = 0;

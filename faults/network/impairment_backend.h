@@ -3,7 +3,7 @@
 #ifndef ORDEAL_FAULTS_IMPAIRMENT_BACKEND_H
 #define ORDEAL_FAULTS_IMPAIRMENT_BACKEND_H
 
-#include "faults/fault.h"
+#include "faults/network/impairment.h"
 
 /* The chain of the fault's table that selected packets go to. */
 #define IMPAIRMENT_CHAIN "selected"
@@ -13,9 +13,9 @@
 /* In the order in which a packet meets them. */
 enum impairment_kind { IMPAIR_DELAY, IMPAIR_LOSS, IMPAIR_RATE, IMPAIR_KINDS };
 
-/* A record, read. */
+/* An undo knows only the record, the table and the deadline. */
 struct impairment {
-    const json_t *record;
+    const struct undo_record *record;
     const char *table;
     enum impairment_kind kind;
     int64_t delay_ms, jitter_ms;
@@ -35,9 +35,9 @@ struct impairment_counts {
 struct impairment_backend {
     const char *name;   /* of its member of the record */
     const char *worker; /* for messages: what holds or drops the packets */
-    /* That member, or STATUS_UNSUPPORTED with the reason. Changes nothing. */
+    /* Sets that member, or returns STATUS_UNSUPPORTED with the reason. Changes nothing. */
     enum status (*plan)(const struct fault_context *context, const struct impairment *impairment,
-                        json_t **ret_plan, struct error *err);
+                        struct undo_record *record, struct error *err);
     enum status (*start)(const struct impairment *impairment, struct error *err);
     enum status (*count)(const struct impairment *impairment, struct impairment_counts *ret_counts,
                          struct error *err);

@@ -33,7 +33,7 @@ enum {
 struct netem {
     const struct impairment *impairment;
     const char *entry, *shaper; /* NAMEa and NAMEb */
-    const json_t *routes;       /* {address: device} */
+    struct values routes;       /* {address: device} */
     unsigned mark;
 };
 
@@ -43,30 +43,21 @@ static bool is_device_name(const char *name)
            strpbrk(name, "\"\\\n*") == NULL;
 }
 
-static enum status read_plan(struct arena *arena, const struct impairment *impairment,
-                             const json_t *plan, struct netem *netem, struct error *err)
+static enum status read_record(struct arena *arena, const struct impairment *impairment,
+                               struct netem *netem, struct error *err)
 {
-    const char *name = json_text(plan, "name", ""), *address;
-    json_t *routes = json_object_get(plan, "routes"), *device;
-    bool valid = strncmp(name, PREFIX, strlen(PREFIX)) == 0 && strlen(name) == IFNAMSIZ - 2 &&
-                 strspn(name + strlen(PREFIX), "0123456789abcdef") == 8;
+    const struct netem_plan *plan = impairment->record->netem;
+    const char *name = plan->name;
 
     *netem = (struct netem){.impairment = impairment,
                             .entry = arena_printf(arena, "%sa", name),
                             .shaper = arena_printf(arena, "%sb", name),
-                            .routes = routes,
+                            .routes = plan->routes,
                             .mark = (unsigned) FIRST_MARK << impairment->kind};
-    json_object_foreach(routes, address, device) valid =
-        valid && tcp_address_family(address) != 0 && is_device_name(json_string_value(device));
-    return valid ? STATUS_OK
-                 : error_set(err, STATUS_INVALID, "record: invalid devices or routes for netem");
-}
-
-static enum status read_record(struct arena *arena, const struct impairment *impairment,
-                               struct netem *netem, struct error *err)
-{
-    return read_plan(arena, impairment, json_object_get(impairment->record, netem_backend.name),
-                     netem, err);
+    if (strncmp(name, PREFIX, strlen(PREFIX)) == 0 && strlen(name) == IFNAMSIZ - 2 &&
+        strspn(name + strlen(PREFIX), "0123456789abcdef") == 8)
+        return STATUS_OK;
+    return error_set(err, STATUS_INVALID, "record: invalid devices for netem");
 }
 
 /* --- ip and tc ------------------------------------------------------------------------------- */
@@ -147,18 +138,16 @@ static void write_detour(const struct netem *netem, struct buffer *script)
 static enum status add_table(const struct netem *netem, struct error *err)
 {
     OWNED_BUFFER struct buffer script = BUFFER(SCRIPT_MAX);
-    json_t *routes = (json_t *) (uintptr_t) netem->routes, *device;
-    const char *address;
     size_t index = 0;
 
     buffer_printf(&script, "table netdev %s {\n", netem->impairment->table);
     write_detour(netem, &script);
-    json_object_foreach(routes, address, device)
+    EACH_KEY (address, netem->routes)
         buffer_printf(&script, "%s daddr %s fwd to \"%s\"\n", nft_family(address), address,
-                      json_string_value(device));
+                      values_text(netem->routes, address));
     buffer_puts(&script, "}\n");
-    json_object_foreach(routes, address, device)
-        write_egress(netem, index++, address, json_string_value(device), &script);
+    EACH_KEY (address, netem->routes)
+        write_egress(netem, index++, address, values_text(netem->routes, address), &script);
     buffer_puts(&script, "}\n");
     return nft_apply(buffer_text(&script), netem->impairment->deadline_ns, err);
 }
@@ -193,7 +182,7 @@ static int try_detour(void *argument)
     const struct trial *trial = argument;
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *routes = json_pack("{s:s}", "127.0.0.1", "lo");
-    const struct netem netem = {trial->impairment, "entry", "shaper", routes, FIRST_MARK};
+    const struct netem netem = {trial->impairment, "entry", "shaper", {routes}, FIRST_MARK};
 
     if (unshare(CLONE_NEWNET) != 0)
         return (int) error_system(trial->error, "could not create a network namespace to try it");
@@ -240,19 +229,18 @@ static enum status add_route(struct arena *arena, const char *address, int64_t d
 }
 
 static enum status plan(const struct fault_context *context, const struct impairment *impairment,
-                        json_t **ret_plan, struct error *err)
+                        struct undo_record *record, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *routes = json_object();
-    const json_t *peers = json_object_get(impairment->record, "peers");
-    uint32_t hash = crc32c(context->uid, strlen(context->uid));
+    struct netem_plan *netem = arena_alloc(context->arena, sizeof *netem);
+    json_t *routes = json_own(context->arena, json_object());
 
     TRY(check_kernel(impairment, err));
-    for (size_t i = 0; i < json_array_size(peers); i++)
-        TRY(add_route(arena, json_text(json_array_get(peers, i), "address", ""),
-                      context->deadline_ns, routes, err));
-    *ret_plan =
-        json_pack("{s:s, s:O}", "name", arena_printf(arena, PREFIX "%08x", hash), "routes", routes);
+    EACH (peer, record->selection.peers)
+        TRY(add_route(context->arena, peer->address, context->deadline_ns, routes, err));
+    netem->name =
+        arena_printf(context->arena, PREFIX "%08x", crc32c(context->uid, strlen(context->uid)));
+    netem->routes.json = routes;
+    record->netem = netem;
     return STATUS_OK;
 }
 
@@ -261,12 +249,10 @@ static enum status plan(const struct fault_context *context, const struct impair
 /* oif holds the index: a device that was created anew has lost its hook, and does not match. */
 static void write_marking(const struct netem *netem, struct buffer *rules)
 {
-    json_t *routes = (json_t *) (uintptr_t) netem->routes, *device;
-    const char *address;
-
-    json_object_foreach(routes, address, device)
+    EACH_KEY (address, netem->routes)
         buffer_printf(rules, "%s daddr %s oif \"%s\" meta mark set meta mark | %#x accept\n",
-                      nft_family(address), address, json_string_value(device), netem->mark);
+                      nft_family(address), address, values_text(netem->routes, address),
+                      netem->mark);
     buffer_puts(rules, "counter name \"" IMPAIRMENT_MISSED "\"\n");
 }
 
@@ -275,13 +261,13 @@ static enum status start(const struct impairment *impairment, struct error *err)
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_BUFFER struct buffer rules = BUFFER(SCRIPT_MAX);
     struct netem netem;
-    enum status status = read_record(arena, impairment, &netem, err);
 
-    if (status == STATUS_OK)
-        status = add_detour(arena, &netem, err);
+    TRY(read_record(arena, impairment, &netem, err));
+    EACH_KEY (address, netem.routes)
+        if (tcp_address_family(address) == 0 || !is_device_name(values_text(netem.routes, address)))
+            return error_set(err, STATUS_INVALID, "record: invalid routes for netem");
+    TRY(add_detour(arena, &netem, err));
     KILL_POINT("inside-inject");
-    if (status != STATUS_OK)
-        return status;
     write_marking(&netem, &rules);
     return impairment_select(impairment, "postrouting", SELECT_PRIORITY, buffer_text(&rules), err);
 }
@@ -338,13 +324,10 @@ static enum status stop(const struct impairment *impairment, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct netem netem;
-    enum status status = read_record(arena, impairment, &netem, err);
 
-    if (status == STATUS_OK)
-        status = impairment_deselect(impairment, err);
+    TRY(impairment_deselect(impairment, err));
     KILL_POINT("inside-undo");
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_record(arena, impairment, &netem, err));
     drain(impairment);
     return remove_detour(arena, &netem, err);
 }

@@ -2,23 +2,12 @@
 /* network.delay: delay the packets that a node sends to its peers. How is in impairment.h. */
 #include "faults/network/impairment.h"
 #include "faults/network/partition.h"
-#include "lib/data/json.h"
 
-static const struct param params[] = {
-    {.name = "delay",
-     .type = PARAM_DURATION,
-     .required = true,
-     .minimum = 1,
-     .maximum = 60000,
-     .help = "time by which each packet is delayed"},
-    {.name = "jitter",
-     .type = PARAM_DURATION,
-     .fallback = "0s",
-     .maximum = 2000,
-     .help = "each delay is drawn evenly from delay - jitter to delay + jitter"},
-    IMPAIRMENT_SELECTION("delay"),
-    {0},
-};
+PARAM_TABLE(REQUIRED(DURATION, delay, .minimum = 1, .maximum = 60000,
+                     .help = "time by which each packet is delayed"),
+            DEFAULT(DURATION, jitter, "0s", .maximum = 2000,
+                    .help = "each delay is drawn evenly from delay - jitter to delay + jitter"),
+            IMPAIRMENT_SELECTION("delay"));
 
 static const struct fault_metric totals[] = {
     {.key = "packets", .label = "packets", .unit = "", .scale = 1},
@@ -34,11 +23,11 @@ static const struct fault_metric totals[] = {
 static const struct fault_metrics metrics = {
     .params = (const char *const[]){"delay", "jitter", NULL}, .totals = totals};
 
-static enum status validate(const json_t *values, struct error *err)
+static enum status validate(const struct fault_params *params, struct error *err)
 {
-    if (json_number(values, "jitter", 0) > json_number(values, "delay", 0))
+    if (params->jitter > params->delay)
         return error_set(err, STATUS_INVALID, "jitter must not be greater than delay");
-    return partition_validate(values, err);
+    return impairment_validate(params, err);
 }
 
 const struct fault fault_network_delay = {
@@ -51,7 +40,8 @@ const struct fault fault_network_delay = {
     .loses = "nothing directly; standbys may fall behind, and an HA manager may mistake the node "
              "for a failed one",
     .excludes = "network-delay",
-    .params = params,
+    FAULT_TABLES,
+    .params_key = "asked",
     .limitation =
         "only packets that the target sends are delayed, and jitter does not reorder them",
     .metrics = &metrics,

@@ -4,15 +4,9 @@
 #include "faults/network/impairment.h"
 #include "faults/network/partition.h"
 
-static const struct param params[] = {
-    {.name = "loss",
-     .type = PARAM_PERCENTAGE,
-     .required = true,
-     .maximum = 100,
-     .help = "probability that a packet is dropped"},
-    IMPAIRMENT_SELECTION("drop"),
-    {0},
-};
+PARAM_TABLE(REQUIRED(PERCENTAGE, loss, .maximum = 100,
+                     .help = "probability that a packet is dropped"),
+            IMPAIRMENT_SELECTION("drop"));
 
 static const struct fault_metric totals[] = {
     {.key = "packets", .label = "packets", .unit = "", .scale = 1},
@@ -24,23 +18,23 @@ static const struct fault_metric totals[] = {
 static const struct fault_metrics metrics = {.params = (const char *const[]){"loss", NULL},
                                              .totals = totals};
 
-static enum status validate(const json_t *values, struct error *err)
+static enum status validate(const struct fault_params *params, struct error *err)
 {
-    if (json_number_value(json_object_get(values, "loss")) <= 0)
+    if (params->loss <= 0)
         return error_set(err, STATUS_INVALID, "loss must be greater than 0%%");
-    return partition_validate(values, err);
+    return impairment_validate(params, err);
 }
 
-static unsigned impact(const json_t *values)
+static unsigned impact(const struct fault_params *params)
 {
-    if (json_number_value(json_object_get(values, "loss")) < 100)
+    if (params->loss < 100)
         return 0;
-    return partition_is_dcs_only(values) ? IMPACT_DCS_LINK : IMPACT_LINKS;
+    return choice_is(params->only, "dcs") ? IMPACT_DCS_LINK : IMPACT_LINKS;
 }
 
-static enum fault_failure failure(const json_t *values)
+static enum fault_failure failure(const struct fault_params *params)
 {
-    return impact(values) == IMPACT_DCS_LINK ? FAILURE_DCS_LINK : FAILURE_OTHER;
+    return impact(params) == IMPACT_DCS_LINK ? FAILURE_DCS_LINK : FAILURE_OTHER;
 }
 
 const struct fault fault_network_loss = {
@@ -53,7 +47,8 @@ const struct fault fault_network_loss = {
     .loses = "nothing directly; standbys may fall behind, and an HA manager may mistake the node "
              "for a failed one",
     .excludes = "network-loss",
-    .params = params,
+    FAULT_TABLES,
+    .params_key = "asked",
     .limitation =
         "only packets that the target sends are dropped, each independently and not in bursts",
     .metrics = &metrics,

@@ -3,80 +3,54 @@
  * network.partition: packets between this node and some of its peers get lost, or are rejected. How
  * is in partition.h.
  */
-#include "faults/network/partition.h"
+#include "faults/network/partition_fault.h"
 
-#include "lib/base/owned.h"
+PARAMS(
+    REQUIRED(NODES, peers, .may_be_empty = true, .help = "nodes that the target is cut off from"),
+    DEFAULT(CHOICE, direction, "both", .choices = "in|out|both",
+            .help = "which packets are blocked: from the peers, to the peers, or both"),
+    DEFAULT(CHOICE, action, "drop", .choices = "drop|reject",
+            .help = "drop: discard silently; reject: answer with TCP resets or ICMP errors"),
+    OPTIONAL(INTEGER, port, .minimum = 1, .maximum = 65535,
+             .help = "block only TCP to and from this port, on either side"),
+    FIELD(DEFAULT, BOOLEAN, dcs_hosts, "dcs-hosts", "no",
+          .help = "also cut the DCS hosts that have no agent; set by peers: dcs and peers: others"),
+    DEFAULT(
+        CHOICE, only, "all", .choices = "all|dcs",
+        .help = "dcs: cut only this node's client connections to the DCS, local ones included"));
 
-static const struct param params[] = {
-    {.name = "peers",
-     .type = PARAM_NODES,
-     .required = true,
-     .may_be_empty = true,
-     .help = "nodes that the target is cut off from"},
-    {.name = "direction",
-     .type = PARAM_CHOICE,
-     .choices = "in|out|both",
-     .fallback = "both",
-     .help = "which packets are blocked: from the peers, to the peers, or both"},
-    {.name = "action",
-     .type = PARAM_CHOICE,
-     .choices = "drop|reject",
-     .fallback = "drop",
-     .help = "drop: discard silently; reject: answer with TCP resets or ICMP errors"},
-    {.name = "port",
-     .type = PARAM_INTEGER,
-     .minimum = 1,
-     .maximum = 65535,
-     .help = "block only TCP to and from this port, on either side"},
-    {.name = "dcs-hosts",
-     .type = PARAM_BOOLEAN,
-     .fallback = "no",
-     .help = "also cut the DCS hosts that have no agent; set by peers: dcs and peers: others"},
-    {.name = "only",
-     .type = PARAM_CHOICE,
-     .choices = "all|dcs",
-     .fallback = "all",
-     .help = "dcs: cut only this node's client connections to the DCS, local ones included"},
-    {0},
-};
+#define ORDER(params) PARTITION_ORDER(params, (params)->direction, (params)->action)
 
-static enum status make_record(const struct fault_context *context, const json_t *values,
-                               json_t **ret_record, struct error *err)
+static enum status validate(const struct fault_params *params, struct error *err)
 {
-    const struct partition_order order = partition_order_of(values);
-
-    return partition_record(context, &order, ret_record, err);
+    return partition_validate(ORDER(params), err);
 }
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    OWNED_JSON json_t *record = NULL;
+    struct partition partition;
 
     TRY(partition_needs(err));
-    TRY(make_record(context, values, &record, err));
-    return partition_check(context, record, err);
+    TRY(partition_record(context, ORDER(params), &partition, err));
+    return partition_check(context, &partition, err);
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    OWNED_JSON json_t *record = NULL;
-
-    TRY(make_record(context, values, &record, err));
-    TRY(partition_look_who_serves(context, record, err));
-    *ret_record = json_incref(record);
-    return STATUS_OK;
+    TRY(partition_record(context, ORDER(params), &record->partition, err));
+    return partition_probe_ports(context, &record->partition, err);
 }
 
-static enum fault_failure failure(const json_t *values)
+static enum fault_failure failure(const struct fault_params *params)
 {
-    return partition_is_dcs_only(values) ? FAILURE_DCS_LINK : FAILURE_OTHER;
+    return choice_is(params->only, "dcs") ? FAILURE_DCS_LINK : FAILURE_OTHER;
 }
 
-static unsigned impact(const json_t *values)
+static unsigned impact(const struct fault_params *params)
 {
-    return partition_is_dcs_only(values) ? IMPACT_DCS_LINK : IMPACT_LINKS;
+    return choice_is(params->only, "dcs") ? IMPACT_DCS_LINK : IMPACT_LINKS;
 }
 
 const struct fault fault_network_partition = {
@@ -89,10 +63,10 @@ const struct fault fault_network_partition = {
     .loses = "nothing directly; a partitioned primary may keep acknowledging commits that do not "
              "wait for a synchronous standby",
     .excludes = "network",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n3", .with = "peers=n1", .hold_ms = 3000},
     .tests = {.quick = "peers=n2", .representative = true},
-    .validate = partition_validate,
+    .validate = validate,
     .supported = supported,
     .prepare = prepare,
     .inject = partition_inject,

@@ -3,16 +3,9 @@
 #include "faults/network/impairment.h"
 #include "faults/network/partition.h"
 
-static const struct param params[] = {
-    {.name = "rate",
-     .type = PARAM_THROUGHPUT,
-     .required = true,
-     .minimum = 1000,
-     .maximum = INT64_C(1) << 37,
-     .help = "bandwidth for all peers together, such as 10Mbit/s or 1MB/s"},
-    IMPAIRMENT_SELECTION("limit"),
-    {0},
-};
+PARAM_TABLE(REQUIRED(THROUGHPUT, rate, .minimum = 1000, .maximum = INT64_C(1) << 37,
+                     .help = "bandwidth for all peers together, such as 10Mbit/s or 1MB/s"),
+            IMPAIRMENT_SELECTION("limit"));
 
 static const struct fault_metric totals[] = {
     {.key = "packets", .label = "packets", .unit = "", .scale = 1},
@@ -38,14 +31,15 @@ const struct fault fault_network_rate = {
     .loses = "nothing directly; standbys may fall behind, and an HA manager may mistake the node "
              "for a failed one",
     .excludes = "network-rate",
-    .params = params,
+    FAULT_TABLES,
+    .params_key = "asked",
     .limitation = "only packets that the target sends are limited, in one queue for all peers and "
                   "connections",
     .metrics = &metrics,
     .example = {.target = "n1", .with = "peers=n3 rate=1Mbit/s", .hold_ms = 3000},
     .tests = {.quick = "peers=n2 rate=1Mbit/s"},
     .needs = NEEDS_WRITE_LOAD,
-    .validate = partition_validate,
+    .validate = impairment_validate,
     .supported = impairment_supported,
     .prepare = impairment_prepare,
     .inject = impairment_inject,

@@ -6,42 +6,34 @@
  * operators.
  */
 #include "faults/common/needs.h"
-#include "faults/network/partition.h"
+#include "faults/network/partition_fault.h"
 
-#include "lib/base/owned.h"
+PARAMS();
 
-static const struct param params[] = {{0}};
+static const struct partition_order everybody = {
+    .everybody = true, .direction = "both", .action = "drop"};
 
-static enum status make_record(const struct fault_context *context, json_t **ret_record,
-                               struct error *err)
-{
-    const struct partition_order everybody = {
-        .everybody = true, .direction = "both", .action = "drop"};
-
-    return partition_record(context, &everybody, ret_record, err);
-}
-
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    OWNED_JSON json_t *record = NULL;
+    struct partition partition;
 
-    (void) values;
+    (void) params;
     TRY(partition_needs(err));
-    TRY(make_record(context, &record, err));
-    return partition_check(context, record, err);
+    TRY(partition_record(context, &everybody, &partition, err));
+    return partition_check(context, &partition, err);
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    (void) values;
-    return make_record(context, ret_record, err);
+    (void) params;
+    return partition_record(context, &everybody, &record->partition, err);
 }
 
-static unsigned impact(const json_t *values)
+static unsigned impact(const struct fault_params *params)
 {
-    (void) values;
+    (void) params;
     return IMPACT_LINKS;
 }
 
@@ -55,7 +47,7 @@ const struct fault fault_node_isolate = {
     .loses = "nothing directly; an isolated primary may keep acknowledging commits of local "
              "sessions that do not wait for a synchronous standby",
     .excludes = "network",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n3", .hold_ms = 3000},
     .supported = supported,
     .prepare = prepare,

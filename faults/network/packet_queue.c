@@ -10,9 +10,7 @@
 #include "faults/network/nft.h"
 #include "lib/base/clock.h"
 #include "lib/base/crc32c.h"
-#include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/os/own_process.h"
 #include "lib/os/process.h"
 
@@ -26,19 +24,14 @@ enum {
     RELEASE_MS = 300
 };
 
-static const json_t *plan_of(const struct impairment *impairment)
+static const struct burden *burden_of(const struct impairment *impairment)
 {
-    return json_object_get(impairment->record, packet_queue_backend.name);
+    return &impairment->record->queue->burden;
 }
 
-static const json_t *burden_of(const struct impairment *impairment)
+static const char *number_of(struct arena *arena, const struct queue_plan *plan)
 {
-    return json_object_get(plan_of(impairment), "burden");
-}
-
-static const char *number_of(struct arena *arena, const json_t *plan)
-{
-    return arena_printf(arena, "%d", (int) json_number(plan, "number", 0));
+    return arena_printf(arena, "%d", (int) plan->number);
 }
 
 static enum status run_program(const char *command, const char *number, const char *table,
@@ -64,19 +57,21 @@ static bool has_nft_queue(const struct impairment *impairment)
 }
 
 static enum status plan(const struct fault_context *context, const struct impairment *impairment,
-                        json_t **ret_plan, struct error *err)
+                        struct undo_record *record, struct error *err)
 {
     uint32_t hash = crc32c(context->uid, strlen(context->uid));
     int number =
         FIRST_NUMBER + (int) impairment->kind * NUMBERS_PER_KIND + (int) (hash % NUMBERS_PER_KIND);
     bool native = has_nft_queue(impairment);
     /* beside the agent's cgroup, not PostgreSQL's, which other faults freeze or empty */
-    const struct fault_context agent = {.uid = context->uid};
-    json_t *burden = NULL;
+    const struct fault_context agent = {.uid = context->uid, .arena = context->arena};
+    struct queue_plan *queue = arena_alloc(context->arena, sizeof *queue);
 
     TRY(run_program(native ? "check" : "check-xt", NULL, NULL, context->deadline_ns, err));
-    TRY(burden_record(&agent, BURDEN_NODE, &burden, err));
-    *ret_plan = json_pack("{s:i, s:b, s:o}", "number", number, "xt", !native, "burden", burden);
+    TRY(burden_record(&agent, BURDEN_NODE, &queue->burden, err));
+    queue->number = number;
+    queue->xt = !native;
+    record->queue = queue;
     return STATUS_OK;
 }
 
@@ -98,7 +93,7 @@ static enum status await_reader(const struct impairment *impairment, struct erro
     int64_t numbers[BURDEN_NUMBERS] = {0};
 
     for (;;) {
-        if (burden_look(burden_of(impairment), numbers, err) != STATUS_OK)
+        if (burden_read_board(burden_of(impairment), numbers, err) != STATUS_OK)
             return error_set(err, STATUS_FAILED, PROGRAM " exited during startup");
         if (numbers[QUEUE_READY] > 0)
             return STATUS_OK;
@@ -115,7 +110,7 @@ static enum status start_reader(struct arena *arena, const struct impairment *im
     char program[PATH_MAX];
     const char *argv[] = {program,
                           "run",
-                          number_of(arena, plan_of(impairment)),
+                          number_of(arena, impairment->record->queue),
                           arena_printf(arena, "%" PRId64, impairment->delay_ms),
                           arena_printf(arena, "%" PRId64, impairment->jitter_ms),
                           arena_printf(arena, "%.9f%%", impairment->loss_percent),
@@ -133,8 +128,8 @@ static enum status start(const struct impairment *impairment, struct error *err)
     OWNED_ARENA struct arena *arena = arena_new();
 
     TRY(start_reader(arena, impairment, err));
-    const char *number = number_of(arena, plan_of(impairment)), *rules = "";
-    bool xt = json_flag(plan_of(impairment), "xt", false);
+    const char *number = number_of(arena, impairment->record->queue), *rules = "";
+    bool xt = impairment->record->queue->xt;
     if (impairment->kind == IMPAIR_DELAY)
         rules = arena_printf(arena, "meta skgid %d accept\n", QUEUE_GROUP);
     if (!xt)
@@ -152,7 +147,7 @@ static enum status count(const struct impairment *impairment, struct impairment_
                          struct error *err)
 {
     int64_t numbers[BURDEN_NUMBERS] = {0};
-    enum status status = burden_look(burden_of(impairment), numbers, err);
+    enum status status = burden_read_board(burden_of(impairment), numbers, err);
     int64_t sent = numbers[QUEUE_SENT];
 
     *ret_counts = (struct impairment_counts){

@@ -11,124 +11,56 @@
 #include "faults/common/tcp_table.h"
 #include "faults/network/dcs_link.h"
 #include "faults/network/nft.h"
+#include "faults/network/partition_fault.h"
 #include "faults/network/ssh_hops.h"
 #include "faults/network/virtual_ip.h"
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
+#include "lib/data/array.h"
 
 enum { PROBE_MS = 300, SCRIPT_MAX = 256 * 1024, PRIORITY = -450 };
 
-enum peer_kind {
-    PEER_NODE,
-    PEER_DCS_HOST, /* has no agent */
-    PEER_LOCAL     /* this node, by any of its addresses */
-};
+static const struct partition_chain dropping = {
+    .hook = "output", .verdict = "drop", .priority = PRIORITY};
 
-struct peer {
-    const char *name, *address;
-    enum peer_kind kind;
-    int probe_port; /* 0: the default of its kind */
-};
-
-/* A record, read. */
-struct partition {
-    const char *table, *node, *address;
-    const char *control_address;
-    int control_port, database_port;
-    const json_t *hops; /* ssh_hops.h */
-    int witness_port;   /* instead of the agent's port, which is firewalled; 0: that one */
-    bool in, out, reject;
-    bool everybody;         /* also who is no node of the topology */
-    bool hears_vrrp;        /* virtual_ip.h */
-    const char *virtual_ip; /* that this node holds and must not announce; or NULL */
-    int port;               /* 0: everything */
-    bool served_here;       /* port: the node listens on it */
-    bool served_there;      /* port: one of the peers accepted a connection */
-    int dcs_port;
-    bool any_dcs;           /* dcs_port is also cut on hosts that the topology does not know */
-    bool relayed_dcs;       /* and on loopback, where a Consul agent or an etcd proxy may listen */
-    const json_t *dcs_link; /* only DCS clients are cut, and `port` is dcs_port; else NULL */
-    size_t count, dcs_hosts;
-    struct peer *peers;
-    const char *verdict; /* on a packet that is selected and not rejected */
-    const char *hook;    /* of the chain for outgoing packets */
-    int priority;
-};
-
-static enum status read_peers(struct arena *arena, const json_t *list, struct partition *partition,
-                              struct error *err)
+static bool cuts_in(const struct partition *partition)
 {
-    partition->peers = arena_array(arena, json_array_size(list), sizeof *partition->peers);
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *item = json_array_get(list, i);
-        struct peer peer = {.name = json_text(item, "name", ""),
-                            .address = json_text(item, "address", ""),
-                            .probe_port = (int) json_number(item, "probe_port", 0),
-                            .kind = json_flag(item, "local", false)      ? PEER_LOCAL
-                                    : json_flag(item, "dcs_host", false) ? PEER_DCS_HOST
-                                                                         : PEER_NODE};
-        if (tcp_address_family(peer.address) == 0)
-            return error_set(err, STATUS_INVALID, "node %s: not a numeric IP address: \"%s\"",
-                             peer.name, peer.address);
-        partition->peers[partition->count++] = peer;
-        partition->dcs_hosts += peer.kind == PEER_DCS_HOST;
-    }
-    if (partition->count == 0)
-        return error_set(err, STATUS_INVALID, "record: no peers");
-    return STATUS_OK;
+    return !choice_is(partition->direction, "out");
+}
+
+static bool cuts_out(const struct partition *partition)
+{
+    return !choice_is(partition->direction, "in");
+}
+
+static bool rejects(const struct partition *partition)
+{
+    return choice_is(partition->action, "reject");
 }
 
 /* Everything that gets into a script is checked here: addresses, numbers and the table's name. */
-static enum status read_record(struct arena *arena, const json_t *record,
-                               struct partition *partition, struct error *err)
+static enum status check_record(const struct partition *partition, struct error *err)
 {
-    const char *direction = json_text(record, "direction", "");
-
-    *partition = (struct partition){
-        .table = json_text(record, "table", ""),
-        .node = json_text(record, "node", ""),
-        .address = json_text(record, "address", ""),
-        .control_address = json_text(record, "control_address", ""),
-        .control_port = (int) json_number(record, "control_port", 0),
-        .database_port = (int) json_number(record, "database_port", 0),
-        .hops = json_object_get(record, "hops"),
-        .witness_port = (int) json_number(record, "witness_port", 0),
-        .in = strcmp(direction, "out") != 0,
-        .out = strcmp(direction, "in") != 0,
-        .reject = strcmp(json_text(record, "action", ""), "reject") == 0,
-        .everybody = json_flag(record, "everybody", false),
-        .hears_vrrp = json_flag(record, "hears_vrrp", false),
-        .virtual_ip = json_text(record, "virtual_ip", NULL),
-        .port = (int) json_number(record, "port", 0),
-        .served_here = json_flag(record, "served_here", false),
-        .served_there = json_flag(record, "served_there", false),
-        .dcs_port = (int) json_number(record, "dcs_port", 0),
-        .any_dcs = json_flag(record, "any_dcs", false),
-        .relayed_dcs = json_flag(record, "relayed_dcs", false),
-        .dcs_link = json_object_get(record, "dcs_link"),
-        .verdict = "drop",
-        .hook = "output",
-        .priority = PRIORITY,
-    };
-    if (nft_check_name(partition->table, err) != STATUS_OK)
-        return STATUS_INVALID;
+    TRY(nft_check_name(partition->table, err));
     if (tcp_address_family(partition->control_address) == 0 || partition->control_port <= 0)
         return error_set(err, STATUS_INVALID, "record: no control connection to exempt");
     if (partition->virtual_ip != NULL && tcp_address_family(partition->virtual_ip) == 0)
         return error_set(err, STATUS_INVALID, "record: virtual_ip is not a numeric IP address");
-    TRY(ssh_hops_check(partition->hops, err));
-    return read_peers(arena, json_object_get(record, "peers"), partition, err);
+    EACH (peer, partition->peers)
+        if (tcp_address_family(peer->address) == 0)
+            return error_set(err, STATUS_INVALID, "node %s: not a numeric IP address: \"%s\"",
+                             peer->name, peer->address);
+    return ssh_hops_check(&partition->ssh, err);
 }
 
 /* --- the ruleset ----------------------------------------------------------------------------- */
 
-static void write_verdict(const struct partition *partition, const char *match, const char *counter,
-                          struct buffer *script)
+static void write_verdict(const struct partition *partition, const char *verdict, const char *match,
+                          const char *counter, struct buffer *script)
 {
-    if (!partition->reject) {
-        buffer_printf(script, "%s counter name \"%s\" %s\n", match, counter, partition->verdict);
+    if (!rejects(partition)) {
+        buffer_printf(script, "%s counter name \"%s\" %s\n", match, counter, verdict);
         return;
     }
     buffer_printf(script, "%s meta l4proto tcp counter name \"%s\" reject with tcp reset\n", match,
@@ -138,63 +70,65 @@ static void write_verdict(const struct partition *partition, const char *match, 
                       match, counter);
 }
 
-static void write_peer(const struct partition *partition, const struct peer *peer, bool input,
-                       const char *counter, struct buffer *script)
+static void write_peer(const struct partition *partition, const char *verdict,
+                       const struct partition_peer *peer, bool input, const char *counter,
+                       struct buffer *script)
 {
     /* first the peer as the server, which is all that a DCS link is; then this node */
     const char *const ends[] = {input ? "sport" : "dport", input ? "dport" : "sport"};
     char host[96], match[160];
 
-    if (peer->kind == PEER_LOCAL)
+    if (peer->local)
         snprintf(host, sizeof host, "%s \"lo\"", input ? "iif" : "oif");
     else
         snprintf(host, sizeof host, "%s %s %s", nft_family(peer->address),
                  input ? "saddr" : "daddr", peer->address);
     if (partition->port == 0) {
-        write_verdict(partition, host, counter, script);
+        write_verdict(partition, verdict, host, counter, script);
         return;
     }
     for (size_t i = 0; i < (partition->dcs_link != NULL ? 1U : 2U); i++) {
-        snprintf(match, sizeof match, "%s tcp %s %d", host, ends[i], partition->port);
-        write_verdict(partition, match, counter, script);
+        snprintf(match, sizeof match, "%s tcp %s %d", host, ends[i], (int) partition->port);
+        write_verdict(partition, verdict, match, counter, script);
     }
 }
 
-static void write_chain(const struct partition *partition, bool input, struct buffer *script)
+static void write_chain(const struct partition *partition, const struct partition_chain *chain,
+                        bool input, struct buffer *script)
 {
     const char *word = input ? "in" : "out", *side = input ? "saddr" : "daddr";
     char counter[32];
 
     buffer_printf(script, "chain %s {\ntype filter hook %s priority %d; policy accept;\n", word,
-                  input ? "input" : partition->hook, partition->priority);
+                  input ? "input" : chain->hook, chain->priority);
     buffer_printf(script, "%s %s %s tcp %s %d counter name \"control_%s\" accept\n",
                   nft_family(partition->control_address), side, partition->control_address,
-                  input ? "dport" : "sport", partition->control_port, word);
-    ssh_hops_write(partition->hops, script);
+                  input ? "dport" : "sport", (int) partition->control_port, word);
+    ssh_hops_write(&partition->ssh, script);
     /* as ARP is not touched, so its sister: the exempted connection may need it */
     buffer_puts(script, "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept\n");
     if (partition->hears_vrrp && input)
         buffer_puts(script, VIRTUAL_IP_VRRP " accept\n");
     /* what the reject rules answer must come through: to ourselves, and to the peer */
-    if (partition->reject && input)
+    if (rejects(partition) && input)
         buffer_printf(script, "iif \"lo\" %saccept\n",
                       partition->dcs_link != NULL ? "tcp flags & rst == rst " : "");
-    if (partition->reject && !input)
+    if (rejects(partition) && !input)
         buffer_puts(script, "tcp flags & rst == rst accept\n"
                             "icmp type destination-unreachable accept\n"
                             "icmpv6 type destination-unreachable accept\n");
     if (partition->dcs_link != NULL)
         dcs_link_write_exemption(partition->port, input, script);
-    for (size_t i = 0; i < partition->count; i++) {
+    for (size_t i = 0; i < partition->peers.count; i++) {
         snprintf(counter, sizeof counter, "%s_%zu", word, i);
-        write_peer(partition, &partition->peers[i], input, counter, script);
+        write_peer(partition, chain->verdict, &partition->peers.items[i], input, counter, script);
     }
     if (partition->any_dcs)
         buffer_printf(script, "%s tcp %s %d drop\n",
-                      partition->relayed_dcs ? ""
-                      : input                ? "iifname != \"lo\""
-                                             : "oifname != \"lo\"",
-                      input ? "sport" : "dport", partition->dcs_port);
+                      partition->relayed_dcs.value ? ""
+                      : input                      ? "iifname != \"lo\""
+                                                   : "oifname != \"lo\"",
+                      input ? "sport" : "dport", (int) partition->dcs_port.value);
     if (partition->everybody)
         buffer_printf(script, "%s != \"lo\" drop\n", input ? "iifname" : "oifname");
     buffer_puts(script, "}\n");
@@ -204,141 +138,128 @@ static void write_counters(const struct partition *partition, const char *word,
                            struct buffer *script)
 {
     buffer_printf(script, "counter control_%s { }\n", word);
-    for (size_t i = 0; i < partition->count; i++)
+    for (size_t i = 0; i < partition->peers.count; i++)
         buffer_printf(script, "counter %s_%zu { }\n", word, i);
 }
 
-static void write_objects(const struct partition *partition, struct buffer *script)
+enum status partition_write_selection(const struct partition *partition,
+                                      const struct partition_chain *chain, struct buffer *script,
+                                      struct error *err)
 {
+    TRY(check_record(partition, err));
     if (partition->dcs_link != NULL)
         dcs_link_write_objects(partition->dcs_link, partition->port, PRIORITY - 1, script);
-    if (partition->in)
+    if (cuts_in(partition))
         write_counters(partition, "in", script);
-    if (partition->out)
+    if (cuts_out(partition))
         write_counters(partition, "out", script);
-    if (partition->in)
-        write_chain(partition, true, script);
-    if (partition->out)
-        write_chain(partition, false, script);
+    if (cuts_in(partition))
+        write_chain(partition, chain, true, script);
+    if (cuts_out(partition))
+        write_chain(partition, chain, false, script);
+    return STATUS_OK;
 }
 
-static enum status write_script(const json_t *record, struct buffer *script, struct error *err)
+static enum status write_script(const struct partition *partition, struct buffer *script,
+                                struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct partition partition;
-
-    TRY(read_record(arena, record, &partition, err));
-    nft_write_removal(partition.table, script);
-    buffer_printf(script, "table inet %s {\n", partition.table);
-    write_objects(&partition, script);
+    nft_write_removal(partition->table, script);
+    buffer_printf(script, "table inet %s {\n", partition->table);
+    TRY(partition_write_selection(partition, &dropping, script, err));
     buffer_puts(script, "}\n");
-    virtual_ip_write(partition.table, partition.virtual_ip, script);
+    virtual_ip_write(partition->table, partition->virtual_ip, script);
     if (script->overflow)
         return error_set(err, STATUS_INVALID, "too many peers: the ruleset exceeds %d bytes",
                          SCRIPT_MAX);
     return STATUS_OK;
 }
 
-enum status partition_write_selection(const json_t *record, const struct partition_chain *chain,
-                                      struct buffer *script, struct error *err)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct partition partition;
-    enum status status = read_record(arena, record, &partition, err);
-
-    partition.verdict = chain->verdict;
-    partition.hook = chain->hook;
-    partition.priority = chain->priority;
-    if (status == STATUS_OK)
-        write_objects(&partition, script);
-    return status;
-}
-
-/* How many rules write_ruleset() makes. */
+/* How many rules write_script() makes. */
 static size_t rules_expected(const struct partition *partition)
 {
     bool link = partition->dcs_link != NULL;
-    size_t of_peer = !link && (partition->port != 0 || partition->reject) ? 2 : 1;
-    size_t both = 2 + ssh_hops_rules(partition->hops) + partition->count * of_peer +
+    size_t of_peer = !link && (partition->port != 0 || rejects(partition)) ? 2 : 1;
+    size_t both = 2 + ssh_hops_rules(&partition->ssh) + partition->peers.count * of_peer +
                   (partition->everybody || link || partition->any_dcs ? 1 : 0);
-    size_t incoming = both + (partition->reject ? 1 : 0) + (partition->hears_vrrp ? 1 : 0);
-    size_t outgoing = both + (partition->reject ? 3 : 0);
+    size_t incoming = both + (rejects(partition) ? 1 : 0) + (partition->hears_vrrp ? 1 : 0);
+    size_t outgoing = both + (rejects(partition) ? 3 : 0);
 
-    return (partition->in ? incoming : 0) + (partition->out ? outgoing : 0) +
+    return (cuts_in(partition) ? incoming : 0) + (cuts_out(partition) ? outgoing : 0) +
            (link ? dcs_link_object_rules(partition->dcs_link) : 0);
 }
 
 /* --- the record, and what it needs -------------------------------------------------------------
  */
 
-static enum status add_peer(const struct fault_context *context, const char *name, json_t *peers,
-                            struct error *err)
+static void append_peer(const struct fault_context *context, struct partition *partition,
+                        struct partition_peer peer)
 {
-    const char *address = name == NULL ? NULL : context_address(context, name);
+    ARRAY_APPEND(context->arena, partition->peers.items, partition->peers.count, peer);
+}
+
+static enum status add_peer(const struct fault_context *context, const char *name,
+                            struct partition *partition, struct error *err)
+{
+    const char *address = context_address(context, name);
 
     if (address == NULL)
-        return error_set(err, STATUS_INVALID, "peers: the topology has no node \"%s\"",
-                         name == NULL ? "" : name);
+        return error_set(err, STATUS_INVALID, "peers: the topology has no node \"%s\"", name);
     if (strcmp(name, context->node) != 0)
-        json_array_append_new(peers, json_pack("{s:s, s:s}", "name", name, "address", address));
+        append_peer(context, partition, (struct partition_peer){.name = name, .address = address});
     return STATUS_OK;
 }
 
-static bool has_address(const json_t *peers, const char *address)
+static bool has_address(const struct partition *partition, const char *address)
 {
-    for (size_t i = 0; i < json_array_size(peers); i++)
-        if (strcmp(json_text(json_array_get(peers, i), "address", ""), address) == 0)
+    EACH (peer, partition->peers)
+        if (strcmp(peer->address, address) == 0)
             return true;
     return false;
 }
 
 /* A second rule for one address would never match, and its peer would never count as cut. */
-static void add_dcs_hosts(const struct fault_context *context, json_t *peers)
+static void add_dcs_hosts(const struct fault_context *context, struct partition *partition)
 {
     const char *own = context_address(context, context->node);
 
     for (const char *const *host = context->ha.dcs; host != NULL && *host != NULL; host++)
-        if (!has_address(peers, *host) && !tcp_address_is_loopback(*host) &&
+        if (!has_address(partition, *host) && !tcp_address_is_loopback(*host) &&
             (own == NULL || strcmp(own, *host) != 0))
-            json_array_append_new(peers, json_pack("{s:s, s:s, s:b}", "name", *host, "address",
-                                                   *host, "dcs_host", true));
+            append_peer(context, partition,
+                        (struct partition_peer){.name = *host, .address = *host, .dcs_host = true});
 }
 
 static enum status add_peers(const struct fault_context *context,
-                             const struct partition_order *order, json_t *record, struct error *err)
+                             const struct partition_order *order, struct partition *partition,
+                             struct error *err)
 {
-    const json_t *names = order->names;
-    json_t *peers = json_array();
-    size_t count = order->everybody ? context->peer_count : json_array_size(names);
-
-    json_object_set_new(record, "peers", peers);
-    for (size_t i = 0; i < count; i++)
-        TRY(add_peer(context,
-                     names != NULL ? json_string_value(json_array_get(names, i))
-                                   : context->peers[i].name,
-                     peers, err));
+    for (size_t i = 0; order->everybody && i < context->peer_count; i++)
+        TRY(add_peer(context, context->peers[i].name, partition, err));
+    EACH (name, order->names)
+        TRY(add_peer(context, *name, partition, err));
     if (order->dcs_hosts || order->dcs_only)
-        add_dcs_hosts(context, peers);
+        add_dcs_hosts(context, partition);
     if (order->dcs_only)
-        json_array_append_new(peers, json_pack("{s:s, s:s, s:b}", "name", context->node, "address",
-                                               "127.0.0.1", "local", true));
-    if (json_array_size(peers) > 0)
+        append_peer(
+            context, partition,
+            (struct partition_peer){.name = context->node, .address = "127.0.0.1", .local = true});
+    if (partition->peers.count > 0)
         return STATUS_OK;
     return error_set(err, STATUS_INVALID, "peers: the only peer is %s itself", context->node);
 }
 
 static bool reaches_no_node(const struct fault_context *context,
-                            const struct partition_order *order, const json_t *peers)
+                            const struct partition_order *order, const struct partition *partition)
 {
     for (size_t i = 0; i < context->peer_count; i++)
         if (strcmp(context->peers[i].name, context->node) != 0 &&
-            !has_address(peers, context->peers[i].address))
+            !has_address(partition, context->peers[i].address))
             return false;
     return order->port == 0 && !order->dcs_only && strcmp(order->direction, "in") != 0;
 }
 
 enum status partition_record(const struct fault_context *context,
-                             const struct partition_order *order, json_t **ret_record,
+                             const struct partition_order *order, struct partition *partition,
                              struct error *err)
 {
     char table[NFT_TABLE_SIZE];
@@ -355,61 +276,43 @@ enum status partition_record(const struct fault_context *context,
         return STATUS_UNSUPPORTED;
     }
     nft_table_name(context->uid, table);
-    OWNED_JSON json_t *record = json_pack(
-        "{s:s, s:s, s:s?, s:s, s:i, s:i, s:s, s:s, s:i, s:b, s:i}", "table", table, "node",
-        context->node, "address", context_address(context, context->node), "control_address",
-        context->control_address, "control_port", context->control_port, "database_port",
-        context->database_port, "direction", order->direction, "action", order->action, "port",
-        order->dcs_only ? context->ha.dcs_port : order->port, "everybody", order->everybody,
-        "dcs_port", context->ha.dcs_port);
-    /* or a leader would keep its lock on hosts that the topology does not list */
-    if (order->dcs_hosts && !order->dcs_only && order->port == 0 && context->ha.process != NULL)
-        json_object_update_new(record, json_pack("{s:b, s:b}", "any_dcs", true, "relayed_dcs",
-                                                 !dcs_link_has_local_etcd()));
-    TRY(add_peers(context, order, record, err));
-    if (context->endpoint != NULL &&
-        reaches_no_node(context, order, json_object_get(record, "peers"))) {
-        json_object_set_new(record, "hears_vrrp", json_true());
-        virtual_ip_record(context, record);
-    }
+    *partition = (struct partition){.table = arena_strdup(context->arena, table),
+                                    .node = context->node,
+                                    .address = context_address(context, context->node),
+                                    .control_address = context->control_address,
+                                    .control_port = context->control_port,
+                                    .database_port = context->database_port,
+                                    .direction = order->direction,
+                                    .action = order->action,
+                                    .port = order->dcs_only ? context->ha.dcs_port : order->port,
+                                    .everybody = order->everybody,
+                                    .dcs_port = KNOWN(context->ha.dcs_port)};
+    /* Otherwise a leader would keep its lock on hosts that the topology does not list. */
+    partition->any_dcs =
+        order->dcs_hosts && !order->dcs_only && order->port == 0 && context->ha.process != NULL;
+    if (partition->any_dcs)
+        partition->relayed_dcs = (struct opt_flag) KNOWN(!dcs_link_has_local_etcd());
+    TRY(add_peers(context, order, partition, err));
+    partition->hears_vrrp = context->endpoint != NULL && reaches_no_node(context, order, partition);
+    if (partition->hears_vrrp)
+        partition->virtual_ip = virtual_ip_held(context);
     if (order->dcs_only)
-        TRY(dcs_link_record(context, record, err));
+        TRY(dcs_link_record(context, &partition->dcs_link, err));
     int ssh_port = context_ssh_port(context, context->node);
     if (ssh_port > 0)
-        json_object_set_new(
-            record, "witness_port",
-            json_integer(context->data_directory != NULL ? context->database_port : ssh_port));
-    TRY(ssh_hops_record(context, record, err));
-    *ret_record = json_incref(record);
-    return STATUS_OK;
+        partition->witness_port = (struct opt_int) KNOWN(
+            context->data_directory != NULL ? context->database_port : ssh_port);
+    return ssh_hops_record(context, &partition->ssh, err);
 }
 
-bool partition_is_dcs_only(const json_t *values)
+enum status partition_validate(const struct partition_order *order, struct error *err)
 {
-    return strcmp(json_text(values, "only", "all"), "dcs") == 0;
-}
-
-struct partition_order partition_order_of(const json_t *values)
-{
-    return (struct partition_order){
-        .names = json_object_get(values, "peers"),
-        .direction = json_text(values, "direction", "both"),
-        .action = json_text(values, "action", "drop"),
-        .port = (int) json_number(values, "port", 0),
-        .dcs_hosts = json_flag(values, "dcs-hosts", false),
-        .dcs_only = partition_is_dcs_only(values),
-    };
-}
-
-enum status partition_validate(const json_t *values, struct error *err)
-{
-    if (partition_is_dcs_only(values) && json_object_get(values, "port") != NULL) {
+    if (order->dcs_only && order->port != 0) {
         error_set(err, STATUS_INVALID, "port cannot be combined with only: dcs");
         error_hint(err, "The DCS port is taken from the topology.");
         return STATUS_INVALID;
     }
-    if (json_array_size(json_object_get(values, "peers")) == 0 &&
-        !json_flag(values, "dcs-hosts", false))
+    if (order->names.count == 0 && !order->dcs_hosts)
         return error_set(err, STATUS_INVALID,
                          "parameter peers names no node, and dcs-hosts is not set");
     return STATUS_OK;
@@ -421,12 +324,12 @@ enum status partition_needs(struct error *err)
     return needs_capability(CAP_NET_ADMIN, "CAP_NET_ADMIN", err);
 }
 
-enum status partition_check(const struct fault_context *context, const json_t *record,
+enum status partition_check(const struct fault_context *context, const struct partition *partition,
                             struct error *err)
 {
     OWNED_BUFFER struct buffer script = BUFFER(SCRIPT_MAX);
 
-    TRY(write_script(record, &script, err));
+    TRY(write_script(partition, &script, err));
     if (nft_check(buffer_text(&script), context->deadline_ns, err) == STATUS_OK)
         return STATUS_OK;
     error_context(err, "this kernel rejects the ruleset");
@@ -436,116 +339,113 @@ enum status partition_check(const struct fault_context *context, const json_t *r
     return STATUS_UNSUPPORTED;
 }
 
-static int port_to_probe(const struct partition *partition, const struct peer *peer)
+static int port_to_probe(const struct partition *partition, const struct partition_peer *peer)
 {
     if (partition->port != 0)
         return partition->port;
-    if (peer->probe_port != 0)
-        return peer->probe_port;
-    if (ssh_hops_include(partition->hops, partition->address, peer->address,
+    if (peer->probe_port.known)
+        return peer->probe_port.value;
+    if (ssh_hops_include(&partition->ssh, partition->address, peer->address,
                          partition->control_port))
         return partition->database_port;
-    return peer->kind == PEER_DCS_HOST && partition->dcs_port > 0 ? partition->dcs_port
-                                                                  : partition->control_port;
+    return peer->dcs_host && partition->dcs_port.value > 0 ? partition->dcs_port.value
+                                                           : partition->control_port;
 }
 
 static enum status probe_peers(struct arena *arena, const struct partition *partition,
                                struct tcp_probe **ret_probes, struct error *err)
 {
-    struct tcp_probe *probes = arena_array(arena, partition->count, sizeof *probes);
+    struct tcp_probe *probes = arena_array(arena, partition->peers.count, sizeof *probes);
 
-    for (size_t i = 0; i < partition->count; i++)
-        probes[i] = (struct tcp_probe){.address = partition->peers[i].address,
-                                       .port = port_to_probe(partition, &partition->peers[i])};
+    for (size_t i = 0; i < partition->peers.count; i++)
+        probes[i] =
+            (struct tcp_probe){.address = partition->peers.items[i].address,
+                               .port = port_to_probe(partition, &partition->peers.items[i])};
     *ret_probes = probes;
-    return tcp_probe_all(probes, partition->count, PROBE_MS, err);
+    return tcp_probe_all(probes, partition->peers.count, PROBE_MS, err);
 }
 
 /* The database's port comes first, because sshd logs a connection without a login. */
 static enum status find_other_port(const struct fault_context *context,
-                                   const struct partition *partition, const struct peer *peer,
-                                   json_t *item, struct error *err)
+                                   const struct partition *partition, struct partition_peer *peer,
+                                   struct error *err)
 {
     const int ports[] = {partition->database_port, context_ssh_port(context, peer->name)};
     enum tcp_outcome outcome = TCP_SILENT;
 
     for (size_t i = 0; i < 2 && !tcp_answered(outcome); i++) {
         if (ports[i] == 0 ||
-            ssh_hops_include(partition->hops, partition->address, peer->address, ports[i]))
+            ssh_hops_include(&partition->ssh, partition->address, peer->address, ports[i]))
             continue;
         TRY(tcp_probe(peer->address, ports[i], PROBE_MS, &outcome, err));
         if (tcp_answered(outcome))
-            json_object_set_new(item, "probe_port", json_integer(ports[i]));
+            peer->probe_port = (struct opt_int) KNOWN(ports[i]);
     }
     return STATUS_OK;
 }
 
 /* If only incoming packets are cut, a probe moves a counter only when the peer answers it. */
-static enum status choose_probe_ports(struct arena *arena, const struct fault_context *context,
-                                      const struct partition *partition, const json_t *peers,
-                                      struct error *err)
+static enum status choose_probe_ports(const struct fault_context *context,
+                                      struct partition *partition, struct error *err)
 {
     struct tcp_probe *probes = NULL;
 
-    TRY(probe_peers(arena, partition, &probes, err));
-    for (size_t i = 0; i < partition->count; i++)
-        if (partition->peers[i].kind == PEER_NODE && !tcp_answered(probes[i].outcome))
-            TRY(find_other_port(context, partition, &partition->peers[i], json_array_get(peers, i),
-                                err));
+    TRY(probe_peers(context->arena, partition, &probes, err));
+    for (size_t i = 0; i < partition->peers.count; i++) {
+        struct partition_peer *peer = &partition->peers.items[i];
+
+        if (!peer->local && !peer->dcs_host && !tcp_answered(probes[i].outcome))
+            TRY(find_other_port(context, partition, peer, err));
+    }
     return STATUS_OK;
 }
 
-enum status partition_look_who_serves(const struct fault_context *context, json_t *record,
-                                      struct error *err)
+enum status partition_probe_ports(const struct fault_context *context, struct partition *partition,
+                                  struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct partition partition;
     struct tcp_probe *probes = NULL;
     struct tcp_table sockets = {0};
     bool here = false, there = false;
 
-    TRY(read_record(arena, record, &partition, err));
-    if (partition.port == 0 && !partition.out)
-        return choose_probe_ports(arena, context, &partition, json_object_get(record, "peers"),
-                                  err);
-    if (partition.port == 0)
+    TRY(check_record(partition, err));
+    if (partition->port == 0 && !cuts_out(partition))
+        return choose_probe_ports(context, partition, err);
+    if (partition->port == 0)
         return STATUS_OK;
-    TRY(probe_peers(arena, &partition, &probes, err));
-    TRY(tcp_table_read(arena, &sockets, err));
-    for (size_t i = 0; i < partition.count; i++)
+    TRY(probe_peers(context->arena, partition, &probes, err));
+    TRY(tcp_table_read(context->arena, &sockets, err));
+    for (size_t i = 0; i < partition->peers.count; i++)
         there = there || probes[i].outcome == TCP_CONNECTED;
     for (size_t i = 0; i < sockets.count; i++)
         here =
-            here || (sockets.items[i].listening && sockets.items[i].local_port == partition.port);
-    json_object_set_new(record, "served_here", json_boolean(here));
-    json_object_set_new(record, "served_there", json_boolean(there));
+            here || (sockets.items[i].listening && sockets.items[i].local_port == partition->port);
+    partition->served_here = (struct opt_flag) KNOWN(here);
+    partition->served_there = (struct opt_flag) KNOWN(there);
     return STATUS_OK;
 }
 
 /* --- inject and undo ------------------------------------------------------------------------- */
 
-enum status partition_inject(const struct fault_context *context, const json_t *record,
+enum status partition_inject(const struct fault_context *context, const struct undo_record *record,
                              struct error *err)
 {
     OWNED_BUFFER struct buffer script = BUFFER(SCRIPT_MAX);
-    enum status status = write_script(record, &script, err);
 
-    if (status == STATUS_OK)
-        status = nft_apply(buffer_text(&script), context->deadline_ns, err);
+    TRY(write_script(&record->partition, &script, err));
+    TRY(nft_apply(buffer_text(&script), context->deadline_ns, err));
     KILL_POINT("inside-inject"); /* one transaction: there is no half of it */
-    return status;
+    return STATUS_OK;
 }
 
-enum status partition_undo(const struct fault_context *context, const json_t *record,
+enum status partition_undo(const struct fault_context *context, const struct undo_record *record,
                            struct error *err)
 {
     OWNED_BUFFER struct buffer script = BUFFER(SCRIPT_MAX);
-    const char *table = json_text(record, "table", "");
+    const char *table = record->partition.table;
 
-    if (nft_check_name(table, err) != STATUS_OK)
-        return STATUS_INVALID;
+    TRY(nft_check_name(table, err));
     nft_write_removal(table, &script);
-    virtual_ip_write_removal(table, json_text(record, "virtual_ip", NULL), &script);
+    virtual_ip_write_removal(table, record->partition.virtual_ip, &script);
     enum status status = nft_apply(buffer_text(&script), context->deadline_ns, err);
     KILL_POINT("inside-undo");
     return status;
@@ -561,7 +461,7 @@ struct tally {
 /* Has traffic come through? With reject a refusal is what the rule itself answers. */
 static bool comes_through(const struct partition *partition, enum tcp_outcome outcome)
 {
-    return outcome == TCP_CONNECTED || (outcome == TCP_REFUSED && !partition->reject);
+    return outcome == TCP_CONNECTED || (outcome == TCP_REFUSED && !rejects(partition));
 }
 
 static int64_t packets_of(const struct partition *partition, const json_t *objects, size_t index)
@@ -569,12 +469,12 @@ static int64_t packets_of(const struct partition *partition, const json_t *objec
     char counter[32];
     int64_t packets = 0, one = 0;
 
-    if (partition->in) {
+    if (cuts_in(partition)) {
         snprintf(counter, sizeof counter, "in_%zu", index);
         one = nft_packets(objects, counter);
         packets += one > 0 ? one : 0;
     }
-    if (partition->out) {
+    if (cuts_out(partition)) {
         snprintf(counter, sizeof counter, "out_%zu", index);
         one = nft_packets(objects, counter);
         packets += one > 0 ? one : 0;
@@ -587,7 +487,7 @@ static struct tally count_peers(const struct partition *partition, const struct 
 {
     struct tally tally = {0};
 
-    for (size_t i = 0; i < partition->count; i++) {
+    for (size_t i = 0; i < partition->peers.count; i++) {
         int64_t packets = packets_of(partition, objects, i);
         tally.packets += packets;
         if (comes_through(partition, probes[i].outcome))
@@ -602,7 +502,7 @@ static struct tally count_peers(const struct partition *partition, const struct 
 
 static enum effect judge(const struct partition *partition, const struct tally *tally, bool whole)
 {
-    if (tally->cut == partition->count)
+    if (tally->cut == partition->peers.count)
         return whole ? EFFECT_ACTIVE : EFFECT_PARTIAL;
     if (tally->cut > 0)
         return EFFECT_PARTIAL;
@@ -611,11 +511,11 @@ static enum effect judge(const struct partition *partition, const struct tally *
 
 static bool cuts_nothing(const struct partition *partition, struct observation *observation)
 {
-    if (partition->port == 0 || partition->served_here || partition->served_there)
+    if (partition->port == 0 || partition->served_here.value || partition->served_there.value)
         return false;
     observation_set(observation, EFFECT_ABSENT, NULL,
                     "the rule would match nothing: port %d is served neither by %s nor by a peer",
-                    partition->port, partition->node);
+                    (int) partition->port, partition->node);
     return true;
 }
 
@@ -625,9 +525,10 @@ static const char *scope_of(const struct partition *partition)
         return "";
     if (partition->any_dcs)
         return "; for hosts outside the topology only the DCS port is cut";
-    return partition->dcs_hosts > 0
-               ? "; hosts outside the topology are not cut, except its DCS hosts"
-               : "; hosts outside the topology are not cut";
+    EACH (peer, partition->peers)
+        if (peer->dcs_host)
+            return "; hosts outside the topology are not cut, except its DCS hosts";
+    return "; hosts outside the topology are not cut";
 }
 
 static void describe(const struct partition *partition, const struct tcp_probe *probes,
@@ -636,46 +537,44 @@ static void describe(const struct partition *partition, const struct tcp_probe *
     struct tally tally = count_peers(partition, probes, objects);
     size_t rules = nft_count(objects, "rule"), expected = rules_expected(partition);
     json_t *numbers =
-        json_pack("{s:I, s:I, s:I, s:I, s:I, s:I}", "peers", (json_int_t) partition->count, "cut",
-                  (json_int_t) tally.cut, "open", (json_int_t) tally.open, "packets",
+        json_pack("{s:I, s:I, s:I, s:I, s:I, s:I}", "peers", (json_int_t) partition->peers.count,
+                  "cut", (json_int_t) tally.cut, "open", (json_int_t) tally.open, "packets",
                   (json_int_t) tally.packets, "rules", (json_int_t) rules, "rules_expected",
                   (json_int_t) expected);
     json_t *connects = json_object();
 
-    for (size_t i = 0; i < partition->count; i++)
-        json_object_set_new(connects, partition->peers[i].name,
+    for (size_t i = 0; i < partition->peers.count; i++)
+        json_object_set_new(connects, partition->peers.items[i].name,
                             json_string(tcp_outcome_name(probes[i].outcome)));
     json_object_set_new(numbers, "connects", connects);
     observation_set(observation, judge(partition, &tally, rules == expected), numbers,
                     "%zu of %zu peers are cut off, %zu still answer, %lld packets matched, %zu of "
                     "%zu rules in place%s",
-                    tally.cut, partition->count, tally.open, (long long) tally.packets, rules,
+                    tally.cut, partition->peers.count, tally.open, (long long) tally.packets, rules,
                     expected, scope_of(partition));
 }
 
-enum status partition_observe(const struct fault_context *context, const json_t *record,
+enum status partition_observe(const struct fault_context *context, const struct undo_record *record,
                               struct observation *ret_observation, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *before = NULL, *after = NULL;
-    struct partition partition;
+    const struct partition *partition = &record->partition;
     struct tcp_probe *probes = NULL;
-    enum status status = read_record(arena, record, &partition, err);
 
-    if (status == STATUS_OK)
-        status = nft_list(partition.table, context->deadline_ns, &before, err);
+    TRY(check_record(partition, err));
+    enum status status = nft_list(partition->table, context->deadline_ns, &before, err);
     if (status == STATUS_NOT_FOUND) {
         observation_set(ret_observation, EFFECT_ABSENT, NULL, "table inet %s does not exist",
-                        partition.table);
+                        partition->table);
         return STATUS_OK;
     }
-    if (status != STATUS_OK || cuts_nothing(&partition, ret_observation))
+    if (status != STATUS_OK || cuts_nothing(partition, ret_observation))
         return status;
-    TRY(probe_peers(arena, &partition, &probes, err));
-    TRY(nft_list(partition.table, context->deadline_ns, &after, err));
-    describe(&partition, probes, after, ret_observation);
-    if (partition.dcs_link != NULL)
-        TRY(dcs_link_observe(record, ret_observation, err));
+    TRY(probe_peers(context->arena, partition, &probes, err));
+    TRY(nft_list(partition->table, context->deadline_ns, &after, err));
+    describe(partition, probes, after, ret_observation);
+    if (partition->dcs_link != NULL)
+        TRY(dcs_link_observe(partition, ret_observation, err));
     return STATUS_OK;
 }
 
@@ -683,8 +582,8 @@ enum status partition_observe(const struct fault_context *context, const json_t 
 
 static bool is_peer(const struct partition *partition, const char *node)
 {
-    for (size_t i = 0; i < partition->count; i++)
-        if (strcmp(partition->peers[i].name, node) == 0)
+    for (size_t i = 0; i < partition->peers.count; i++)
+        if (strcmp(partition->peers.items[i].name, node) == 0)
             return true;
     return false;
 }
@@ -700,9 +599,9 @@ static int port_to_call(const struct fault_context *context, const struct partit
     if (partition->dcs_link != NULL) /* others still reach this node's DCS member */
         return 0;
     if (partition->port != 0)
-        return partition->served_here ? partition->port : 0;
-    if (partition->witness_port != 0)
-        return partition->witness_port;
+        return partition->served_here.value ? partition->port : 0;
+    if (partition->witness_port.known)
+        return partition->witness_port.value;
     if (own == NULL || strcmp(own, partition->control_address) != 0)
         return partition->control_port;
     return partition->database_port;
@@ -731,23 +630,22 @@ static enum status call_target(const struct partition *partition, int port, cons
     return STATUS_OK;
 }
 
-enum status partition_witness(const struct fault_context *context, const json_t *record,
+enum status partition_witness(const struct fault_context *context, const struct undo_record *record,
                               struct observation *ret_observation, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct partition partition;
+    const struct partition *partition = &record->partition;
 
-    TRY(read_record(arena, record, &partition, err));
-    if (cuts_nothing(&partition, ret_observation))
+    TRY(check_record(partition, err));
+    if (cuts_nothing(partition, ret_observation))
         return STATUS_OK;
-    int port = port_to_call(context, &partition);
+    int port = port_to_call(context, partition);
     const char *own = context_address(context, context->node);
-    if (is_peer(&partition, context->node) && port > 0 &&
-        !(own != NULL && ssh_hops_include(partition.hops, own, partition.address, port)))
-        return call_target(&partition, port, context->node, ret_observation, err);
+    if (is_peer(partition, context->node) && port > 0 && partition->address != NULL &&
+        !(own != NULL && ssh_hops_include(&partition->ssh, own, partition->address, port)))
+        return call_target(partition, port, context->node, ret_observation, err);
     observation_set(ret_observation, EFFECT_UNKNOWN, NULL,
                     "%s cannot observe the partition: it is not a peer of %s, or there is no port "
                     "to connect to",
-                    context->node, partition.node);
+                    context->node, partition->node);
     return STATUS_OK;
 }

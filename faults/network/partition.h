@@ -16,33 +16,61 @@
 #define ORDEAL_FAULTS_PARTITION_H
 
 #include "faults/fault.h"
+#include "faults/network/dcs_link.h"
+#include "faults/network/ssh_hops.h"
 
 struct partition_order {
-    const json_t *names; /* of the peers; NULL: none */
-    bool everybody;      /* instead: every host, known to the topology or not */
-    bool dcs_hosts;      /* also the DCS hosts that have no agent */
-    bool dcs_only;       /* only this node's client connections to the DCS (dcs_link.h) */
+    struct texts names; /* of the peers */
+    bool everybody;     /* instead: every host, known to the topology or not */
+    bool dcs_hosts;     /* also the DCS hosts that have no agent */
+    bool dcs_only;      /* only this node's client connections to the DCS (dcs_link.h) */
     const char *direction, *action; /* in, out, both; drop, reject */
     int port;                       /* 0: everything */
 };
 
-/* From the parameters of network.partition; those that are missing have their defaults. */
-struct partition_order partition_order_of(const json_t *values);
-bool partition_is_dcs_only(const json_t *values);
+/* From parameters with the members peers, port, dcs_hosts and only. */
+#define PARTITION_ORDER(params, its_direction, its_action)                                         \
+    (&(const struct partition_order){.names = (params)->peers,                                     \
+                                     .dcs_hosts = (params)->dcs_hosts,                             \
+                                     .dcs_only = choice_is((params)->only, "dcs"),                 \
+                                     .direction = its_direction,                                   \
+                                     .action = its_action,                                         \
+                                     .port = (int) (params)->port.value})
+
+/* A node; or a `dcs_host`, which has no agent; or this node by its `local` addresses. */
+STRUCT(partition_peer, REQUIRED(TEXT, name), REQUIRED(TEXT, address), OPTIONAL(FLAG, dcs_host),
+       OPTIONAL(FLAG, local), OPTIONAL(BITS(16), probe_port));
+
+STRUCT(partition, REQUIRED(TEXT, table, UNDO_NEEDS), REQUIRED(TEXT, node), NULLABLE(TEXT, address),
+       REQUIRED(TEXT, control_address), REQUIRED(BITS(16), control_port),
+       REQUIRED(BITS(16), database_port), REQUIRED(TEXT, direction), REQUIRED(TEXT, action),
+       REQUIRED(ARRAY(partition_peer), peers, .filled = true), EMBEDDED(ssh_hops, ssh),
+       OPTIONAL(BITS(16), dcs_port), REQUIRED(BITS(16), port), /* 0: everything */
+       REQUIRED(FLAG, everybody),                              /* also hosts outside the topology */
+       OPTIONAL(FLAG, any_dcs),         /* dcs_port is also cut on those hosts */
+       OPTIONAL(TRISTATE, relayed_dcs), /* and on loopback, for a Consul agent or etcd proxy */
+       OPTIONAL(FLAG, hears_vrrp),      /* see virtual_ip.h */
+       OPTIONAL(TEXT, virtual_ip, UNDO_PART), /* this node holds it and must not announce it */
+       OPTIONAL(A(dcs_link), dcs_link),       /* only DCS clients are cut, and `port` is dcs_port */
+       OPTIONAL(BITS(16), witness_port),      /* replaces the agent's port, which is firewalled */
+       OPTIONAL(TRISTATE, served_here),       /* the node listens on `port` */
+       OPTIONAL(TRISTATE, served_there));     /* a peer accepted a connection on `port` */
+
+MUST_CHECK enum status partition_validate(const struct partition_order *order, struct error *err);
 
 MUST_CHECK enum status partition_record(const struct fault_context *context,
-                                        const struct partition_order *order, json_t **ret_record,
-                                        struct error *err);
+                                        const struct partition_order *order,
+                                        struct partition *partition, struct error *err);
 /* What has to be there before a record can be made, and whether this kernel takes its ruleset. */
 MUST_CHECK enum status partition_needs(struct error *err);
-MUST_CHECK enum status partition_check(const struct fault_context *context, const json_t *record,
-                                       struct error *err);
+MUST_CHECK enum status partition_check(const struct fault_context *context,
+                                       const struct partition *partition, struct error *err);
 /*
  * Notes in the record what answers before the fault: a port that nobody serves can be cut, but
  * nothing is lost by it, and a port that a firewall closes cannot show the effect.
  */
-MUST_CHECK enum status partition_look_who_serves(const struct fault_context *context,
-                                                 json_t *record, struct error *err);
+MUST_CHECK enum status partition_probe_ports(const struct fault_context *context,
+                                             struct partition *partition, struct error *err);
 
 /* For faults that select outgoing packets as a partition does, but do not drop them. */
 struct partition_chain {
@@ -51,19 +79,8 @@ struct partition_chain {
 };
 
 /* Appends the counters, sets and chains of a record whose direction is out, inside a table. */
-MUST_CHECK enum status partition_write_selection(const json_t *record,
+MUST_CHECK enum status partition_write_selection(const struct partition *partition,
                                                  const struct partition_chain *chain,
                                                  struct buffer *script, struct error *err);
-
-/* Functions of a descriptor. */
-enum status partition_validate(const json_t *values, struct error *err);
-enum status partition_inject(const struct fault_context *context, const json_t *record,
-                             struct error *err);
-enum status partition_observe(const struct fault_context *context, const json_t *record,
-                              struct observation *ret_observation, struct error *err);
-enum status partition_undo(const struct fault_context *context, const json_t *record,
-                           struct error *err);
-enum status partition_witness(const struct fault_context *context, const json_t *record,
-                              struct observation *ret_observation, struct error *err);
 
 #endif

@@ -9,25 +9,25 @@
 #include "faults/common/tcp_probe.h"
 #include "faults/common/tcp_table.h"
 #include "lib/base/owned.h"
+#include "lib/data/array.h"
 #include "lib/data/json.h"
 
 enum { GENERATIONS = 3 }; /* sshd, a shell, and the `nc` of a ProxyCommand */
 
-struct hop {
-    const char *client, *server;
-    int64_t port;
-};
-
-static struct hop hop_at(const json_t *hops, size_t index)
+static struct ssh_hop hop_of(const char *client, const char *server, int64_t port)
 {
-    const json_t *item = json_array_get(hops, index);
-
-    return (struct hop){.client = json_text(item, "client", ""),
-                        .server = json_text(item, "server", ""),
-                        .port = json_number(item, "port", 0)};
+    return (struct ssh_hop){.client = client, .server = server, .port = port};
 }
 
-static bool is_valid(struct hop hop)
+static struct ssh_hop tunnel_at(const struct fault_context *context, size_t index)
+{
+    const json_t *tunnel = json_array_get(context->tunnels, index);
+
+    return hop_of(json_text(tunnel, "client", ""), json_text(tunnel, "server", ""),
+                  json_number(tunnel, "port", 0));
+}
+
+static bool is_valid(struct ssh_hop hop)
 {
     int family = tcp_address_family(hop.client);
 
@@ -35,21 +35,23 @@ static bool is_valid(struct hop hop)
            hop.port <= UINT16_MAX;
 }
 
-bool ssh_hops_include(const json_t *hops, const char *client, const char *server, int port)
+bool ssh_hops_include(const struct ssh_hops *ssh, const char *client, const char *server, int port)
 {
-    for (size_t i = 0; i < json_array_size(hops); i++) {
-        struct hop hop = hop_at(hops, i);
-        if (strcmp(hop.client, client) == 0 && strcmp(hop.server, server) == 0 && hop.port == port)
+    for (size_t i = 0; i < ssh->hops.count; i++) {
+        struct ssh_hop hop = ssh->hops.items[i];
+        if (client != NULL && strcmp(hop.client, client) == 0 && strcmp(hop.server, server) == 0 &&
+            hop.port == port)
             return true;
     }
     return false;
 }
 
-static void add(json_t *hops, struct hop hop)
+static void add(struct arena *arena, struct ssh_hops *ssh, struct ssh_hop hop)
 {
-    if (is_valid(hop) && !ssh_hops_include(hops, hop.client, hop.server, (int) hop.port))
-        json_array_append_new(hops, json_pack("{s:s, s:s, s:i}", "client", hop.client, "server",
-                                              hop.server, "port", (int) hop.port));
+    if (is_valid(hop) && !ssh_hops_include(ssh, hop.client, hop.server, (int) hop.port))
+        ARRAY_APPEND(
+            arena, ssh->hops.items, ssh->hops.count,
+            hop_of(arena_strdup(arena, hop.client), arena_strdup(arena, hop.server), hop.port));
 }
 
 /* --- this node as a jump host ---------------------------------------------------------------- */
@@ -61,14 +63,14 @@ static void add(json_t *hops, struct hop hop)
 struct search {
     struct arena *arena;
     struct tcp_table sockets;
-    json_t *hops;
+    struct ssh_hops *ssh;
 };
 
 /* The client's address is not compared: NAT may lie between the two hosts. */
 static bool is_outgoing_hop(const struct search *search, const struct tcp_socket *socket)
 {
-    for (size_t i = 0; !socket->listening && i < json_array_size(search->hops); i++) {
-        struct hop hop = hop_at(search->hops, i);
+    for (size_t i = 0; !socket->listening && i < search->ssh->hops.count; i++) {
+        struct ssh_hop hop = search->ssh->hops.items[i];
         if (socket->remote_port == hop.port && tcp_socket_leads_to(socket, hop.server))
             return true;
     }
@@ -120,7 +122,7 @@ static void add_incoming(const struct search *search, pid_t pid)
             continue;
         tcp_socket_remote_text(socket, client);
         tcp_socket_local_text(socket, server);
-        add(search->hops, (struct hop){client, server, socket->local_port});
+        add(search->arena, search->ssh, hop_of(client, server, socket->local_port));
     }
 }
 
@@ -143,10 +145,9 @@ static bool has_outgoing_hop(const struct search *search)
     return false;
 }
 
-static enum status add_earlier_hops(json_t *hops, struct error *err)
+static enum status add_earlier_hops(struct arena *arena, struct ssh_hops *ssh, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct search search = {.arena = arena, .hops = hops};
+    struct search search = {.arena = arena, .ssh = ssh};
 
     TRY(tcp_table_read(arena, &search.sockets, err));
     if (has_outgoing_hop(&search)) {
@@ -176,20 +177,21 @@ static bool shares_address(const struct fault_context *context)
     return false;
 }
 
-static enum status add_tunnels(const struct fault_context *context, json_t *hops, struct error *err)
+static enum status add_tunnels(const struct fault_context *context, struct ssh_hops *ssh,
+                               struct error *err)
 {
     for (size_t i = 0; i < json_array_size(context->tunnels); i++) {
         const char *node = json_text(json_array_get(context->tunnels, i), "node", "");
         bool own = strcmp(node, context->node) == 0;
-        if (own && !is_valid(hop_at(context->tunnels, i)))
+        if (own && !is_valid(tunnel_at(context, i)))
             return refuse_unknown(node, err);
-        add(hops, hop_at(context->tunnels, i));
+        add(context->arena, ssh, tunnel_at(context, i));
         /* the rules for a peer on this host would match the relay's connection to the agent */
         if (own && shares_address(context))
-            add(hops, (struct hop){context->control_address, context->control_address,
-                                   context->control_port});
+            add(context->arena, ssh,
+                hop_of(context->control_address, context->control_address, context->control_port));
     }
-    return json_array_size(hops) == 0 ? STATUS_OK : add_earlier_hops(hops, err);
+    return ssh->hops.count == 0 ? STATUS_OK : add_earlier_hops(context->arena, ssh, err);
 }
 
 /* Through SSH, the control connection comes from the relay, wherever the orchestrator runs. */
@@ -203,42 +205,39 @@ static bool hosts_orchestrator(const struct fault_context *context)
     return own != NULL && strcmp(own, context->control_address) == 0;
 }
 
-static void add_other_agents(const struct fault_context *context, json_t *hops)
+static void add_other_agents(const struct fault_context *context, struct ssh_hops *ssh)
 {
     for (size_t i = 0; i < context->peer_count; i++)
         if (strcmp(context->peers[i].address, context->control_address) != 0)
-            add(hops, (struct hop){context->control_address, context->peers[i].address,
-                                   context->control_port});
+            add(context->arena, ssh,
+                hop_of(context->control_address, context->peers[i].address, context->control_port));
 }
 
-enum status ssh_hops_record(const struct fault_context *context, json_t *record, struct error *err)
+enum status ssh_hops_record(const struct fault_context *context, struct ssh_hops *ssh,
+                            struct error *err)
 {
-    OWNED_JSON json_t *hops = json_array();
-    enum status status = add_tunnels(context, hops, err);
-
+    TRY(add_tunnels(context, ssh, err));
     if (hosts_orchestrator(context))
-        add_other_agents(context, hops);
-    if (json_array_size(hops) > 0)
-        json_object_set(record, "hops", hops);
-    return status;
+        add_other_agents(context, ssh);
+    return STATUS_OK;
 }
 
 /* --- the rules ------------------------------------------------------------------------------- */
 
-enum status ssh_hops_check(const json_t *hops, struct error *err)
+enum status ssh_hops_check(const struct ssh_hops *ssh, struct error *err)
 {
-    for (size_t i = 0; i < json_array_size(hops); i++)
-        if (!is_valid(hop_at(hops, i)))
+    for (size_t i = 0; i < ssh->hops.count; i++)
+        if (!is_valid(ssh->hops.items[i]))
             return error_set(err, STATUS_INVALID,
                              "record: SSH hop %zu has an invalid address or port", i + 1);
     return STATUS_OK;
 }
 
 /* Both directions in both chains: a jump host is the client of some hops, the server of others. */
-void ssh_hops_write(const json_t *hops, struct buffer *script)
+void ssh_hops_write(const struct ssh_hops *ssh, struct buffer *script)
 {
-    for (size_t i = 0; i < json_array_size(hops); i++) {
-        struct hop hop = hop_at(hops, i);
+    for (size_t i = 0; i < ssh->hops.count; i++) {
+        struct ssh_hop hop = ssh->hops.items[i];
         const char *ip = tcp_address_family(hop.client) == AF_INET6 ? "ip6" : "ip";
         buffer_printf(script, "%s saddr %s %s daddr %s tcp dport %d accept\n", ip, hop.client, ip,
                       hop.server, (int) hop.port);
@@ -247,7 +246,7 @@ void ssh_hops_write(const json_t *hops, struct buffer *script)
     }
 }
 
-size_t ssh_hops_rules(const json_t *hops)
+size_t ssh_hops_rules(const struct ssh_hops *ssh)
 {
-    return 2 * json_array_size(hops);
+    return 2 * ssh->hops.count;
 }

@@ -8,21 +8,24 @@
 #define ORDEAL_FAULTS_SSH_HOPS_H
 
 #include "faults/context.h"
+#include "faults/tables.h"
 #include "lib/base/buffer.h"
 
+STRUCT(ssh_hop, REQUIRED(TEXT, client), REQUIRED(TEXT, server), REQUIRED(BITS(16), port));
+STRUCT(ssh_hops, OPTIONAL(ARRAY(ssh_hop), hops));
+
 /*
- * Adds "hops": [{client, server, port}] to the record if there are any: the last hop to each node,
- * and, where this node is a jump host, the hops that lead to it. Where the orchestrator runs on
- * this node, its direct connections to the other agents are hops too.
+ * Finds the last hop to each node and, where this node is a jump host, the hops that lead to it.
+ * Where the orchestrator runs on this node, its direct connections to the other agents are hops
+ * too.
  */
-MUST_CHECK enum status ssh_hops_record(const struct fault_context *context, json_t *record,
+MUST_CHECK enum status ssh_hops_record(const struct fault_context *context, struct ssh_hops *ssh,
                                        struct error *err);
 
-/* In all of these, NULL is no hops. */
-MUST_CHECK enum status ssh_hops_check(const json_t *hops, struct error *err);
-bool ssh_hops_include(const json_t *hops, const char *client, const char *server, int port);
+MUST_CHECK enum status ssh_hops_check(const struct ssh_hops *ssh, struct error *err);
+bool ssh_hops_include(const struct ssh_hops *ssh, const char *client, const char *server, int port);
 /* The rules of one chain, input or output, and their number. */
-void ssh_hops_write(const json_t *hops, struct buffer *script);
-size_t ssh_hops_rules(const json_t *hops);
+void ssh_hops_write(const struct ssh_hops *ssh, struct buffer *script);
+size_t ssh_hops_rules(const struct ssh_hops *ssh);
 
 #endif

@@ -9,7 +9,6 @@
 #include "faults/common/tcp_probe.h"
 #include "faults/network/nft.h"
 #include "lib/base/clock.h"
-#include "lib/base/owned.h"
 #include "lib/os/host_lookup.h"
 
 enum { LOOKUP_MS = 2000 };
@@ -31,18 +30,18 @@ static bool is_local(const char *address)
     return found;
 }
 
-void virtual_ip_record(const struct fault_context *context, json_t *record)
+const char *virtual_ip_held(const struct fault_context *context)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     const char *own = context_address(context, context->node);
     struct host_lookup lookup = {.host = context->endpoint};
 
     if (lookup.host == NULL || own == NULL)
-        return;
-    host_lookup_all(arena, &lookup, 1, deadline_in_ms(LOOKUP_MS));
+        return NULL;
+    host_lookup_all(context->arena, &lookup, 1, deadline_in_ms(LOOKUP_MS));
     const char *address = lookup.count > 0 ? lookup.addresses[0] : own;
     if (strcmp(address, own) != 0 && !host_is_loopback(address) && is_local(address))
-        json_object_set_new(record, "virtual_ip", json_string(address));
+        return arena_strdup(context->arena, address);
+    return NULL;
 }
 
 void virtual_ip_write(const char *table, const char *address, struct buffer *script)

@@ -16,9 +16,8 @@
 
 #define VIRTUAL_IP_VRRP "meta l4proto 112"
 
-/* Adds `virtual_ip` to a partition's record, if this node holds the endpoint as a second address.
- */
-void virtual_ip_record(const struct fault_context *context, json_t *record);
+/* The endpoint's address if this node holds it as a second address, else NULL. */
+const char *virtual_ip_held(const struct fault_context *context);
 /* The tables that silence the holder, and their removal. Nothing if `address` is NULL. */
 void virtual_ip_write(const char *table, const char *address, struct buffer *script);
 void virtual_ip_write_removal(const char *table, const char *address, struct buffer *script);

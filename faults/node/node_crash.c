@@ -6,10 +6,10 @@
 #include "faults/common/needs.h"
 #include "faults/node/power_off.h"
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    return power_off_prepare(context, values, "off", ret_record, err);
+    return power_off_prepare(context, params, "off", record, err);
 }
 
 const struct fault fault_node_crash = {
@@ -22,7 +22,7 @@ const struct fault fault_node_crash = {
     .restores = "power on, then rejoin through the HA manager",
     .loses = "all sessions of the node and their transactions in flight",
     .excludes = "power",
-    .params = power_off_params,
+    FAULT_TABLES,
     .limitation =
         "a crash keeps writes that were not flushed to disk; node.power-loss discards them",
     .example = {.target = "n3", .hold_ms = 3000},

@@ -12,6 +12,7 @@
  * meanwhile boots without the volume.
  */
 #include <fcntl.h>
+#include <linux/capability.h>
 #include <mntent.h>
 #include <stdio.h>
 #include <string.h>
@@ -26,17 +27,21 @@
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/os/process.h"
-
-extern const struct fault fault_disk_shutdown;
 
 enum { MODE_BITS = 07777, HEAD_BYTES = 4096 };
 
-static const struct param params[] = {
-    DISK_PARAM_VOLUME,
-    {0},
-};
+PARAMS(DISK_PARAM_VOLUME);
+
+STRUCT(old_file_system, REQUIRED(TEXT, uuid, .filled = true, UNDO_NEEDS),
+       REQUIRED(TEXT, label, UNDO_NEEDS));
+
+/* Of the volume's top directory. */
+STRUCT(ownership, REQUIRED(BITS(32), uid, UNDO_NEEDS), REQUIRED(BITS(32), gid, UNDO_NEEDS),
+       REQUIRED(BITS(12), mode, UNDO_NEEDS), OPTIONAL(VALUES, attributes, UNDO_PART));
+
+RECORD(EMBEDDED(disk_mount, mount, UNDO_NEEDS), EMBEDDED(old_file_system, old, UNDO_PART),
+       EMBEDDED(ownership, owner, UNDO_PART));
 
 /*
  * Nothing is discarded: that takes a large disk minutes. Neither program touches a device that is
@@ -50,18 +55,18 @@ static const struct maker {
 };
 
 /* disk.shutdown has refused other kinds. */
-static const struct maker *maker_of(const json_t *record)
+static const struct maker *maker_of(const struct undo_record *record)
 {
-    return strcmp(json_text(record, "type", ""), makers[0].type) == 0 ? &makers[0] : &makers[1];
+    return strcmp(record->mount.type, makers[0].type) == 0 ? &makers[0] : &makers[1];
 }
 
 /* ---- supported and prepare ---- */
 
-static enum status refuse_boot(const json_t *record, const char *what, const char *remedy,
-                               struct error *err)
+static enum status refuse_boot(const struct undo_record *record, const char *what,
+                               const char *remedy, struct error *err)
 {
-    error_set(err, STATUS_UNSUPPORTED, "/etc/fstab lists volume %s (%s) %s",
-              json_text(record, "volume", ""), json_text(record, "path", ""), what);
+    error_set(err, STATUS_UNSUPPORTED, "/etc/fstab lists volume %s (%s) %s", record->mount.volume,
+              record->mount.path, what);
     error_hint(err, "%s", remedy);
     return STATUS_UNSUPPORTED;
 }
@@ -70,7 +75,7 @@ static enum status refuse_boot(const json_t *record, const char *what, const cha
  * The next boot would wait for a file system that is gone, and the guardian with it, which makes
  * the new one when the power went in between.
  */
-static enum status check_boot(const json_t *record, const char *uuid, struct error *err)
+static enum status check_boot(const struct undo_record *record, const char *uuid, struct error *err)
 {
     FILE *table = setmntent("/etc/fstab", "re");
     const struct mntent *entry;
@@ -78,7 +83,7 @@ static enum status check_boot(const json_t *record, const char *uuid, struct err
 
     while (table != NULL && (entry = getmntent(table)) != NULL) {
         by_uuid = by_uuid || strcasestr(entry->mnt_fsname, uuid) != NULL;
-        waits = waits || (strcmp(entry->mnt_dir, json_text(record, "path", "")) == 0 &&
+        waits = waits || (strcmp(entry->mnt_dir, record->mount.path) == 0 &&
                           hasmntopt(entry, "nofail") == NULL && hasmntopt(entry, "noauto") == NULL);
     }
     if (table != NULL)
@@ -91,49 +96,42 @@ static enum status check_boot(const json_t *record, const char *uuid, struct err
                                 "Add nofail, as for any disk that may be missing.", err);
 }
 
-/* Whose the folder at its top is: whoever set the node up saw to that. */
-static enum status record_owner(json_t *record, struct error *err)
+/* The new file system gets the owner and the permissions of the old one. */
+static enum status record_owner(struct arena *arena, const char *path, struct ownership *owner,
+                                struct error *err)
 {
-    const char *path = json_text(record, "path", "");
     struct stat info;
 
     if (stat(path, &info) != 0)
         return error_system(err, "could not stat %s", path);
-    json_object_set_new(record, "uid", json_integer(info.st_uid));
-    json_object_set_new(record, "gid", json_integer(info.st_gid));
-    json_object_set_new(record, "mode", json_integer(info.st_mode & MODE_BITS));
-    return disk_attributes_record(path, record, err);
+    *owner = (struct ownership){
+        .uid = info.st_uid, .gid = info.st_gid, .mode = info.st_mode & MODE_BITS};
+    return disk_attributes_record(arena, path, &owner->attributes, err);
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    OWNED_JSON json_t *record = NULL;
     struct disk_identity identity;
 
-    TRY(fault_disk_shutdown.prepare(context, values, &record, err));
+    TRY(disk_shutdown_prepare(context, params->volume, &record->mount, err));
     TRY(needs_program(maker_of(record)->argv[0], maker_of(record)->package, err));
-    TRY(disk_remount_check_mark(record, err));
-    TRY(disk_identify(json_text(record, "source", ""), json_text(record, "type", ""), &identity,
-                      err));
+    TRY(disk_remount_check_mark(&record->mount, err));
+    TRY(disk_identify(record->mount.source, record->mount.type, &identity, err));
     if (identity.uuid[0] == '\0')
         return error_set(err, STATUS_FAILED, "no %s file system was found on %s",
-                         maker_of(record)->type, json_text(record, "source", ""));
+                         maker_of(record)->type, record->mount.source);
     TRY(check_boot(record, identity.uuid, err));
-    TRY(record_owner(record, err));
-    json_object_set_new(record, "uuid", json_string(identity.uuid));
-    json_object_set_new(record, "label", json_string(identity.label));
-    *ret_record = json_incref(record);
-    return STATUS_OK;
+    record->old.uuid = arena_strdup(context->arena, identity.uuid);
+    record->old.label = arena_strdup(context->arena, identity.label);
+    return record_owner(context->arena, record->mount.path, &record->owner, err);
 }
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    OWNED_JSON json_t *record = NULL;
-
-    TRY(fault_disk_shutdown.supported(context, values, err));
-    return prepare(context, values, &record, err);
+    TRY(needs_capability(CAP_SYS_ADMIN, "CAP_SYS_ADMIN", err));
+    return prepare(context, params, &(struct undo_record){0}, err);
 }
 
 /* ---- inject and undo ---- */
@@ -152,11 +150,11 @@ static enum status forget_old(const char *device, struct error *err)
     return STATUS_OK;
 }
 
-static enum status make_empty(const json_t *record, const char *device, int64_t deadline_ns,
-                              struct error *err)
+static enum status make_empty(const struct undo_record *record, const char *device,
+                              int64_t deadline_ns, struct error *err)
 {
     const struct maker *maker = maker_of(record);
-    const char *label = json_text(record, "label", "");
+    const char *label = record->old.label;
     const char *argv[10] = {NULL};
     size_t count = 0;
 
@@ -172,74 +170,63 @@ static enum status make_empty(const json_t *record, const char *device, int64_t 
         err);
 }
 
-/* Never the folder below a volume that somebody has unmounted since, nor another disk's. */
-static enum status give_back(const json_t *record, struct error *err)
+/* Leaves the directory alone if the volume is not mounted on it, or another disk is. */
+static enum status restore_owner(const struct undo_record *record, struct error *err)
 {
-    const char *path = json_text(record, "path", "");
+    const char *path = record->mount.path;
     OWNED_FD int fd = -1;
     enum status status = disk_open(path, &fd, err);
 
-    if (status != STATUS_OK || disk_remount_has_other_disk(record))
+    if (status != STATUS_OK || record->owner.damaged || disk_remount_has_other_disk(&record->mount))
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
-    TRY(disk_attributes_restore(fd, path, record, err));
-    if (fchown(fd, (uid_t) json_number(record, "uid", 0), (gid_t) json_number(record, "gid", 0)) !=
-            0 ||
-        fchmod(fd, (mode_t) json_number(record, "mode", 0755)) != 0 || fsync(fd) != 0)
+    TRY(disk_attributes_restore(fd, path, record->owner.attributes, err));
+    if (fchown(fd, (uid_t) record->owner.uid, (gid_t) record->owner.gid) != 0 ||
+        fchmod(fd, (mode_t) record->owner.mode) != 0 || fsync(fd) != 0)
         return error_system(err, "could not restore the owner of %s", path);
     return STATUS_OK;
 }
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    const char *device = json_text(record, "source", "");
-    enum status status = fault_disk_shutdown.inject(context, record, err);
-
-    if (status == STATUS_OK)
-        status = disk_release(record, context->deadline_ns, err);
-    if (status == STATUS_OK)
-        status = forget_old(device, err);
+    TRY(disk_shutdown_inject(&record->mount, err));
+    TRY(disk_release(&record->mount, context->deadline_ns, err));
+    TRY(forget_old(record->mount.source, err));
     KILL_POINT("without-file-system");
-    if (status == STATUS_OK)
-        status = make_empty(record, device, context->deadline_ns, err);
-    if (status == STATUS_OK)
-        status = disk_mount_again(record, err);
-    return status == STATUS_OK ? give_back(record, err) : status;
+    TRY(make_empty(record, record->mount.source, context->deadline_ns, err));
+    TRY(disk_mount_again(&record->mount, err));
+    return restore_owner(record, err);
 }
 
 /* Of a volume that could not be mounted: the old one is not on its device any more. */
-static bool is_begun(const json_t *record, const char *device)
+static bool is_begun(const struct undo_record *record, const char *device)
 {
     struct disk_identity identity;
 
-    return device != NULL &&
-           disk_identify(device, json_text(record, "type", ""), &identity, NULL) == STATUS_OK &&
-           strcmp(identity.uuid, json_text(record, "uuid", "")) != 0;
+    return device != NULL && !record->old.damaged && record->mount.disk != NULL &&
+           disk_identify(device, record->mount.type, &identity, NULL) == STATUS_OK &&
+           strcmp(identity.uuid, record->old.uuid) != 0;
 }
 
-static enum status undo(const struct fault_context *context, const json_t *record,
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    enum status status = disk_release(record, context->deadline_ns, err);
-
+    TRY(disk_release(&record->mount, context->deadline_ns, err));
     KILL_POINT("inside-undo");
-    if (status != STATUS_OK)
-        return status;
-    status = disk_mount_again(record, err);
-    const char *device = disk_remount_source(arena, record);
+    enum status status = disk_mount_again(&record->mount, err);
+    const char *device = disk_remount_source(context->arena, &record->mount);
     if (status != STATUS_OK && is_begun(record, device)) {
         TRY(make_empty(record, device, context->deadline_ns, err));
-        status = disk_mount_again(record, err);
+        status = disk_mount_again(&record->mount, err);
     }
-    return status == STATUS_OK ? give_back(record, err) : status;
+    return status == STATUS_OK ? restore_owner(record, err) : status;
 }
 
 /* ---- observe ---- */
 
-static void describe(const json_t *record, bool erased, struct observation *observation)
+static void describe(const struct undo_record *record, bool erased, struct observation *observation)
 {
-    const char *path = json_text(record, "path", "");
+    const char *path = record->mount.path;
     struct statvfs info = {0};
     long long files = statvfs(path, &info) == 0 ? (long long) (info.f_files - info.f_ffree) : -1;
 
@@ -247,38 +234,37 @@ static void describe(const json_t *record, bool erased, struct observation *obse
                     json_pack("{s:I}", "inodes_used", (json_int_t) files),
                     erased ? "volume %s (%s) is a new %s file system, %lld inodes in use"
                            : "volume %s (%s) is the original %s file system, %lld inodes in use",
-                    json_text(record, "volume", ""), path, json_text(record, "type", ""), files);
+                    record->mount.volume, path, record->mount.type, files);
 }
 
 /* After another boot its device may be called otherwise: it is found by its place. */
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const char *before = json_text(record, "uuid", "");
+    const char *before = record->old.uuid;
     struct disk_identity identity;
     struct mount_entry mount;
 
     (void) context;
-    if (*before == '\0')
-        return error_set(err, STATUS_INVALID, "record: no volume UUID");
-    TRY(disk_remount_observe(record, ret_observation, err));
+    TRY(disk_remount_observe(&record->mount, ret_observation, err));
     if (ret_observation->effect != EFFECT_ABSENT) { /* dead, hanging or not mounted: half-way */
         ret_observation->effect = EFFECT_PARTIAL;
         return STATUS_OK;
     }
-    TRY(disk_find_mount(arena, json_text(record, "path", ""), &mount, err));
+    TRY(disk_find_mount(arena, record->mount.path, &mount, err));
     TRY(disk_identify(mount.source, mount.type, &identity, err));
     describe(record, strcmp(before, identity.uuid) != 0, ret_observation);
     return STATUS_OK;
 }
 
 /* Of other volumes the parameters do not say whether PostgreSQL needs them. */
-static enum fault_failure failure(const json_t *values)
+static enum fault_failure failure(const struct fault_params *params)
 {
-    return strcmp(json_text(values, "volume", "data"), "data") == 0 ? FAILURE_POSTGRES
-                                                                    : FAILURE_OTHER;
+    return choice_is(params->volume, "data") ? FAILURE_POSTGRES : FAILURE_OTHER;
 }
+
+DISK_TOUCHES
 
 const struct fault fault_node_erase = {
     .abi = FAULT_ABI,
@@ -291,12 +277,12 @@ const struct fault fault_node_erase = {
     .application_data =
         "erases the node's copy of all databases, and every other file on the volume",
     .excludes = "disk",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n3"},
     .destroys = DESTROYS_DATA,
     .tests = {.kill_point = "without-file-system"},
     .supported = supported,
-    .touches = disk_touches,
+    .touches = touches,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,

@@ -7,10 +7,10 @@
 #include "faults/common/needs.h"
 #include "faults/node/power_off.h"
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    return power_off_prepare(context, values, "cut", ret_record, err);
+    return power_off_prepare(context, params, "cut", record, err);
 }
 
 const struct fault fault_node_power_loss = {
@@ -24,7 +24,7 @@ const struct fault fault_node_power_loss = {
     .loses = "all sessions of the node, their transactions in flight, and all writes that were not "
              "flushed to disk",
     .excludes = "power",
-    .params = power_off_params,
+    FAULT_TABLES,
     .limitation = "data that the kernel had written back survives the power loss; volatile device "
                   "caches, missing flush commands and torn sectors are not modeled unless the "
                   "power driver cuts real power",

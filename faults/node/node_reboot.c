@@ -19,57 +19,48 @@
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/os/process.h"
 
 enum { ID_SHOWN = 8 };
 
-static const struct param params[] = {
-    {.name = "method",
-     .type = PARAM_CHOICE,
-     .choices = "reboot|sysrq",
-     .fallback = "reboot",
-     .help =
-         "reboot: drivers shut down their devices; sysrq: immediate reset without any shutdown"},
-    {0},
-};
+PARAMS(DEFAULT(
+    CHOICE, method, "reboot", .choices = "reboot|sysrq",
+    .help =
+        "reboot: drivers shut down their devices; sysrq: immediate reset without any shutdown"));
 
-/* Of parameters and of a record alike. */
-static bool by_sysrq(const json_t *values)
-{
-    return strcmp(json_text(values, "method", ""), "sysrq") == 0;
-}
+RECORD(REQUIRED(TEXT, node), REQUIRED(TEXT, method), REQUIRED(TEXT, boot_id),
+       REQUIRED(NS, begun_ns));
 
-static enum status read_record(const json_t *record, const char **ret_boot_id, struct error *err)
+static enum status check_boot_id(const struct undo_record *record, struct error *err)
 {
-    *ret_boot_id = json_text(record, "boot_id", "");
-    return strlen(*ret_boot_id) == BOOT_ID_SIZE - 1
+    return strlen(record->boot_id) == BOOT_ID_SIZE - 1
                ? STATUS_OK
                : error_set(err, STATUS_INVALID, "record: no boot id");
 }
 
 /* Nodes that serve no database hold what a run needs: load, ledger, power. */
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
     OWNED_FD int trigger = -1;
 
     TRY(needs_database(context, err));
-    if (by_sysrq(values))
+    if (choice_is(params->method, "sysrq"))
         return sysrq_open(context->sysrq, &trigger, err);
     return needs_capability(CAP_SYS_BOOT, "CAP_SYS_BOOT", err);
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
     char boot_id[BOOT_ID_SIZE];
 
-    TRY(supported(context, values, err));
+    TRY(supported(context, params, err));
     TRY(clock_boot_id(boot_id, err));
-    *ret_record = json_pack("{s:s, s:s, s:s, s:I}", "node", context->node, "method",
-                            by_sysrq(values) ? "sysrq" : "reboot", "boot_id", boot_id, "begun_ns",
-                            (json_int_t) clock_boot_ns());
+    *record = (struct undo_record){.node = context->node,
+                                   .method = params->method,
+                                   .boot_id = arena_strdup(context->arena, boot_id),
+                                   .begun_ns = clock_boot_ns()};
     return STATUS_OK;
 }
 
@@ -94,14 +85,12 @@ static enum status restart_by_call(const struct fault_context *context, struct e
     return errno == 0 ? STATUS_OK : error_system(err, "could not reboot the node");
 }
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    const char *boot_id = "";
-
-    TRY(read_record(record, &boot_id, err));
+    TRY(check_boot_id(record, err));
     KILL_POINT("inside-inject");
-    if (by_sysrq(record)) {
+    if (choice_is(record->method, "sysrq")) {
         OWNED_FD int trigger = -1;
         TRY(sysrq_open(context->sysrq, &trigger, err));
         TRY(sysrq_restart(trigger, err));
@@ -113,13 +102,13 @@ static enum status inject(const struct fault_context *context, const json_t *rec
                      "the kernel accepted the reboot request but did not reboot");
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
-    const char *before = "";
+    const char *before = record->boot_id;
     char now[BOOT_ID_SIZE];
 
-    TRY(read_record(record, &before, err));
+    TRY(check_boot_id(record, err));
     TRY(clock_boot_id(now, err));
     bool same = strcmp(before, now) == 0;
     observation_set(ret_observation, same ? EFFECT_ABSENT : EFFECT_ACTIVE,
@@ -128,17 +117,6 @@ static enum status observe(const struct fault_context *context, const json_t *re
                          : "node %s has rebooted (previous boot ID %.*s)",
                     context->node, ID_SHOWN, before);
     return STATUS_OK;
-}
-
-/* The next boot is the undo, and nobody has to ask for it. */
-static enum status undo(const struct fault_context *context, const json_t *record,
-                        struct error *err)
-{
-    const char *boot_id = "";
-
-    (void) context;
-    KILL_POINT("inside-undo");
-    return read_record(record, &boot_id, err);
 }
 
 const struct fault fault_node_reboot = {
@@ -152,7 +130,7 @@ const struct fault fault_node_reboot = {
     .loses = "all sessions of the node, their transactions in flight, and writes that were not "
              "flushed to disk",
     .excludes = "node",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n3"},
     .destroys = DESTROYS_NODE,
     .supported = supported,
@@ -160,7 +138,7 @@ const struct fault fault_node_reboot = {
     .prepare = prepare,
     .inject = inject,
     .observe = observe,
-    .undo = undo,
+    .undo = undo_nothing,
     .failure = failure_of_node,
     .variants = FAULT_VARIANTS({"database", ""}),
 };

@@ -23,6 +23,7 @@
 #include "faults/connections/server_watch.h"
 #include "faults/fault.h"
 #include "faults/node/wal_pages.h"
+#include "faults/process/process_kill.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -31,51 +32,34 @@
 enum { HALF_MAX = 16384, LOOK_MS = 10000, READS_MAX = 100 };
 enum { NEXT_WRITE_MS = 5000, POLL_MS = 100 };
 
-static const struct param params[] = {
-    {.name = "irreparable",
-     .type = PARAM_BOOLEAN,
-     .fallback = "no",
-     .help = "tear a page that WAL replay cannot repair, which corrupts the node's data"},
-    {0},
-};
+PARAMS(
+    DEFAULT(BOOLEAN, irreparable, "no",
+            .help = "tear a page that WAL replay cannot repair, which corrupts the node's data"));
 
-/* What ends the server is the other fault, with its record and its proof. */
-static const struct fault *kill_fault(void)
+/*
+ * `file` is like "base/5/16384.1", and `offset` is that of the lost half. The WAL from `redo` on
+ * has the image of a repairable page.
+ */
+STRUCT(torn_page, REQUIRED(TEXT, file), REQUIRED(TEXT, programs), REQUIRED(TEXT, redo),
+       REQUIRED(INT, block), REQUIRED(INT, offset), REQUIRED(INT, half_bytes),
+       REQUIRED(FLAG, repairable));
+
+RECORD(EMBEDDED(kill_record, kill), REQUIRED(A(torn_page), page));
+
+static enum status check_record(const struct undo_record *record, struct error *err)
 {
-    return fault_find("process.kill");
+    if (record->kill.target.data_directory != NULL && record->page.half_bytes > 0 &&
+        record->page.half_bytes <= HALF_MAX)
+        return STATUS_OK;
+    error_set(err, STATUS_INVALID, "record: no data_directory, or an invalid half-page size");
+    return STATUS_INVALID;
 }
 
-struct torn_page {
-    const char *data_directory, *file;    /* "base/5/16384.1" */
-    const char *programs, *redo;          /* the WAL from there on has its image */
-    json_int_t block, offset, half_bytes; /* of the half that is lost */
-    bool repairable;
-};
-
-static enum status read_record(const json_t *record, struct torn_page *ret_page, struct error *err)
-{
-    struct torn_page page = {0};
-    int repairable = 0;
-
-    TRY(json_read(record, "record", err, "{s:s, s:{s:s, s:s, s:s, s:I, s:I, s:I, s:b}}",
-                  "data_directory", &page.data_directory, "page", "file", &page.file, "programs",
-                  &page.programs, "redo", &page.redo, "block", &page.block, "offset", &page.offset,
-                  "half_bytes", &page.half_bytes, "repairable", &repairable));
-    if (page.half_bytes <= 0 || page.half_bytes > HALF_MAX) {
-        error_set(err, STATUS_INVALID, "record: invalid half-page size of %lld bytes",
-                  page.half_bytes);
-        return STATUS_INVALID;
-    }
-    page.repairable = repairable != 0;
-    *ret_page = page;
-    return STATUS_OK;
-}
-
-static enum status open_file(const struct torn_page *page, int flags, int *ret_fd,
-                             struct error *err)
+static enum status open_file(const char *data_directory, const struct torn_page *page, int flags,
+                             int *ret_fd, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const char *path = arena_printf(arena, "%s/%s", page->data_directory, page->file);
+    const char *path = arena_printf(arena, "%s/%s", data_directory, page->file);
     int fd = open(path, flags | O_CLOEXEC | O_NOFOLLOW);
 
     if (fd < 0 && errno == ENOENT)
@@ -90,19 +74,20 @@ static enum status open_file(const struct torn_page *page, int flags, int *ret_f
  * Is that half on the disk without content? So it is torn, or was never written. STATUS_NOT_FOUND
  * when the file has no such page any more.
  */
-static enum status is_empty(const struct torn_page *page, bool *ret_empty, struct error *err)
+static enum status is_empty(const char *data_directory, const struct torn_page *page,
+                            bool *ret_empty, struct error *err)
 {
     static const char zeros[HALF_MAX];
     char half[HALF_MAX];
     OWNED_FD int fd = -1;
 
-    TRY(open_file(page, O_RDONLY, &fd, err));
+    TRY(open_file(data_directory, page, O_RDONLY, &fd, err));
     ssize_t length = pread(fd, half, (size_t) page->half_bytes, page->offset);
     if (length < 0)
         return error_system(err, "could not read %s", page->file);
     if (length < page->half_bytes)
         return error_set(err, STATUS_NOT_FOUND, "%s ends before block %lld", page->file,
-                         page->block);
+                         (long long) page->block);
     *ret_empty = memcmp(half, zeros, (size_t) length) == 0;
     return STATUS_OK;
 }
@@ -153,7 +138,6 @@ static struct torn_page place_of(struct arena *arena, const struct choice *choic
     int64_t segment = page->block / control->segment_blocks;
 
     return (struct torn_page){
-        .data_directory = choice->context->data_directory,
         .file = segment == 0 ? choice->file
                              : arena_printf(arena, "%s.%lld", choice->file, (long long) segment),
         .programs = choice->programs,
@@ -172,7 +156,8 @@ static void choose_among(struct arena *arena, struct choice *choice, const struc
     for (size_t i = 0; i < pages->count && choice->page.file == NULL; i++) {
         struct torn_page place = place_of(arena, choice, &pages->items[i]);
         bool empty = true;
-        if (!pages->items[i].of_table || is_empty(&place, &empty, NULL) != STATUS_OK || empty)
+        if (!pages->items[i].of_table ||
+            is_empty(choice->context->data_directory, &place, &empty, NULL) != STATUS_OK || empty)
             continue;
         if (place.repairable != choice->irreparable)
             choice->page = place;
@@ -263,12 +248,12 @@ static enum status choose_page(struct arena *arena, const struct fault_context *
                                bool irreparable, struct torn_page *ret_page, struct error *err)
 {
     struct choice choice = {.context = context, .irreparable = irreparable};
-    OWNED_JSON json_t *server = local_server_json(context);
+    struct local_server server = local_server_of(context);
     OWNED_PG PGconn *connection = NULL;
 
     TRY(wal_programs(arena, context->data_directory, &choice.programs, err));
-    json_object_set_new(server, "database", json_string(context->database->workload.database));
-    TRY(local_server_connect(server, context->deadline_ns, &connection, err));
+    server.database = context->database->workload.database;
+    TRY(local_server_connect(&server, context->deadline_ns, &connection, err));
     choice.connection = connection;
     TRY(find_table(arena, &choice, err));
     TRY(search(arena, &choice, err));
@@ -279,11 +264,6 @@ static enum status choose_page(struct arena *arena, const struct fault_context *
 }
 
 /* --- the descriptor's functions -------------------------------------------------------------- */
-
-static json_t *kill_params(void)
-{
-    return json_pack("{s:s, s:s}", "process", PROCESS_EVERYTHING, "signal", "kill");
-}
 
 /* A server that is down now may be up when the step begins. */
 static enum status check_images(const struct fault_context *context, struct error *err)
@@ -308,65 +288,54 @@ static enum status check_images(const struct fault_context *context, struct erro
     return STATUS_UNSUPPORTED;
 }
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    OWNED_JSON json_t *killing = kill_params();
     OWNED_ARENA struct arena *arena = arena_new();
     const char *programs = NULL;
 
     TRY(needs_local_server(context, err));
     TRY(pg_version_check_format(context->database->version, "data pages", err));
-    TRY(kill_fault()->supported(context, killing, err));
+    TRY(process_can_signal(context, PROCESS_EVERYTHING, err));
     if (wal_programs(arena, context->data_directory, &programs, NULL) == STATUS_OK &&
         access(arena_printf(arena, "%s/pg_waldump", programs), X_OK) != 0) {
         error_set(err, STATUS_UNSUPPORTED, "pg_waldump was not found in %s", programs);
         error_hint(err, "Install all programs of the PostgreSQL server package.");
         return STATUS_UNSUPPORTED;
     }
-    if (!json_flag(values, "irreparable", false))
+    if (!params->irreparable)
         TRY(check_images(context, err));
     return STATUS_OK;
 }
 
-static enum status touches(const struct fault_context *context, const json_t *values, json_t *paths,
-                           struct error *err)
+static enum status touches(const struct fault_context *context, const struct fault_params *params,
+                           json_t *paths, struct error *err)
 {
-    (void) values;
+    (void) params;
     TRY(needs_database(context, err));
     json_array_append_new(paths, json_string(context->data_directory));
     return STATUS_OK;
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *killing = kill_params();
-    struct torn_page page = {0};
-    json_t *record = NULL;
+    const struct process_choice everything = {.process = PROCESS_EVERYTHING};
 
     TRY(needs_local_server(context, err));
-    TRY(choose_page(arena, context, json_flag(values, "irreparable", false), &page, err));
-    TRY(kill_fault()->prepare(context, killing, &record, err));
-    json_object_set_new(record, "page",
-                        json_pack("{s:s, s:s, s:s, s:I, s:I, s:I, s:b}", "file", page.file,
-                                  "programs", page.programs, "redo", page.redo, "block", page.block,
-                                  "offset", page.offset, "half_bytes", page.half_bytes,
-                                  "repairable", page.repairable));
-    *ret_record = record;
-    return STATUS_OK;
+    TRY(choose_page(context->arena, context, params->irreparable, &record->page, err));
+    return kill_prepare(context, &everything, "kill", &record->kill, err);
 }
 
 /* The server is dead, and its recovery would begin where the record says. */
-static enum status check_still(const struct fault_context *context, const struct torn_page *page,
-                               struct error *err)
+static enum status check_still(const struct fault_context *context, const char *data_directory,
+                               const struct torn_page *page, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct wal_control control = {0};
     int64_t look_ns = deadline_within_ms(context->deadline_ns, LOOK_MS);
 
-    TRY(wal_control_read(arena, page->programs, page->data_directory, look_ns, &control, err));
+    TRY(wal_control_read(arena, page->programs, data_directory, look_ns, &control, err));
     if (strcmp(control.redo, page->redo) != 0)
         return error_set(err, STATUS_CONFLICT,
                          "a checkpoint completed just before the server stopped: recovery starts "
@@ -374,19 +343,19 @@ static enum status check_still(const struct fault_context *context, const struct
                          control.redo, page->redo);
     /* not only a postmaster: Patroni runs crash recovery in single-user mode before a rewind */
     struct pg_processes running = {0};
-    TRY(pg_processes_list(arena, page->data_directory, &running, err));
+    TRY(pg_processes_list(arena, data_directory, &running, err));
     if (running.count > 0)
         return error_set(err, STATUS_CONFLICT,
                          "the server was restarted before the page could be torn");
     return STATUS_OK;
 }
 
-static enum status tear(const struct torn_page *page, struct error *err)
+static enum status tear(const char *data_directory, const struct torn_page *page, struct error *err)
 {
     static const char zeros[HALF_MAX];
     OWNED_FD int fd = -1;
 
-    TRY(open_file(page, O_WRONLY, &fd, err));
+    TRY(open_file(data_directory, page, O_WRONLY, &fd, err));
     errno = 0;
     if (pwrite(fd, zeros, (size_t) page->half_bytes, page->offset) != page->half_bytes ||
         fdatasync(fd) != 0)
@@ -394,15 +363,15 @@ static enum status tear(const struct torn_page *page, struct error *err)
     return STATUS_OK;
 }
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    struct torn_page page = {0};
+    const char *data_directory = record->kill.target.data_directory;
 
-    TRY(read_record(record, &page, err));
-    TRY(kill_fault()->inject(context, record, err));
-    TRY(check_still(context, &page, err));
-    return tear(&page, err);
+    TRY(check_record(record, err));
+    TRY(kill_inject(context, &record->kill, err));
+    TRY(check_still(context, data_directory, &record->page, err));
+    return tear(data_directory, &record->page, err);
 }
 
 /* A server that runs again has repaired the page, or could not have started on it. */
@@ -413,26 +382,23 @@ static enum effect effect_of(const struct observation *killed, bool torn)
     return json_flag(killed->numbers, "restarted", false) ? EFFECT_UNKNOWN : EFFECT_PARTIAL;
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     struct observation killed = {0};
-    struct torn_page page = {0};
+    const struct torn_page page = record->page;
     bool torn = false;
-    enum status status = read_record(record, &page, err);
 
-    if (status == STATUS_OK)
-        status = is_empty(&page, &torn, err);
-    if (status == STATUS_NOT_FOUND) /* the data were replaced since */
-        status = STATUS_OK;
-    if (status == STATUS_OK)
-        status = kill_fault()->observe(context, record, &killed, err);
-    if (status != STATUS_OK)
-        return status;
+    (void) context;
+    TRY(check_record(record, err));
+    enum status status = is_empty(record->kill.target.data_directory, &page, &torn, err);
+    if (status != STATUS_NOT_FOUND) /* the data may have been replaced since */
+        TRY(status);
+    TRY(kill_observe(&record->kill, &killed, err));
     json_object_set_new(killed.numbers, "torn", json_boolean(torn));
     json_object_set_new(killed.numbers, "repairable", json_boolean(page.repairable));
     observation_set(ret_observation, effect_of(&killed, torn), killed.numbers,
-                    "%s; block %lld of %s is %s%s", killed.text, page.block, page.file,
+                    "%s; block %lld of %s is %s%s", killed.text, (long long) page.block, page.file,
                     torn ? "half written" : "intact",
                     !torn             ? ""
                     : page.repairable ? ", WAL replay repairs it"
@@ -440,32 +406,25 @@ static enum status observe(const struct fault_context *context, const json_t *re
     return STATUS_OK;
 }
 
-/* What is dead stays dead, and recovery alone repairs the page. */
-static enum status undo(const struct fault_context *context, const json_t *record,
-                        struct error *err)
-{
-    return kill_fault()->undo(context, record, err);
-}
-
-static enum status witness(const struct fault_context *context, const json_t *record,
+static enum status witness(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
-    return process_witness_death(context, record, "the server", ret_observation, err);
+    return process_witness_death(context, &record->kill.target, "the server", ret_observation, err);
 }
 
-static enum fault_failure failure(const json_t *values)
+static enum fault_failure failure(const struct fault_params *params)
 {
-    (void) values;
+    (void) params;
     return FAILURE_POSTGRES;
 }
 
-static void forecast(const struct fault_context *context, const json_t *values,
+static void forecast(const struct fault_context *context, const struct fault_params *params,
                      struct forecast *ret_forecast)
 {
     enum { CHECKPOINTS_MS = 600000 }; /* two, each within the default checkpoint_timeout */
 
     (void) context;
-    (void) values;
+    (void) params;
     ret_forecast->preparation_ms = CHECKPOINTS_MS;
     forecast_add(ret_forecast, "the fault may first run a checkpoint on the primary");
 }
@@ -483,7 +442,7 @@ const struct fault fault_node_torn_write = {
     .application_data =
         "with irreparable: yes, the node's copy of all databases may have to be rebuilt",
     .revision = 1, /* before, it tore a page of any table */
-    .params = params,
+    FAULT_TABLES,
     .limitation = "only one page is torn, and its lost half reads as zeros instead of its previous "
                   "contents; all other writes survive",
     .example = {.target = "n3"},
@@ -495,7 +454,7 @@ const struct fault fault_node_torn_write = {
     .prepare = prepare,
     .inject = inject,
     .observe = observe,
-    .undo = undo,
+    .undo = undo_nothing,
     .witness = witness,
     .failure = failure,
 };

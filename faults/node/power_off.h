@@ -15,23 +15,28 @@
 /* Part of the error of an undo after which the node has not booted yet. */
 #define POWER_OFF_SILENT "is powered on but does not answer"
 
-extern const struct param power_off_params[]; /* node */
+PARAMS(OPTIONAL(STRING, node, .help = "node to power off; filled in from the step's target"));
+
+/* `agent_port` is that of SSH if the agent is reached through it. `database_port` may be 0. */
+RECORD(REQUIRED(TEXT, node, .filled = true, UNDO_NEEDS), REQUIRED(TEXT, address),
+       REQUIRED(TEXT, word), REQUIRED(BITS(16), agent_port), REQUIRED(BITS(16), database_port));
 
 /* Functions of a descriptor; prepare() is the fault's own and adds its word: "off" or "cut". */
-enum status power_off_supported(const struct fault_context *context, const json_t *values,
-                                struct error *err);
+enum status power_off_supported(const struct fault_context *context,
+                                const struct fault_params *params, struct error *err);
 /* The same, when the driver must know the word "cut". */
-enum status power_cut_supported(const struct fault_context *context, const json_t *values,
-                                struct error *err);
-enum status power_off_prepare(const struct fault_context *context, const json_t *values,
-                              const char *word, json_t **ret_record, struct error *err);
-enum status power_off_inject(const struct fault_context *context, const json_t *record,
+enum status power_cut_supported(const struct fault_context *context,
+                                const struct fault_params *params, struct error *err);
+enum status power_off_prepare(const struct fault_context *context,
+                              const struct fault_params *params, const char *word,
+                              struct undo_record *record, struct error *err);
+enum status power_off_inject(const struct fault_context *context, const struct undo_record *record,
                              struct error *err);
-enum status power_off_observe(const struct fault_context *context, const json_t *record,
+enum status power_off_observe(const struct fault_context *context, const struct undo_record *record,
                               struct observation *ret_observation, struct error *err);
-enum status power_off_undo(const struct fault_context *context, const json_t *record,
+enum status power_off_undo(const struct fault_context *context, const struct undo_record *record,
                            struct error *err);
-enum status power_off_witness(const struct fault_context *context, const json_t *record,
+enum status power_off_witness(const struct fault_context *context, const struct undo_record *record,
                               struct observation *ret_observation, struct error *err);
 
 #endif

@@ -15,9 +15,8 @@ enum { HTTP_OK = 200, HTTP_BAD_REQUEST = 400, HTTP_CONFLICT = 409 };
 
 struct change {
     const char *claim;
-    const json_t *changes;
+    const json_t *changes; /* NULL: those of the record are damaged */
     struct patroni_members members;
-    json_int_t loop_wait; /* seconds that members need to apply it; 0: no wait */
 };
 
 static int64_t earlier(int64_t deadline_ns, int64_t in_ms)
@@ -70,9 +69,8 @@ static int64_t time_to_apply(const json_t *config, const json_t *changes)
 }
 
 enum status patroni_change_prepare(const struct fault_context *context, json_t *changes,
-                                   json_t **ret_record, struct error *err)
+                                   struct patroni_change *record, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *config = NULL, *cluster = NULL;
     int64_t deadline_ns = earlier(context->deadline_ns, MEMBER_MS);
     struct patroni_target target;
@@ -87,20 +85,19 @@ enum status patroni_change_prepare(const struct fault_context *context, json_t *
                          "with a loop_wait of %" PRId64
                          " s an undo would take too long; at most %d s are supported",
                          loop_wait, PATRONI_LOOP_WAIT_MAX);
-    *ret_record = json_pack("{s:s, s:O, s:o, s:I}", "claim", patroni_claim_key(arena, context->uid),
-                            "changes", changes, "members", patroni_members_json(context, cluster),
-                            "loop_wait", (json_int_t) loop_wait);
+    *record = (struct patroni_change){.claim = patroni_claim_key(context->arena, context->uid),
+                                      .changes = {json_own(context->arena, json_incref(changes))},
+                                      .members = patroni_members_record(context, cluster),
+                                      .loop_wait = loop_wait};
     return STATUS_OK;
 }
 
-static enum status read_record(struct arena *arena, const json_t *record, struct change *change,
-                               struct error *err)
+static enum status read_record(struct arena *arena, const struct patroni_change *record,
+                               struct change *change, struct error *err)
 {
-    const json_t *members = NULL;
-
-    TRY(json_read(record, "record", err, "{s:s, s:o, s:o, s:I}", "claim", &change->claim, "changes",
-                  &change->changes, "members", &members, "loop_wait", &change->loop_wait));
-    return patroni_members_read(arena, members, &change->members, err);
+    change->claim = record->claim;
+    change->changes = patroni_edit_is_planned(record->changes.json) ? record->changes.json : NULL;
+    return patroni_members_read(arena, &record->members, &change->members, err);
 }
 
 /* --- through one member ---------------------------------------------------------------------- */
@@ -140,8 +137,11 @@ static enum status converge(struct request *request, patroni_edit *edit, const c
                             struct error *err)
 {
     for (int i = 0; i < WRITES_MAX; i++) {
+        const struct change *change = request->change;
         OWNED_JSON json_t *wanted =
-            edit(request->config, request->change->claim, request->change->changes);
+            edit(request->config, change->claim,
+                 change->changes != NULL ? change->changes
+                                         : json_object_get(request->config, change->claim));
         if (scratch != NULL)
             json_object_del(wanted, scratch);
         OWNED_JSON json_t *patch = patroni_edit_patch(request->config, wanted);
@@ -208,19 +208,22 @@ static enum status through_any(const struct change *change,
     return STATUS_UNREACHABLE;
 }
 
-enum status patroni_change_apply(const json_t *record, int64_t deadline_ns, struct error *err)
+enum status patroni_change_apply(const struct patroni_change *record, int64_t deadline_ns,
+                                 struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct change change = {0};
 
     TRY(read_record(arena, record, &change, err));
-    enum status status = through_any(&change, apply, deadline_ns, NULL, err);
+    if (change.changes == NULL)
+        return error_set(err, STATUS_INVALID, "record: \"changes\" is damaged");
+    TRY(through_any(&change, apply, deadline_ns, NULL, err));
     KILL_POINT("inside-inject");
-    TRY(status);
-    return patroni_members_await_loop(&change.members, change.loop_wait, deadline_ns, err);
+    return patroni_members_await_loop(&change.members, record->loop_wait, deadline_ns, err);
 }
 
-enum status patroni_change_revert(const json_t *record, int64_t deadline_ns, struct error *err)
+enum status patroni_change_revert(const struct patroni_change *record, int64_t deadline_ns,
+                                  struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct change change = {0};
@@ -229,12 +232,12 @@ enum status patroni_change_revert(const json_t *record, int64_t deadline_ns, str
     TRY(through_any(&change, revert, deadline_ns, NULL, err));
     /* a member that is cut off from the DCS applies it when it returns */
     enum status status =
-        patroni_members_await_loop(&change.members, change.loop_wait, deadline_ns, err);
+        patroni_members_await_loop(&change.members, record->loop_wait, deadline_ns, err);
     return status == STATUS_FAILED ? STATUS_OK : status;
 }
 
-enum status patroni_change_read(const json_t *record, int64_t deadline_ns, json_t **ret_config,
-                                bool *ret_claimed, struct error *err)
+enum status patroni_change_read(const struct patroni_change *record, int64_t deadline_ns,
+                                json_t **ret_config, bool *ret_claimed, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct change change = {0};

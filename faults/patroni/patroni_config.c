@@ -19,20 +19,16 @@
 
 enum { TEXT_MAX = 200, READ_MS = 2000 };
 
-static const struct param params[] = {
-    {.name = "settings",
-     .type = PARAM_STRING,
-     .settings = true,
-     .required = true,
-     .help = "KEY=VALUE, separated by commas or semicolons; nested keys have dots"},
-    {0},
-};
+PARAMS(REQUIRED(STRING, settings, .settings = true,
+                .help = "KEY=VALUE, separated by commas or semicolons; nested keys have dots"));
 
-static enum status validate(const json_t *values, struct error *err)
+RECORD(EMBEDDED(patroni_change, change, UNDO_NEEDS), OPTIONAL(A(local_server), server));
+
+static enum status validate(const struct fault_params *params, struct error *err)
 {
     OWNED_JSON json_t *changes = NULL;
 
-    return patroni_keys_parse(json_text(values, "settings", ""), &changes, err);
+    return patroni_keys_parse(params->settings, &changes, err);
 }
 
 /* --- settings of PostgreSQL among the keys --------------------------------------------------- */
@@ -65,15 +61,15 @@ static enum status check_parameter(const json_t *setting, const json_t *seen, st
 static enum status check_parameters(const struct fault_context *context, const json_t *changes,
                                     struct error *err)
 {
-    OWNED_JSON json_t *list = parameters_of(changes), *server = local_server_json(context);
+    OWNED_JSON json_t *list = parameters_of(changes);
     OWNED_JSON json_t *seen = NULL;
     OWNED_PG PGconn *connection = NULL;
 
     if (json_array_size(list) == 0)
         return STATUS_OK;
     TRY(needs_local_server(context, err));
-    TRY(local_server_connect(server, context->deadline_ns, &connection, err));
-    TRY(server_settings_look(connection, list, context->deadline_ns, &seen, err));
+    TRY(local_server_open(context, &connection, err));
+    TRY(server_settings_read(connection, list, context->deadline_ns, &seen, err));
     for (size_t i = 0; i < json_array_size(list); i++)
         TRY(check_parameter(json_array_get(list, i),
                             json_array_get(json_object_get(seen, "settings"), i), err));
@@ -89,17 +85,19 @@ static const char overridden_sql[] =
     " AND sourcefile = current_setting('config_file') AND lower(setting) = lower(wanted.value))";
 
 /* The names of those that this node's server does not use. */
-static enum status find_overridden(const json_t *record, int64_t deadline_ns, json_t **ret_names,
-                                   struct error *err)
+static enum status find_overridden(const struct undo_record *record, int64_t deadline_ns,
+                                   json_t **ret_names, struct error *err)
 {
-    OWNED_JSON json_t *list = parameters_of(json_object_get(record, "changes"));
+    OWNED_JSON json_t *list = parameters_of(record->change.changes.json);
     OWNED_MEMORY char *text = json_dumps(list, JSON_COMPACT);
     const char *values[] = {text};
     OWNED_PG PGconn *connection = NULL;
 
     if (json_array_size(list) == 0)
         return STATUS_OK;
-    TRY(local_server_connect(json_object_get(record, "server"), deadline_ns, &connection, err));
+    if (record->server == NULL)
+        return error_set(err, STATUS_INVALID, "record: no PostgreSQL connection parameters");
+    TRY(local_server_connect(record->server, deadline_ns, &connection, err));
     return local_server_json_query(connection, overridden_sql, 1, values, deadline_ns, ret_names,
                                    err);
 }
@@ -123,39 +121,40 @@ static enum status examine(const struct fault_context *context, const json_t *ch
 }
 
 /* What does not answer now is no reason not to try later. */
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
     OWNED_JSON json_t *changes = NULL;
 
     TRY(patroni_change_supported(context, err));
-    TRY(patroni_keys_parse(json_text(values, "settings", ""), &changes, err));
+    TRY(patroni_keys_parse(params->settings, &changes, err));
     enum status status = examine(context, changes, deadline_in_ms(READ_MS), err);
     return status == STATUS_UNSUPPORTED || status == STATUS_INVALID ? status : STATUS_OK;
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
     OWNED_JSON json_t *changes = NULL;
 
-    TRY(patroni_keys_parse(json_text(values, "settings", ""), &changes, err));
+    TRY(patroni_keys_parse(params->settings, &changes, err));
     TRY(examine(context, changes, context->deadline_ns, err));
-    TRY(patroni_change_prepare(context, changes, ret_record, err));
-    json_object_set_new(*ret_record, "server", local_server_json(context));
-    return STATUS_OK;
+    struct local_server *server = arena_alloc(context->arena, sizeof *server);
+    *server = local_server_of(context);
+    record->server = server->damaged ? NULL : server;
+    return patroni_change_prepare(context, changes, &record->change, err);
 }
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    return patroni_change_apply(record, context->deadline_ns, err);
+    return patroni_change_apply(&record->change, context->deadline_ns, err);
 }
 
-static enum status undo(const struct fault_context *context, const json_t *record,
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
-    return patroni_change_revert(record, context->deadline_ns, err);
+    return patroni_change_revert(&record->change, context->deadline_ns, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
@@ -179,14 +178,17 @@ static void describe(const json_t *changes, const json_t *config, struct observa
                     "cluster-wide: %s%s", buffer_text(&text), text.overflow ? "; and more" : "");
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     OWNED_JSON json_t *config = NULL, *overridden = NULL;
     struct error why = {0};
     bool claimed = false;
-    enum status status = patroni_change_read(record, context->deadline_ns, &config, &claimed, &why);
+    enum status status =
+        patroni_change_read(&record->change, context->deadline_ns, &config, &claimed, &why);
 
+    if (claimed && !patroni_edit_is_planned(record->change.changes.json))
+        return error_set(err, STATUS_INVALID, "record: \"changes\" is damaged");
     if (status == STATUS_OK && claimed)
         status = find_overridden(record, context->deadline_ns, &overridden, &why);
     if (status != STATUS_OK)
@@ -200,7 +202,7 @@ static enum status observe(const struct fault_context *context, const json_t *re
                         "the value is invalid",
                         json_string_value(json_array_get(overridden, 0)), context->node);
     else
-        describe(json_object_get(record, "changes"), config, ret_observation);
+        describe(record->change.changes.json, config, ret_observation);
     return STATUS_OK;
 }
 
@@ -216,7 +218,7 @@ const struct fault fault_patroni_config = {
     .application_data =
         "with settings such as synchronous_mode = false, a failover can lose commits",
     .excludes = "patroni-config",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n1", .with = "settings=failsafe_mode=true", .hold_ms = 3000},
     .needs = NEEDS_PATRONI,
     .validate = validate,

@@ -6,6 +6,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/schema/values.h"
 
 enum { PATH_PARTS_MAX = 3 };
 
@@ -132,6 +133,19 @@ static enum status plan_one(const json_t *config, json_t *change, struct error *
     json_object_update_missing(change, copy);
     json_object_set_new(change, "shared", json_true());
     return STATUS_OK;
+}
+
+bool patroni_edit_is_planned(const json_t *changes)
+{
+    for (size_t i = 0; i < json_array_size(changes); i++) {
+        const struct values change = {json_array_get(changes, i)};
+        bool sets_key = values_text(change, "key") != NULL && values_has(change, "value");
+
+        if (!values_int(change, "depth").known ||
+            (!sets_key && values_text(change, "slot") == NULL))
+            return false;
+    }
+    return json_array_size(changes) > 0;
 }
 
 enum status patroni_edit_plan(const json_t *config, json_t *changes, struct error *err)

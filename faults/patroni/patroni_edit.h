@@ -30,6 +30,9 @@ bool patroni_same_value(const json_t *one, const json_t *other);
  */
 MUST_CHECK enum status patroni_edit_plan(const json_t *config, json_t *changes, struct error *err);
 
+/* Is it a list that patroni_edit_plan() could have completed? */
+bool patroni_edit_is_planned(const json_t *changes);
+
 /* The document with the claim and its changes, and without them. The caller owns the result. */
 typedef json_t *patroni_edit(const json_t *config, const char *claim, const json_t *changes);
 patroni_edit patroni_edit_apply;

@@ -11,6 +11,7 @@
 
 #include "faults/database.h"
 #include "faults/patroni/patroni_change.h"
+#include "faults/patroni/patroni_edit.h"
 #include "faults/patroni/patroni_keys.h"
 #include "faults/patroni/patroni_scripts.h"
 #include "lib/base/clock.h"
@@ -155,12 +156,48 @@ static enum status watchdog(struct arena *arena, pid_t pid, const char **ret_dev
 
 /* --- slots and settings ---------------------------------------------------------------------- */
 
-static enum status is_applied(const json_t *change, int64_t deadline_ns, bool *ret_applied,
+static enum status prepare_change(const struct fault_context *context, json_t *changes,
+                                  json_t **ret_change, struct error *err)
+{
+    struct patroni_change change;
+
+    TRY(patroni_change_prepare(context, changes, &change, err));
+    *ret_change = schema_write(patroni_change_schema(), &change);
+    return STATUS_OK;
+}
+
+static enum status apply(const json_t *json, int64_t deadline_ns, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct patroni_change change = {0};
+
+    TRY(fault_read_struct(arena, patroni_change_schema(), json, &change, err));
+    return patroni_change_apply(&change, deadline_ns, err);
+}
+
+static enum status revert(const json_t *json, int64_t deadline_ns, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct patroni_change change = {0};
+    struct error problem = {0};
+    enum schema_damage damage =
+        schema_salvage(arena, patroni_change_schema(), json, &change, &problem);
+
+    if (damage != SCHEMA_UNUSABLE)
+        TRY(patroni_change_revert(&change, deadline_ns, err));
+    return damage <= SCHEMA_USABLE ? STATUS_OK
+                                   : error_set(err, STATUS_INVALID, "record: %s", problem.message);
+}
+
+static enum status is_applied(const json_t *json, int64_t deadline_ns, bool *ret_applied,
                               struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *config = NULL;
+    struct patroni_change change = {0};
 
-    return patroni_change_read(change, deadline_ns, &config, ret_applied, err);
+    TRY(fault_read_struct(arena, patroni_change_schema(), json, &change, err));
+    return patroni_change_read(&change, deadline_ns, &config, ret_applied, err);
 }
 
 /* An entry of ignore_slots. */
@@ -169,7 +206,7 @@ static enum status prepare_slot(const struct fault_context *context, const char 
 {
     OWNED_JSON json_t *changes = json_pack("[{s:s}]", "slot", slot);
 
-    return patroni_change_prepare(context, changes, ret_change, err);
+    return prepare_change(context, changes, ret_change, err);
 }
 
 static enum status prepare_permanent_slot(const struct fault_context *context, const char *slot,
@@ -179,7 +216,7 @@ static enum status prepare_permanent_slot(const struct fault_context *context, c
         "[{s:o, s:{s:s, s:s, s:s}}]", "key", json_sprintf("slots.%s", slot), "value", "type",
         "logical", "database", context->database->workload.database, "plugin", "pgoutput");
 
-    return patroni_change_prepare(context, changes, ret_change, err);
+    return prepare_change(context, changes, ret_change, err);
 }
 
 /* Only one setting depends on the configuration; the others must work without the DCS. */
@@ -217,7 +254,7 @@ static enum status prepare_settings(const struct fault_context *context, json_t 
         TRY(patroni_controlled_change(name, json_text(setting, "value", ""), &change, err));
         json_array_append_new(changes, change);
     }
-    return json_array_size(changes) > 0 ? patroni_change_prepare(context, changes, ret_change, err)
+    return json_array_size(changes) > 0 ? prepare_change(context, changes, ret_change, err)
                                         : STATUS_OK;
 }
 
@@ -228,9 +265,9 @@ static const char *name_of(const json_t *change)
     return dot != NULL ? dot + 1 : "";
 }
 
-static bool shares_setting(const json_t *record, const char *name)
+static bool shares_setting(const json_t *json, const char *name)
 {
-    const json_t *changes = json_object_get(record, "changes");
+    const json_t *changes = json_object_get(json, "changes");
 
     for (size_t i = 0; i < json_array_size(changes); i++)
         if (strcasecmp(name_of(json_array_get(changes, i)), name) == 0)
@@ -238,17 +275,21 @@ static bool shares_setting(const json_t *record, const char *name)
     return false;
 }
 
-static enum status restart_others(const json_t *record, bool primary, int64_t deadline_ns,
+static enum status restart_others(const json_t *json, bool primary, int64_t deadline_ns,
                                   struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const json_t *changes = json_object_get(record, "changes");
-    const char **names = arena_array(arena, json_array_size(changes) + 1, sizeof *names);
+    struct patroni_change change = {0};
     struct patroni_members members;
 
+    TRY(fault_read_struct(arena, patroni_change_schema(), json, &change, err));
+    const json_t *changes = change.changes.json;
+    if (!patroni_edit_is_planned(changes))
+        return error_set(err, STATUS_INVALID, "record: \"changes\" is damaged");
+    const char **names = arena_array(arena, json_array_size(changes) + 1, sizeof *names);
     for (size_t i = 0; i < json_array_size(changes); i++)
         names[i] = name_of(json_array_get(changes, i));
-    TRY(patroni_members_read(arena, json_object_get(record, "members"), &members, err));
+    TRY(patroni_members_read(arena, &change.members, &members, err));
     return patroni_members_restart_pending(&members, primary, names, deadline_ns, err);
 }
 
@@ -301,8 +342,8 @@ const struct node_manager node_manager_patroni = {
     .request = request,
     .switchover = switchover,
     .rewind_logins = rewind_logins,
-    .apply = patroni_change_apply,
-    .revert = patroni_change_revert,
+    .apply = apply,
+    .revert = revert,
     .is_applied = is_applied,
     .slot_supported = patroni_change_supported,
     .prepare_slot = prepare_slot,

@@ -43,7 +43,8 @@ static bool is_listed(const json_t *cluster, const struct fault_peer *peer)
     return false;
 }
 
-json_t *patroni_members_json(const struct fault_context *context, const json_t *cluster)
+struct recorded_members patroni_members_record(const struct fault_context *context,
+                                               const json_t *cluster)
 {
     const struct fault_api *api = &context->ha.api;
     json_t *nodes = json_array();
@@ -56,28 +57,32 @@ json_t *patroni_members_json(const struct fault_context *context, const json_t *
                 nodes, local ? 0 : json_array_size(nodes),
                 json_pack("[s, s, s]", peer->name, peer->address, member_name(peer)));
     }
-    return json_pack("{s:i, s:b, s:s*, s:s*, s:s*, s:s*, s:s*, s:o}", "port", api->port, "tls",
-                     api->tls, "ca", api->ca, "certificate", api->certificate, "key", api->key,
-                     "user", api->user, "password_file", api->password_file, "nodes", nodes);
+    return (struct recorded_members){.port = api->port,
+                                     .tls = api->tls,
+                                     .ca = api->ca,
+                                     .certificate = api->certificate,
+                                     .key = api->key,
+                                     .user = api->user,
+                                     .password_file = api->password_file,
+                                     .nodes = {json_own(context->arena, nodes)}};
 }
 
-enum status patroni_members_read(struct arena *arena, const json_t *json,
+enum status patroni_members_read(struct arena *arena, const struct recorded_members *recorded,
                                  struct patroni_members *ret_members, struct error *err)
 {
     struct fault_api *api = arena_alloc(arena, sizeof *api);
-    const json_t *nodes = NULL;
-    int tls = 0;
-
-    TRY(json_read(json, "record: members", err, "{s:i, s:b, s?s, s?s, s?s, s?s, s?s, s:o}", "port",
-                  &api->port, "tls", &tls, "ca", &api->ca, "certificate", &api->certificate, "key",
-                  &api->key, "user", &api->user, "password_file", &api->password_file, "nodes",
-                  &nodes));
+    const json_t *nodes = recorded->nodes.json;
     size_t count = json_array_size(nodes);
-    if (count == 0)
-        return error_set(err, STATUS_INVALID, "record: no members");
     struct fault_peer *peers = arena_array(arena, count, sizeof *peers);
     struct patroni_target *targets = arena_array(arena, count, sizeof *targets);
-    api->tls = tls != 0;
+
+    *api = (struct fault_api){.port = (int) recorded->port,
+                              .tls = recorded->tls,
+                              .ca = recorded->ca,
+                              .certificate = recorded->certificate,
+                              .key = recorded->key,
+                              .user = recorded->user,
+                              .password_file = recorded->password_file};
     for (size_t i = 0; i < count; i++) {
         TRY(json_read(json_array_get(nodes, i), "record: member", err, "[s, s, s]", &peers[i].name,
                       &peers[i].address, &peers[i].application_name));

@@ -19,10 +19,19 @@ struct patroni_members {
 /* This node's Patroni; STATUS_UNSUPPORTED where the topology has none. */
 MUST_CHECK enum status patroni_local(const struct fault_context *context,
                                      struct patroni_target *ret_target, struct error *err);
-/* For a record: the API, this node, and the nodes that `cluster` (of GET /cluster) lists. */
-json_t *patroni_members_json(const struct fault_context *context, const json_t *cluster);
-/* The texts stay those of `json`. */
-MUST_CHECK enum status patroni_members_read(struct arena *arena, const json_t *json,
+/* A struct fault_api, and `nodes`: [name, address, member name] of each, this node first. */
+STRUCT(recorded_members, REQUIRED(BITS(16), port, UNDO_NEEDS), REQUIRED(FLAG, tls, UNDO_NEEDS),
+       OPTIONAL(TEXT, ca, UNDO_NEEDS), OPTIONAL(TEXT, certificate, UNDO_NEEDS),
+       OPTIONAL(TEXT, key, UNDO_NEEDS), OPTIONAL(TEXT, user, UNDO_NEEDS),
+       OPTIONAL(TEXT, password_file, UNDO_NEEDS),
+       REQUIRED(VALUE_LIST, nodes, .filled = true, UNDO_NEEDS));
+
+/* This node, and the nodes that `cluster` (of GET /cluster) lists. */
+struct recorded_members patroni_members_record(const struct fault_context *context,
+                                               const json_t *cluster);
+/* The texts stay those of `recorded`. */
+MUST_CHECK enum status patroni_members_read(struct arena *arena,
+                                            const struct recorded_members *recorded,
                                             struct patroni_members *ret_members, struct error *err);
 /*
  * Returns once every running member has had a whole HA loop to apply the configuration (0: at

@@ -66,14 +66,12 @@ static enum status check_logical(const struct fault_context *context, PGconn *co
 enum status own_slot_supported(const struct fault_context *context, bool logical, struct error *err)
 {
     const struct node_manager *manager = node_manager_find(context->ha.process);
-    OWNED_JSON json_t *server = local_server_json(context);
     OWNED_PG PGconn *connection = NULL;
 
     TRY(needs_local_server(context, err));
     if (manager->slot_supported != NULL)
         TRY(manager->slot_supported(context, err));
-    if (!logical ||
-        local_server_connect(server, context->deadline_ns, &connection, NULL) != STATUS_OK)
+    if (!logical || local_server_open(context, &connection, NULL) != STATUS_OK)
         return STATUS_OK;
     return check_logical(context, connection, err);
 }
@@ -87,26 +85,25 @@ const char *own_slot_name(struct arena *arena, const char *id)
     return name;
 }
 
-json_t *own_slot_record(const struct fault_context *context, const char *name, bool logical,
-                        json_t *change)
+struct slot_record own_slot_record(const struct fault_context *context, const char *name,
+                                   bool logical, json_t *change)
 {
-    json_t *server = local_server_json(context);
+    struct slot_record slot = {.server = local_server_of(context),
+                               .data_directory = context->data_directory,
+                               .name = name,
+                               .logical = logical,
+                               .managed = manager_change_of(context, change)};
 
     if (logical) /* it decodes the changes of its database alone */
-        json_object_set_new(server, "database", json_string(context->database->workload.database));
-    json_t *slot = json_pack("{s:o, s:s, s:s, s:b}", "server", server, "data_directory",
-                             context->data_directory, "name", name, "logical", logical);
-    if (change != NULL)
-        json_object_set_new(slot, node_manager_find(context->ha.process)->name, change);
+        slot.server.database = context->database->workload.database;
     return slot;
 }
 
-enum status own_slot_prepare(const struct fault_context *context, bool logical, json_t **ret_slot,
-                             struct error *err)
+enum status own_slot_prepare(const struct fault_context *context, bool logical,
+                             struct slot_record *ret_slot, struct error *err)
 {
     const struct node_manager *manager = node_manager_find(context->ha.process);
-    OWNED_ARENA struct arena *arena = arena_new();
-    const char *name = own_slot_name(arena, context->uid);
+    const char *name = own_slot_name(context->arena, context->uid);
     json_t *change = NULL;
 
     TRY(own_slot_supported(context, logical, err));
@@ -116,31 +113,32 @@ enum status own_slot_prepare(const struct fault_context *context, bool logical, 
     return STATUS_OK;
 }
 
-enum status own_slot_make(const json_t *slot, int64_t deadline_ns, struct error *err)
+enum status own_slot_make(const struct slot_record *slot, int64_t deadline_ns, struct error *err)
 {
-    const char *name = json_text(slot, "name", "");
-    const char *sql = json_flag(slot, "logical", false)
+    const char *name = slot->name;
+    const char *sql = slot->logical
                           ? "SELECT pg_create_logical_replication_slot($1, 'test_decoding')"
                           : "SELECT pg_create_physical_replication_slot($1, true)";
     const json_t *change = NULL;
-    const struct node_manager *manager = manager_of_record(slot, &change);
+    const struct node_manager *manager = manager_of_record(&slot->managed, &change);
     OWNED_PG PGconn *connection = NULL;
 
     if (change != NULL)
         TRY(manager->apply(change, deadline_ns, err));
-    TRY(local_server_connect(json_object_get(slot, "server"), deadline_ns, &connection, err));
+    TRY(local_server_connect(&slot->server, deadline_ns, &connection, err));
     return pg_query_params(connection, sql, 1, &name, deadline_ns, NULL, err);
 }
 
 /* --- dropped --------------------------------------------------------------------------------- */
 
 /* A slot that is in use is free when its reader has ended: the caller tries again. */
-static enum status drop_by_server(const void *slot, int64_t deadline_ns, struct error *err)
+static enum status drop_by_server(const void *argument, int64_t deadline_ns, struct error *err)
 {
-    const char *name = json_text(slot, "name", "");
+    const struct slot_record *slot = argument;
+    const char *name = slot->name;
     OWNED_PG PGconn *connection = NULL;
 
-    TRY(local_server_connect(json_object_get(slot, "server"), deadline_ns, &connection, err));
+    TRY(local_server_connect(&slot->server, deadline_ns, &connection, err));
     TRY(pg_query_params(connection,
                         "SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots"
                         " JOIN pg_stat_activity ON pid = active_pid"
@@ -190,10 +188,11 @@ static enum status remove_folder(int above, const char *name, struct error *err)
     return empty_folder(above, going, err);
 }
 
-static enum status drop_on_disk(const void *slot, int64_t deadline_ns, struct error *err)
+static enum status drop_on_disk(const void *argument, int64_t deadline_ns, struct error *err)
 {
+    const struct slot_record *slot = argument;
     OWNED_ARENA struct arena *arena = arena_new();
-    const char *data_directory = json_text(slot, "data_directory", "");
+    const char *data_directory = slot->data_directory;
     OWNED_FD int lock = -1, above = -1;
     enum status status = auto_conf_lock(data_directory, deadline_ns, &lock, err);
 
@@ -205,19 +204,20 @@ static enum status drop_on_disk(const void *slot, int64_t deadline_ns, struct er
         return status;
     above = open(arena_printf(arena, "%s/pg_replslot", data_directory),
                  O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return above >= 0 ? remove_folder(above, json_text(slot, "name", "-"), err) : STATUS_OK;
+    return above >= 0 ? remove_folder(above, slot->name, err) : STATUS_OK;
 }
 
-enum status own_slot_drop_here(const json_t *slot, int64_t deadline_ns, struct error *err)
+enum status own_slot_drop_here(const struct slot_record *slot, int64_t deadline_ns,
+                               struct error *err)
 {
-    return local_server_either_way(json_text(slot, "data_directory", ""), drop_by_server,
-                                   drop_on_disk, slot, deadline_ns, err);
+    return local_server_either_way(slot->data_directory, drop_by_server, drop_on_disk, slot,
+                                   deadline_ns, err);
 }
 
-enum status own_slot_drop(const json_t *slot, int64_t deadline_ns, struct error *err)
+enum status own_slot_drop(const struct slot_record *slot, int64_t deadline_ns, struct error *err)
 {
     const json_t *change = NULL;
-    const struct node_manager *manager = manager_of_record(slot, &change);
+    const struct node_manager *manager = manager_of_record(&slot->managed, &change);
 
     TRY(own_slot_drop_here(slot, deadline_ns, err));
     return change != NULL ? manager->revert(change, deadline_ns, err) : STATUS_OK;
@@ -225,34 +225,31 @@ enum status own_slot_drop(const json_t *slot, int64_t deadline_ns, struct error 
 
 /* --- seen ------------------------------------------------------------------------------------ */
 
-static const char look[] =
+static const char state_sql[] =
     "WITH now AS (SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn()"
     " ELSE pg_current_wal_lsn() END AS lsn)"
     " SELECT coalesce((SELECT json_build_object('lost', coalesce(wal_status = 'lost', false),"
     " 'held', coalesce(pg_wal_lsn_diff(lsn, restart_lsn), 0)::bigint,"
     " 'behind', coalesce(pg_wal_lsn_diff(lsn, confirmed_flush_lsn), 0)::bigint)"
     " FROM pg_replication_slots, now WHERE slot_name = $1), '{}')";
-static const char look_at_spill[] =
+static const char spill_sql[] =
     "SELECT json_build_object('spilled', coalesce(sum(spill_bytes), 0)::bigint)"
     " FROM pg_stat_replication_slots WHERE slot_name = $1";
 
-enum status own_slot_look(const json_t *slot, int64_t deadline_ns, struct own_slot *ret_slot,
-                          struct error *err)
+enum status own_slot_observe(const struct slot_record *slot, int64_t deadline_ns,
+                             struct own_slot *ret_slot, struct error *err)
 {
-    const char *name = json_text(slot, "name", NULL);
+    const char *name = slot->name;
     OWNED_PG PGconn *connection = NULL;
     OWNED_JSON json_t *now = NULL, *spill = NULL;
 
-    if (name == NULL)
-        return error_set(err, STATUS_INVALID, "record: no slot");
-    *ret_slot =
-        (struct own_slot){.down = pg_postmaster(json_text(slot, "data_directory", "")) == 0};
+    *ret_slot = (struct own_slot){.down = pg_postmaster(slot->data_directory) == 0};
     if (ret_slot->down)
         return STATUS_OK;
-    TRY(local_server_connect(json_object_get(slot, "server"), deadline_ns, &connection, err));
-    TRY(local_server_json_query(connection, look, 1, &name, deadline_ns, &now, err));
-    if (PQserverVersion(connection) >= 140000 && json_flag(slot, "logical", false))
-        TRY(local_server_json_query(connection, look_at_spill, 1, &name, deadline_ns, &spill, err));
+    TRY(local_server_connect(&slot->server, deadline_ns, &connection, err));
+    TRY(local_server_json_query(connection, state_sql, 1, &name, deadline_ns, &now, err));
+    if (PQserverVersion(connection) >= 140000 && slot->logical)
+        TRY(local_server_json_query(connection, spill_sql, 1, &name, deadline_ns, &spill, err));
     ret_slot->there = json_object_size(now) > 0;
     ret_slot->lost = json_flag(now, "lost", false);
     ret_slot->held_bytes = json_number(now, "held", 0);

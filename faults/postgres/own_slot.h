@@ -11,30 +11,40 @@
 
 #include <stdbool.h>
 
+#include "faults/common/local_server.h"
 #include "faults/fault.h"
+#include "faults/manager.h"
 #include "lib/base/arena.h"
 #include "lib/pg/pg.h"
+
+/* Without `server`, an undo can still drop the slot of a server that is down. */
+STRUCT(slot_record, REQUIRED(A(local_server), server, UNDO_PART),
+       REQUIRED(TEXT, data_directory, .filled = true, UNDO_NEEDS),
+       REQUIRED(TEXT, name, .prefix = "ordeal_", UNDO_NEEDS), REQUIRED(FLAG, logical),
+       EMBEDDED(manager_change, managed, UNDO_PART));
 
 /* Can this server have one? A logical one needs logical decoding, and the plugin. */
 MUST_CHECK enum status own_slot_supported(const struct fault_context *context, bool logical,
                                           struct error *err);
-/* {"server", "data_directory", "name", "logical"} and the HA manager's change, for a record. */
+/* Includes the change with which the HA manager leaves the slot alone. */
 MUST_CHECK enum status own_slot_prepare(const struct fault_context *context, bool logical,
-                                        json_t **ret_slot, struct error *err);
+                                        struct slot_record *ret_slot, struct error *err);
 /* Make it, with the WAL of now reserved. */
-MUST_CHECK enum status own_slot_make(const json_t *slot, int64_t deadline_ns, struct error *err);
-/* Whoever reads it is ended. Fine when there is none. */
-MUST_CHECK enum status own_slot_drop(const json_t *slot, int64_t deadline_ns, struct error *err);
+MUST_CHECK enum status own_slot_make(const struct slot_record *slot, int64_t deadline_ns,
+                                     struct error *err);
+/* Ends the slot's reader first. Succeeds if there is no slot. */
+MUST_CHECK enum status own_slot_drop(const struct slot_record *slot, int64_t deadline_ns,
+                                     struct error *err);
 
 /* Parts of the above, for a slot that is made in another way. */
 MUST_CHECK enum status own_slot_check_wal_level(const struct fault_context *context,
                                                 PGconn *connection, struct error *err);
 const char *own_slot_name(struct arena *arena, const char *id);
 /* Takes `change`, which may be NULL. */
-json_t *own_slot_record(const struct fault_context *context, const char *name, bool logical,
-                        json_t *change);
+struct slot_record own_slot_record(const struct fault_context *context, const char *name,
+                                   bool logical, json_t *change);
 /* Leaves the HA manager's configuration alone. */
-MUST_CHECK enum status own_slot_drop_here(const json_t *slot, int64_t deadline_ns,
+MUST_CHECK enum status own_slot_drop_here(const struct slot_record *slot, int64_t deadline_ns,
                                           struct error *err);
 
 struct own_slot {
@@ -45,7 +55,7 @@ struct own_slot {
     int64_t behind_bytes;  /* of a logical one: what its reader has not confirmed */
     int64_t spilled_bytes; /* of transactions too large for memory; PostgreSQL 14 and later */
 };
-MUST_CHECK enum status own_slot_look(const json_t *slot, int64_t deadline_ns,
-                                     struct own_slot *ret_slot, struct error *err);
+MUST_CHECK enum status own_slot_observe(const struct slot_record *slot, int64_t deadline_ns,
+                                        struct own_slot *ret_slot, struct error *err);
 
 #endif

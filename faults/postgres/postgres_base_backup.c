@@ -8,38 +8,28 @@
 #include "faults/database.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 enum { SETTLE_MS = 2000, POLL_MS = 20, MARGIN_MS = 15000 /* of inject()'s deadline */ };
 enum { BOARD_STATE, BOARD_BYTES, BOARD_ERROR /* a text */ };
 enum state { STARTING, STREAMING, ENDED, DISCONNECTED };
 
-static const struct param params[] = {
-    {.name = "takes",
-     .type = PARAM_DURATION,
-     .fallback = "1h",
-     .minimum = 1000,
-     .maximum = 86400000,
-     .help = "time for the whole backup, which sets its rate"},
-    {0},
-};
+PARAMS(DEFAULT(DURATION, takes, "1h", .minimum = 1000, .maximum = 86400000,
+               .help = "time for the whole backup, which sets its rate"));
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+RECORD(REQUIRED(A(burden), burden, UNDO_NEEDS), REQUIRED(INT, takes_s));
+
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    (void) values;
+    (void) params;
     return needs_local_server(context, err);
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    json_t *burden = NULL;
-
-    TRY(burden_record(context, BURDEN_NODE, &burden, err));
-    *ret_record = json_pack("{s:o, s:I}", "burden", burden, "takes_s",
-                            (json_int_t) json_number(values, "takes", 0) / 1000);
-    return STATUS_OK;
+    record->takes_s = params->takes / 1000;
+    return burden_record(context, BURDEN_NODE, &record->burden, err);
 }
 
 struct job {
@@ -94,18 +84,17 @@ static int back_up(void *argument, struct burden_board *board)
     return 0;
 }
 
-static enum status command_of(struct arena *arena, const json_t *record, struct job *job,
-                              struct error *err)
+static enum status command_of(struct arena *arena, const struct undo_record *record,
+                              struct job *job, struct error *err)
 {
-    OWNED_JSON json_t *server = local_server_json(job->context);
     OWNED_PG PGconn *connection = NULL;
     const char *sql = arena_printf(arena,
                                    "SELECT least(1048576, greatest(32, sum(pg_database_size(oid))"
                                    " / 1024 / %lld))::int FROM pg_database",
-                                   (long long) json_number(record, "takes_s", 1));
+                                   (long long) record->takes_s);
     char rate[16]; /* kB/s, within the server's limits */
 
-    TRY(local_server_connect(server, job->context->deadline_ns, &connection, err));
+    TRY(local_server_open(job->context, &connection, err));
     TRY(pg_query_text(connection, sql, job->context->deadline_ns, rate, sizeof rate, err));
     job->command = arena_printf(arena,
                                 PQserverVersion(connection) >= 150000
@@ -115,18 +104,18 @@ static enum status command_of(struct arena *arena, const json_t *record, struct 
     return STATUS_OK;
 }
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const json_t *burden = json_object_get(record, "burden");
+    const struct burden *burden = &record->burden;
     struct job job = {.context = context};
     int64_t board[BURDEN_NUMBERS] = {0};
 
     TRY(command_of(arena, record, &job, err));
     TRY(burden_start(burden, "postgres.base-backup", back_up, &job, context->deadline_ns, err));
     do
-        TRY(burden_look(burden, board, err));
+        TRY(burden_read_board(burden, board, err));
     while (board[BOARD_STATE] == STARTING &&
            wait_more(context->deadline_ns - MARGIN_MS * NS_PER_MS, POLL_MS));
     if (board[BOARD_STATE] > STREAMING)
@@ -135,12 +124,12 @@ static enum status inject(const struct fault_context *context, const json_t *rec
     return STATUS_OK;
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     int64_t board[BURDEN_NUMBERS] = {0};
-    enum status status = burden_look(json_object_get(record, "burden"), board, err);
+    enum status status = burden_read_board(&record->burden, board, err);
     double mib = (double) board[BOARD_BYTES] / 0x1p20;
 
     (void) context;
@@ -163,6 +152,12 @@ static enum status observe(const struct fault_context *context, const json_t *re
     return STATUS_OK;
 }
 
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
+                        struct error *err)
+{
+    return burden_end(&record->burden, context->deadline_ns, err);
+}
+
 const struct fault fault_postgres_base_backup = {
     .abi = FAULT_ABI,
     .name = "postgres.base-backup",
@@ -173,12 +168,12 @@ const struct fault fault_postgres_base_backup = {
     .loses = "nothing",
     .revision = 1,
     .excludes = "base-backup",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n1", .hold_ms = 5000},
     .supported = supported,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,
-    .undo = burden_undo,
+    .undo = undo,
     .settle_ms = SETTLE_MS,
 };

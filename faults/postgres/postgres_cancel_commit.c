@@ -7,25 +7,17 @@
 #include <string.h>
 
 #include "faults/postgres/stress.h"
-#include "lib/data/json.h"
 
 enum { SETTLE_MS = 1000, PAUSE_MAX_MS = 60000 };
 
-static const struct param params[] = {
-    {.name = "action",
-     .type = PARAM_CHOICE,
-     .choices = "cancel|terminate",
-     .fallback = "cancel",
-     .help = "cancel: the commit returns with a warning; terminate: the client loses its session"},
-    {.name = "every",
-     .type = PARAM_DURATION,
-     .fallback = "2ms",
-     .minimum = 1,
-     .maximum = PAUSE_MAX_MS,
-     .help = "interval between checks for waiting sessions"},
-    STORM_TARGET_PARAMS,
-    {0},
-};
+PARAMS(
+    DEFAULT(
+        CHOICE, action, "cancel", .choices = "cancel|terminate",
+        .help =
+            "cancel: the commit returns with a warning; terminate: the client loses its session"),
+    DEFAULT(DURATION, every, "2ms", .minimum = 1, .maximum = PAUSE_MAX_MS,
+            .help = "interval between checks for waiting sessions"),
+    STORM_TARGET_PARAMS);
 
 enum figure { STRUCK, WAITING, FIGURES };
 
@@ -38,11 +30,10 @@ enum figure { STRUCK, WAITING, FIGURES };
     " '^ordeal[ -](amcheck|control|fault|lab|rebuild|rewind|sampler|verify|watch)'"
 
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
-                             const json_t *values)
+                             const struct fault_params *params)
 {
-    const char *function = strcmp(json_text(values, "action", ""), "cancel") == 0
-                               ? "pg_cancel_backend"
-                               : "pg_terminate_backend";
+    const char *function =
+        choice_is(params->action, "cancel") ? "pg_cancel_backend" : "pg_terminate_backend";
     const char **setup = arena_array(arena, 3, sizeof *setup);
 
     setup[0] = "CREATE TABLE struck (sessions bigint)";
@@ -59,26 +50,26 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         .session = "SET synchronous_commit = off",
         .work_count = 1,
         .works = {{arena_printf(arena, "SELECT strike(); SELECT pg_sleep(%.3f)",
-                                (double) json_number(values, "every", 0) / 1000),
+                                (double) params->every / 1000),
                    1}},
-        .look = "SELECT (SELECT sum(sessions)::bigint FROM struck),"
-                " (SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep')",
+        .sample_sql = "SELECT (SELECT sum(sessions)::bigint FROM struck),"
+                      " (SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep')",
         .figure_count = FIGURES,
     };
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
-static int64_t settles_ms(const json_t *values)
+static int64_t settles_ms(const struct fault_params *params)
 {
-    return json_number(values, "every", 0) + SETTLE_MS;
+    return params->every + SETTLE_MS;
 }
 
-static void tell(const json_t *values, const int64_t *numbers, json_t *json,
-                 struct observation *ret_observation)
+static void describe(const struct fault_params *params, const int64_t *numbers, json_t *json,
+                     struct observation *ret_observation)
 {
     int64_t struck = stress_figure(numbers, STRUCK).most;
-    bool cancels = strcmp(json_text(values, "action", ""), "cancel") == 0;
+    bool cancels = choice_is(params->action, "cancel");
 
     json_object_update_new(json, json_pack("{s:I, s:f}", "struck", (json_int_t) struck, "waiting",
                                            stress_mean(numbers, WAITING)));
@@ -88,7 +79,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                     struck, cancels ? "canceled" : "ended", stress_mean(numbers, WAITING));
 }
 
-STRESS_FUNCTIONS(plan_of, tell)
+STRESS_FUNCTIONS(plan_of, describe)
 
 const struct fault fault_postgres_cancel_commit = {
     STRESS_FAULT,

@@ -7,26 +7,14 @@
 #include <stdio.h>
 
 #include "faults/postgres/stress.h"
-#include "lib/data/json.h"
 
 enum { SETTLE_MS = 2000, RELATIONS_MAX = 1000000, BATCH = 100 };
 
-static const struct param params[] = {
-    {.name = "relations",
-     .type = PARAM_INTEGER,
-     .fallback = "10000",
-     .minimum = BATCH,
-     .maximum = RELATIONS_MAX,
-     .help = "number of tables; about 2000 are created or dropped per second"},
-    {.name = "clients",
-     .type = PARAM_INTEGER,
-     .fallback = "4",
-     .minimum = 1,
-     .maximum = STORM_CLIENTS_MAX / 2,
-     .help = "sessions that access all tables repeatedly"},
-    STORM_TARGET_PARAMS,
-    {0},
-};
+PARAMS(DEFAULT(INTEGER, relations, "10000", .minimum = BATCH, .maximum = RELATIONS_MAX,
+               .help = "number of tables; about 2000 are created or dropped per second"),
+       DEFAULT(INTEGER, clients, "4", .minimum = 1, .maximum = STORM_CLIENTS_MAX / 2,
+               .help = "sessions that access all tables repeatedly"),
+       STORM_TARGET_PARAMS);
 
 enum figure { OWN, THROUGH, TOTAL, USED, CACHE, FIGURES };
 
@@ -42,9 +30,9 @@ enum figure { OWN, THROUGH, TOTAL, USED, CACHE, FIGURES };
     " SET total = excluded.total, used = excluded.used, cache = excluded.cache $$"
 
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
-                             const json_t *values)
+                             const struct fault_params *params)
 {
-    int64_t relations = json_number(values, "relations", BATCH);
+    int64_t relations = params->relations;
     bool told = context->database->version >= 14;
     const char **texts = arena_array(arena, 5, sizeof *texts);
 
@@ -69,8 +57,8 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
                                 " EXECUTE 'SELECT FROM one' || i; IF i %% %d = 0 THEN COMMIT;"
                                 " END IF; END LOOP; PERFORM note(); END $$",
                                 relations, BATCH),
-                   (size_t) json_number(values, "clients", 1)}},
-        .look = arena_printf(
+                   (size_t) params->clients}},
+        .sample_sql = arena_printf(
             arena,
             "SELECT max(1024 * substring(pg_read_file('/proc/' || pid || '/smaps_rollup', 0, 8192,"
             " true) FROM 'Pss_Anon: +(\\d+)')::bigint), (SELECT count(*) FROM contexts),"
@@ -85,10 +73,10 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
 
 /* --- observe --------------------------------------------------------------------------------- */
 
-static void tell(const json_t *values, const int64_t *numbers, json_t *json,
-                 struct observation *ret_observation)
+static void describe(const struct fault_params *params, const int64_t *numbers, json_t *json,
+                     struct observation *ret_observation)
 {
-    int64_t relations = json_number(values, "relations", 1);
+    int64_t relations = params->relations;
     int64_t own = stress_figure(numbers, OWN).most, total = stress_figure(numbers, TOTAL).most;
     int64_t used = stress_figure(numbers, USED).most, cache = stress_figure(numbers, CACHE).most;
     char contexts[128] = "";
@@ -110,7 +98,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                     (double) own / 0x1p20, contexts);
 }
 
-STRESS_FUNCTIONS(plan_of, tell)
+STRESS_FUNCTIONS(plan_of, describe)
 
 static const struct fault_metric totals[] = {
     {"session_bytes", "memory per session", "MiB", METRIC_MIB, .decimals = 1},

@@ -7,39 +7,23 @@
 #include <stdio.h>
 
 #include "faults/postgres/stress.h"
-#include "lib/data/json.h"
 
 enum { SETTLE_MS = 3000, EVERY_MAX_MS = 3600000, ROW_BYTES = 1000, ROWS_A_PAGE = 7 };
 
-static const struct param params[] = {
-    {.name = "every",
-     .type = PARAM_DURATION,
-     .fallback = "2s",
-     .minimum = 100,
-     .maximum = EVERY_MAX_MS,
-     .help = "pause between checkpoints"},
-    {.name = "size",
-     .type = PARAM_SIZE,
-     .fallback = "32MiB",
-     .minimum = 1 << 20,
-     .maximum = INT64_C(1) << 40,
-     .help = "size of the table that is updated"},
-    {.name = "clients",
-     .type = PARAM_INTEGER,
-     .fallback = "4",
-     .minimum = 1,
-     .maximum = STORM_CLIENTS_MAX / 2,
-     .help = "sessions that update the table continuously"},
-    STORM_TARGET_PARAMS,
-    {0},
-};
+PARAMS(DEFAULT(DURATION, every, "2s", .minimum = 100, .maximum = EVERY_MAX_MS,
+               .help = "pause between checkpoints"),
+       DEFAULT(SIZE, size, "32MiB", .minimum = 1 << 20, .maximum = INT64_C(1) << 40,
+               .help = "size of the table that is updated"),
+       DEFAULT(INTEGER, clients, "4", .minimum = 1, .maximum = STORM_CLIENTS_MAX / 2,
+               .help = "sessions that update the table continuously"),
+       STORM_TARGET_PARAMS);
 
 enum figure { CHECKPOINTS, PAGES, WRITE_MS, FULL_PAGES, FIGURES };
 
 /* --- the work -------------------------------------------------------------------------------- */
 
 /* Counters left the view of the background writer in 17; full pages are counted from 14 on. */
-static const char *look_of(struct arena *arena, int version)
+static const char *sample_sql_of(struct arena *arena, int version)
 {
     const char *full = version >= 14 ? "(SELECT wal_fpi FROM pg_stat_wal)" : "NULL";
 
@@ -55,14 +39,14 @@ static const char *look_of(struct arena *arena, int version)
 }
 
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
-                             const json_t *values)
+                             const struct fault_params *params)
 {
     /* the workload's user may not, and PostgreSQL 14 knows nobody else who may */
     static const char *const setup[] = {
         "CREATE FUNCTION flush() RETURNS void LANGUAGE plpgsql SECURITY DEFINER"
         " AS 'BEGIN CHECKPOINT; END'",
         NULL};
-    int64_t rows = json_number(values, "size", 0) / 8192 * ROWS_A_PAGE;
+    int64_t rows = params->size / 8192 * ROWS_A_PAGE;
     const char **fill = arena_array(arena, 4, sizeof *fill);
 
     fill[0] = "CREATE TABLE pages (id int PRIMARY KEY, value int, filler text)"
@@ -83,24 +67,24 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
                                 "UPDATE pages SET value = value + 1 WHERE id ="
                                 " (SELECT 1 + floor(random() * %" PRId64 ")::int)",
                                 rows),
-                   (size_t) json_number(values, "clients", 1)},
+                   (size_t) params->clients},
                   {arena_printf(arena, "SELECT flush(); SELECT pg_sleep(%.3f)",
-                                (double) json_number(values, "every", 0) / 1000),
+                                (double) params->every / 1000),
                    1}},
-        .look = look_of(arena, context->database->version),
+        .sample_sql = sample_sql_of(arena, context->database->version),
         .figure_count = FIGURES,
     };
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
-static int64_t settles_ms(const json_t *values)
+static int64_t settles_ms(const struct fault_params *params)
 {
-    return json_number(values, "every", 0) + SETTLE_MS;
+    return params->every + SETTLE_MS;
 }
 
-static void tell(const json_t *values, const int64_t *numbers, json_t *json,
-                 struct observation *ret_observation)
+static void describe(const struct fault_params *params, const int64_t *numbers, json_t *json,
+                     struct observation *ret_observation)
 {
     int64_t done = stress_figure(numbers, CHECKPOINTS).grown;
     double each = done > 0 ? (double) done : 1;
@@ -109,7 +93,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
     double full = stress_rate(numbers, FULL_PAGES);
     char images[64] = "";
 
-    (void) values;
+    (void) params;
     if (full > 0) /* PostgreSQL 13 does not count them */
         snprintf(images, sizeof images, ", %.0f full-page images/s", full);
     json_object_update_new(json, json_pack("{s:I, s:f, s:f, s:f, s:f, s:I}", "checkpoints",
@@ -124,7 +108,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
         pages, write_ms, stress_worked(numbers, 0), images);
 }
 
-STRESS_FUNCTIONS(plan_of, tell)
+STRESS_FUNCTIONS(plan_of, describe)
 
 static const struct fault_metric totals[] = {
     {"checkpoints", "checkpoints", "", 1, .decimals = 0},

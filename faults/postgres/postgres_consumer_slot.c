@@ -12,38 +12,27 @@
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/os/process.h"
 #include "lib/pg/pg_processes.h"
 
 enum { ID_MAX = 40, DROP_MS = 20000, DROP_POLL_MS = 100 };
 
-static const struct param params[] = {
-    {.name = "copies",
-     .type = PARAM_CHOICE,
-     .choices = "none|native|manager",
-     .fallback = "none",
-     .help = "what copies the slot to the standbys: nothing, PostgreSQL or the HA manager"},
-    {.name = "id",
-     .type = PARAM_STRING,
-     .help = "the slot is named ordeal_ID; by default the fault's UID"},
-    {.name = "boot-lease", /* the agent passes a parameter of this name on to the guardian */
-     .type = PARAM_DURATION,
-     .minimum = 1000,
-     .maximum = 60000,
-     .help = "after a boot, keep the slot for so long, in which the lease may be renewed"},
-    {0},
-};
+PARAMS(
+    DEFAULT(CHOICE, copies, "none", .choices = "none|native|manager",
+            .help = "what copies the slot to the standbys: nothing, PostgreSQL or the HA manager"),
+    OPTIONAL(STRING, id, .help = "the slot is named ordeal_ID; by default the fault's UID"),
+    /* the agent passes a parameter of this name on to the guardian */
+    FIELD(OPTIONAL, DURATION, boot_lease, "boot-lease", .minimum = 1000, .maximum = 60000,
+          .help = "after a boot, keep the slot for so long, in which the lease may be renewed"));
 
-/* `values` are the parameters or the record. */
-static bool copies_are(const json_t *values, const char *word)
-{
-    return strcmp(json_text(values, "copies", ""), word) == 0;
-}
+RECORD(EMBEDDED(slot_record, slot, UNDO_NEEDS), REQUIRED(TEXT, copies));
 
-static enum status validate(const json_t *values, struct error *err)
+static enum status validate(const struct fault_params *params, struct error *err)
 {
-    const char *id = json_text(values, "id", "uid");
+    const char *id = params->id;
+
+    if (id == NULL)
+        return STATUS_OK;
     size_t length = strspn(id, "abcdefghijklmnopqrstuvwxyz0123456789_");
 
     if (length == 0 || length > ID_MAX || id[length] != '\0')
@@ -51,48 +40,47 @@ static enum status validate(const json_t *values, struct error *err)
     return STATUS_OK;
 }
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    OWNED_JSON json_t *server = local_server_json(context);
     OWNED_PG PGconn *connection = NULL;
 
     TRY(own_slot_supported(context, false, err));
-    if (copies_are(values, "native") && context->database->version < 17)
+    if (choice_is(params->copies, "native") && context->database->version < 17)
         return error_set(err, STATUS_UNSUPPORTED, "failover slots need PostgreSQL 17 or later");
-    if (copies_are(values, "manager") &&
+    if (choice_is(params->copies, "manager") &&
         node_manager_find(context->ha.process)->prepare_permanent_slot == NULL)
         return error_set(err, STATUS_UNSUPPORTED, "the HA manager has no permanent slots");
-    if (local_server_connect(server, context->deadline_ns, &connection, NULL) != STATUS_OK)
+    if (local_server_open(context, &connection, NULL) != STATUS_OK)
         return STATUS_OK;
     return own_slot_check_wal_level(context, connection, err);
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
     const struct node_manager *manager = node_manager_find(context->ha.process);
-    OWNED_ARENA struct arena *arena = arena_new();
-    const char *name = own_slot_name(arena, json_text(values, "id", context->uid));
+    const char *name =
+        own_slot_name(context->arena, params->id != NULL ? params->id : context->uid);
     json_t *change = NULL;
 
-    TRY(supported(context, values, err));
-    if (copies_are(values, "manager"))
+    TRY(supported(context, params, err));
+    if (choice_is(params->copies, "manager"))
         TRY(manager->prepare_permanent_slot(context, name, &change, err));
     else if (manager->prepare_slot != NULL)
         TRY(manager->prepare_slot(context, name, &change, err));
-    *ret_record = own_slot_record(context, name, true, change);
-    json_object_set(*ret_record, "copies", json_object_get(values, "copies"));
+    record->slot = own_slot_record(context, name, true, change);
+    record->copies = params->copies;
     return STATUS_OK;
 }
 
-static enum status query(const json_t *record, const char *sql, int64_t deadline_ns,
+static enum status query(const struct undo_record *record, const char *sql, int64_t deadline_ns,
                          PGresult **ret_result, struct error *err)
 {
-    const char *name = json_text(record, "name", "");
+    const char *name = record->slot.name;
     OWNED_PG PGconn *connection = NULL;
 
-    TRY(local_server_connect(json_object_get(record, "server"), deadline_ns, &connection, err));
+    TRY(local_server_connect(&record->slot.server, deadline_ns, &connection, err));
     return pg_query_params(connection, sql, 1, &name, deadline_ns, ret_result, err);
 }
 
@@ -100,19 +88,20 @@ static enum status query(const json_t *record, const char *sql, int64_t deadline
     "SELECT pg_create_logical_replication_slot($1, 'pgoutput'" options ")"                         \
     " WHERE NOT pg_is_in_recovery()"
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
     const json_t *change = NULL;
-    const struct node_manager *manager = manager_of_record(record, &change);
+    const struct node_manager *manager = manager_of_record(&record->slot.managed, &change);
 
     if (change != NULL)
         TRY(manager->apply(change, context->deadline_ns, err));
     KILL_POINT("inside-inject");
-    if (copies_are(record, "manager"))
+    if (choice_is(record->copies, "manager"))
         return STATUS_OK;
     return query(record,
-                 copies_are(record, "native") ? CREATE_SLOT(", failover => true") : CREATE_SLOT(""),
+                 choice_is(record->copies, "native") ? CREATE_SLOT(", failover => true")
+                                                     : CREATE_SLOT(""),
                  context->deadline_ns, NULL, err);
 }
 
@@ -138,34 +127,33 @@ static const char native_sql[] =
     STATE_SQL(", CASE WHEN active AND NOT pg_is_in_recovery() THEN pg_log_standby_snapshot() END");
 
 /* An idle slotsync worker sleeps for up to 30 s. SIGUSR1 only sets its latch. */
-static void wake_worker(const json_t *record, const char *pid)
+static void wake_worker(const struct undo_record *record, const char *pid)
 {
     struct process_id worker;
 
     if (pid[0] != '\0' &&
         process_identify((pid_t) strtol(pid, NULL, 10), &worker, NULL) == STATUS_OK &&
-        process_parent(worker) == pg_postmaster(json_text(record, "data_directory", "")))
+        process_parent(worker) == pg_postmaster(record->slot.data_directory))
         kill(worker.pid, SIGUSR1);
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     OWNED_PG_RESULT PGresult *state = NULL;
     struct error why = {0};
 
-    if (json_text(record, "name", NULL) == NULL)
-        return error_set(err, STATUS_INVALID, "record: no slot");
-    if (pg_postmaster(json_text(record, "data_directory", "")) == 0) {
+    if (pg_postmaster(record->slot.data_directory) == 0) {
         observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", true),
                         "PostgreSQL is down");
         return STATUS_OK;
     }
-    enum status status = query(record, copies_are(record, "native") ? native_sql : STATE_SQL(""),
-                               context->deadline_ns, &state, &why);
+    enum status status =
+        query(record, choice_is(record->copies, "native") ? native_sql : STATE_SQL(""),
+              context->deadline_ns, &state, &why);
     if (status != STATUS_OK)
         return local_server_observed(status, &why, ret_observation, err);
-    if (copies_are(record, "native"))
+    if (choice_is(record->copies, "native"))
         wake_worker(record, PQgetvalue(state, 0, WORKER));
     if (PQgetvalue(state, 0, EXISTS)[0] != 't')
         observation_set(ret_observation, EFFECT_ABSENT, NULL, "the slot does not exist");
@@ -180,7 +168,7 @@ static enum status observe(const struct fault_context *context, const json_t *re
 /* ---- undo ---- */
 
 /* A synchronized copy cannot be dropped by SQL. It goes when the primary's slot has gone. */
-static enum status drop(const struct fault_context *context, const json_t *record,
+static enum status drop(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
     int64_t deadline_ns = deadline_within_ms(context->deadline_ns, DROP_MS);
@@ -189,20 +177,20 @@ static enum status drop(const struct fault_context *context, const json_t *recor
     do {
         OWNED_PG_RESULT PGresult *state = NULL;
 
-        if (copies_are(record, "native") &&
+        if (choice_is(record->copies, "native") &&
             query(record, native_sql, deadline_ns, &state, NULL) == STATUS_OK)
             wake_worker(record, PQgetvalue(state, 0, WORKER));
-        status = own_slot_drop_here(record, context->deadline_ns, err);
+        status = own_slot_drop_here(&record->slot, context->deadline_ns, err);
     } while (status == STATUS_DATABASE && wait_more(deadline_ns, DROP_POLL_MS));
     return status;
 }
 
 /* The manager would create a permanent slot again, so its entry goes first. */
-static enum status undo(const struct fault_context *context, const json_t *record,
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
     const json_t *change = NULL;
-    const struct node_manager *manager = manager_of_record(record, &change);
+    const struct node_manager *manager = manager_of_record(&record->slot.managed, &change);
     enum status status =
         change != NULL ? manager->revert(change, context->deadline_ns, err) : STATUS_OK;
 
@@ -223,7 +211,7 @@ const struct fault fault_postgres_consumer_slot = {
     .reversible = true,
     .loses = "nothing, as long as the volume has space for the WAL",
     .excludes = "postgres-consumer-slot",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n1", .hold_ms = 3000},
     .needs = NEEDS_LOGICAL_SLOTS,
     .validate = validate,

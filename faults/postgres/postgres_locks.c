@@ -8,55 +8,34 @@
 #include <string.h>
 
 #include "faults/postgres/stress.h"
-#include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 enum { SETTLE_MS = 1000, TIME_MAX_MS = 3600000 };
 
-static const struct param params[] = {
-    {.name = "table",
-     .type = PARAM_STRING,
-     .help = "schema-qualified table in the workload's database; by default a table that only the "
-             "fault uses"},
-    {.name = "mode",
-     .type = PARAM_CHOICE,
-     .choices = "access-exclusive|exclusive|share",
-     .fallback = "access-exclusive",
-     .help = "lock mode, which blocks all access, writes and row locks, or only writes"},
-    {.name = "hold",
-     .type = PARAM_DURATION,
-     .fallback = "2s",
-     .minimum = 1,
-     .maximum = TIME_MAX_MS,
-     .help = "how long the lock is held each time"},
-    {.name = "pause",
-     .type = PARAM_DURATION,
-     .fallback = "1s",
-     .maximum = TIME_MAX_MS,
-     .help = "pause between locks"},
-    {.name = "clients",
-     .type = PARAM_INTEGER,
-     .fallback = "10",
-     .minimum = 0,
-     .maximum = STORM_CLIENTS_MAX / 2,
-     .help = "sessions of the fault that queue for the table"},
-    STORM_TARGET_PARAMS,
-    {0},
-};
+PARAMS(OPTIONAL(STRING, table,
+                .help = "schema-qualified table in the workload's database; by default a table "
+                        "that only the fault uses"),
+       DEFAULT(CHOICE, mode, "access-exclusive", .choices = "access-exclusive|exclusive|share",
+               .help = "lock mode, which blocks all access, writes and row locks, or only writes"),
+       DEFAULT(DURATION, hold, "2s", .minimum = 1, .maximum = TIME_MAX_MS,
+               .help = "how long the lock is held each time"),
+       DEFAULT(DURATION, pause, "1s", .maximum = TIME_MAX_MS, .help = "pause between locks"),
+       DEFAULT(INTEGER, clients, "10", .minimum = 0, .maximum = STORM_CLIENTS_MAX / 2,
+               .help = "sessions of the fault that queue for the table"),
+       STORM_TARGET_PARAMS);
 
 enum figure { QUEUE, OTHERS, LONGEST_MS, FIGURES };
 
 /* --- the work -------------------------------------------------------------------------------- */
 
-static const char *table_of(const json_t *values)
+static const char *table_of(const struct fault_params *params)
 {
-    return json_text(values, "table", "wanted");
+    return params->table != NULL ? params->table : "wanted";
 }
 
 /* It becomes a part of statements. */
-static enum status validate(const json_t *values, struct error *err)
+static enum status validate(const struct fault_params *params, struct error *err)
 {
-    const char *table = table_of(values);
+    const char *table = table_of(params);
     size_t plain = strspn(table, "abcdefghijklmnopqrstuvwxyz"
                                  "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.");
 
@@ -67,9 +46,9 @@ static enum status validate(const json_t *values, struct error *err)
         "table \"%s\" may contain only letters, digits, '_' and a '.' after the schema", table);
 }
 
-static const char *mode_of(const json_t *values)
+static const char *mode_of(const struct fault_params *params)
 {
-    const char *mode = json_text(values, "mode", "");
+    const char *mode = params->mode;
 
     return strcmp(mode, "access-exclusive") == 0 ? "ACCESS EXCLUSIVE"
            : strcmp(mode, "exclusive") == 0      ? "EXCLUSIVE"
@@ -77,11 +56,11 @@ static const char *mode_of(const json_t *values)
 }
 
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
-                             const json_t *values)
+                             const struct fault_params *params)
 {
     static const char *const setup[] = {"CREATE TABLE wanted (value int)",
                                         "INSERT INTO wanted VALUES (1)", NULL};
-    const char *table = table_of(values);
+    const char *table = table_of(params);
 
     return (struct stress){
         .title = "postgres.locks",
@@ -91,16 +70,15 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         .works = {{arena_printf(arena,
                                 "BEGIN; LOCK TABLE %s IN %s MODE; SELECT pg_sleep(%.3f); COMMIT;"
                                 " SELECT pg_sleep(%.3f)",
-                                table, mode_of(values),
-                                (double) json_number(values, "hold", 0) / 1000,
-                                (double) json_number(values, "pause", 0) / 1000),
+                                table, mode_of(params), (double) params->hold / 1000,
+                                (double) params->pause / 1000),
                    1},
                   {arena_printf(arena,
                                 "BEGIN; LOCK TABLE %s IN ROW EXCLUSIVE MODE; COMMIT;"
                                 " SELECT pg_sleep(0.01)",
                                 table),
-                   (size_t) json_number(values, "clients", 0)}},
-        .look = arena_printf(
+                   (size_t) params->clients}},
+        .sample_sql = arena_printf(
             arena,
             "SELECT count(*), CASE WHEN pg_has_role('pg_read_all_stats', 'USAGE')"
             " THEN count(*) FILTER (WHERE application_name <> 'ordeal %s') END,"
@@ -111,29 +89,28 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
     };
 }
 
-static enum status fit_url(json_t *values, int64_t connections, struct error *err)
+static enum status fit_url(struct fault_params *params, int64_t connections, struct error *err)
 {
-    TRY(storm_refuse_url(json_object_get(values, "table") != NULL, "table",
-                         "it could block the application", err));
-    return storm_fit_url(values, "clients", NULL, 1, connections, err);
+    TRY(storm_refuse_url(params->table != NULL, "table", "it could block the application", err));
+    return storm_fit_url(STORM_ROUTE(params), &params->clients, NULL, 1, connections, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
-static int64_t settles_ms(const json_t *values)
+static int64_t settles_ms(const struct fault_params *params)
 {
-    return json_number(values, "pause", 0) + SETTLE_MS;
+    return params->pause + SETTLE_MS;
 }
 
-static void tell(const json_t *values, const int64_t *numbers, json_t *json,
-                 struct observation *ret_observation)
+static void describe(const struct fault_params *params, const int64_t *numbers, json_t *json,
+                     struct observation *ret_observation)
 {
     struct stress_figure queue = stress_figure(numbers, QUEUE);
     struct stress_figure others = stress_figure(numbers, OTHERS);
     int64_t longest_ms = stress_figure(numbers, LONGEST_MS).most;
     char whose[64] = "";
 
-    (void) values;
+    (void) params;
     json_object_update_new(
         json, json_pack("{s:I, s:f, s:I, s:I}", "waiting_most", (json_int_t) queue.most, "waiting",
                         stress_mean(numbers, QUEUE), "others_most", (json_int_t) others.most,
@@ -145,7 +122,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                     queue.most, whose, (double) longest_ms / 1000);
 }
 
-STRESS_FUNCTIONS(plan_of, tell)
+STRESS_FUNCTIONS(plan_of, describe)
 
 static const struct fault_metric totals[] = {
     {"waiting_most", "peak waiting sessions", "", 1, .decimals = 0},

@@ -10,45 +10,35 @@
 #include "faults/postgres/own_slot.h"
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
-#include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 enum { SETTLE_MS = 2000, READ_EVERY_MS = 200, READ_MS = 60000, REACHED_PERCENT = 80 };
 
-static const struct param params[] = {
-    {.name = "behind",
-     .type = PARAM_SIZE,
-     .fallback = "64MiB",
-     .minimum = 0,
-     .maximum = INT64_C(1) << 50,
-     .help = "amount of WAL that the subscriber leaves unconfirmed; it consumes older WAL"},
-    {0},
-};
+PARAMS(
+    DEFAULT(SIZE, behind, "64MiB", .minimum = 0, .maximum = INT64_C(1) << 50,
+            .help = "amount of WAL that the subscriber leaves unconfirmed; it consumes older WAL"));
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+RECORD(REQUIRED(A(burden), burden, UNDO_PART), REQUIRED(A(slot_record), slot, UNDO_PART),
+       REQUIRED(BITS(51), behind));
+
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    (void) values;
+    (void) params;
     return own_slot_supported(context, true, err);
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    json_t *burden = NULL;
-    OWNED_JSON json_t *slot = NULL;
-
-    TRY(own_slot_prepare(context, true, &slot, err));
-    TRY(burden_record(context, BURDEN_NODE, &burden, err));
-    *ret_record = json_pack("{s:o, s:O, s:O}", "burden", burden, "slot", slot, "behind",
-                            json_object_get(values, "behind"));
-    return STATUS_OK;
+    record->behind = params->behind;
+    TRY(own_slot_prepare(context, true, &record->slot, err));
+    return burden_record(context, BURDEN_NODE, &record->burden, err);
 }
 
 /* --- the subscriber -------------------------------------------------------------------------- */
 
 struct subscriber {
-    const json_t *slot;
+    const struct slot_record *slot;
     int64_t behind;
 };
 
@@ -65,7 +55,7 @@ static enum status read_on(const struct subscriber *subscriber, PGconn *connecti
 {
     int64_t deadline_ns = deadline_in_ms(READ_MS);
     char now[PG_LSN_TEXT_SIZE] = "", until[PG_LSN_TEXT_SIZE];
-    const char *values[] = {json_text(subscriber->slot, "name", ""), until};
+    const char *values[] = {subscriber->slot->name, until};
     enum status status = pg_query_text(connection, "SELECT pg_current_wal_lsn()", deadline_ns, now,
                                        sizeof now, NULL);
     uint64_t lsn = pg_lsn_parse(now), behind = (uint64_t) subscriber->behind;
@@ -90,8 +80,8 @@ static int subscribe(void *argument, struct burden_board *board)
         int64_t next_ns = deadline_in_ms(READ_EVERY_MS);
         enum status status = STATUS_OK;
         if (connection == NULL)
-            status = local_server_connect(json_object_get(subscriber->slot, "server"),
-                                          deadline_in_ms(READ_MS), &connection, NULL);
+            status = local_server_connect(&subscriber->slot->server, deadline_in_ms(READ_MS),
+                                          &connection, NULL);
         if (status != STATUS_OK || read_on(subscriber, connection) != STATUS_OK) {
             PQfinish(connection);
             connection = NULL;
@@ -100,37 +90,33 @@ static int subscribe(void *argument, struct burden_board *board)
     }
 }
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    struct subscriber subscriber = {.slot = json_object_get(record, "slot"),
-                                    .behind = json_number(record, "behind", 0)};
-    enum status status = own_slot_make(subscriber.slot, context->deadline_ns, err);
+    struct subscriber subscriber = {.slot = &record->slot, .behind = record->behind};
 
+    TRY(own_slot_make(&record->slot, context->deadline_ns, err));
     KILL_POINT("inside-inject");
-    return status == STATUS_OK
-               ? burden_start(json_object_get(record, "burden"), "postgres.logical-lag", subscribe,
-                              &subscriber, context->deadline_ns, err)
-               : status;
+    return burden_start(&record->burden, "postgres.logical-lag", subscribe, &subscriber,
+                        context->deadline_ns, err);
 }
 
-static enum status undo(const struct fault_context *context, const json_t *record,
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
-    enum status status = burden_undo(context, record, err);
-
+    if (!record->burden.damaged)
+        TRY(burden_end(&record->burden, context->deadline_ns, err));
     KILL_POINT("inside-undo");
-    return status == STATUS_OK
-               ? own_slot_drop(json_object_get(record, "slot"), context->deadline_ns, err)
-               : status;
+    return record->slot.damaged ? STATUS_OK
+                                : own_slot_drop(&record->slot, context->deadline_ns, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
-static void describe(const json_t *record, const struct own_slot *slot,
+static void describe(const struct undo_record *record, const struct own_slot *slot,
                      struct observation *observation)
 {
-    int64_t behind = json_number(record, "behind", 0);
+    int64_t behind = record->behind;
     bool reached = 100 * slot->behind_bytes >= REACHED_PERCENT * behind;
     json_t *numbers =
         json_pack("{s:I, s:I, s:I}", "behind_bytes", (json_int_t) slot->behind_bytes, "held_bytes",
@@ -144,13 +130,12 @@ static void describe(const json_t *record, const struct own_slot *slot,
                     (double) slot->held_bytes / 0x1p20);
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     struct own_slot slot;
     struct error why = {0};
-    enum status status =
-        own_slot_look(json_object_get(record, "slot"), context->deadline_ns, &slot, &why);
+    enum status status = own_slot_observe(&record->slot, context->deadline_ns, &slot, &why);
 
     if (status == STATUS_OK && !slot.there)
         observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", slot.down),
@@ -169,7 +154,7 @@ const struct fault fault_postgres_logical_lag = {
     .reversible = true,
     .loses = "nothing, as long as the volume has space for the WAL",
     .excludes = "postgres-slot",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n1", .with = "behind=1KiB", .hold_ms = 5000},
     .needs = NEEDS_LOGICAL_SLOTS | NEEDS_WRITE_LOAD,
     .tests = {.quick = "behind=0B"},

@@ -7,35 +7,24 @@
 #include <string.h>
 
 #include "faults/postgres/stress.h"
-#include "lib/data/json.h"
 
 enum { SETTLE_MS = 3000, ROWS = 100 };
 
-static const struct param params[] = {
-    {.name = "holder",
-     .type = PARAM_CHOICE,
-     .choices = "session|prepared|none",
-     .fallback = "session",
-     .help = "session: an idle transaction; prepared: a prepared transaction, which survives a "
-             "restart; none: no transaction, for comparison"},
-    {.name = "clients",
-     .type = PARAM_INTEGER,
-     .fallback = "8",
-     .minimum = 1,
-     .maximum = STORM_CLIENTS_MAX / 2,
-     .help = "sessions that continuously update 100 rows"},
-    STORM_TARGET_PARAMS,
-    {0},
-};
+PARAMS(DEFAULT(CHOICE, holder, "session", .choices = "session|prepared|none",
+               .help = "session: an idle transaction; prepared: a prepared transaction, which "
+                       "survives a restart; none: no transaction, for comparison"),
+       DEFAULT(INTEGER, clients, "8", .minimum = 1, .maximum = STORM_CLIENTS_MAX / 2,
+               .help = "sessions that continuously update 100 rows"),
+       STORM_TARGET_PARAMS);
 
 enum figure { HORIZON, SIZE, DEAD, FIGURES };
 
 /* --- the work -------------------------------------------------------------------------------- */
 
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
-                             const json_t *values)
+                             const struct fault_params *params)
 {
-    const char *holder = json_text(values, "holder", "");
+    const char *holder = params->holder;
     const char **setup = arena_array(arena, 8, sizeof *setup);
     size_t count = 0;
 
@@ -58,35 +47,35 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
                                 "UPDATE hot SET value = value + 1 WHERE id ="
                                 " (SELECT 1 + floor(random() * %d)::int)",
                                 ROWS),
-                   (size_t) json_number(values, "clients", 1)},
+                   (size_t) params->clients},
                   {"BEGIN ISOLATION LEVEL REPEATABLE READ; INSERT INTO hot VALUES (0, 0);"
                    " SELECT pg_sleep(1000000)",
                    strcmp(holder, "session") == 0 ? 1 : 0}},
-        .look = "SELECT greatest((SELECT max(age(backend_xmin)) FROM pg_stat_activity),"
-                " (SELECT max(age(transaction)) FROM pg_prepared_xacts))::bigint,"
-                " pg_relation_size('hot'), (SELECT n_dead_tup FROM pg_stat_all_tables"
-                " WHERE relid = 'hot'::regclass)",
+        .sample_sql = "SELECT greatest((SELECT max(age(backend_xmin)) FROM pg_stat_activity),"
+                      " (SELECT max(age(transaction)) FROM pg_prepared_xacts))::bigint,"
+                      " pg_relation_size('hot'), (SELECT n_dead_tup FROM pg_stat_all_tables"
+                      " WHERE relid = 'hot'::regclass)",
         .figure_count = FIGURES,
     };
 }
 
-static enum status fit_url(json_t *values, int64_t connections, struct error *err)
+static enum status fit_url(struct fault_params *params, int64_t connections, struct error *err)
 {
-    const char *holder = json_text(values, "holder", "");
+    const char *holder = params->holder;
 
     TRY(storm_refuse_url(strcmp(holder, "prepared") == 0, "holder: prepared",
                          "the transaction could outlive the run", err));
-    return storm_fit_url(values, "clients", NULL, 1 + (strcmp(holder, "session") == 0), connections,
-                         err);
+    return storm_fit_url(STORM_ROUTE(params), &params->clients, NULL,
+                         1 + (strcmp(holder, "session") == 0), connections, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
 /* The horizon may be one's own: it stands still when it is as old as all that was done since. */
-static void tell(const json_t *values, const int64_t *numbers, json_t *json,
-                 struct observation *ret_observation)
+static void describe(const struct fault_params *params, const int64_t *numbers, json_t *json,
+                     struct observation *ret_observation)
 {
-    bool none = strcmp(json_text(values, "holder", ""), "none") == 0;
+    bool none = choice_is(params->holder, "none");
     int64_t horizon = stress_figure(numbers, HORIZON).last;
     int64_t changes = numbers[STRESS_WORKED + 1], size = stress_figure(numbers, SIZE).most;
     bool held = changes > 0 && 2 * horizon >= changes;
@@ -105,7 +94,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                     (double) numbers[STRESS_P99_US] / 1000);
 }
 
-STRESS_FUNCTIONS(plan_of, tell)
+STRESS_FUNCTIONS(plan_of, describe)
 
 static const struct fault_metric totals[] = {
     {"horizon_age", "age of the xmin horizon", "", 1, .decimals = 0},

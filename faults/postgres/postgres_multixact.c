@@ -8,8 +8,6 @@
 
 #include "faults/postgres/stress.h"
 #include "lib/base/buffer.h"
-#include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 enum {
     READS_MS = 15000, /* until versions are older than what 8 and 16 buffers hold */
@@ -19,59 +17,34 @@ enum {
     PARENTS_MAX = 10000
 };
 
-static const struct param params[] = {
-    {.name = "kind",
-     .type = PARAM_CHOICE,
-     .choices = "foreign-key|key-share|share|savepoint|exception",
-     .fallback = "foreign-key",
-     .help = "how rows are locked: by inserts that reference them, by SELECT FOR KEY SHARE or FOR "
-             "SHARE, or by a lock and an update in savepoints or exception blocks"},
-    {.name = "clients",
-     .type = PARAM_INTEGER,
-     .fallback = "32",
-     .minimum = 1,
-     .maximum = STORM_CLIENTS_MAX / 2,
-     .help = "sessions that run the statement continuously"},
-    {.name = "updaters",
-     .type = PARAM_INTEGER,
-     .fallback = "100",
-     .minimum = 0,
-     .maximum = STORM_CLIENTS_MAX / 2,
-     .help = "sessions that update the rows in turn; waiting updaters keep old row versions alive"},
-    {.name = "parents",
-     .type = PARAM_INTEGER,
-     .fallback = "2",
-     .minimum = 1,
-     .maximum = PARENTS_MAX,
-     .help = "number of rows that all sessions lock"},
-    {.name = "children",
-     .type = PARAM_INTEGER,
-     .fallback = "1",
-     .minimum = 1,
-     .maximum = CHILDREN_MAX,
-     .help = "with foreign-key: rows per insert"},
-    {.name = "pause",
-     .type = PARAM_DURATION,
-     .fallback = "1s",
-     .maximum = PAUSE_MAX_MS,
-     .help = "how long an updater keeps its transaction open"},
-    {.name = "oldest",
-     .type = PARAM_CHOICE,
-     .choices = "session|prepared",
-     .help = "what locks a row once and stays open, so that vacuum cannot remove newer multixacts"},
-    {.name = "freeze",
-     .type = PARAM_BOOLEAN,
-     .fallback = "no",
-     .help = "run VACUUM (FREEZE) on the table continuously in one more session, as a remedy"},
-    {.name = "reach",
-     .type = PARAM_CHOICE,
-     .choices = "multixacts|waits|reads",
-     .fallback = "reads",
-     .help = "outcome required for the effect to count as active: multixacts are created, sessions "
-             "wait for their SLRU buffers, or SLRU pages are read from disk"},
-    STORM_TARGET_PARAMS,
-    {0},
-};
+PARAMS(
+    DEFAULT(CHOICE, kind, "foreign-key",
+            .choices = "foreign-key|key-share|share|savepoint|exception",
+            .help = "how rows are locked: by inserts that reference them, by SELECT FOR KEY SHARE "
+                    "or FOR SHARE, or by a lock and an update in savepoints or exception blocks"),
+    DEFAULT(INTEGER, clients, "32", .minimum = 1, .maximum = STORM_CLIENTS_MAX / 2,
+            .help = "sessions that run the statement continuously"),
+    DEFAULT(
+        INTEGER, updaters, "100", .minimum = 0, .maximum = STORM_CLIENTS_MAX / 2,
+        .help =
+            "sessions that update the rows in turn; waiting updaters keep old row versions alive"),
+    DEFAULT(INTEGER, parents, "2", .minimum = 1, .maximum = PARENTS_MAX,
+            .help = "number of rows that all sessions lock"),
+    DEFAULT(INTEGER, children, "1", .minimum = 1, .maximum = CHILDREN_MAX,
+            .help = "with foreign-key: rows per insert"),
+    DEFAULT(DURATION, pause, "1s", .maximum = PAUSE_MAX_MS,
+            .help = "how long an updater keeps its transaction open"),
+    OPTIONAL(
+        CHOICE, oldest, .choices = "session|prepared",
+        .help =
+            "what locks a row once and stays open, so that vacuum cannot remove newer multixacts"),
+    DEFAULT(
+        BOOLEAN, freeze, "no",
+        .help = "run VACUUM (FREEZE) on the table continuously in one more session, as a remedy"),
+    DEFAULT(CHOICE, reach, "reads", .choices = "multixacts|waits|reads",
+            .help = "outcome required for the effect to count as active: multixacts are created, "
+                    "sessions wait for their SLRU buffers, or SLRU pages are read from disk"),
+    STORM_TARGET_PARAMS);
 
 /* --- what the looks tell --------------------------------------------------------------------- */
 
@@ -104,7 +77,7 @@ static const struct wait {
 };
 
 /* The names of buffers and waits are those of all versions from 13 on. */
-static const char look[] =
+static const char sample_sql[] =
     " slru AS (SELECT replace(lower(name), '_', '') AS name, blks_read AS reads, blks_hit AS "
     "hits FROM pg_stat_slru),"
     " waits AS (SELECT wait_event_type AS type, wait_event AS event FROM pg_stat_activity),"
@@ -124,11 +97,11 @@ static const char look[] =
     " (SELECT max(members) FROM sizes),"
     " (SELECT (100 * avg(members))::bigint FROM sizes)";
 
-static const char *look_of(struct arena *arena)
+static const char *sample_sql_of(struct arena *arena)
 {
     const char *sql = arena_printf(arena, "WITH control AS (SELECT %s AS oldest_multi_xid),%s, %s",
                                    stress_privileged("(pg_control_checkpoint()).oldest_multi_xid"),
-                                   look, stress_privileged(STRESS_REPLAY_LAG));
+                                   sample_sql, stress_privileged(STRESS_REPLAY_LAG));
 
     for (size_t i = 0; i < sizeof waits / sizeof waits[0]; i++)
         sql = arena_printf(arena, "%s, (SELECT count(*) FROM waits WHERE event ILIKE '%s')", sql,
@@ -142,14 +115,14 @@ static const char *look_of(struct arena *arena)
 #define ROW "(1 + pg_backend_pid() %% %" PRId64 ")"
 #define UPDATE "UPDATE parent SET value = value + 1 WHERE id = " ROW "; "
 
-static const char *text_of(struct arena *arena, const json_t *values, int64_t parents)
+static const char *text_of(struct arena *arena, const struct fault_params *params, int64_t parents)
 {
-    const char *kind = json_text(values, "kind", "");
+    const char *kind = params->kind;
 
     if (strcmp(kind, "foreign-key") == 0)
         return arena_printf(arena,
                             "INSERT INTO child SELECT " ROW " FROM generate_series(1, %" PRId64 ")",
-                            parents, json_number(values, "children", 1));
+                            parents, params->children);
     if (strcmp(kind, "key-share") == 0)
         return arena_printf(arena, "SELECT FROM parent WHERE id = " ROW " FOR KEY SHARE", parents);
     if (strcmp(kind, "share") == 0)
@@ -168,14 +141,14 @@ static const char *text_of(struct arena *arena, const json_t *values, int64_t pa
 }
 
 static const char *const *setup_of(struct arena *arena, const struct fault_context *context,
-                                   const json_t *values)
+                                   const struct fault_params *params)
 {
-    bool prepared = strcmp(json_text(values, "oldest", ""), "prepared") == 0;
+    bool prepared = choice_is(params->oldest, "prepared");
     const char *const statements[] = {
         "CREATE TABLE parent (id int PRIMARY KEY, value bigint NOT NULL) WITH (fillfactor = 10)",
         arena_printf(arena,
                      "INSERT INTO parent SELECT id, 0 FROM generate_series(1, %" PRId64 ") AS id",
-                     json_number(values, "parents", 1)),
+                     params->parents),
         "CREATE TABLE child (parent int NOT NULL REFERENCES parent)",
         "CREATE TABLE earlier AS SELECT mxid_age('1')::bigint & 4294967295 AS multixact",
         stress_own(arena, context, "parent"),
@@ -191,47 +164,47 @@ static const char *const *setup_of(struct arena *arena, const struct fault_conte
 }
 
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
-                             const json_t *values)
+                             const struct fault_params *params)
 {
-    int64_t parents = json_number(values, "parents", 1);
-    int64_t pause_ms = json_number(values, "pause", 0);
-    bool stays = strcmp(json_text(values, "oldest", ""), "session") == 0;
-    bool freeze = json_flag(values, "freeze", false);
+    int64_t parents = params->parents;
+    int64_t pause_ms = params->pause;
+    bool stays = choice_is(params->oldest, "session");
+    bool freeze = params->freeze;
 
     return (struct stress){
         .title = "postgres.multixact",
-        .setup = setup_of(arena, context, values),
+        .setup = setup_of(arena, context, params),
         .session = "SET synchronous_commit = local",
         .work_count = 4,
-        .works = {{text_of(arena, values, parents), (size_t) json_number(values, "clients", 1)},
+        .works = {{text_of(arena, params, parents), (size_t) params->clients},
                   {arena_printf(arena, UPDATE "SELECT pg_sleep(%.3f)", parents,
                                 (double) pause_ms / 1000),
-                   (size_t) json_number(values, "updaters", 0)},
+                   (size_t) params->updaters},
                   {"SELECT FROM parent WHERE id = 1 FOR KEY SHARE; SELECT pg_sleep(1000000)",
                    stays ? 1 : 0},
                   {"SELECT pg_sleep(0.1)", freeze ? 1 : 0, .then = "VACUUM (FREEZE) parent"}},
-        .look = look_of(arena),
+        .sample_sql = sample_sql_of(arena),
         .figure_count = FIGURES,
     };
 }
 
-static enum status fit_url(json_t *values, int64_t connections, struct error *err)
+static enum status fit_url(struct fault_params *params, int64_t connections, struct error *err)
 {
-    const char *oldest = json_text(values, "oldest", "");
-    int64_t fixed = (oldest[0] != '\0') + json_flag(values, "freeze", false);
+    int64_t fixed = (params->oldest != NULL) + params->freeze;
 
-    TRY(storm_refuse_url(strcmp(oldest, "prepared") == 0, "oldest: prepared",
+    TRY(storm_refuse_url(choice_is(params->oldest, "prepared"), "oldest: prepared",
                          "the transaction could outlive the run", err));
-    TRY(storm_refuse_url(json_number(values, "children", 1) > 10, "children above 10",
+    TRY(storm_refuse_url(params->children > 10, "children above 10",
                          "the free disk space is unknown", err));
-    return storm_fit_url(values, "clients", "updaters", fixed, connections, err);
+    return storm_fit_url(STORM_ROUTE(params), &params->clients, &params->updaters, fixed,
+                         connections, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
-static int64_t settles_ms(const json_t *values)
+static int64_t settles_ms(const struct fault_params *params)
 {
-    return strcmp(json_text(values, "reach", ""), "reads") == 0 ? READS_MS : GLIMPSE_MS;
+    return choice_is(params->reach, "reads") ? READS_MS : GLIMPSE_MS;
 }
 
 static double reads_per_second(const int64_t *numbers)
@@ -302,10 +275,10 @@ static void add_numbers(json_t *json, const int64_t *numbers)
                                            "updates_per_second", stress_worked(numbers, 1)));
 }
 
-static void tell(const json_t *values, const int64_t *numbers, json_t *json,
-                 struct observation *ret_observation)
+static void describe(const struct fault_params *params, const int64_t *numbers, json_t *json,
+                     struct observation *ret_observation)
 {
-    const char *reach = json_text(values, "reach", ""), *worst = worst_of(numbers);
+    const char *reach = params->reach, *worst = worst_of(numbers);
 
     add_numbers(json, numbers);
     stress_drop_unknown(json, "replay_lag_bytes", numbers, REPLAY_LAG);
@@ -318,7 +291,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                     worst[0] != '\0' ? ", mostly in " : "", worst, stress_mean(numbers, ROW_WAITS));
 }
 
-STRESS_FUNCTIONS(plan_of, tell)
+STRESS_FUNCTIONS(plan_of, describe)
 
 static const struct fault_metric totals[] = {
     {"multixacts_per_second", "multixacts created", "1/s", 1, .decimals = 0,
@@ -361,9 +334,9 @@ static const struct fault_plot plots[] = {
     {0},
 };
 
-static unsigned causes(const json_t *values, const json_t *numbers)
+static unsigned causes(const struct fault_params *params, const json_t *numbers)
 {
-    (void) values;
+    (void) params;
     (void) numbers;
     return CAUSES_MULTIXACT_CONTENTION;
 }

@@ -10,7 +10,6 @@
 #include <sys/param.h>
 
 #include "faults/postgres/stress.h"
-#include "lib/data/json.h"
 
 enum {
     SETTLE_MS = 4000,
@@ -20,28 +19,14 @@ enum {
 };
 #define SPACE 4294967296.0 /* PostgreSQL counts members with 32 bits until 18 */
 
-static const struct param params[] = {
-    {.name = "rate",
-     .type = PARAM_RATE,
-     .minimum = 1,
-     .maximum = 1000000000,
-     .help = "members created per second; by default as many as one session can create"},
-    {.name = "until",
-     .type = PARAM_PERCENTAGE,
-     .fallback = "10%",
-     .minimum = 0,
-     .maximum = 90,
-     .help = "share of the member space in use at which the fault stops"},
-    {.name = "holders",
-     .type = PARAM_INTEGER,
-     .fallback = "100",
-     .minimum = 1,
-     .maximum = HOLDERS_MAX,
-     .help =
-         "prepared transactions that lock the row; max_prepared_transactions must allow as many"},
-    STORM_TARGET_PARAMS,
-    {0},
-};
+PARAMS(OPTIONAL(RATE, rate, .minimum = 1, .maximum = 1000000000,
+                .help = "members created per second; by default as many as one session can create"),
+       DEFAULT(PERCENTAGE, until, "10%", .minimum = 0, .maximum = 90,
+               .help = "share of the member space in use at which the fault stops"),
+       DEFAULT(INTEGER, holders, "100", .minimum = 1, .maximum = HOLDERS_MAX,
+               .help = "prepared transactions that lock the row; max_prepared_transactions must "
+                       "allow as many"),
+       STORM_TARGET_PARAMS);
 
 enum figure { USED, MADE, SPENT_US, WRAPAROUND, REPLAY_LAG, FIGURES };
 
@@ -95,11 +80,11 @@ static const char *const *setup_of(struct arena *arena, const struct fault_conte
 }
 
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
-                             const json_t *values)
+                             const struct fault_params *params)
 {
-    int64_t holders = json_number(values, "holders", 1);
-    double rate = json_number_value(json_object_get(values, "rate"));
-    double until = json_number_value(json_object_get(values, "until")) / 100 * SPACE;
+    int64_t holders = params->holders;
+    double rate = params->rate.value;
+    double until = params->until / 100 * SPACE;
     double locks = rate > 0 ? rate / TURNS / (double) (holders + 1) : SPACE;
 
     if (context->database->version >= 19) /* USED_FUNCTION would misread its offsets of 8 bytes */
@@ -125,22 +110,23 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
                                 " END $$",
                                 TURNS, MAX(locks, 1), until),
                    1}},
-        .look = "SELECT used(), (SELECT members FROM made),"
-                " (SELECT (extract(epoch FROM spent) * 1000000)::bigint FROM made),"
-                " (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'autovacuum worker'"
-                " AND query LIKE '%to prevent wraparound%'),"
-                " (SELECT max(pg_wal_lsn_diff(pg_current_wal_lsn(), replay_lsn))::bigint"
-                " FROM pg_stat_replication)",
+        .sample_sql =
+            "SELECT used(), (SELECT members FROM made),"
+            " (SELECT (extract(epoch FROM spent) * 1000000)::bigint FROM made),"
+            " (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'autovacuum worker'"
+            " AND query LIKE '%to prevent wraparound%'),"
+            " (SELECT max(pg_wal_lsn_diff(pg_current_wal_lsn(), replay_lsn))::bigint"
+            " FROM pg_stat_replication)",
         .figure_count = FIGURES,
     };
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
-static void tell(const json_t *values, const int64_t *numbers, json_t *json,
-                 struct observation *ret_observation)
+static void describe(const struct fault_params *params, const int64_t *numbers, json_t *json,
+                     struct observation *ret_observation)
 {
-    double wanted = json_number_value(json_object_get(values, "rate"));
+    double wanted = params->rate.value;
     double spent_s =
         (double) stress_figure(numbers, SPENT_US).last / 1e6; /* not stopped at until */
     double made = spent_s > 0 ? (double) stress_figure(numbers, MADE).last / spent_s : 0;
@@ -158,7 +144,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
         observation_set(ret_observation, EFFECT_PARTIAL, json,
                         "no member was created: %.2f %% of the member space is in use, and the "
                         "fault stops at %.2f %%",
-                        used, json_number_value(json_object_get(values, "until")));
+                        used, params->until);
         return;
     }
     observation_set(ret_observation, enough ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
@@ -167,7 +153,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                     made, used, left_s / 3600, vacuums);
 }
 
-STRESS_FUNCTIONS(plan_of, tell)
+STRESS_FUNCTIONS(plan_of, describe)
 
 static const struct fault_metric totals[] = {
     {"members_per_second", "members created", "1/s", 1, .decimals = 0},

@@ -11,43 +11,28 @@
 #include <sys/param.h>
 
 #include "faults/postgres/stress.h"
-#include "lib/data/json.h"
 
 enum { SETTLE_MS = 3000, ROWS_MAX = 100000000, KNOWN_PART = 1000 };
 
-static const struct param params[] = {
-    {.name = "rows",
-     .type = PARAM_INTEGER,
-     .fallback = "1000000",
-     .minimum = KNOWN_PART,
-     .maximum = ROWS_MAX,
-     .help =
-         "rows missing from the planner's statistics; each takes about 50 bytes in each session"},
-    {.name = "clients",
-     .type = PARAM_INTEGER,
-     .fallback = "4",
-     .minimum = 1,
-     .maximum = STORM_CLIENTS_MAX / 2,
-     .help = "sessions that run the query continuously"},
-    {.name = "statistics",
-     .type = PARAM_CHOICE,
-     .choices = "stale|fresh",
-     .fallback = "stale",
-     .help = "stale: the table is not analyzed after loading; fresh: it is"},
-    STORM_TARGET_PARAMS,
-    {0},
-};
+PARAMS(DEFAULT(INTEGER, rows, "1000000", .minimum = KNOWN_PART, .maximum = ROWS_MAX,
+               .help = "rows missing from the planner's statistics; each takes about 50 bytes in "
+                       "each session"),
+       DEFAULT(INTEGER, clients, "4", .minimum = 1, .maximum = STORM_CLIENTS_MAX / 2,
+               .help = "sessions that run the query continuously"),
+       DEFAULT(CHOICE, statistics, "stale", .choices = "stale|fresh",
+               .help = "stale: the table is not analyzed after loading; fresh: it is"),
+       STORM_TARGET_PARAMS);
 
 enum figure { LARGEST, ALL, PEAK, SHARED, ALLOWED, TEMPORARY, FIGURES };
 
 /* --- the work -------------------------------------------------------------------------------- */
 
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
-                             const json_t *values)
+                             const struct fault_params *params)
 {
     static const char *const setup[] = {NULL};
-    int64_t rows = json_number(values, "rows", 1);
-    bool fresh = strcmp(json_text(values, "statistics", ""), "fresh") == 0;
+    int64_t rows = params->rows;
+    bool fresh = choice_is(params->statistics, "fresh");
     const char *const fill[] = {
         "CREATE UNLOGGED TABLE accounts (id int)",
         arena_printf(arena, "INSERT INTO accounts SELECT generate_series(1, %" PRId64 ")",
@@ -73,8 +58,8 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         .session = "SET max_parallel_workers_per_gather = 0",
         .work_count = 1,
         .works = {{"SELECT count(*) FROM accounts JOIN orders ON account = id",
-                   (size_t) json_number(values, "clients", 1)}},
-        .look = arena_printf(
+                   (size_t) params->clients}},
+        .sample_sql = arena_printf(
             arena,
             "SELECT max(own)::bigint, sum(own)::bigint, max(peak)::bigint, max(shared)::bigint,"
             " (pg_size_bytes(current_setting('work_mem')) *"
@@ -109,10 +94,10 @@ static int64_t largest_of(const int64_t *numbers)
 }
 
 /* With fresh statistics it is the other way round: nothing is to be seen but the answers. */
-static void tell(const json_t *values, const int64_t *numbers, json_t *json,
-                 struct observation *ret_observation)
+static void describe(const struct fault_params *params, const int64_t *numbers, json_t *json,
+                     struct observation *ret_observation)
 {
-    bool fresh = strcmp(json_text(values, "statistics", ""), "fresh") == 0;
+    bool fresh = choice_is(params->statistics, "fresh");
     int64_t largest = largest_of(numbers), all = stress_figure(numbers, ALL).most;
     int64_t allowed = stress_figure(numbers, ALLOWED).last;
     bool beyond = allowed > 0 && largest > 2 * allowed;
@@ -131,7 +116,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                     stress_worked(numbers, 0), stress_rate(numbers, TEMPORARY) / 0x1p20);
 }
 
-STRESS_FUNCTIONS(plan_of, tell)
+STRESS_FUNCTIONS(plan_of, describe)
 
 static const struct fault_metric totals[] = {
     {"session_bytes", "memory per session", "MiB", METRIC_MIB, .decimals = 1,

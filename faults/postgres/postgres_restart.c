@@ -3,15 +3,16 @@
 #include "faults/common/needs.h"
 #include "faults/fault.h"
 #include "lib/base/kill_point.h"
-#include "lib/data/json.h"
 #include "lib/pg/pg_processes.h"
 
-static const struct param params[] = {{0}};
+PARAMS();
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+RECORD(REQUIRED(BITS(31), postmaster), REQUIRED(TEXT, data_directory));
+
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    (void) values;
+    (void) params;
     TRY(needs_database(context, err));
     if (context->restart != NULL)
         return STATUS_OK;
@@ -20,40 +21,33 @@ static enum status supported(const struct fault_context *context, const json_t *
     return STATUS_UNSUPPORTED;
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    TRY(supported(context, values, err));
+    TRY(supported(context, params, err));
     pid_t postmaster = pg_postmaster(context->data_directory);
     if (postmaster == 0)
         return error_set(err, STATUS_NOT_FOUND, "PostgreSQL is not running on %s", context->node);
-    *ret_record = json_pack("{s:i, s:s}", "postmaster", (int) postmaster, "data_directory",
-                            context->data_directory);
+    *record =
+        (struct undo_record){.postmaster = postmaster, .data_directory = context->data_directory};
     return STATUS_OK;
 }
 
-static enum status read_record(const json_t *record, int *ret_postmaster, struct error *err)
-{
-    return json_read(record, "record", err, "{s:i}", "postmaster", ret_postmaster);
-}
-
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    TRY(read_record(record, &(int){0}, err));
+    (void) record;
     KILL_POINT("inside-inject");
     return context->restart(context->restart_argument, context->deadline_ns, err);
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
-    int before = 0;
-
     (void) context;
-    TRY(read_record(record, &before, err));
-    pid_t now = pg_postmaster(json_text(record, "data_directory", ""));
-    if (now == before)
+    (void) err;
+    pid_t now = pg_postmaster(record->data_directory);
+    if (now == record->postmaster)
         observation_set(ret_observation, EFFECT_ABSENT, NULL, "PostgreSQL has not restarted");
     else if (now == 0)
         observation_set(ret_observation, EFFECT_PARTIAL, NULL, "PostgreSQL is down");
@@ -63,19 +57,19 @@ static enum status observe(const struct fault_context *context, const json_t *re
 }
 
 /* Completes a restart that was interrupted; restart() starts no server that others have stopped. */
-static enum status undo(const struct fault_context *context, const json_t *record,
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
     KILL_POINT("inside-undo");
-    TRY(read_record(record, &(int){0}, err));
+    (void) record;
     if (context->restart == NULL || pg_postmaster(context->data_directory) != 0)
         return STATUS_OK;
     return context->restart(context->restart_argument, context->deadline_ns, err);
 }
 
-static unsigned impact(const json_t *values)
+static unsigned impact(const struct fault_params *params)
 {
-    (void) values;
+    (void) params;
     return IMPACT_SERVER | IMPACT_BRIEF;
 }
 
@@ -87,7 +81,7 @@ const struct fault fault_postgres_restart = {
     .revision = 1,
     .restores = "the start",
     .loses = "open transactions",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n3"},
     .destroys = DESTROYS_PROCESSES,
     .supported = supported,

@@ -4,61 +4,55 @@
  * gone: the server keeps all WAL for it, until the volume is full or the cap is reached.
  */
 #include <inttypes.h>
-#include <string.h>
 
 #include "faults/common/local_server.h"
 #include "faults/postgres/own_slot.h"
 #include "lib/base/kill_point.h"
-#include "lib/data/json.h"
 
 enum { SETTLE_MS = 1000 };
 
-static const struct param params[] = {
-    {.name = "kind",
-     .type = PARAM_CHOICE,
-     .choices = "physical|logical",
-     .fallback = "physical",
-     .help = "a logical slot also prevents vacuum from removing catalog rows"},
-    {0},
-};
+PARAMS(DEFAULT(CHOICE, kind, "physical", .choices = "physical|logical",
+               .help = "a logical slot also prevents vacuum from removing catalog rows"));
 
-static bool is_logical(const json_t *values)
+RECORD(EMBEDDED(slot_record, slot, UNDO_NEEDS));
+
+static bool is_logical(const struct fault_params *params)
 {
-    return strcmp(json_text(values, "kind", ""), "logical") == 0;
+    return choice_is(params->kind, "logical");
 }
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    return own_slot_supported(context, is_logical(values), err);
+    return own_slot_supported(context, is_logical(params), err);
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    return own_slot_prepare(context, is_logical(values), ret_record, err);
+    return own_slot_prepare(context, is_logical(params), &record->slot, err);
 }
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
     KILL_POINT("inside-inject");
-    return own_slot_make(record, context->deadline_ns, err);
+    return own_slot_make(&record->slot, context->deadline_ns, err);
 }
 
-static enum status undo(const struct fault_context *context, const json_t *record,
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
     KILL_POINT("inside-undo");
-    return own_slot_drop(record, context->deadline_ns, err);
+    return own_slot_drop(&record->slot, context->deadline_ns, err);
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     struct own_slot slot;
     struct error why = {0};
-    enum status status = own_slot_look(record, context->deadline_ns, &slot, &why);
+    enum status status = own_slot_observe(&record->slot, context->deadline_ns, &slot, &why);
 
     if (status == STATUS_OK && !slot.there)
         observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", slot.down),
@@ -82,7 +76,7 @@ const struct fault fault_postgres_slot = {
     .reversible = true,
     .loses = "nothing, as long as the volume has space for the WAL",
     .excludes = "postgres-slot",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n1", .hold_ms = 5000},
     .supported = supported,
     .prepare = prepare,

@@ -7,8 +7,6 @@
 #include <stdio.h>
 
 #include "faults/postgres/stress.h"
-#include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 enum {
     SETTLE_MS = 2000, /* some transactions have begun, and were read */
@@ -16,33 +14,15 @@ enum {
     SUBTRANSACTIONS_MAX = 10000
 };
 
-static const struct param params[] = {
-    {.name = "clients",
-     .type = PARAM_INTEGER,
-     .fallback = "8",
-     .minimum = 1,
-     .maximum = STORM_CLIENTS_MAX / 2,
-     .help = "sessions that make each write in a separate subtransaction"},
-    {.name = "subtransactions",
-     .type = PARAM_INTEGER,
-     .fallback = "100",
-     .minimum = 1,
-     .maximum = SUBTRANSACTIONS_MAX,
-     .help = "subtransactions per transaction; the server caches up to 64"},
-    {.name = "pause",
-     .type = PARAM_DURATION,
-     .fallback = "1s",
-     .maximum = PAUSE_MAX_MS,
-     .help = "how long a transaction stays open after its subtransactions"},
-    {.name = "readers",
-     .type = PARAM_INTEGER,
-     .fallback = "8",
-     .minimum = 1,
-     .maximum = STORM_CLIENTS_MAX / 2,
-     .help = "sessions that read the rows continuously"},
-    STORM_TARGET_PARAMS,
-    {0},
-};
+PARAMS(DEFAULT(INTEGER, clients, "8", .minimum = 1, .maximum = STORM_CLIENTS_MAX / 2,
+               .help = "sessions that make each write in a separate subtransaction"),
+       DEFAULT(INTEGER, subtransactions, "100", .minimum = 1, .maximum = SUBTRANSACTIONS_MAX,
+               .help = "subtransactions per transaction; the server caches up to 64"),
+       DEFAULT(DURATION, pause, "1s", .maximum = PAUSE_MAX_MS,
+               .help = "how long a transaction stays open after its subtransactions"),
+       DEFAULT(INTEGER, readers, "8", .minimum = 1, .maximum = STORM_CLIENTS_MAX / 2,
+               .help = "sessions that read the rows continuously"),
+       STORM_TARGET_PARAMS);
 
 enum figure { HITS, READS, WAITS, REPLAY_LAG, FIGURES };
 enum { STANDBY_LOOKUPS = FIGURES, STANDBY_US, ALL_FIGURES };
@@ -52,7 +32,7 @@ static const char counters[] =
     " (SELECT count(*) FROM pg_stat_activity WHERE wait_event ILIKE 'subtrans%')";
 /* A standby learns of few subtransactions by name: when there are more, its readers ask, too. */
 enum { STANDBY_READS = 100 };
-static const char standby_look[] =
+static const char standby_sql[] =
     "SELECT (SELECT sum(blks_hit + blks_read)::bigint FROM pg_stat_slru"
     " WHERE name ILIKE 'subtrans%'),"
     " (extract(epoch FROM clock_timestamp() - begun) * 1000000)::bigint"
@@ -68,9 +48,9 @@ static const char standby_look[] =
  * any transaction for invisible without a lookup: writers in step on an idle server would cost
  * their readers nothing.
  */
-static const char *writing(struct arena *arena, const json_t *values)
+static const char *writing(struct arena *arena, const struct fault_params *params)
 {
-    int64_t count = json_number(values, "subtransactions", 1);
+    int64_t count = params->subtransactions;
 
     return arena_printf(arena,
                         "DO $$ BEGIN FOR i IN 1..%" PRId64 " LOOP BEGIN"
@@ -78,11 +58,11 @@ static const char *writing(struct arena *arena, const json_t *values)
                         " IF i = %" PRId64 " THEN RAISE data_exception; END IF;"
                         " EXCEPTION WHEN data_exception THEN NULL; END; END LOOP;"
                         " PERFORM pg_sleep(%.3f); END $$",
-                        count, count, (double) json_number(values, "pause", 0) / 1000);
+                        count, count, (double) params->pause / 1000);
 }
 
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
-                             const json_t *values)
+                             const struct fault_params *params)
 {
     /* with room for all versions of a row on its page, where readers can clear them away */
     static const char *const setup[] = {
@@ -95,36 +75,38 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         .setup = setup,
         .session = "SET synchronous_commit = local",
         .work_count = 2,
-        .works = {{writing(arena, values), (size_t) json_number(values, "clients", 1)},
-                  {"SELECT sum(value) FROM written", (size_t) json_number(values, "readers", 1)}},
-        .look = arena_printf(arena, "SELECT %s, %s FROM pg_stat_slru WHERE name ILIKE 'subtrans%%'",
-                             counters, stress_privileged(STRESS_REPLAY_LAG)),
+        .works = {{writing(arena, params), (size_t) params->clients},
+                  {"SELECT sum(value) FROM written", (size_t) params->readers}},
+        .sample_sql =
+            arena_printf(arena, "SELECT %s, %s FROM pg_stat_slru WHERE name ILIKE 'subtrans%%'",
+                         counters, stress_privileged(STRESS_REPLAY_LAG)),
         .figure_count = FIGURES,
-        .standby_look = standby_look,
+        .standby_sql = standby_sql,
         .standby_figure_count = ALL_FIGURES - FIGURES,
     };
 }
 
-static enum status fit_url(json_t *values, int64_t connections, struct error *err)
+static enum status fit_url(struct fault_params *params, int64_t connections, struct error *err)
 {
-    return storm_fit_url(values, "clients", "readers", 0, connections, err);
+    return storm_fit_url(STORM_ROUTE(params), &params->clients, &params->readers, 0, connections,
+                         err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
 /* How many subtransactions began in a second. Each is written down once. */
-static double begun_per_second(const json_t *values, const int64_t *numbers)
+static double begun_per_second(const struct fault_params *params, const int64_t *numbers)
 {
     int64_t ms = numbers[STRESS_ELAPSED_MS] > 1000 ? numbers[STRESS_ELAPSED_MS] : 1000;
-    int64_t transactions = numbers[STRESS_WORKED] + json_number(values, "clients", 0);
+    int64_t transactions = numbers[STRESS_WORKED] + params->clients;
 
-    return (double) (transactions * json_number(values, "subtransactions", 0)) * 1000 / (double) ms;
+    return (double) (transactions * params->subtransactions) * 1000 / (double) ms;
 }
 
-static void tell(const json_t *values, const int64_t *numbers, json_t *json,
-                 struct observation *ret_observation)
+static void describe(const struct fault_params *params, const int64_t *numbers, json_t *json,
+                     struct observation *ret_observation)
 {
-    double begun = begun_per_second(values, numbers);
+    double begun = begun_per_second(params, numbers);
     double asked = stress_rate(numbers, HITS) + stress_rate(numbers, READS);
 
     double standby = stress_rate(numbers, STANDBY_LOOKUPS);
@@ -149,7 +131,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
         begun, asked, stress_rate(numbers, READS), stress_mean(numbers, WAITS), on_standby);
 }
 
-STRESS_FUNCTIONS(plan_of, tell)
+STRESS_FUNCTIONS(plan_of, describe)
 
 static const struct fault_metric totals[] = {
     {"begun_per_second", "subtransactions started", "1/s", 1, .decimals = 0,

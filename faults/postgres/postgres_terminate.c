@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "faults/common/local_server.h"
+#include "faults/common/needs.h"
 #include "faults/fault.h"
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
@@ -19,54 +20,36 @@
 
 enum { WAIT_GONE_MS = 5000, TURN_MS = 10, EVERYBODY = INT32_MAX, ALL_PERCENT = 100 };
 
-static const struct param params[] = {
-    {.name = "type",
-     .type = PARAM_CHOICE,
-     .choices = "client|walsender|autovacuum|parallel|logical",
-     .fallback = "client",
-     .help = "backend type"},
-    {.name = "user", .type = PARAM_STRING, .help = "only sessions of this user"},
-    {.name = "database", .type = PARAM_STRING, .help = "only sessions in this database"},
-    {.name = "application",
-     .type = PARAM_STRING,
-     .help =
-         "only sessions with this application_name; a standby's walsender has the standby's name"},
-    {.name = "state",
-     .type = PARAM_CHOICE,
-     .choices = "active|idle|idle-in-transaction|lock-wait|sync-wait",
-     .help = "only sessions in this state; sync-wait: the commit is waiting for a standby"},
-    {.name = "running",
-     .type = PARAM_DURATION,
-     .minimum = 1,
-     .maximum = INT64_MAX,
-     .help = "only sessions whose transaction has run at least this long"},
-    {.name = "count",
-     .type = PARAM_INTEGER,
-     .minimum = 1,
-     .maximum = 10000,
-     .help = "number of matching sessions; default all, unless share is given"},
-    {.name = "share",
-     .type = PARAM_PERCENTAGE,
-     .minimum = 1,
-     .maximum = ALL_PERCENT,
-     .help = "share of the matching sessions, rounded up"},
-    {.name = "first",
-     .type = PARAM_CHOICE,
-     .choices = "oldest|newest|longest",
-     .fallback = "oldest",
-     .help = "which sessions are chosen first, by the age of the session or of its transaction"},
-    {.name = "action",
-     .type = PARAM_CHOICE,
-     .choices = "terminate|cancel",
-     .fallback = "terminate",
-     .help = "terminate the session, or cancel only its current statement"},
-    {.name = "workload",
-     .type = PARAM_BOOLEAN,
-     .fallback = "no",
-     .help = "include the sessions of Ordeal's workload; its control and sampling sessions are "
-             "always excluded"},
-    {0},
-};
+PARAMS(
+    DEFAULT(CHOICE, type, "client", .choices = "client|walsender|autovacuum|parallel|logical",
+            .help = "backend type"),
+    OPTIONAL(STRING, user, .help = "only sessions of this user"),
+    OPTIONAL(STRING, database, .help = "only sessions in this database"),
+    OPTIONAL(STRING, application,
+             .help = "only sessions with this application_name; a standby's walsender has the "
+                     "standby's name"),
+    OPTIONAL(CHOICE, state, .choices = "active|idle|idle-in-transaction|lock-wait|sync-wait",
+             .help = "only sessions in this state; sync-wait: the commit is waiting for a standby"),
+    OPTIONAL(DURATION, running, .minimum = 1, .maximum = INT64_MAX,
+             .help = "only sessions whose transaction has run at least this long"),
+    OPTIONAL(INTEGER, count, .minimum = 1, .maximum = 10000,
+             .help = "number of matching sessions; default all, unless share is given"),
+    OPTIONAL(PERCENTAGE, share, .minimum = 1, .maximum = ALL_PERCENT,
+             .help = "share of the matching sessions, rounded up"),
+    DEFAULT(
+        CHOICE, first, "oldest", .choices = "oldest|newest|longest",
+        .help = "which sessions are chosen first, by the age of the session or of its transaction"),
+    DEFAULT(CHOICE, action, "terminate", .choices = "terminate|cancel",
+            .help = "terminate the session, or cancel only its current statement"),
+    DEFAULT(BOOLEAN, workload, "no",
+            .help = "include the sessions of Ordeal's workload; its control and sampling sessions "
+                    "are always excluded"));
+
+/* The result of the query `choose`. A session is [pid, its start, the start of its statement]. */
+STRUCT(chosen, REQUIRED(INT, matching), REQUIRED(BITS(62), held), REQUIRED(VALUE_LIST, sessions));
+
+RECORD(REQUIRED(A(local_server), server), REQUIRED(TEXT, data_directory), REQUIRED(TEXT, action),
+       EMBEDDED(chosen, chosen));
 
 /* --- the rule -------------------------------------------------------------------------------- */
 
@@ -107,44 +90,18 @@ static const char choose[] =
     " coalesce(json_agg(json_build_array(pid, started, coalesce(asked, 0)) ORDER BY place), '[]'))"
     " FROM placed WHERE place <= $7::bigint AND place <= ceil(matching * $8::float8 / 100)";
 
-enum { RULE_VALUES = 11 };
-
-struct rule {
-    char running[24], count[24], share[32];
-    const char *values[RULE_VALUES];
-};
-
-static void read_rule(const json_t *values, struct rule *rule)
+static const char *or_empty(const char *text)
 {
-    const json_t *share = json_object_get(values, "share");
-
-    snprintf(rule->running, sizeof rule->running, "%" PRId64, json_number(values, "running", 0));
-    snprintf(rule->count, sizeof rule->count, "%" PRId64, json_number(values, "count", EVERYBODY));
-    snprintf(rule->share, sizeof rule->share, "%.9g",
-             share != NULL ? json_number_value(share) : ALL_PERCENT);
-    const char *texts[RULE_VALUES] = {
-        json_text(values, "type", "client"),
-        json_text(values, "user", ""),
-        json_text(values, "database", ""),
-        json_text(values, "application", ""),
-        json_text(values, "state", ""),
-        rule->running,
-        rule->count,
-        rule->share,
-        json_text(values, "first", "oldest"),
-        json_text(values, "action", "terminate"),
-        json_flag(values, "workload", false) ? "true" : "false",
-    };
-    memcpy(rule->values, texts, sizeof texts);
+    return text != NULL ? text : "";
 }
 
-static enum status validate(const json_t *values, struct error *err)
+static enum status validate(const struct fault_params *params, struct error *err)
 {
-    const char *state = json_text(values, "state", "active");
+    const char *state = params->state;
 
-    if (json_object_get(values, "count") != NULL && json_object_get(values, "share") != NULL)
+    if (params->count.known && params->share.known)
         return error_set(err, STATUS_INVALID, "count and share cannot be combined");
-    if (strcmp(json_text(values, "action", ""), "cancel") == 0 && strncmp(state, "idle", 4) == 0) {
+    if (choice_is(params->action, "cancel") && state != NULL && strncmp(state, "idle", 4) == 0) {
         error_set(err, STATUS_INVALID, "a session in state %s has no statement to cancel", state);
         error_hint(err, "Use terminate to end such a session.");
         return STATUS_INVALID;
@@ -152,68 +109,54 @@ static enum status validate(const json_t *values, struct error *err)
     return STATUS_OK;
 }
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    (void) values;
+    (void) params;
     return needs_local_server(context, err);
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
+    const char *const rule[] = {
+        params->type,
+        or_empty(params->user),
+        or_empty(params->database),
+        or_empty(params->application),
+        or_empty(params->state),
+        arena_printf(context->arena, "%" PRId64, params->running.value),
+        arena_printf(context->arena, "%" PRId64,
+                     params->count.known ? params->count.value : EVERYBODY),
+        arena_printf(context->arena, "%.9g",
+                     params->share.known ? params->share.value : ALL_PERCENT),
+        params->first,
+        params->action,
+        params->workload ? "true" : "false"};
     OWNED_PG PGconn *connection = NULL;
-    OWNED_JSON json_t *server = local_server_json(context);
-    OWNED_JSON json_t *chosen = NULL;
-    struct rule rule = {0};
+    json_t *chosen = NULL;
 
-    TRY(local_server_connect(server, context->deadline_ns, &connection, err));
-    read_rule(values, &rule);
-    TRY(local_server_json_query(connection, choose, RULE_VALUES, rule.values, context->deadline_ns,
-                                &chosen, err));
-    if (json_array_size(json_object_get(chosen, "sessions")) == 0) {
-        error_set(err, STATUS_NOT_FOUND, "no PostgreSQL session matches the parameters");
-        if (!json_flag(values, "workload", false))
-            error_hint(err, "Ordeal's own workload is excluded. Set workload=yes to include it.");
-        return STATUS_NOT_FOUND;
-    }
-    *ret_record =
-        json_pack("{s:O, s:s, s:s, s:O, s:O, s:O}", "server", server, "data_directory",
-                  context->data_directory, "action", json_text(values, "action", "terminate"),
-                  "matching", json_object_get(chosen, "matching"), "held",
-                  json_object_get(chosen, "held"), "sessions", json_object_get(chosen, "sessions"));
-    return STATUS_OK;
+    *record = (struct undo_record){.server = local_server_of(context),
+                                   .data_directory = context->data_directory,
+                                   .action = params->action};
+    TRY(local_server_open(context, &connection, err));
+    TRY(local_server_json_query(connection, choose, sizeof rule / sizeof rule[0], rule,
+                                context->deadline_ns, &chosen, err));
+    TRY(fault_read_struct(context->arena, chosen_schema(), json_own(context->arena, chosen),
+                          &record->chosen, err));
+    if (values_count(record->chosen.sessions) > 0)
+        return STATUS_OK;
+    error_set(err, STATUS_NOT_FOUND, "no PostgreSQL session matches the parameters");
+    if (!params->workload)
+        error_hint(err, "Ordeal's own workload is excluded. Set workload=yes to include it.");
+    return STATUS_NOT_FOUND;
 }
 
 /* --- the record ------------------------------------------------------------------------------ */
 
-struct chosen {
-    const json_t *server;
-    const char *data_directory;
-    bool cancel;
-    json_int_t count, matching, held;
-    char *sessions; /* JSON for PostgreSQL */
-};
-
-static void forget(struct chosen *chosen)
+static bool cancels(const struct undo_record *record)
 {
-    free(chosen->sessions);
-}
-
-static enum status read_record(const json_t *record, struct chosen *chosen, struct error *err)
-{
-    const json_t *sessions = NULL;
-    const char *action = NULL;
-
-    TRY(json_read(record, "record", err, "{s:o, s:s, s:s, s:I, s:I, s:o}", "server",
-                  &chosen->server, "data_directory", &chosen->data_directory, "action", &action,
-                  "matching", &chosen->matching, "held", &chosen->held, "sessions", &sessions));
-    chosen->cancel = strcmp(action, "cancel") == 0;
-    chosen->count = (json_int_t) json_array_size(sessions);
-    chosen->sessions = json_dumps(sessions, JSON_COMPACT);
-    if (chosen->count == 0 || chosen->sessions == NULL)
-        return error_set(err, STATUS_INVALID, "record: no sessions");
-    return STATUS_OK;
+    return choice_is(record->action, "cancel");
 }
 
 /* Those of the record that are there: sessions, or statements that they run. */
@@ -236,11 +179,12 @@ static const char *const end_them[] = {
     "false)))" STILL_THERE SAME_STATEMENT,
 };
 
-static enum status ask(const struct chosen *chosen, PGconn *connection, const char *sql,
+static enum status ask(const struct undo_record *record, PGconn *connection, const char *sql,
                        int64_t deadline_ns, json_int_t *ret_count, struct error *err)
 {
     OWNED_JSON json_t *answer = NULL;
-    const char *values[] = {chosen->sessions};
+    OWNED_MEMORY char *sessions = json_dumps(record->chosen.sessions.json, JSON_COMPACT);
+    const char *values[] = {sessions};
 
     TRY(local_server_json_query(connection, sql, 1, values, deadline_ns, &answer, err));
     *ret_count = json_number(answer, "count", 0);
@@ -249,91 +193,74 @@ static enum status ask(const struct chosen *chosen, PGconn *connection, const ch
 
 /* --- inject, observe, undo ------------------------------------------------------------------- */
 
-/* Who waits for a disk, or holds off interrupts, ends later: observe() tells how many are left. */
-static enum status wait_gone(const struct chosen *chosen, PGconn *connection, int64_t deadline_ns,
-                             struct error *err)
+/* A session that waits for a disk or holds off interrupts ends later; observe() counts it. */
+static enum status wait_gone(const struct undo_record *record, PGconn *connection,
+                             int64_t deadline_ns, struct error *err)
 {
     int64_t limit_ns = deadline_within_ms(deadline_ns, WAIT_GONE_MS);
     json_int_t left = 0;
 
     do
-        TRY(ask(chosen, connection, count_left[chosen->cancel], deadline_ns, &left, err));
+        TRY(ask(record, connection, count_left[cancels(record)], deadline_ns, &left, err));
     while (left != 0 && wait_more(limit_ns, TURN_MS));
     return STATUS_OK;
 }
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    __attribute__((cleanup(forget))) struct chosen chosen = {0};
     OWNED_PG PGconn *connection = NULL;
-    json_int_t told = 0;
-    enum status status = read_record(record, &chosen, err);
+    json_int_t signaled = 0;
 
-    if (status == STATUS_OK)
-        status = local_server_connect(chosen.server, context->deadline_ns, &connection, err);
+    TRY(local_server_connect(&record->server, context->deadline_ns, &connection, err));
     context_preparing(context, clock_boot_ns());
-    if (status == STATUS_OK)
-        status =
-            ask(&chosen, connection, end_them[chosen.cancel], context->deadline_ns, &told, err);
+    TRY(ask(record, connection, end_them[cancels(record)], context->deadline_ns, &signaled, err));
     KILL_POINT("inside-inject");
-    if (status == STATUS_OK && told == 0)
-        return error_set(err, STATUS_NOT_FOUND, "all %lld %s had already ended",
-                         (long long) chosen.count, chosen.cancel ? "statements" : "sessions");
-    return status == STATUS_OK ? wait_gone(&chosen, connection, context->deadline_ns, err) : status;
+    if (signaled == 0)
+        return error_set(err, STATUS_NOT_FOUND, "all %zu %s had already ended",
+                         values_count(record->chosen.sessions),
+                         cancels(record) ? "statements" : "sessions");
+    return wait_gone(record, connection, context->deadline_ns, err);
 }
 
 /* Sessions end with their server. */
-static enum status look(const struct chosen *chosen, int64_t deadline_ns, json_int_t *ret_left,
-                        json_int_t *ret_held, struct error *err)
+static enum status count_remaining(const struct undo_record *record, int64_t deadline_ns,
+                                   json_int_t *ret_left, json_int_t *ret_held, struct error *err)
 {
     OWNED_PG PGconn *connection = NULL;
 
     *ret_left = *ret_held = 0;
-    if (pg_postmaster(chosen->data_directory) == 0)
+    if (pg_postmaster(record->data_directory) == 0)
         return STATUS_OK;
-    TRY(local_server_connect(chosen->server, deadline_ns, &connection, err));
-    TRY(ask(chosen, connection, count_left[chosen->cancel], deadline_ns, ret_left, err));
-    return ask(chosen, connection, held_now, deadline_ns, ret_held, err);
+    TRY(local_server_connect(&record->server, deadline_ns, &connection, err));
+    TRY(ask(record, connection, count_left[cancels(record)], deadline_ns, ret_left, err));
+    return ask(record, connection, held_now, deadline_ns, ret_held, err);
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
-    __attribute__((cleanup(forget))) struct chosen chosen = {0};
-    json_int_t left = 0, held = 0;
+    const struct chosen chosen = record->chosen;
+    json_int_t count = (json_int_t) values_count(chosen.sessions), left = 0, held = 0;
     struct error why = {0};
-    enum status status = read_record(record, &chosen, &why);
 
-    if (status == STATUS_OK)
-        status = look(&chosen, context->deadline_ns, &left, &held, &why);
+    if (count == 0)
+        return error_set(err, STATUS_INVALID, "record: no sessions");
+    enum status status = count_remaining(record, context->deadline_ns, &left, &held, &why);
     if (status != STATUS_OK)
         return local_server_observed(status, &why, ret_observation, err);
-    enum effect effect = left == 0              ? EFFECT_ACTIVE
-                         : left == chosen.count ? EFFECT_ABSENT
-                                                : EFFECT_PARTIAL;
+    enum effect effect = left == 0 ? EFFECT_ACTIVE : left == count ? EFFECT_ABSENT : EFFECT_PARTIAL;
     json_t *numbers =
-        json_pack("{s:I, s:I, s:I, s:I, s:I}", "matching", chosen.matching, "chosen", chosen.count,
-                  "ended", chosen.count - left, "bytes_before", chosen.held, "bytes_after", held);
+        json_pack("{s:I, s:I, s:I, s:I, s:I}", "matching", chosen.matching, "chosen", count,
+                  "ended", count - left, "bytes_before", chosen.held, "bytes_after", held);
     observation_set(ret_observation, effect, numbers,
                     "%lld of %lld %s ended, %lld matched the parameters; %.1f MiB of memory "
                     "before, %.1f MiB after",
-                    (long long) (chosen.count - left), (long long) chosen.count,
-                    chosen.cancel ? "statements have" : "sessions have",
+                    (long long) (count - left), (long long) count,
+                    cancels(record) ? "statements have" : "sessions have",
                     (long long) chosen.matching, (double) chosen.held / 0x1p20,
                     (double) held / 0x1p20);
     return STATUS_OK;
-}
-
-/* Clients connect again by themselves, or do not. */
-static enum status undo(const struct fault_context *context, const json_t *record,
-                        struct error *err)
-{
-    __attribute__((cleanup(forget))) struct chosen chosen = {0};
-
-    (void) context;
-    KILL_POINT("inside-undo");
-    return read_record(record, &chosen, err);
 }
 
 const struct fault fault_postgres_terminate = {
@@ -348,7 +275,7 @@ const struct fault fault_postgres_terminate = {
              "only on the primary",
     .application_data =
         "can end the waits of the application's commits, which a failover then loses",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n1", .with = "type=walsender application=n2"},
     .needs = NEEDS_SESSION,
     .destroys = DESTROYS_SESSIONS,
@@ -358,5 +285,5 @@ const struct fault fault_postgres_terminate = {
     .prepare = prepare,
     .inject = inject,
     .observe = observe,
-    .undo = undo,
+    .undo = undo_nothing,
 };

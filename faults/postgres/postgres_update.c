@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "faults/postgres/stress.h"
-#include "lib/data/json.h"
 
 enum {
     SETTLE_MS = 3000,
@@ -17,40 +16,22 @@ enum {
     PAGE_BYTES = 8192
 };
 
-static const struct param params[] = {
-    {.name = "kind",
-     .type = PARAM_CHOICE,
-     .choices = "update|upsert|read",
-     .fallback = "update",
-     .help = "upsert: INSERT ... ON CONFLICT DO UPDATE; read: by primary key"},
-    {.name = "size",
-     .type = PARAM_SIZE,
-     .fallback = "256MiB",
-     .minimum = 1 << 20,
-     .maximum = INT64_C(1) << 50,
-     .help =
-         "size of the table; it must exceed the server's memory for sessions to wait for pages"},
-    {.name = "clients",
-     .type = PARAM_INTEGER,
-     .fallback = "16",
-     .minimum = 1,
-     .maximum = STORM_CLIENTS_MAX / 2,
-     .help = "sessions that run the statement continuously"},
-    {.name = "rows-a-page",
-     .type = PARAM_INTEGER,
-     .fallback = "6",
-     .minimum = 1,
-     .maximum = 6,
-     .help = "rows per page; fewer rows fill the table faster and make full-page images smaller"},
-    {.name = "delay",
-     .type = PARAM_DURATION,
-     .fallback = "0s",
-     .maximum = DELAY_MAX_MS,
-     .help =
-         "pause between filling the table and the first statement, so that a disk.limit can start"},
-    STORM_TARGET_PARAMS,
-    {0},
-};
+PARAMS(
+    DEFAULT(CHOICE, kind, "update", .choices = "update|upsert|read",
+            .help = "upsert: INSERT ... ON CONFLICT DO UPDATE; read: by primary key"),
+    DEFAULT(
+        SIZE, size, "256MiB", .minimum = 1 << 20, .maximum = INT64_C(1) << 50,
+        .help =
+            "size of the table; it must exceed the server's memory for sessions to wait for pages"),
+    DEFAULT(INTEGER, clients, "16", .minimum = 1, .maximum = STORM_CLIENTS_MAX / 2,
+            .help = "sessions that run the statement continuously"),
+    FIELD(DEFAULT, INTEGER, rows_a_page, "rows-a-page", "6", .minimum = 1, .maximum = 6,
+          .help =
+              "rows per page; fewer rows fill the table faster and make full-page images smaller"),
+    DEFAULT(DURATION, delay, "0s", .maximum = DELAY_MAX_MS,
+            .help = "pause between filling the table and the first statement, so that a disk.limit "
+                    "can start"),
+    STORM_TARGET_PARAMS);
 
 /* Sessions that do something just now, and what for. */
 enum figure { BUSY, PAGE_WAITS, WAL_WAITS, STANDBY_WAITS, PAGES_READ, FIGURES };
@@ -73,11 +54,11 @@ static const char *text_of(struct arena *arena, const char *kind, int64_t rows)
 }
 
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
-                             const json_t *values)
+                             const struct fault_params *params)
 {
     static const char *const setup[] = {NULL};
-    int64_t each = json_number(values, "rows-a-page", 1);
-    int64_t rows = json_number(values, "size", PAGE_BYTES) / PAGE_BYTES * each;
+    int64_t each = params->rows_a_page;
+    int64_t rows = params->size / PAGE_BYTES * each;
     const char **fill = arena_array(arena, 4, sizeof *fill);
 
     /* seven would fit: changed ones stay on their page, and leave autovacuum nothing to do */
@@ -91,18 +72,17 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
                            " FROM generate_series(1, %" PRId64 ") AS id",
                            ROW_BYTES, rows);
     /* or readers would write: hint bits. It takes as long as the rest, and writers need none */
-    if (strcmp(json_text(values, "kind", ""), "read") == 0)
+    if (choice_is(params->kind, "read"))
         fill[2] = "VACUUM accounts";
     return (struct stress){
         .title = "postgres.update",
         .setup = setup,
         .fill = fill,
-        .delay_ms = (int) json_number(values, "delay", 0),
+        .delay_ms = (int) params->delay,
         .session = "",
         .work_count = 1,
-        .works = {{text_of(arena, json_text(values, "kind", ""), rows),
-                   (size_t) json_number(values, "clients", 1)}},
-        .look = arena_printf(
+        .works = {{text_of(arena, params->kind, rows), (size_t) params->clients}},
+        .sample_sql = arena_printf(
             arena,
             "SELECT count(*)," /* from 18, a session can wait for an I/O worker that reads for it */
             " count(*) FILTER (WHERE wait_event IN ('DataFileRead', 'AioIoCompletion')),"
@@ -117,18 +97,18 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
     };
 }
 
-static enum status fit_url(json_t *values, int64_t connections, struct error *err)
+static enum status fit_url(struct fault_params *params, int64_t connections, struct error *err)
 {
-    TRY(storm_refuse_url(json_number(values, "size", 0) > 256 << 20, "size above 256MiB",
+    TRY(storm_refuse_url(params->size > 256 << 20, "size above 256MiB",
                          "the free disk space is unknown", err));
-    return storm_fit_url(values, "clients", NULL, 0, connections, err);
+    return storm_fit_url(STORM_ROUTE(params), &params->clients, NULL, 0, connections, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
-static int64_t settles_ms(const json_t *values)
+static int64_t settles_ms(const struct fault_params *params)
 {
-    return json_number(values, "delay", 0) + SETTLE_MS;
+    return params->delay + SETTLE_MS;
 }
 
 /* Which part of the time of a change went there, by who was seen waiting for what. */
@@ -140,11 +120,11 @@ static double part_of(const int64_t *numbers, enum figure figure)
 }
 
 /* N clients without a pause: the mean latency is N divided by the rate (Little's law). */
-static void tell(const json_t *values, const int64_t *numbers, json_t *json,
-                 struct observation *ret_observation)
+static void describe(const struct fault_params *params, const int64_t *numbers, json_t *json,
+                     struct observation *ret_observation)
 {
     double rate = stress_worked(numbers, 0);
-    double mean_ms = rate > 0 ? 1000 * (double) json_number(values, "clients", 0) / rate : 0;
+    double mean_ms = rate > 0 ? 1000 * (double) params->clients / rate : 0;
     double pages_ms = mean_ms * part_of(numbers, PAGE_WAITS);
     double wal_ms = mean_ms * part_of(numbers, WAL_WAITS);
     double standby_ms = mean_ms * part_of(numbers, STANDBY_WAITS);
@@ -162,7 +142,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                     (double) numbers[STRESS_P99_US] / 1000, reads);
 }
 
-STRESS_FUNCTIONS(plan_of, tell)
+STRESS_FUNCTIONS(plan_of, describe)
 
 static const struct fault_metric totals[] = {
     {"per_second", "statements", "1/s", 1, .decimals = 0, .compared_as = "changes",

@@ -5,12 +5,10 @@
  */
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "faults/postgres/stress.h"
-#include "lib/data/json.h"
 
-enum { SETTLE_MS = 5000, LOOK_MS = 20, ROWS_MAX = 1000000000, LEAST_MEMORY = 1 << 20 };
+enum { SETTLE_MS = 5000, SAMPLE_MS = 20, ROWS_MAX = 1000000000, LEAST_MEMORY = 1 << 20 };
 
 /* Of a published comparison: with one size all seven are given. */
 static const struct shape {
@@ -22,52 +20,30 @@ static const struct shape {
 
 enum { SHAPES = sizeof shapes / sizeof shapes[0] };
 
-static const struct param params[] = {
-    {.name = "case",
-     .type = PARAM_INTEGER,
-     .minimum = 1,
-     .maximum = SHAPES,
-     .help = "preset for update and index: 5, 50 and 95 % without an index (1 to 3) and with one "
-             "(4 to 6); 7: 95 % with an index and five times the rows"},
-    {.name = "rows",
-     .type = PARAM_INTEGER,
-     .fallback = "1000000",
-     .minimum = 1000,
-     .maximum = ROWS_MAX,
-     .help = "rows in the table; each takes about 40 bytes, plus 20 in an index"},
-    {.name = "update",
-     .type = PARAM_PERCENTAGE,
-     .fallback = "50%",
-     .minimum = 1,
-     .maximum = 100,
-     .help = "share of the rows updated before each VACUUM"},
-    {.name = "index",
-     .type = PARAM_BOOLEAN,
-     .fallback = "yes",
-     .help = "create an index, so that VACUUM must track the dead rows in memory"},
-    {.name = "memory",
-     .type = PARAM_SIZE,
-     .fallback = "256MiB",
-     .minimum = LEAST_MEMORY,
-     .maximum = INT64_C(1) << 40,
-     .help = "maintenance_work_mem"},
-    STORM_TARGET_PARAMS,
-    {0},
-};
+PARAMS(FIELD(OPTIONAL, INTEGER, preset, "case", .minimum = 1, .maximum = SHAPES,
+             .help = "preset for update and index: 5, 50 and 95 % without an index (1 to 3) and "
+                     "with one (4 to 6); 7: 95 % with an index and five times the rows"),
+       DEFAULT(INTEGER, rows, "1000000", .minimum = 1000, .maximum = ROWS_MAX,
+               .help = "rows in the table; each takes about 40 bytes, plus 20 in an index"),
+       DEFAULT(PERCENTAGE, update, "50%", .minimum = 1, .maximum = 100,
+               .help = "share of the rows updated before each VACUUM"),
+       DEFAULT(BOOLEAN, index, "yes",
+               .help = "create an index, so that VACUUM must track the dead rows in memory"),
+       DEFAULT(SIZE, memory, "256MiB", .minimum = LEAST_MEMORY, .maximum = INT64_C(1) << 40,
+               .help = "maintenance_work_mem"),
+       STORM_TARGET_PARAMS);
 
 enum figure { OWN, DONE, SPENT_US, WAL, FIGURES };
 
 /* --- the work -------------------------------------------------------------------------------- */
 
-static struct shape shape_of(const json_t *values)
+static struct shape shape_of(const struct fault_params *params)
 {
-    int64_t number = json_number(values, "case", 0);
+    int64_t number = params->preset.value;
 
     if (number > 0)
         return shapes[number - 1];
-    return (struct shape){.update = json_number_value(json_object_get(values, "update")),
-                          .index = json_flag(values, "index", true),
-                          .sizes = 1};
+    return (struct shape){.update = params->update, .index = params->index, .sizes = 1};
 }
 
 /*
@@ -76,15 +52,15 @@ static struct shape shape_of(const json_t *values)
  * transactions of others that could still see its old rows are over.
  */
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
-                             const json_t *values)
+                             const struct fault_params *params)
 {
     static const char *const setup[] = {
         "CREATE TABLE passes (id serial, begun timestamptz, ended timestamptz, lsn pg_lsn, "
         "wal bigint)",
         "GRANT USAGE ON SEQUENCE passes_id_seq TO public", NULL};
     const char **fill = arena_array(arena, 6, sizeof *fill);
-    const struct shape shape = shape_of(values);
-    int64_t rows = json_number(values, "rows", 1) * shape.sizes;
+    const struct shape shape = shape_of(params);
+    int64_t rows = params->rows * shape.sizes;
     const char *lsn = stress_privileged("pg_current_wal_insert_lsn()");
     size_t count = 0;
 
@@ -101,7 +77,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         .fill = fill,
         .session = arena_printf(
             arena, "SET synchronous_commit = local; SET maintenance_work_mem = %" PRId64,
-            json_number(values, "memory", LEAST_MEMORY) / 1024),
+            params->memory / 1024),
         .work_count = 1,
         .works =
             {{.sql = arena_printf(
@@ -115,7 +91,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
                   lsn, shape.update * 10, lsn),
               .clients = 1,
               .then = "VACUUM filled"}},
-        .look = arena_printf(
+        .sample_sql = arena_printf(
             arena,
             "SELECT 1024 * substring(%s::text"
             " FROM 'RssAnon:\\s+(\\d+)')::bigint, done, spent, wal FROM (SELECT count(*) AS done,"
@@ -126,21 +102,21 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
             stress_privileged("pg_read_file('/proc/' || pid || '/status', 0, 8192, true)"),
             context->uid),
         .figure_count = FIGURES,
-        .look_ms = LOOK_MS,
+        .sample_ms = SAMPLE_MS,
     };
 }
 
-static enum status fit_url(json_t *values, int64_t connections, struct error *err)
+static enum status fit_url(struct fault_params *params, int64_t connections, struct error *err)
 {
-    TRY(storm_refuse_url(json_number(values, "rows", 1) * shape_of(values).sizes > 1000000,
+    TRY(storm_refuse_url(params->rows * shape_of(params).sizes > 1000000,
                          "a table of over a million rows", "the free disk space is unknown", err));
-    return storm_fit_url(values, NULL, NULL, 1, connections, err);
+    return storm_fit_url(STORM_ROUTE(params), NULL, NULL, 1, connections, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
-static void tell(const json_t *values, const int64_t *numbers, json_t *json,
-                 struct observation *ret_observation)
+static void describe(const struct fault_params *params, const int64_t *numbers, json_t *json,
+                     struct observation *ret_observation)
 {
     int64_t done = stress_figure(numbers, DONE).last;
     double each = done > 0 ? (double) done : 1;
@@ -148,14 +124,13 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
     double wal = (double) stress_figure(numbers, WAL).last / each;
     int64_t own = stress_figure(numbers, OWN).most;
     char cost[96] = "";
-    const struct shape shape = shape_of(values);
+    const struct shape shape = shape_of(params);
 
-    json_object_update_new(json,
-                           json_pack("{s:I, s:f, s:i, s:I, s:f, s:f, s:I}", "rows",
-                                     (json_int_t) json_number(values, "rows", 1) * shape.sizes,
-                                     "updated", shape.update, "indexes", shape.index ? 1 : 0,
-                                     "vacuums", (json_int_t) done, "seconds_each", seconds,
-                                     "wal_bytes_each", wal, "session_bytes", (json_int_t) own));
+    json_object_update_new(
+        json, json_pack("{s:I, s:f, s:i, s:I, s:f, s:f, s:I}", "rows",
+                        (json_int_t) params->rows * shape.sizes, "updated", shape.update, "indexes",
+                        shape.index ? 1 : 0, "vacuums", (json_int_t) done, "seconds_each", seconds,
+                        "wal_bytes_each", wal, "session_bytes", (json_int_t) own));
     stress_drop_unknown(json, "session_bytes", numbers, OWN);
     if (!stress_drop_unknown(json, "wal_bytes_each", numbers, WAL))
         snprintf(cost, sizeof cost, " and %.2f MiB of WAL; the session used up to %.1f MiB",
@@ -164,7 +139,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                     "%" PRId64 " vacuums, each %.3f s%s", done, seconds, cost);
 }
 
-STRESS_FUNCTIONS(plan_of, tell)
+STRESS_FUNCTIONS(plan_of, describe)
 
 static const struct fault_metric totals[] = {
     {"rows", "rows", "", 1, .decimals = 0},

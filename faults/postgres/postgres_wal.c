@@ -3,8 +3,6 @@
 #include <inttypes.h>
 
 #include "faults/postgres/stress.h"
-#include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 enum {
     SETTLE_MS = 3000,
@@ -13,28 +11,22 @@ enum {
     REACHED_PERCENT = 80 /* less is another experiment */
 };
 
-static const struct param params[] = {
-    {.name = "rate",
-     .type = PARAM_THROUGHPUT,
-     .fallback = "16MiB/s",
-     .minimum = PIECE_BYTES,
-     .maximum = INT64_C(1) << 40,
-     .help = "rate at which the fault writes WAL"},
-    STORM_TARGET_PARAMS,
-    {0},
-};
+PARAMS(DEFAULT(THROUGHPUT, rate, "16MiB/s", .minimum = PIECE_BYTES, .maximum = INT64_C(1) << 40,
+               .help = "rate at which the fault writes WAL"),
+       STORM_TARGET_PARAMS);
 
 enum figure { WRITTEN, REPLAY_LAG, FIGURES };
 
-static const char look[] = "SELECT pg_wal_lsn_diff(pg_current_wal_lsn(), '0/0')::bigint,"
-                           " (SELECT max(pg_wal_lsn_diff(pg_current_wal_lsn(), replay_lsn))::bigint"
-                           " FROM pg_stat_replication)";
+static const char sample_sql[] =
+    "SELECT pg_wal_lsn_diff(pg_current_wal_lsn(), '0/0')::bigint,"
+    " (SELECT max(pg_wal_lsn_diff(pg_current_wal_lsn(), replay_lsn))::bigint"
+    " FROM pg_stat_replication)";
 
 /* --- the work -------------------------------------------------------------------------------- */
 
-static double rate_of(const json_t *values)
+static double rate_of(const struct fault_params *params)
 {
-    return json_number_value(json_object_get(values, "rate"));
+    return (double) params->rate;
 }
 
 /*
@@ -42,11 +34,11 @@ static double rate_of(const json_t *values)
  * one begins: what it took to write it is no pause. Messages leave nothing behind but the WAL.
  */
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
-                             const json_t *values)
+                             const struct fault_params *params)
 {
     static const char *const setup[] = {NULL};
-    int64_t pieces = (int64_t) (rate_of(values) / 10 / CLIENTS / PIECE_BYTES + 0.5);
-    int64_t bytes = (int64_t) (rate_of(values) / 10 / CLIENTS);
+    int64_t pieces = (int64_t) (rate_of(params) / 10 / CLIENTS / PIECE_BYTES + 0.5);
+    int64_t bytes = (int64_t) (rate_of(params) / 10 / CLIENTS);
 
     (void) context;
     return (struct stress){
@@ -62,17 +54,17 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
                        "0.1)",
                        pieces > 0 ? bytes / pieces : bytes, pieces > 0 ? pieces : 1),
                    CLIENTS}},
-        .look = look,
+        .sample_sql = sample_sql,
         .figure_count = FIGURES,
     };
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
-static void tell(const json_t *values, const int64_t *numbers, json_t *json,
-                 struct observation *ret_observation)
+static void describe(const struct fault_params *params, const int64_t *numbers, json_t *json,
+                     struct observation *ret_observation)
 {
-    double wanted = rate_of(values), written = stress_rate(numbers, WRITTEN);
+    double wanted = rate_of(params), written = stress_rate(numbers, WRITTEN);
     int64_t lag = stress_figure(numbers, REPLAY_LAG).most;
     /* the server's is everybody's: ours is what our sessions have got done */
     double ours = stress_worked(numbers, 0) * wanted / (10 * CLIENTS);
@@ -87,7 +79,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                     written / 0x1p20, wanted / 0x1p20, (double) lag / 0x1p20);
 }
 
-STRESS_FUNCTIONS(plan_of, tell)
+STRESS_FUNCTIONS(plan_of, describe)
 
 static const struct fault_metric totals[] = {
     {"bytes_per_second", "WAL written", "MiB/s", METRIC_MIB, .decimals = 1},

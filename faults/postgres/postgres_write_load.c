@@ -10,31 +10,19 @@
 #include <inttypes.h>
 
 #include "faults/postgres/stress.h"
-#include "lib/data/json.h"
 
 enum { SETTLE_MS = 3000, PAGE_BYTES = 8192, LANES = 16 };
 
-static const struct param params[] = {
-    {.name = "rate",
-     .type = PARAM_THROUGHPUT,
-     .minimum = 1024,
-     .maximum = INT64_C(1) << 40,
-     .help = "WAL rate of the whole server; by default what the standbys and the archiver follow"},
-    {.name = "size",
-     .type = PARAM_SIZE,
-     .fallback = "128MiB",
-     .minimum = 1 << 20,
-     .maximum = INT64_C(1) << 40,
-     .help = "size of the table"},
-    {.name = "clients",
-     .type = PARAM_INTEGER,
-     .fallback = "4",
-     .minimum = 1,
-     .maximum = LANES,
-     .help = "sessions that update the table"},
-    STORM_TARGET_PARAMS,
-    {0},
-};
+PARAMS(
+    OPTIONAL(
+        THROUGHPUT, rate, .minimum = 1024, .maximum = INT64_C(1) << 40,
+        .help =
+            "WAL rate of the whole server; by default what the standbys and the archiver follow"),
+    DEFAULT(SIZE, size, "128MiB", .minimum = 1 << 20, .maximum = INT64_C(1) << 40,
+            .help = "size of the table"),
+    DEFAULT(INTEGER, clients, "4", .minimum = 1, .maximum = LANES,
+            .help = "sessions that update the table"),
+    STORM_TARGET_PARAMS);
 
 enum figure { WRITTEN, TABLE_BYTES, FIGURES };
 
@@ -95,9 +83,10 @@ static const char trimmed[] =
 #define FILLER "repeat(md5(random()::text), 32)"
 
 /* Sessions in different lanes do not wait for each other, and the order rules out a deadlock. */
-static const char *update_of(struct arena *arena, const json_t *values, int64_t rows, int version)
+static const char *update_of(struct arena *arena, const struct fault_params *params, int64_t rows,
+                             int version)
 {
-    int64_t rate = json_number(values, "rate", 0), clients = json_number(values, "clients", 1);
+    int64_t rate = params->rate.value, clients = params->clients;
 
     return arena_printf(
         arena,
@@ -111,12 +100,12 @@ static const char *update_of(struct arena *arena, const json_t *values, int64_t 
 }
 
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
-                             const json_t *values)
+                             const struct fault_params *params)
 {
     static const char table[] = "CREATE TABLE pages (id int PRIMARY KEY, filler text)"
                                 " WITH (autovacuum_enabled = off, fillfactor = 20)";
     static const char *const setup[] = {table, paced, standbys, at_start, followed, trimmed, NULL};
-    int64_t size = json_number(values, "size", 0), rows = size / PAGE_BYTES;
+    int64_t size = params->size, rows = size / PAGE_BYTES;
     const char **fill = arena_array(arena, 2, sizeof *fill);
 
     fill[0] =
@@ -137,21 +126,20 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         .fill = fill,
         .session = "SET default_transaction_isolation = 'read committed'",
         .work_count = 1,
-        .works = {{update_of(arena, values, rows, context->database->version),
-                   (size_t) json_number(values, "clients", 1)}},
-        .look = arena_printf(
+        .works = {{update_of(arena, params, rows, context->database->version),
+                   (size_t) params->clients}},
+        .sample_sql = arena_printf(
             arena, "SELECT (pg_current_wal_lsn() - '0/0')::bigint, trimmed(%" PRId64 ")", 2 * size),
         .figure_count = FIGURES,
     };
 }
 
-static void tell(const json_t *values, const int64_t *numbers, json_t *json,
-                 struct observation *ret_observation)
+static void describe(const struct fault_params *params, const int64_t *numbers, json_t *json,
+                     struct observation *ret_observation)
 {
     double written = stress_rate(numbers, WRITTEN);
     int64_t table = stress_figure(numbers, TABLE_BYTES).most;
-    bool reached =
-        numbers[STRESS_WORKED] > 0 && written > 0.8 * (double) json_number(values, "rate", 0);
+    bool reached = numbers[STRESS_WORKED] > 0 && written > 0.8 * (double) params->rate.value;
 
     json_object_update_new(json, json_pack("{s:f, s:I}", "bytes_per_second", written, "table_bytes",
                                            (json_int_t) table));
@@ -160,7 +148,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                     written / 0x1p20, (double) table / 0x1p20);
 }
 
-STRESS_FUNCTIONS(plan_of, tell)
+STRESS_FUNCTIONS(plan_of, describe)
 
 const struct fault fault_postgres_write_load = {
     STRESS_FAULT,

@@ -11,7 +11,6 @@
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
-#include "lib/data/json.h"
 #include "lib/os/process.h"
 #include "lib/os/title.h"
 #include "lib/pg/pg_guest.h"
@@ -19,10 +18,10 @@
 _Static_assert((int) STRESS_NUMBERS <= (int) BURDEN_NUMBERS, "the figures do not fit on the board");
 
 enum {
-    TELL_MS = 100,
+    PUBLISH_MS = 100,
     FILL_MARGIN_MS = 15000, /* of inject()'s deadline */
-    LOOK_EVERY_MS = 250,
-    LOOK_MS = 5000,
+    SAMPLE_EVERY_MS = 250,
+    SAMPLE_MS = 5000,
     TIMEOUT_MS = 10000, /* of an attempt to get a session */
     RETRY_MS = 100,
     DESERTED_MS = 5000, /* in which a primary has let the superuser in, and none of the sessions */
@@ -54,11 +53,11 @@ const char *stress_privileged(const char *expression)
 
 /* Sessions of a stress have settings of their own, so they go past an endpoint that is a pooler. */
 static enum status aim(struct arena *arena, const struct fault_context *context,
-                       const json_t *values, struct storm_target *target, struct storm_plan *plan,
-                       struct error *err)
+                       struct storm_route route, struct storm_target *target,
+                       struct storm_plan *plan, struct error *err)
 {
-    *target = storm_target_read(arena, context, values);
-    if (target->address != NULL && target->pooled && json_object_get(values, "port") == NULL) {
+    *target = storm_target_read(arena, context, route);
+    if (target->address != NULL && target->pooled && !route.port.known) {
         target->address = NULL;
         target->port = context->database->port;
         target->pooled = false;
@@ -92,22 +91,22 @@ static enum status check_catalogs(int64_t deadline_ns, struct error *err)
     return STATUS_OK;
 }
 
-enum status stress_supported(const struct fault_context *context, const json_t *values,
-                             stress_plan *plan, struct error *err)
+enum status stress_supported(const struct fault_context *context, const struct fault_params *params,
+                             struct storm_route route, stress_plan *plan, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct storm_plan storm = {0};
     struct storm_target target;
 
     TRY(needs_endpoint(context, err));
-    struct stress stress = plan(arena, context, values);
+    struct stress stress = plan(arena, context, params);
     if (stress.unsupported != NULL) {
         error_set(err, STATUS_UNSUPPORTED, "%s", stress.unsupported);
         error_hint(err, "Remove the step, or mark it as optional.");
         return STATUS_UNSUPPORTED;
     }
     storm.clients = count_clients(&stress);
-    TRY(aim(arena, context, values, &target, &storm, err));
+    TRY(aim(arena, context, route, &target, &storm, err));
     if (target.pooled) {
         error_set(err, STATUS_UNSUPPORTED,
                   "port %d belongs to a pooler, which shares sessions between clients",
@@ -123,28 +122,29 @@ enum status stress_supported(const struct fault_context *context, const json_t *
 
 /* --- the schema ------------------------------------------------------------------------------ */
 
-enum status stress_say(PGconn *connection, const char *sql, int64_t deadline_ns, struct error *err)
+enum status stress_execute(PGconn *connection, const char *sql, int64_t deadline_ns,
+                           struct error *err)
 {
     OWNED_PG_RESULT PGresult *result = NULL;
 
     return pg_query(connection, sql, deadline_ns, &result, err);
 }
 
-enum status stress_say_each(PGconn *connection, const char *query, int64_t deadline_ns,
-                            struct error *err)
+enum status stress_execute_each(PGconn *connection, const char *query, int64_t deadline_ns,
+                                struct error *err)
 {
     OWNED_PG_RESULT PGresult *statements = NULL;
 
     TRY(pg_query(connection, query, deadline_ns, &statements, err));
     for (int i = 0; i < PQntuples(statements); i++)
-        TRY(stress_say(connection, PQgetvalue(statements, i, 0), deadline_ns, err));
+        TRY(stress_execute(connection, PQgetvalue(statements, i, 0), deadline_ns, err));
     return STATUS_OK;
 }
 
 /* A publication of all tables forbids updates of a table without a replica identity. */
 static enum status identify_rows(PGconn *connection, int64_t deadline_ns, struct error *err)
 {
-    return stress_say_each(
+    return stress_execute_each(
         connection,
         "SELECT format('ALTER TABLE %s REPLICA IDENTITY FULL', oid::regclass) FROM pg_class AS c"
         " WHERE relnamespace = current_schema()::regnamespace AND relkind = 'r'"
@@ -157,12 +157,12 @@ void stress_replicate(PGconn *connection)
 {
     if (pg_url_inherited() != NULL) /* the message would reach the application's subscribers */
         return;
-    enum status ignored =
-        stress_say(connection, "SET synchronous_commit = on", deadline_in_ms(STANDBYS_MS), NULL);
+    enum status ignored = stress_execute(connection, "SET synchronous_commit = on",
+                                         deadline_in_ms(STANDBYS_MS), NULL);
 
     if (ignored == STATUS_OK)
-        ignored = stress_say(connection, "SELECT pg_logical_emit_message(true, 'ordeal', '')",
-                             deadline_in_ms(STANDBYS_MS), NULL);
+        ignored = stress_execute(connection, "SELECT pg_logical_emit_message(true, 'ordeal', '')",
+                                 deadline_in_ms(STANDBYS_MS), NULL);
     (void) ignored;
 }
 
@@ -218,11 +218,11 @@ static enum status fill_schema(struct arena *arena, PGconn *connection, const ch
     enum status status = STATUS_OK;
 
     for (size_t i = 0; i < sizeof frame / sizeof frame[0] && status == STATUS_OK; i++)
-        status = stress_say(connection, frame[i], deadline_ns, err);
+        status = stress_execute(connection, frame[i], deadline_ns, err);
     KILL_POINT("inside-inject");
     for (size_t i = 0; stress->setup[i] != NULL && status == STATUS_OK; i++)
-        status = stress_say(connection, guarded(arena, stress->setup[i], schema, grantee),
-                            deadline_ns, err);
+        status = stress_execute(connection, guarded(arena, stress->setup[i], schema, grantee),
+                                deadline_ns, err);
     if (status == STATUS_OK)
         status = identify_rows(connection, deadline_ns, err);
     if (status != STATUS_OK)
@@ -244,9 +244,9 @@ static enum status make_schema(struct arena *arena, const struct fault_context *
                          pg_url_inherited() != NULL ? database->workload.user : "the superuser",
                          look.refusal[0] != '\0' ? ": " : "", look.refusal);
     /* by this name the undo finds it, too */
-    TRY(stress_say(connection,
-                   arena_printf(arena, "SET application_name = 'ordeal %s'", context->uid),
-                   context->deadline_ns, err));
+    TRY(stress_execute(connection,
+                       arena_printf(arena, "SET application_name = 'ordeal %s'", context->uid),
+                       context->deadline_ns, err));
     return fill_schema(arena, connection, stress_schema(arena, context), database->workload.user,
                        stress, context->deadline_ns, err);
 }
@@ -258,7 +258,7 @@ struct job {
     const struct storm_plan *plan;
     const struct fault_database *database;
     const char *enter; /* what the superuser's session says first */
-    bool standby;      /* he looks at a standby */
+    bool standby;      /* the session samples a standby */
     int64_t due_ns;    /* inject() returns then at the latest, and the fault's time begins */
     _Atomic int64_t *numbers;
 };
@@ -348,16 +348,16 @@ static void note_figure(_Atomic int64_t *cells, int64_t now, bool first, int64_t
 #undef CELL
 }
 
-static bool look_once(const struct job *job, PGconn *connection, bool first)
+static bool sample_once(const struct job *job, PGconn *connection, bool first)
 {
     const struct stress *stress = job->stress;
-    const char *sql = job->standby ? stress->standby_look : stress->look;
+    const char *sql = job->standby ? stress->standby_sql : stress->sample_sql;
     size_t count = job->standby ? stress->standby_figure_count : stress->figure_count;
     _Atomic int64_t *cells = &job->numbers[STRESS_FIGURES];
     OWNED_PG_RESULT PGresult *result = NULL;
     struct error error = {0};
     /* an abandoned session would keep its slot, beyond the connections that the fault may use */
-    int64_t deadline_ns = pg_url_inherited() != NULL ? INT64_MAX : deadline_in_ms(LOOK_MS);
+    int64_t deadline_ns = pg_url_inherited() != NULL ? INT64_MAX : deadline_in_ms(SAMPLE_MS);
 
     if (!succeeded(job, pg_query(connection, sql, deadline_ns, &result, &error), &error) ||
         PQntuples(result) != 1)
@@ -380,10 +380,11 @@ static PGconn *enter(const struct job *job)
                                  .standby = job->standby};
     struct server_look look;
     struct error error = {0};
-    PGconn *connection = server_enter(&admin, deadline_in_ms(LOOK_MS), &look);
-    enum status status = connection != NULL
-                             ? stress_say(connection, job->enter, deadline_in_ms(LOOK_MS), &error)
-                             : error_set(&error, STATUS_UNREACHABLE, "%s", look.refusal);
+    PGconn *connection = server_enter(&admin, deadline_in_ms(SAMPLE_MS), &look);
+    enum status status =
+        connection != NULL
+            ? stress_execute(connection, job->enter, deadline_in_ms(SAMPLE_MS), &error)
+            : error_set(&error, STATUS_UNREACHABLE, "%s", look.refusal);
 
     if (succeeded(job, status, &error))
         return connection;
@@ -398,7 +399,7 @@ static bool fill(const struct job *job, PGconn *connection)
     struct error error = {0};
 
     for (const char *const *text = job->stress->fill; status == STATUS_OK && *text != NULL; text++)
-        status = stress_say(connection, *text, INT64_MAX, &error);
+        status = stress_execute(connection, *text, INT64_MAX, &error);
     if (status == STATUS_OK)
         status = identify_rows(connection, INT64_MAX, &error);
     return succeeded(job, status, &error);
@@ -429,12 +430,12 @@ static _Noreturn int watch(void *argument)
                      job->stress->fill == NULL || fill(job, connection) ? 1 : -1);
     for (;;) {
         int64_t next_ns =
-            deadline_in_ms(job->stress->look_ms > 0 ? job->stress->look_ms : LOOK_EVERY_MS);
+            deadline_in_ms(job->stress->sample_ms > 0 ? job->stress->sample_ms : SAMPLE_EVERY_MS);
         if (connection == NULL) {
             connection = enter(job);
             first = true;
         }
-        if (connection != NULL && !look_once(job, connection, first)) {
+        if (connection != NULL && !sample_once(job, connection, first)) {
             PQfinish(connection);
             connection = NULL;
         }
@@ -447,7 +448,7 @@ static _Noreturn int watch(void *argument)
 
 /* --- the work -------------------------------------------------------------------------------- */
 
-static void tell_messages(const struct job *job, const struct storm_counts *counts)
+static void publish_messages(const struct job *job, const struct storm_counts *counts)
 {
     OWNED_BUFFER struct buffer text = BUFFER(BURDEN_TEXT_NUMBERS * sizeof(int64_t));
 
@@ -459,7 +460,7 @@ static void tell_messages(const struct job *job, const struct storm_counts *coun
     burden_put_text(&job->numbers[STRESS_WORK_ERRORS], buffer_text(&text));
 }
 
-static void tell(const struct job *job, const struct storm *storm, int64_t begun_ns)
+static void publish_counts(const struct job *job, const struct storm *storm, int64_t begun_ns)
 {
     const struct storm_counts *counts = storm_counts(storm);
 
@@ -476,8 +477,8 @@ static void tell(const struct job *job, const struct storm *storm, int64_t begun
                  (int64_t) histogram_percentile(&counts->answers, 99));
     for (size_t i = 0; i < job->stress->work_count; i++)
         atomic_store(&job->numbers[STRESS_WORKED + i], storm_worked(storm, i));
-    tell_messages(job, counts);
-    storm_tell_errors(counts, &job->numbers[STRESS_FIRST_ERROR]);
+    publish_messages(job, counts);
+    storm_publish_errors(counts, &job->numbers[STRESS_FIRST_ERROR]);
     atomic_store(&job->numbers[STRESS_ELAPSED_MS], (clock_boot_ns() - begun_ns) / NS_PER_MS);
 }
 
@@ -492,11 +493,11 @@ static int work(void *argument, struct burden_board *board)
     struct job beside = job;
     beside.standby = true;
     if (process_fork(watch, &job, &child, NULL) != STATUS_OK ||
-        (job.stress->standby_look != NULL && pg_url_inherited() == NULL &&
+        (job.stress->standby_sql != NULL && pg_url_inherited() == NULL &&
          process_fork(watch, &beside, &child, NULL) != STATUS_OK))
         return 1;
     while (atomic_load(&job.numbers[STRESS_FILLED]) != 1)
-        sleep_ms(TELL_MS / 10);
+        sleep_ms(PUBLISH_MS / 10);
     if (deadline_passed(job.due_ns))
         atomic_store(&job.numbers[STRESS_LATE_MS], (clock_boot_ns() - job.due_ns) / NS_PER_MS);
     sleep_ms(job.stress->delay_ms);
@@ -504,36 +505,36 @@ static int work(void *argument, struct burden_board *board)
     if (storm_new(job.plan, &storm, NULL) != STATUS_OK)
         return 1;
     for (;;) {
-        storm_turn(storm, deadline_in_ms(TELL_MS));
-        tell(&job, storm, begun_ns);
+        storm_turn(storm, deadline_in_ms(PUBLISH_MS));
+        publish_counts(&job, storm, begun_ns);
     }
 }
 
 /* Tables that take longer are filled while the fault holds, and it is partial until then. */
-static enum status wait_filled(const json_t *burden, int64_t until_ns, struct error *err)
+static enum status wait_filled(const struct burden *burden, int64_t until_ns, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     int64_t numbers[BURDEN_NUMBERS] = {0};
 
     do
-        TRY(burden_look(burden, numbers, err));
-    while (numbers[STRESS_FILLED] == 0 && wait_more(until_ns, TELL_MS / 10));
+        TRY(burden_read_board(burden, numbers, err));
+    while (numbers[STRESS_FILLED] == 0 && wait_more(until_ns, PUBLISH_MS / 10));
     if (numbers[STRESS_FILLED] < 0)
         return error_set(err, STATUS_FAILED, "could not fill the workload's tables: %s",
                          server_errors(arena, numbers));
     return STATUS_OK;
 }
 
-enum status stress_inject(const struct fault_context *context, const json_t *record,
-                          stress_plan *plan, struct error *err)
+enum status stress_inject(const struct fault_context *context, const struct undo_record *record,
+                          struct storm_route route, stress_plan *plan, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const json_t *burden = NULL, *values = NULL;
+    const struct burden *burden = &record->burden;
     struct storm_target target;
 
-    TRY(storm_parts(context, record, &burden, &values, err));
+    TRY(needs_endpoint(context, err));
     const char *schema = stress_schema(arena, context);
-    struct stress stress = plan(arena, context, values);
+    struct stress stress = plan(arena, context, context->params);
     struct storm_plan storm = {
         .works = stress.works,
         .clients = count_clients(&stress),
@@ -548,7 +549,7 @@ enum status stress_inject(const struct fault_context *context, const json_t *rec
                               " SET application_name = 'ordeal %s'",
                               storm_if_we_die(arena, context->database->version, "SET ", "; "),
                               schema, context->uid)};
-    TRY(aim(arena, context, values, &target, &storm, err));
+    TRY(aim(arena, context, route, &target, &storm, err));
     storm.retry_ms += stress.back_off_ms;
     TRY(make_schema(arena, context, &stress, err));
     TRY(burden_start(burden, stress.title, work, &job, context->deadline_ns, err));
@@ -597,20 +598,21 @@ static const char *shortfall(struct arena *arena, const int64_t *numbers)
     return NULL;
 }
 
-enum status stress_observe(const json_t *record, stress_tell *words,
-                           struct observation *ret_observation, struct error *err)
+enum status stress_observe(const struct fault_params *params, const struct undo_record *record,
+                           stress_describe *describe, struct observation *ret_observation,
+                           struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     int64_t numbers[BURDEN_NUMBERS] = {0};
 
-    TRY(storm_look(record, numbers, ret_observation, err));
+    TRY(storm_read_board(record, numbers, ret_observation, err));
     if (ret_observation->effect == EFFECT_ABSENT)
         return STATUS_OK;
     const char *lacking = shortfall(arena, numbers);
     if (lacking != NULL)
         observation_set(ret_observation, EFFECT_PARTIAL, stress_json(numbers), "%s", lacking);
     else
-        words(json_object_get(record, "params"), numbers, stress_json(numbers), ret_observation);
+        describe(params, numbers, stress_json(numbers), ret_observation);
     const char *errors = server_errors(arena, numbers);
     if (ret_observation->effect != EFFECT_ACTIVE && errors[0] != '\0')
         observation_set(ret_observation, ret_observation->effect, ret_observation->numbers,

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Stresses of PostgreSQL from the inside: sessions that repeat SQL in a schema of the fault's own,
- * and one that looks at what the server makes of it.
+ * and one that samples what the server makes of it.
  *
  * A fault of this kind is two functions: a stress_plan, which makes a `struct stress` of the
- * fault's parameters, and a stress_tell, which says what the figures mean. Its way is here:
+ * fault's parameters, and a stress_describe, which says what the figures mean. Its way is here:
  *
  *     inject   the superuser makes the schema in the workload's database and lets the workload's
- *              user in; a process on this node keeps the sessions, and a child of it looks
+ *              user in; a process on this node keeps the sessions, and a child of it samples
  *     undo     ends the process and its sessions, and drops the schema wherever a primary is
  *
  * With a connection string its role does all of that, and no standby is observed.
@@ -34,17 +34,17 @@ struct stress {
     const char *session; /* what each session says first, in the schema, too; "" for nothing */
     size_t work_count;
     struct storm_work works[STRESS_WORKS_MAX];
-    const char *look; /* one row of integers, by the superuser; NULL: not known */
+    const char *sample_sql; /* one row of integers, by the superuser; NULL: not known */
     size_t figure_count;
-    int back_off_ms;          /* added to the pause after a failed login */
-    int look_ms;              /* between two looks; 0: a quarter of a second */
-    int delay_ms;             /* between the fill and the first session */
-    const char *standby_look; /* the same of a standby, for the columns behind; NULL: nothing */
+    int back_off_ms;         /* added to the pause after a failed login */
+    int sample_ms;           /* between two samples; 0: a quarter of a second */
+    int delay_ms;            /* between the fill and the first session */
+    const char *standby_sql; /* the same of a standby, for the columns behind; NULL: nothing */
     size_t standby_figure_count;
     const char *unsupported; /* why this version of PostgreSQL cannot run it, or NULL */
 };
 
-/* What the looks told of one column of theirs. */
+/* The samples of one column. */
 struct stress_figure {
     int64_t grown;   /* of a counter, over all servers that were the primary */
     int64_t grew_ms; /* when it was first seen to, since the sessions began; 0 while it has not */
@@ -92,25 +92,26 @@ const char *stress_privileged(const char *expression);
 bool stress_drop_unknown(json_t *json, const char *key, const int64_t *numbers, size_t column);
 
 typedef struct stress stress_plan(struct arena *arena, const struct fault_context *context,
-                                  const json_t *values);
+                                  const struct fault_params *params);
 /*
  * For a stress whose sessions work: the effect, in numbers and words. `json` is stress_json(), for
  * more members; it goes into the observation.
  */
-typedef void stress_tell(const json_t *values, const int64_t *numbers, json_t *json,
-                         struct observation *ret_observation);
+typedef void stress_describe(const struct fault_params *params, const int64_t *numbers,
+                             json_t *json, struct observation *ret_observation);
 
 /* fault.supported: may this node have so many sessions with a server? */
-enum status stress_supported(const struct fault_context *context, const json_t *values,
-                             stress_plan *plan, struct error *err);
-/* fault.prepare. The record has all that undo needs: {"burden", "params", "database"}. */
-enum status stress_prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err);
-enum status stress_inject(const struct fault_context *context, const json_t *record,
-                          stress_plan *plan, struct error *err);
-enum status stress_observe(const json_t *record, stress_tell *words,
-                           struct observation *ret_observation, struct error *err);
-enum status stress_undo(const struct fault_context *context, const json_t *record,
+enum status stress_supported(const struct fault_context *context, const struct fault_params *params,
+                             struct storm_route route, stress_plan *plan, struct error *err);
+/* fault.prepare. The record is that of storm_fault.h. */
+enum status stress_prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err);
+enum status stress_inject(const struct fault_context *context, const struct undo_record *record,
+                          struct storm_route route, stress_plan *plan, struct error *err);
+enum status stress_observe(const struct fault_params *params, const struct undo_record *record,
+                           stress_describe *describe, struct observation *ret_observation,
+                           struct error *err);
+enum status stress_undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err);
 
 /*
@@ -120,28 +121,28 @@ enum status stress_undo(const struct fault_context *context, const json_t *recor
 MUST_CHECK enum status stress_sweep(PGconn *connection, const char *prefix, int64_t deadline_ns,
                                     struct error *err);
 
-/* The functions of a fault that is a stress, by its stress_plan and its stress_tell. */
-#define STRESS_FUNCTIONS(plan, tell)                                                               \
-    static enum status supported(const struct fault_context *context, const json_t *values,        \
-                                 struct error *err)                                                \
+/* The functions of a fault that is a stress, by its stress_plan and its stress_describe. */
+#define STRESS_FUNCTIONS(plan, describe)                                                           \
+    static enum status supported(const struct fault_context *context,                              \
+                                 const struct fault_params *params, struct error *err)             \
     {                                                                                              \
-        return stress_supported(context, values, plan, err);                                       \
+        return stress_supported(context, params, STORM_ROUTE(params), plan, err);                  \
     }                                                                                              \
-    static enum status inject(const struct fault_context *context, const json_t *record,           \
-                              struct error *err)                                                   \
+    static enum status inject(const struct fault_context *context,                                 \
+                              const struct undo_record *record, struct error *err)                 \
     {                                                                                              \
-        return stress_inject(context, record, plan, err);                                          \
+        return stress_inject(context, record, STORM_ROUTE(context->params), plan, err);            \
     }                                                                                              \
-    static enum status observe(const struct fault_context *context, const json_t *record,          \
+    static enum status observe(const struct fault_context *context,                                \
+                               const struct undo_record *record,                                   \
                                struct observation *ret_observation, struct error *err)             \
     {                                                                                              \
-        (void) context;                                                                            \
-        return stress_observe(record, tell, ret_observation, err);                                 \
+        return stress_observe(context->params, record, describe, ret_observation, err);            \
     }
 /* And its descriptor, but for the words and when it is settled. */
 #define STRESS_FAULT                                                                               \
-    .abi = FAULT_ABI, .executor = EXECUTE_NODE, .holds = true, .reversible = true,                 \
-    .params = params, .supported = supported, .prepare = stress_prepare, .inject = inject,         \
+    .abi = FAULT_ABI, .executor = EXECUTE_NODE, .holds = true, .reversible = true, FAULT_TABLES,   \
+    .params_key = "params", .supported = supported, .prepare = stress_prepare, .inject = inject,   \
     .observe = observe, .undo = stress_undo
 
 /* What the board tells of a column: all of it, growth in a second, and the mean of all looks. */

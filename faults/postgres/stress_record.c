@@ -8,7 +8,6 @@
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
-#include "lib/data/json.h"
 #include "lib/pg/pg_guest.h"
 
 enum {
@@ -17,23 +16,25 @@ enum {
     PAUSE_MS = 50   /* between rounds of all hosts without a primary */
 };
 
-enum status stress_prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+enum status stress_prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
     const struct fault_database *database = context->database;
 
-    TRY(storm_prepare(context, values, ret_record, err));
+    TRY(storm_prepare(context, params, record, err));
     if (pg_url_inherited() != NULL) /* the undo inherits it, too */
         return STATUS_OK;
-    json_t *hosts = json_array();
+    struct stress_database *recorded = arena_alloc(context->arena, sizeof *recorded);
+    const char **hosts = arena_array(context->arena, database->host_count + 1, sizeof *hosts);
     for (size_t i = 0; i < database->host_count; i++)
-        json_array_append_new(hosts, json_string(database->hosts[i].address));
-    json_object_set_new(*ret_record, "database",
-                        json_pack("{s:s, s:i, s:s, s:s*, s:s*, s:o}", "name",
-                                  database->workload.database, "port", database->port, "user",
-                                  database->superuser.user, "password_file",
-                                  database->superuser.password_file, "ssl_root", database->ssl_root,
-                                  "hosts", hosts));
+        hosts[i] = database->hosts[i].address;
+    *recorded = (struct stress_database){.name = database->workload.database,
+                                         .port = database->port,
+                                         .user = database->superuser.user,
+                                         .password_file = database->superuser.password_file,
+                                         .ssl_root = database->ssl_root,
+                                         .hosts = {database->host_count, hosts}};
+    record->database = recorded;
     return STATUS_OK;
 }
 
@@ -65,12 +66,12 @@ static enum status end_prepared(struct arena *arena, PGconn *connection, const c
                                    " FROM pg_prepared_xacts WHERE gid ~ '^%s(_[0-9]+)?$'",
                                    schema);
 
-    return stress_say_each(connection, sql, deadline_ns, err);
+    return stress_execute_each(connection, sql, deadline_ns, err);
 }
 
 /*
- * Whoever still works in it, then all that there is: tables a hundred at a time, as one transaction
- * has not locks for any number of them.
+ * Ends the sessions that use the schema, and drops it. Tables go a hundred at a time, since one
+ * transaction cannot lock any number of them.
  */
 static enum status drop_schema(struct arena *arena, PGconn *connection, const char *schema,
                                const struct fault_context *context, struct error *err)
@@ -89,7 +90,7 @@ static enum status drop_schema(struct arena *arena, PGconn *connection, const ch
     char there[8] = "";
 
     /* there may be no standby, and ROLLBACK PREPARED waits for one like a commit */
-    TRY(stress_say(connection, "SET synchronous_commit = local", context->deadline_ns, err));
+    TRY(stress_execute(connection, "SET synchronous_commit = local", context->deadline_ns, err));
     TRY(end_sessions(arena, connection, context, err));
     TRY(end_prepared(arena, connection, schema, context->deadline_ns, err));
     TRY(pg_query_text(
@@ -100,10 +101,10 @@ static enum status drop_schema(struct arena *arena, PGconn *connection, const ch
         return STATUS_OK;
     TRY(pg_await_unlocked(connection, schema, deadline_within_ms(context->deadline_ns, LOCK_MS),
                           err));
-    TRY(stress_say(connection, timeouts, context->deadline_ns, err));
-    TRY(stress_say_each(connection, tables, context->deadline_ns, err));
-    return stress_say(connection, pg_as_creator(arena, connection, rest, context->deadline_ns),
-                      context->deadline_ns, err);
+    TRY(stress_execute(connection, timeouts, context->deadline_ns, err));
+    TRY(stress_execute_each(connection, tables, context->deadline_ns, err));
+    return stress_execute(connection, pg_as_creator(arena, connection, rest, context->deadline_ns),
+                          context->deadline_ns, err);
 }
 
 enum status stress_sweep(PGconn *connection, const char *prefix, int64_t deadline_ns,
@@ -125,30 +126,26 @@ enum status stress_sweep(PGconn *connection, const char *prefix, int64_t deadlin
 }
 
 /* How to reach a host, as the record has it. */
-static struct fault_database database_of(const json_t *record)
+static struct fault_database database_of(const struct stress_database *recorded)
 {
-    const json_t *json = json_object_get(record, "database");
-
     return (struct fault_database){
-        .port = (int) json_number(json, "port", 0),
+        .port = (int) recorded->port,
         .host_count = 1,
-        .superuser = {.user = json_text(json, "user", NULL),
-                      .password_file = json_text(json, "password_file", NULL)},
-        .workload = {.database = json_text(json, "name", NULL)},
-        .ssl_root = json_text(json, "ssl_root", NULL)};
+        .superuser = {.user = recorded->user, .password_file = recorded->password_file},
+        .workload = {.database = recorded->name},
+        .ssl_root = recorded->ssl_root};
 }
 
 /* On every server that takes writes: there may be two. False when there was none, or it failed. */
 static bool drop_everywhere(struct arena *arena, const struct fault_context *context,
-                            const json_t *record, struct error *err)
+                            const struct stress_database *recorded, struct error *err)
 {
-    const json_t *hosts = json_object_get(json_object_get(record, "database"), "hosts");
-    struct fault_database database = database_of(record);
+    struct fault_database database = database_of(recorded);
     const char *schema = stress_schema(arena, context);
     bool dropped = false, failed = false, by_url = pg_url_inherited() != NULL;
 
-    for (size_t i = 0; i < (by_url ? 1 : json_array_size(hosts)); i++) {
-        struct fault_peer host = {.address = json_string_value(json_array_get(hosts, i))};
+    for (size_t i = 0; i < (by_url ? 1 : recorded->hosts.count); i++) {
+        struct fault_peer host = {.address = by_url ? NULL : recorded->hosts.items[i]};
         struct server_watch watch = {.database = &database, .name = database.workload.database};
         struct server_look look;
         int64_t until_ns =
@@ -168,21 +165,22 @@ static bool drop_everywhere(struct arena *arena, const struct fault_context *con
     return dropped && !failed;
 }
 
-enum status stress_undo(const struct fault_context *context, const json_t *record,
+enum status stress_undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    enum status status = burden_undo(context, record, err);
+    static const struct stress_database inherited;
+    const struct stress_database *database =
+        pg_url_inherited() != NULL ? &inherited : record->database;
     struct error failed = {0};
 
+    TRY(storm_undo(context, record, err));
     KILL_POINT("inside-undo");
-    while (status == STATUS_OK) {
-        if (drop_everywhere(arena, context, record, &failed))
-            return STATUS_OK;
+    if (database == NULL || database->damaged)
+        return error_set(err, STATUS_INVALID, "record: no database");
+    while (!drop_everywhere(context->arena, context, database, &failed))
         if (!wait_more(context->deadline_ns, PAUSE_MS))
             return error_set(err, STATUS_UNREACHABLE, "schema %s still exists: %s",
-                             stress_schema(arena, context),
+                             stress_schema(context->arena, context),
                              failed.message[0] != '\0' ? failed.message : "there is no primary");
-    }
-    return status;
+    return STATUS_OK;
 }

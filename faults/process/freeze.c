@@ -8,34 +8,9 @@
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/os/cgroup.h"
 
 enum { SETTLE_MS = 2 };
-
-enum status freeze_read(struct arena *arena, const json_t *record, struct freeze *freeze,
-                        struct error *err)
-{
-    const json_t *postmaster = json_object_get(record, "postmaster");
-
-    *freeze = (struct freeze){
-        .process = json_text(record, "process", ""),
-        .data_directory = json_text(record, "data_directory", NULL),
-        .group = json_text(record, "group", NULL),
-        .home = json_text(record, "home", NULL),
-        .has_postmaster = json_is_object(postmaster),
-        .postmaster = process_id_from_json(postmaster),
-    };
-    freeze->tree = process_word_is_tree(freeze->process);
-    if (freeze->data_directory == NULL && !process_word_is_daemon(freeze->process))
-        return error_set(err, STATUS_INVALID, "record: no data_directory");
-    if ((freeze->group == NULL) != (freeze->home == NULL))
-        return error_set(
-            err, STATUS_INVALID,
-            "record: the freezer cgroup and the original cgroup must be given together");
-    return process_set_from_json(arena, json_object_get(record, "processes"), &freeze->recorded,
-                                 err);
-}
 
 /* --- who is meant now ------------------------------------------------------------------------ */
 
@@ -136,7 +111,7 @@ static enum status move(const struct freeze *freeze, struct process_id id, struc
 static const struct way way_signal = {stopped_is_done, stop};
 static const struct way way_cgroup = {freeze_is_inside, move};
 
-/* Apply the way to all who are not done; the last of those who count is told. */
+/* Freezes each target that still runs, and returns the last of them. */
 static enum status apply_once(struct arena *arena, const struct freeze *freeze,
                               const struct way *way, struct process_id *ret_last,
                               size_t *ret_pending, struct error *err)
@@ -163,8 +138,7 @@ static enum status apply_once(struct arena *arena, const struct freeze *freeze,
     return status;
 }
 
-/* Look again until nobody is left to do: who was born before the postmaster stood still is found.
- */
+/* Repeats until no target runs, which finds the children forked before the postmaster stopped. */
 static enum status apply_way(const struct freeze *freeze, const struct way *way,
                              int64_t deadline_ns, struct error *err)
 {
@@ -285,6 +259,8 @@ static enum status dissolve_group(const struct freeze *freeze, int64_t deadline_
     if (status == STATUS_OK)
         status = cgroup_freeze(freeze->group, false, deadline_ns, err);
     KILL_POINT("inside-undo");
+    if (freeze->home == NULL)
+        return error_set(err, STATUS_INVALID, "record: no original cgroup");
     if (status == STATUS_OK)
         status = move_home(freeze, deadline_ns, err);
     if (status == STATUS_OK)

@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * How processes of PostgreSQL are brought to a stand and go on again: SIGSTOP and SIGCONT, or a
- * freezer group of their own. The record of process.freeze is read here; whom it means changes with
- * time, since a server that runs has children without end.
+ * freezer group of their own. The set of processes changes with time, since a running server keeps
+ * forking children.
  */
 #ifndef ORDEAL_FAULTS_FREEZE_H
 #define ORDEAL_FAULTS_FREEZE_H
 
 #include "faults/common/process_set.h"
 
-/* A record, read. */
 struct freeze {
     const char *process, *data_directory;
     const char *group, *home; /* of the method cgroup, else NULL */
@@ -19,9 +18,6 @@ struct freeze {
     struct pg_processes recorded;
 };
 
-/* Strings are the record's. */
-MUST_CHECK enum status freeze_read(struct arena *arena, const json_t *record,
-                                   struct freeze *ret_freeze, struct error *err);
 /* Those of the record that live, and for a tree those that were born since. */
 MUST_CHECK enum status freeze_targets(struct arena *arena, const struct freeze *freeze,
                                       struct pg_processes *ret_targets, struct error *err);

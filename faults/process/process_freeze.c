@@ -3,9 +3,9 @@
  * process.freeze: processes of PostgreSQL, or of a daemon beside it, stand still and go on later,
  * by SIGSTOP or in a freezer group of their own.
  *
- * The postmaster is stopped first, so that nothing new is born; then it is looked again until
- * nobody runs. The record names the postmaster, so that undo finds what was born between the look
- * and the stop: children of that very postmaster that are stopped.
+ * The postmaster is stopped first, so that it forks no more. The processes are then listed again
+ * until all have stopped. The record names the postmaster, so that the undo also finds the children
+ * that it forked after prepare().
  */
 #include <string.h>
 
@@ -16,40 +16,37 @@
 #include "faults/process/freeze.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/kernel/proc.h"
 #include "lib/os/cgroup.h"
 
 enum { WITNESS_MS = 500 };
 
-static const struct param params[] = {
-    {.name = "process",
-     .type = PARAM_CHOICE,
-     .required = true,
-     .choices = "postmaster|backend|checkpointer|walwriter|walsender|walreceiver|startup|children|"
-                "everything|" PROCESS_DAEMONS,
-     .help = "all server processes of this kind, or a daemon; children: all but the postmaster; "
-             "everything: postmaster and children; manager: the HA manager's daemon"},
-    {.name = "method",
-     .type = PARAM_CHOICE,
-     .choices = "signal|cgroup",
-     .fallback = "signal",
-     .help = "signal: SIGSTOP and SIGCONT; cgroup: a separate freezer cgroup"},
-    {0},
-};
+PARAMS(
+    REQUIRED(
+        CHOICE, process,
+        .choices = "postmaster|backend|checkpointer|walwriter|walsender|walreceiver|startup|"
+                   "children|everything|" PROCESS_DAEMONS,
+        .help = "all server processes of this kind, or a daemon; children: all but the postmaster; "
+                "everything: postmaster and children; manager: the HA manager's daemon"),
+    DEFAULT(CHOICE, method, "signal", .choices = "signal|cgroup",
+            .help = "signal: SIGSTOP and SIGCONT; cgroup: a separate freezer cgroup"));
 
 /* --- supported and prepare ------------------------------------------------------------------- */
 
-static bool uses_cgroup(const json_t *values)
+/* The method cgroup moves the processes from `home` into `group`. */
+RECORD(EMBEDDED(process_record, target, UNDO_PART), NULLABLE(A(recorded_id), postmaster, UNDO_PART),
+       OPTIONAL(TEXT, home, UNDO_PART), OPTIONAL(TEXT, group, .filled = true, UNDO_NEEDS));
+
+static bool uses_cgroup(const struct fault_params *params)
 {
-    return strcmp(json_text(values, "method", "signal"), "cgroup") == 0;
+    return choice_is(params->method, "cgroup");
 }
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    TRY(process_can_signal(context, values, err));
-    if (uses_cgroup(values) && !cgroup_has("freezer")) {
+    TRY(process_can_signal(context, params->process, err));
+    if (uses_cgroup(params) && !cgroup_has("freezer")) {
         error_set(err, STATUS_UNSUPPORTED, "node %s has no cgroup freezer", context->node);
         error_hint(err, "Mount cgroup2 or the freezer hierarchy, or use method: signal.");
         return STATUS_UNSUPPORTED;
@@ -93,48 +90,68 @@ static enum status find_home(struct arena *arena, const struct pg_processes *set
     return STATUS_OK;
 }
 
-static enum status record_group(struct arena *arena, const char *uid,
-                                const struct pg_processes *set, json_t *record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
-    const char *home = "";
-
-    TRY(find_home(arena, set, &home, err));
-    const char *group = arena_printf(arena, "%s%sordeal-%s", home, *home == '\0' ? "" : "/", uid);
-    json_object_set_new(record, "home", json_string(home));
-    json_object_set_new(record, "group", json_string(group));
-    return STATUS_OK;
-}
-
-static json_t *postmaster_of(const struct pg_processes *all)
-{
-    if (all->count == 0 || all->items[0].class != PG_POSTMASTER)
-        return json_null();
-    return process_id_to_json(all->items[0].id);
-}
-
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct process_choice choice = {.process = json_text(values, "process", "")};
+    const struct process_choice choice = {.process = params->process};
     struct pg_processes chosen = {0}, all = {0};
 
     TRY(process_word_needs(context, choice.process, err));
     if (!process_word_is_daemon(choice.process))
-        TRY(pg_processes_list(arena, context->data_directory, &all, err));
-    TRY(process_choose_on_node(arena, context, &choice, &chosen, err));
-    OWNED_JSON json_t *record =
-        process_record(context, choice.process, process_set_to_json(&chosen));
-    json_object_set_new(record, "postmaster", postmaster_of(&all));
-    if (uses_cgroup(values))
-        TRY(record_group(arena, context->uid, &chosen, record, err));
-    *ret_record = json_incref(record);
+        TRY(pg_processes_list(context->arena, context->data_directory, &all, err));
+    TRY(process_choose_on_node(context->arena, context, &choice, &chosen, err));
+    record->target = process_record(context, choice.process, &chosen);
+    if (all.count > 0 && all.items[0].class == PG_POSTMASTER) {
+        struct recorded_id *postmaster = arena_alloc(context->arena, sizeof *postmaster);
+
+        *postmaster = recorded_id_of(all.items[0].id);
+        record->postmaster = postmaster;
+    }
+    if (!uses_cgroup(params))
+        return STATUS_OK;
+    record->home = "";
+    TRY(find_home(context->arena, &chosen, &record->home, err));
+    record->group = arena_printf(context->arena, "%s%sordeal-%s", record->home,
+                                 record->home[0] == '\0' ? "" : "/", context->uid);
     return STATUS_OK;
+}
+
+/* All but the recorded processes. Later children count only if the record can identify them. */
+static struct freeze freeze_of(const struct undo_record *record)
+{
+    const struct recorded_id *postmaster = record->postmaster;
+
+    return (struct freeze){.process = record->target.process,
+                           .data_directory = record->target.data_directory,
+                           .group = record->group,
+                           .home = record->home,
+                           .tree = process_word_is_tree(record->target.process) &&
+                                   record->target.data_directory != NULL &&
+                                   (postmaster == NULL || !postmaster->damaged),
+                           .has_postmaster = postmaster != NULL,
+                           .postmaster = postmaster != NULL ? process_id_of(postmaster)
+                                                            : (struct process_id){0}};
+}
+
+static enum status check_groups(const struct undo_record *record, struct error *err)
+{
+    if ((record->group == NULL) == (record->home == NULL))
+        return STATUS_OK;
+    return error_set(err, STATUS_INVALID,
+                     "record: the freezer cgroup and the original cgroup must be given together");
+}
+
+static enum status freeze_read(struct arena *arena, const struct undo_record *record,
+                               struct freeze *freeze, struct error *err)
+{
+    *freeze = freeze_of(record);
+    TRY(check_groups(record, err));
+    return process_set_read(arena, &record->target, &freeze->recorded, err);
 }
 
 /* --- inject and undo ------------------------------------------------------------------------- */
 
-static enum status inject(const struct fault_context *context, const json_t *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -147,14 +164,18 @@ static enum status inject(const struct fault_context *context, const json_t *rec
     return STATUS_OK;
 }
 
-static enum status undo(const struct fault_context *context, const json_t *record,
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct freeze freeze;
+    struct freeze freeze = freeze_of(record);
+    enum schema_damage damage =
+        process_set_salvage(context->arena, &record->target, &freeze.recorded);
 
-    TRY(freeze_read(arena, record, &freeze, err));
-    return freeze_release(&freeze, context->deadline_ns, err);
+    TRY(freeze_release(&freeze, context->deadline_ns, err));
+    if (freeze.group == NULL &&
+        (damage == SCHEMA_UNUSABLE || freeze.tree != process_word_is_tree(freeze.process)))
+        return error_set(err, STATUS_INVALID, "record: some stopped processes are unknown");
+    return check_groups(record, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
@@ -204,7 +225,7 @@ static void describe(struct observation *observation, const struct freeze *freez
                     freeze->group == NULL ? "T" : "frozen", gone);
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -231,18 +252,19 @@ static enum status observe(const struct fault_context *context, const json_t *re
 /* --- witness --------------------------------------------------------------------------------- */
 
 /* The kernel still completes the handshake for a frozen postmaster; only an answer tells. */
-static enum status witness(const struct fault_context *context, const json_t *record,
+static enum status witness(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
-    const char *address = json_text(record, "address", NULL);
-    int port = (int) json_number(record, "port", 0);
+    const char *address = record->target.address;
+    int port = (int) record->target.port;
     enum tcp_outcome outcome = TCP_SILENT;
     bool answered = false;
 
-    if (!process_word_has_postmaster(json_text(record, "process", "")) || address == NULL) {
+    if (!process_word_has_postmaster(record->target.process) || address == NULL) {
         observation_set(ret_observation, EFFECT_UNKNOWN, NULL,
                         "%s cannot observe whether %s is frozen", context->node,
-                        json_text(record, "daemon", "a child of the postmaster"));
+                        record->target.daemon != NULL ? record->target.daemon
+                                                      : "a child of the postmaster");
         return STATUS_OK;
     }
     TRY(tcp_probe_postgres(address, port, WITNESS_MS, &outcome, &answered, err));
@@ -258,18 +280,18 @@ static enum status witness(const struct fault_context *context, const json_t *re
     return STATUS_OK;
 }
 
-static enum fault_failure failure(const json_t *values)
+static enum fault_failure failure(const struct fault_params *params)
 {
-    const char *process = json_text(values, "process", "");
+    const char *process = params->process;
 
     if (process_word_is_manager(process))
         return FAILURE_MANAGER;
     return process_word_has_postmaster(process) ? FAILURE_HANG : FAILURE_OTHER;
 }
 
-static unsigned impact(const json_t *values)
+static unsigned impact(const struct fault_params *params)
 {
-    return process_word_impact(json_text(values, "process", ""), false);
+    return process_word_impact(params->process, false);
 }
 
 const struct fault fault_process_freeze = {
@@ -283,7 +305,7 @@ const struct fault fault_process_freeze = {
     .loses = "nothing directly; sessions may time out, and an HA manager may promote another node "
              "while this one still acts as the primary",
     .excludes = "process",
-    .params = params,
+    FAULT_TABLES,
     .limitation =
         "a frozen process keeps its connections open: the kernel still acknowledges their packets",
     .example = {.target = "n3", .with = "process=everything", .hold_ms = 3000},

@@ -19,40 +19,28 @@
 #include "faults/common/process_set.h"
 #include "faults/common/services.h"
 #include "faults/fault.h"
+#include "faults/process/process_kill.h"
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 enum { WAIT_GONE_MS = 5000, WAIT_ALL_MS = 40000 };
 
-static const struct param params[] = {
-    {.name = "process",
-     .type = PARAM_CHOICE,
-     .required = true,
-     .choices = "postmaster|backend|checkpointer|walwriter|walsender|walreceiver|archiver|startup|"
-                "archive-command|children|everything|" PROCESS_DAEMONS,
-     .help = "server process or daemon; archive-command: the command that the archiver is running; "
-             "children: all but the postmaster; everything: postmaster and children; manager: the "
-             "HA manager's daemon"},
-    {.name = "signal",
-     .type = PARAM_CHOICE,
-     .choices = "kill|term|quit|int|abort|segv",
-     .fallback = "kill",
-     .help = "signal to send"},
-    {.name = "count",
-     .type = PARAM_INTEGER,
-     .minimum = 1,
-     .maximum = 10000,
-     .help = "with backend or walsender: number of processes; default 1"},
-    {.name = "choose",
-     .type = PARAM_INTEGER,
-     .minimum = 0,
-     .maximum = INT64_MAX,
-     .help =
-         "with backend or walsender: seed for a random choice; by default the oldest are chosen"},
-    {0},
-};
+PARAMS(REQUIRED(CHOICE, process,
+                .choices = "postmaster|backend|checkpointer|walwriter|walsender|walreceiver|"
+                           "archiver|startup|archive-command|children|everything|" PROCESS_DAEMONS,
+                .help = "server process or daemon; archive-command: the command that the archiver "
+                        "is running; children: all but the postmaster; everything: postmaster and "
+                        "children; manager: the HA manager's daemon"),
+       DEFAULT(CHOICE, signal, "kill", .choices = "kill|term|quit|int|abort|segv",
+               .help = "signal to send"),
+       OPTIONAL(INTEGER, count, .minimum = 1, .maximum = 10000,
+                .help = "with backend or walsender: number of processes; default 1"),
+       OPTIONAL(INTEGER, choose, .minimum = 0, .maximum = INT64_MAX,
+                .help = "with backend or walsender: seed for a random choice; by default the "
+                        "oldest are chosen"));
+
+RECORD(EMBEDDED(kill_record, kill));
 
 static const struct {
     const char *name;
@@ -74,18 +62,18 @@ static enum status find_signal(const char *name, size_t *ret_index, struct error
     return error_set(err, STATUS_INVALID, "unknown signal \"%s\"", name);
 }
 
-static enum status validate(const json_t *values, struct error *err)
+static enum status validate(const struct fault_params *params, struct error *err)
 {
-    const char *process = json_text(values, "process", "");
+    const char *process = params->process;
     bool many = process_word_is_many(process);
 
-    if (!many && json_object_get(values, "count") != NULL)
+    if (!many && params->count.known)
         return error_set(err, STATUS_INVALID, "count requires process backend or walsender, not %s",
                          process);
-    if (!many && json_object_get(values, "choose") != NULL)
+    if (!many && params->choose.known)
         return error_set(err, STATUS_INVALID,
                          "choose requires process backend or walsender, not %s", process);
-    if (strcmp(process, "backend") == 0 && strcmp(json_text(values, "signal", ""), "int") == 0) {
+    if (strcmp(process, "backend") == 0 && choice_is(params->signal, "int")) {
         error_set(err, STATUS_INVALID, "signal int does not end a backend");
         error_hint(err, "It only cancels the backend's statement. Use term to end its session.");
         return STATUS_INVALID;
@@ -93,24 +81,33 @@ static enum status validate(const json_t *values, struct error *err)
     return STATUS_OK;
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
+                             struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct process_choice choice = {
-        .process = json_text(values, "process", ""),
-        .count = json_number(values, "count", 1),
-        .drawn = json_object_get(values, "choose") != NULL,
-        .seed = json_number(values, "choose", 0),
-        .spared = context->own_session,
-    };
+    return process_can_signal(context, params->process, err);
+}
+
+enum status kill_prepare(const struct fault_context *context, const struct process_choice *choice,
+                         const char *signal, struct kill_record *record, struct error *err)
+{
     struct pg_processes chosen = {0};
 
-    TRY(process_choose_on_node(arena, context, &choice, &chosen, err));
-    json_t *record = process_record(context, choice.process, process_set_to_json(&chosen));
-    json_object_set_new(record, "signal", json_string(json_text(values, "signal", "kill")));
-    *ret_record = record;
+    TRY(process_choose_on_node(context->arena, context, choice, &chosen, err));
+    record->target = process_record(context, choice->process, &chosen);
+    record->signal = signal;
     return STATUS_OK;
+}
+
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
+{
+    const struct process_choice choice = {.process = params->process,
+                                          .count = params->count.known ? params->count.value : 1,
+                                          .drawn = params->choose.known,
+                                          .seed = params->choose.value,
+                                          .spared = context->own_session};
+
+    return kill_prepare(context, &choice, params->signal, &record->kill, err);
 }
 
 /* --- inject ---------------------------------------------------------------------------------- */
@@ -228,34 +225,30 @@ static enum status sweep(const char *data_directory, int signal, uint64_t dead_t
     }
 }
 
-static enum status inject(const struct fault_context *context, const json_t *record,
-                          struct error *err)
+enum status kill_inject(const struct fault_context *context, const struct kill_record *record,
+                        struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     __attribute__((cleanup(close_victims))) struct victims victims = {0};
     struct pg_processes set = {0};
     size_t signal = 0;
 
-    TRY(process_set_from_json(arena, json_object_get(record, "processes"), &set, err));
-    TRY(find_signal(json_text(record, "signal", ""), &signal, err));
+    TRY(process_set_read(arena, &record->target, &set, err));
+    TRY(find_signal(record->signal, &signal, err));
     TRY(open_victims(arena, &set, &victims, err));
     context_preparing(context, clock_boot_ns());
-    enum status status = signal_all(&victims, signals[signal].number, err);
+    TRY(signal_all(&victims, signals[signal].number, err));
     int64_t silenced_ns = clock_boot_ns();
-    if (status != STATUS_OK)
-        return status;
     struct patience patience = {.latest_ns = deadline_within_ms(context->deadline_ns, WAIT_ALL_MS)};
     renew(&patience);
     /* a manager may restart the server while the old children are still exiting */
-    status = wait_gone(&(struct pg_processes){.count = 1, .items = set.items}, &patience, err);
+    TRY(wait_gone(&(struct pg_processes){.count = 1, .items = set.items}, &patience, err));
     uint64_t dead_ticks = process_ticks_now();
-    if (status == STATUS_OK)
-        status = wait_gone(&set, &patience, err);
-    if (status != STATUS_OK || !signals[signal].fatal ||
-        strcmp(json_text(record, "process", ""), PROCESS_EVERYTHING) != 0)
-        return status;
-    status = sweep(json_text(record, "data_directory", ""), signals[signal].number, dead_ticks,
-                   &patience, &silenced_ns, err);
+    TRY(wait_gone(&set, &patience, err));
+    if (!signals[signal].fatal || strcmp(record->target.process, PROCESS_EVERYTHING) != 0)
+        return STATUS_OK;
+    enum status status = sweep(record->target.data_directory, signals[signal].number, dead_ticks,
+                               &patience, &silenced_ns, err);
     if (context->ret_silenced_ns != NULL)
         *context->ret_silenced_ns = silenced_ns;
     return status;
@@ -264,16 +257,15 @@ static enum status inject(const struct fault_context *context, const json_t *rec
 /* --- observe, undo, witness ------------------------------------------------------------------ */
 
 /* Has the server of that record been started again since? */
-static enum status look_for_restart(struct arena *arena, const json_t *record,
-                                    const struct pg_processes *set, bool *ret_restarted,
-                                    struct error *err)
+static enum status detect_restart(struct arena *arena, const struct kill_record *record,
+                                  const struct pg_processes *set, bool *ret_restarted,
+                                  struct error *err)
 {
     struct pg_processes now = {0};
 
-    TRY(pg_processes_list(arena, json_text(record, "data_directory", ""), &now, err));
-    *ret_restarted = process_word_has_postmaster(json_text(record, "process", "")) &&
-                     now.count > 0 && now.items[0].class == PG_POSTMASTER &&
-                     !process_set_has(set, now.items[0].id);
+    TRY(pg_processes_list(arena, record->target.data_directory, &now, err));
+    *ret_restarted = process_word_has_postmaster(record->target.process) && now.count > 0 &&
+                     now.items[0].class == PG_POSTMASTER && !process_set_has(set, now.items[0].id);
     return STATUS_OK;
 }
 
@@ -294,22 +286,21 @@ static bool exits_by_itself(enum pg_class class)
            class == PG_OTHER;
 }
 
-static enum status observe(const struct fault_context *context, const json_t *record,
-                           struct observation *ret_observation, struct error *err)
+enum status kill_observe(const struct kill_record *record, struct observation *ret_observation,
+                         struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct pg_processes set = {0};
-    const char *daemon = json_text(record, "daemon", NULL);
-    bool tree = process_word_is_tree(json_text(record, "process", ""));
+    const char *daemon = record->target.daemon;
+    bool tree = process_word_is_tree(record->target.process);
     bool restarted = false, hit = false;
     size_t gone = 0;
 
-    (void) context;
-    TRY(process_set_from_json(arena, json_object_get(record, "processes"), &set, err));
+    TRY(process_set_read(arena, &record->target, &set, err));
     if (daemon != NULL)
         restarted = daemon_restarted(arena, daemon, &set);
     else
-        TRY(look_for_restart(arena, record, &set, &restarted, err));
+        TRY(detect_restart(arena, record, &set, &restarted, err));
     for (size_t i = 0; i < set.count; i++) {
         if (process_alive(set.items[i].id))
             continue;
@@ -330,57 +321,58 @@ static enum status observe(const struct fault_context *context, const json_t *re
     return STATUS_OK;
 }
 
-/* A process that is dead cannot be brought back; what restores service is the run's recovery. */
-static enum status undo(const struct fault_context *context, const json_t *record,
-                        struct error *err)
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
+                          struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct pg_processes set = {0};
-
-    (void) context;
-    KILL_POINT("inside-undo");
-    return process_set_from_json(arena, json_object_get(record, "processes"), &set, err);
+    return kill_inject(context, &record->kill, err);
 }
 
-static enum status witness(const struct fault_context *context, const json_t *record,
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
-    return process_witness_death(context, record,
-                                 json_text(record, "daemon", "a child of the postmaster"),
-                                 ret_observation, err);
+    (void) context;
+    return kill_observe(&record->kill, ret_observation, err);
+}
+
+static enum status witness(const struct fault_context *context, const struct undo_record *record,
+                           struct observation *ret_observation, struct error *err)
+{
+    const struct process_record *target = &record->kill.target;
+
+    return process_witness_death(
+        context, target, target->daemon != NULL ? target->daemon : "a child of the postmaster",
+        ret_observation, err);
 }
 
 /* SIGTERM and SIGINT ask for a shutdown, which takes as long as it takes. */
-static bool is_crash(const json_t *values)
+static bool is_crash(const struct fault_params *params)
 {
-    const char *signal = json_text(values, "signal", "kill");
+    const char *signal = params->signal;
 
     return strcmp(signal, "term") != 0 && strcmp(signal, "int") != 0;
 }
 
-static enum fault_failure failure(const json_t *values)
+static enum fault_failure failure(const struct fault_params *params)
 {
-    bool crash = is_crash(values);
+    bool crash = is_crash(params);
 
-    if (crash && process_word_is_manager(json_text(values, "process", "")))
+    if (crash && process_word_is_manager(params->process))
         return FAILURE_MANAGER_EXIT;
-    return crash && process_word_has_postmaster(json_text(values, "process", "")) ? FAILURE_POSTGRES
-                                                                                  : FAILURE_OTHER;
+    return crash && process_word_has_postmaster(params->process) ? FAILURE_POSTGRES : FAILURE_OTHER;
 }
 
-static void forecast(const struct fault_context *context, const json_t *values,
+static void forecast(const struct fault_context *context, const struct fault_params *params,
                      struct forecast *ret_forecast)
 {
-    bool crash = is_crash(values);
+    bool crash = is_crash(params);
 
-    service_forecast(context, json_text(values, "process", ""), crash ? UNIT_KILLED : UNIT_EXITS,
-                     ret_forecast);
+    service_forecast(context, params->process, crash ? UNIT_KILLED : UNIT_EXITS, ret_forecast);
 }
 
-static unsigned impact(const json_t *values)
+static unsigned impact(const struct fault_params *params)
 {
-    const char *process = json_text(values, "process", "");
-    bool crash = is_crash(values);
+    const char *process = params->process;
+    bool crash = is_crash(params);
 
     /* A child that is asked to end is replaced, and the others go on. */
     return crash || process_word_has_postmaster(process) || process_word_is_daemon(process)
@@ -399,19 +391,19 @@ const struct fault fault_process_kill = {
                 "manager; a daemon is restarted by its service manager",
     .loses = "sessions and transactions in flight; with synchronous_commit = off also the last "
              "acknowledged commits",
-    .params = params,
+    FAULT_TABLES,
     .limitation = "killing a process is not a power loss: the kernel keeps the page cache and "
                   "still sends the data queued in the process's sockets",
     .example = {.target = "n3", .with = "process=walreceiver"},
     .destroys = DESTROYS_PROCESSES,
     .tests = {.quick = "process=everything", .representative = true},
     .validate = validate,
-    .supported = process_can_signal,
+    .supported = supported,
     .forecast = forecast,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,
-    .undo = undo,
+    .undo = undo_nothing,
     .witness = witness,
     .failure = failure,
     .impact = impact,

@@ -22,31 +22,29 @@
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
+#include "lib/data/array.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg_processes.h"
 
 enum { TEXT_MAX = 200 };
 
-static const struct param params[] = {
-    {.name = "settings",
-     .type = PARAM_STRING,
-     .settings = true,
-     .required = true,
-     .help = "NAME=VALUE pairs, separated by semicolons"},
-    {.name = "restart",
-     .type = PARAM_BOOLEAN,
-     .fallback = "no",
-     .help = "restart PostgreSQL at the start and the end of the fault if a setting requires it"},
-    {0},
-};
+PARAMS(
+    REQUIRED(STRING, settings, .settings = true,
+             .help = "NAME=VALUE pairs, separated by semicolons"),
+    DEFAULT(
+        BOOLEAN, restart, "no",
+        .help =
+            "restart PostgreSQL at the start and the end of the fault if a setting requires it"));
 
 /* --- supported, prepare ---------------------------------------------------------------------- */
 
-static enum status validate(const json_t *values, struct error *err)
+RECORD(EMBEDDED(settings_record, changes, UNDO_NEEDS));
+
+static enum status validate(const struct fault_params *params, struct error *err)
 {
     OWNED_JSON json_t *list = NULL;
 
-    return setting_list_parse(json_text(values, "settings", ""), &list, err);
+    return setting_list_parse(params->settings, &list, err);
 }
 
 /* Nobody else's change is to come into force by a restart of ours. */
@@ -87,12 +85,11 @@ static enum status examine(const struct fault_context *context, bool restart, js
 {
     const struct node_manager *manager = node_manager_find(context->ha.process);
     OWNED_PG PGconn *connection = NULL;
-    OWNED_JSON json_t *server = local_server_json(context);
 
     if (manager->prepare_settings != NULL)
         TRY(manager->prepare_settings(context, list, restart, ret_managed, err));
-    TRY(local_server_connect(server, context->deadline_ns, &connection, err));
-    TRY(server_settings_look(connection, list, context->deadline_ns, ret_seen, err));
+    TRY(local_server_open(context, &connection, err));
+    TRY(server_settings_read(connection, list, context->deadline_ns, ret_seen, err));
     if (needs_alter_system(list))
         TRY(server_settings_alterable(connection, context->data_directory, context->deadline_ns,
                                       err));
@@ -126,20 +123,20 @@ enum status settings_supported(const struct fault_context *context, const char *
     return list_supported(context, list, false, err);
 }
 
-static enum status supported(const struct fault_context *context, const json_t *values,
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
     OWNED_JSON json_t *list = NULL;
 
     TRY(needs_local_server(context, err));
-    TRY(setting_list_parse(json_text(values, "settings", ""), &list, err));
-    return list_supported(context, list, json_flag(values, "restart", false), err);
+    TRY(setting_list_parse(params->settings, &list, err));
+    return list_supported(context, list, params->restart, err);
 }
 
-static enum status touches(const struct fault_context *context, const json_t *values, json_t *paths,
-                           struct error *err)
+static enum status touches(const struct fault_context *context, const struct fault_params *params,
+                           json_t *paths, struct error *err)
 {
-    (void) values;
+    (void) params;
     (void) err;
     if (context->data_directory != NULL)
         json_array_append_new(paths,
@@ -147,15 +144,15 @@ static enum status touches(const struct fault_context *context, const json_t *va
     return STATUS_OK;
 }
 
-/* Add to each setting what the file and the server have now. */
-static enum status add_before(const char *data_directory, json_t *list, const json_t *seen,
-                              struct error *err)
+/* Records each setting with the values that the file and the server have now. */
+static enum status add_settings(struct arena *arena, json_t *list, const json_t *seen,
+                                struct settings_record *record, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     OWNED_BUFFER struct buffer text = BUFFER(AUTO_CONF_MAX);
 
-    TRY(auto_conf_read(data_directory, &text, err));
+    TRY(auto_conf_read(record->data_directory, &text, err));
     for (size_t i = 0; i < json_array_size(list); i++) {
+        struct changed_setting change = {0};
         json_t *setting = json_array_get(list, i);
         const json_t *now = json_array_get(json_object_get(seen, "settings"), i);
         const char *prior =
@@ -163,96 +160,80 @@ static enum status add_before(const char *data_directory, json_t *list, const js
         json_object_set_new(setting, "prior", prior != NULL ? json_string(prior) : json_null());
         json_object_set(setting, "before", json_object_get(now, "value"));
         json_object_set(setting, "shown", json_object_get(now, "shown"));
+        TRY(fault_read_struct(arena, changed_setting_schema(), setting, &change, err));
+        ARRAY_APPEND(arena, record->settings.items, record->settings.count, change);
     }
     return STATUS_OK;
 }
 
 enum status settings_record(const struct fault_context *context, json_t *list, bool restart,
-                            json_t **ret_record, struct error *err)
+                            struct settings_record *record, struct error *err)
 {
     OWNED_JSON json_t *seen = NULL, *managed = NULL;
 
     TRY(examine(context, restart, list, &seen, &managed, err));
-    TRY(add_before(context->data_directory, list, seen, err));
-    *ret_record = json_pack("{s:o, s:s, s:O, s:b, s:O}", "server", local_server_json(context),
-                            "data_directory", context->data_directory, "started",
-                            json_object_get(seen, "started"), "restart", restart, "settings", list);
-    if (managed != NULL)
-        json_object_set(*ret_record, node_manager_find(context->ha.process)->name, managed);
-    return STATUS_OK;
+    *record = (struct settings_record){.server = local_server_of(context),
+                                       .data_directory = context->data_directory,
+                                       .started = json_number(seen, "started", 0),
+                                       .restart = restart,
+                                       .managed = manager_change_of(context, json_incref(managed))};
+    return add_settings(context->arena, list, seen, record, err);
 }
 
-static enum status prepare(const struct fault_context *context, const json_t *values,
-                           json_t **ret_record, struct error *err)
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
 {
     OWNED_JSON json_t *list = NULL;
 
-    TRY(setting_list_parse(json_text(values, "settings", ""), &list, err));
-    return settings_record(context, list, json_flag(values, "restart", false), ret_record, err);
+    TRY(setting_list_parse(params->settings, &list, err));
+    return settings_record(context, list, params->restart, &record->changes, err);
 }
 
 /* --- the record ------------------------------------------------------------------------------ */
 
+/* What the steps of one call share. */
 struct changes {
     const struct fault_context *context;
-    const json_t *server, *settings;
+    const struct settings_record *record;
+    const json_t *names; /* for server_settings_read() */
     const struct node_manager *manager;
     const json_t *managed; /* the manager's change; NULL: none */
-    const char *data_directory;
-    json_int_t started; /* the postmaster that was asked first */
-    int restart;        /* PostgreSQL may be restarted for them */
-    size_t count;
+    bool restart;
 };
 
-struct change {
-    const char *name, *value;
-    const char *prior;          /* in postgresql.auto.conf; NULL: no line */
-    const char *before, *shown; /* in force, as pg_settings and as people have it */
-    bool dcs;                   /* the HA manager sets it */
-};
-
-static enum status read_record(const json_t *record, struct changes *changes, struct error *err)
+static struct changes changes_of(const struct fault_context *context,
+                                 const struct settings_record *record)
 {
-    TRY(json_read(record, "record", err, "{s:o, s:s, s:I, s:b, s:o}", "server", &changes->server,
-                  "data_directory", &changes->data_directory, "started", &changes->started,
-                  "restart", &changes->restart, "settings", &changes->settings));
-    changes->manager = manager_of_record(record, &changes->managed);
-    changes->count = json_array_size(changes->settings);
-    return changes->count > 0 ? STATUS_OK : error_set(err, STATUS_INVALID, "record: no settings");
-}
+    json_t *names = json_own(context->arena, json_array());
+    struct changes changes = {
+        .context = context, .record = record, .names = names, .restart = record->restart};
 
-static struct change change_at(const struct changes *changes, size_t index)
-{
-    const json_t *setting = json_array_get(changes->settings, index);
-
-    return (struct change){.name = json_text(setting, "name", ""),
-                           .value = json_text(setting, "value", ""),
-                           .prior = json_text(setting, "prior", NULL),
-                           .before = json_text(setting, "before", ""),
-                           .shown = json_text(setting, "shown", ""),
-                           .dcs = json_flag(setting, "dcs", false)};
+    for (size_t i = 0; i < record->settings.count; i++)
+        json_array_append_new(names, json_pack("{s:s}", "name", record->settings.items[i].name));
+    changes.manager = manager_of_record(&record->managed, &changes.managed);
+    return changes;
 }
 
 /* Has the file this fault's value? */
-static bool is_ours(const struct change *change, const char *file)
+static bool is_ours(const struct changed_setting *change, const char *file)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *value = auto_conf_value(arena, file, change->name);
 
-    return !change->dcs && value != NULL && strcmp(value, change->value) == 0;
+    return !change->damaged && !change->dcs && value != NULL && strcmp(value, change->value) == 0;
 }
 
-/* Is in force what was before? `seen` is of server_settings_look(). */
-static bool has_before(const struct change *change, const json_t *seen, size_t index)
+/* Is in force what was before? `seen` is of server_settings_read(). */
+static bool has_before(const struct changed_setting *change, const json_t *seen, size_t index)
 {
     const json_t *now = json_array_get(json_object_get(seen, "settings"), index);
 
-    return strcmp(json_text(now, "value", ""), change->before) == 0;
+    return strcmp(json_text(now, "value", ""), change->before != NULL ? change->before : "") == 0;
 }
 
 static bool runs(const struct changes *changes)
 {
-    return pg_postmaster(changes->data_directory) != 0;
+    return pg_postmaster(changes->record->data_directory) != 0;
 }
 
 /* --- by the server --------------------------------------------------------------------------- */
@@ -265,8 +246,8 @@ static enum status restart_if_pending(const struct changes *changes, PGconn *con
     OWNED_JSON json_t *seen = NULL;
     bool waits = false;
 
-    TRY(server_settings_look(connection, changes->settings, context->deadline_ns, &seen, err));
-    for (size_t i = 0; i < changes->count; i++)
+    TRY(server_settings_read(connection, changes->names, context->deadline_ns, &seen, err));
+    for (size_t i = 0; i < changes->record->settings.count; i++)
         waits |= json_flag(json_array_get(json_object_get(seen, "settings"), i), "pending", false);
     if (!waits)
         return STATUS_OK;
@@ -277,18 +258,17 @@ static enum status restart_if_pending(const struct changes *changes, PGconn *con
     return context->restart(context->restart_argument, context->deadline_ns, err);
 }
 
-enum status settings_inject(const struct fault_context *context, const json_t *record,
-                            struct error *err)
+enum status settings_inject(const struct fault_context *context,
+                            const struct settings_record *record, struct error *err)
 {
     OWNED_PG PGconn *connection = NULL;
-    struct changes changes = {.context = context};
+    struct changes changes = changes_of(context, record);
 
-    TRY(read_record(record, &changes, err));
     if (changes.managed != NULL)
         TRY(changes.manager->apply(changes.managed, context->deadline_ns, err));
-    TRY(local_server_connect(changes.server, context->deadline_ns, &connection, err));
-    for (size_t i = 0; i < changes.count; i++) {
-        struct change change = change_at(&changes, i);
+    TRY(local_server_connect(&record->server, context->deadline_ns, &connection, err));
+    for (size_t i = 0; i < record->settings.count; i++) {
+        struct changed_setting change = record->settings.items[i];
         if (!change.dcs)
             TRY(server_settings_alter(connection, change.name, change.value, context->deadline_ns,
                                       err));
@@ -311,11 +291,11 @@ static enum status restore_by_server(const void *argument, int64_t limit_ns, str
     bool changed = false;
 
     (void) limit_ns;
-    TRY(local_server_connect(changes->server, deadline_ns, &connection, err));
-    TRY(server_settings_look(connection, changes->settings, deadline_ns, &seen, err));
-    TRY(auto_conf_read(changes->data_directory, &file, err));
-    for (size_t i = 0; i < changes->count; i++) {
-        struct change change = change_at(changes, i);
+    TRY(local_server_connect(&changes->record->server, deadline_ns, &connection, err));
+    TRY(server_settings_read(connection, changes->names, deadline_ns, &seen, err));
+    TRY(auto_conf_read(changes->record->data_directory, &file, err));
+    for (size_t i = 0; i < changes->record->settings.count; i++) {
+        struct changed_setting change = changes->record->settings.items[i];
         bool ours = is_ours(&change, buffer_text(&file));
         changed = changed || ours || !has_before(&change, seen, i);
         if (ours)
@@ -334,13 +314,13 @@ static enum status restore_in_file(const struct changes *changes, int64_t limit_
     OWNED_FD int lock = -1;
     bool changed = false;
 
-    TRY(auto_conf_lock(changes->data_directory, limit_ns, &lock, err));
+    TRY(auto_conf_lock(changes->record->data_directory, limit_ns, &lock, err));
     if (runs(changes)) /* the previous holder of the lock has started it */
         return STATUS_OK;
-    TRY(auto_conf_read(changes->data_directory, &file, err));
-    for (size_t i = 0; i < changes->count; i++) {
+    TRY(auto_conf_read(changes->record->data_directory, &file, err));
+    for (size_t i = 0; i < changes->record->settings.count; i++) {
         OWNED_BUFFER struct buffer next = BUFFER(AUTO_CONF_MAX);
-        struct change change = change_at(changes, i);
+        struct changed_setting change = changes->record->settings.items[i];
         if (!is_ours(&change, buffer_text(&file)))
             continue;
         auto_conf_replace(buffer_text(&file), change.name, change.prior, &next);
@@ -349,7 +329,7 @@ static enum status restore_in_file(const struct changes *changes, int64_t limit_
         next = old;
         changed = true;
     }
-    return changed ? auto_conf_write(changes->data_directory, &file, err) : STATUS_OK;
+    return changed ? auto_conf_write(changes->record->data_directory, &file, err) : STATUS_OK;
 }
 
 /* restart() starts the server only if an earlier restart was cut short. */
@@ -366,19 +346,23 @@ static enum status restore_on_disk(const void *argument, int64_t limit_ns, struc
 
 static enum status restore_server(const struct changes *changes, struct error *err)
 {
-    return local_server_either_way(changes->data_directory, restore_by_server, restore_on_disk,
-                                   changes, changes->context->deadline_ns, err);
+    return local_server_either_way(changes->record->data_directory, restore_by_server,
+                                   restore_on_disk, changes, changes->context->deadline_ns, err);
 }
 
 /* Standbys first: one with less than its primary, of max_connections say, stops its recovery. */
-enum status settings_undo(const struct fault_context *context, const json_t *record,
+enum status settings_undo(const struct fault_context *context, const struct settings_record *record,
                           struct error *err)
 {
-    struct changes changes = {.context = context};
+    struct changes changes = changes_of(context, record);
 
-    TRY(read_record(record, &changes, err));
-    if (changes.managed == NULL)
-        return restore_server(&changes, err);
+    if (changes.managed == NULL) {
+        TRY(restore_server(&changes, err));
+        EACH (change, record->settings)
+            if (change->dcs && record->restart)
+                return error_set(err, STATUS_INVALID, "record: no change of the HA manager");
+        return STATUS_OK;
+    }
     enum status status = changes.manager->revert(changes.managed, context->deadline_ns, err);
     if (status == STATUS_OK)
         status = changes.manager->restart_others(changes.managed, false, context->deadline_ns, err);
@@ -401,7 +385,7 @@ struct seen {
     struct buffer text; /* the active ones in words, as many as there is room for */
 };
 
-static enum status look_at_changes(const struct changes *changes, int64_t deadline_ns,
+static enum status observe_changes(const struct changes *changes, int64_t deadline_ns,
                                    struct seen *seen, struct error *err)
 {
     OWNED_BUFFER struct buffer file = BUFFER(AUTO_CONF_MAX);
@@ -411,23 +395,25 @@ static enum status look_at_changes(const struct changes *changes, int64_t deadli
     const char *how = "";
     bool claimed = false;
 
-    TRY(local_server_connect(changes->server, deadline_ns, &connection, err));
+    TRY(local_server_connect(&changes->record->server, deadline_ns, &connection, err));
     if (changes->managed != NULL) {
         TRY(changes->manager->is_applied(changes->managed, deadline_ns, &claimed, err));
         how = arena_printf(arena, " (set cluster-wide through %s)", changes->manager->title);
     }
-    TRY(server_settings_look(connection, changes->settings, deadline_ns, &now, err));
-    TRY(auto_conf_read(changes->data_directory, &file, err));
-    seen->restarted = !changes->restart && json_number(now, "started", 0) != changes->started;
-    for (size_t i = 0; i < changes->count; i++) {
-        struct change change = change_at(changes, i);
+    TRY(server_settings_read(connection, changes->names, deadline_ns, &now, err));
+    TRY(auto_conf_read(changes->record->data_directory, &file, err));
+    seen->restarted =
+        !changes->restart && json_number(now, "started", 0) != changes->record->started;
+    for (size_t i = 0; i < changes->record->settings.count; i++) {
+        struct changed_setting change = changes->record->settings.items[i];
         bool ours = change.dcs ? claimed : is_ours(&change, buffer_text(&file));
         bool active = ours && !has_before(&change, now, i);
         seen->lines += ours;
         seen->active += active;
         if (active)
             buffer_printf(&seen->text, "%s%s is %s%s, was %s", seen->active > 1 ? "; " : "",
-                          change.name, change.value, change.dcs ? how : "", change.shown);
+                          change.name, change.value, change.dcs ? how : "",
+                          change.shown != NULL ? change.shown : "");
     }
     return STATUS_OK;
 }
@@ -436,39 +422,57 @@ static void describe(const struct changes *changes, const struct seen *seen,
                      struct observation *observation)
 {
     json_t *numbers =
-        json_pack("{s:I, s:I, s:I}", "settings", (json_int_t) changes->count, "in_file",
-                  (json_int_t) seen->lines, "in_force", (json_int_t) seen->active);
+        json_pack("{s:I, s:I, s:I}", "settings", (json_int_t) changes->record->settings.count,
+                  "in_file", (json_int_t) seen->lines, "in_force", (json_int_t) seen->active);
 
     if (seen->lines == 0) { /* a server that was rewound or rebuilt has the file of another one */
         json_object_set_new(numbers, "over", json_boolean(seen->restarted));
         observation_set(observation, EFFECT_ABSENT, numbers, "no setting has the fault's value");
-    } else if (seen->active == changes->count)
+    } else if (seen->active == changes->record->settings.count)
         observation_set(observation, EFFECT_ACTIVE, numbers, "%s%s", buffer_text(&seen->text),
                         seen->text.overflow ? "; and more" : "");
     else
         observation_set(observation, EFFECT_PARTIAL, numbers,
                         "%zu of %zu settings are in effect, the others have their previous values",
-                        seen->active, changes->count);
+                        seen->active, changes->record->settings.count);
 }
 
-enum status settings_observe(const struct fault_context *context, const json_t *record,
+enum status settings_observe(const struct fault_context *context,
+                             const struct settings_record *record,
                              struct observation *ret_observation, struct error *err)
 {
-    struct changes changes = {.context = context};
+    struct changes changes = changes_of(context, record);
     struct seen seen = {.text = BUFFER(TEXT_MAX)};
     struct error why = {0};
 
-    TRY(read_record(record, &changes, err));
     if (!runs(&changes)) {
         observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", 1),
                         "PostgreSQL is down, so the settings have no effect");
         return STATUS_OK;
     }
-    enum status status = look_at_changes(&changes, context->deadline_ns, &seen, &why);
+    enum status status = observe_changes(&changes, context->deadline_ns, &seen, &why);
     if (status == STATUS_OK)
         describe(&changes, &seen, ret_observation);
     buffer_done(&seen.text);
     return local_server_observed(status, &why, ret_observation, err);
+}
+
+static enum status inject(const struct fault_context *context, const struct undo_record *record,
+                          struct error *err)
+{
+    return settings_inject(context, &record->changes, err);
+}
+
+static enum status observe(const struct fault_context *context, const struct undo_record *record,
+                           struct observation *ret_observation, struct error *err)
+{
+    return settings_observe(context, &record->changes, ret_observation, err);
+}
+
+static enum status undo(const struct fault_context *context, const struct undo_record *record,
+                        struct error *err)
+{
+    return settings_undo(context, &record->changes, err);
 }
 
 const struct fault fault_postgres_settings = {
@@ -483,13 +487,13 @@ const struct fault fault_postgres_settings = {
     .application_data =
         "with settings such as fsync = off, a crash can lose commits or corrupt any table",
     .excludes = "postgres-settings",
-    .params = params,
+    FAULT_TABLES,
     .example = {.target = "n1", .with = "settings=work_mem=64kB", .hold_ms = 3000},
     .validate = validate,
     .supported = supported,
     .touches = touches,
     .prepare = prepare,
-    .inject = settings_inject,
-    .observe = settings_observe,
-    .undo = settings_undo,
+    .inject = inject,
+    .observe = observe,
+    .undo = undo,
 };

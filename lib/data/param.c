@@ -118,7 +118,7 @@ bool param_same_word(const char *choice, const char *text)
            (param_boolean(choice, &left) && param_boolean(text, &right) && left == right);
 }
 
-/* The choice as the table spells it; other text as it is, for check_value() to refuse. */
+/* The choice as the table spells it; other text as it is, for param_check() to refuse. */
 static json_t *spelling(const char *choices, const char *text)
 {
     OWNED_BUFFER struct buffer copy = BUFFER(strlen(choices));
@@ -254,7 +254,7 @@ static enum status check_nodes(const struct param *param, const json_t *value, s
     return STATUS_OK;
 }
 
-static enum status check_value(const struct param *param, const json_t *value, struct error *err)
+enum status param_check(const struct param *param, const json_t *value, struct error *err)
 {
     if (!has_type(param, value))
         return error_set(err, STATUS_INVALID, "parameter %s: not a %s", param->name,
@@ -282,7 +282,7 @@ enum status param_parse(const struct param *param, const char *text, json_t **re
 
     if (status != STATUS_OK)
         return error_context(err, "parameter %s", param->name);
-    TRY(check_value(param, value, err));
+    TRY(param_check(param, value, err));
     *ret_value = json_incref(value);
     return STATUS_OK;
 }
@@ -314,7 +314,7 @@ enum status param_complete(const struct param *params, json_t *values, struct er
         const struct param *param = param_find(params, name);
         if (param == NULL)
             return unknown(params, name, err);
-        TRY(check_value(param, value, err));
+        TRY(param_check(param, value, err));
     }
     for (const struct param *param = params; param != NULL && param->type != PARAM_END; param++) {
         if (json_object_get(values, param->name) != NULL)

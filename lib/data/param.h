@@ -42,6 +42,7 @@ struct param {
     const char *fallback;     /* as a person would write it; NULL: absent when not given */
     int64_t minimum, maximum; /* in the type's unit; both 0: no bound */
     const char *help;         /* one line, no full stop */
+    size_t offset;            /* of its member in a fault's struct; see faults/tables.h */
 };
 
 /* Parse one value as a person writes it. STATUS_INVALID names the parameter and the value. */
@@ -55,6 +56,9 @@ void param_text(const struct param *param, const json_t *value, struct buffer *t
  */
 MUST_CHECK enum status param_complete(const struct param *params, json_t *values,
                                       struct error *err);
+/* The type and the range of one value. */
+MUST_CHECK enum status param_check(const struct param *param, const json_t *value,
+                                   struct error *err);
 const struct param *param_find(const struct param *params, const char *name);
 /* yes, true and on, or no, false and off, in any case. Returns false for any other text. */
 bool param_boolean(const char *text, bool *ret_value);

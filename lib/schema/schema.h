@@ -91,6 +91,9 @@ enum schema_type {
 
 enum schema_presence { SCHEMA_REQUIRED, SCHEMA_ON_SUCCESS, SCHEMA_NULLABLE, SCHEMA_OPTIONAL };
 
+/* What is left of an object when members are unreadable; see schema_salvage(). */
+enum schema_damage { SCHEMA_INTACT, SCHEMA_USABLE, SCHEMA_PARTLY_USABLE, SCHEMA_UNUSABLE };
+
 struct schema_field {
     const char *key, *help; /* a NULL key ends the table */
     enum schema_type type;
@@ -101,11 +104,18 @@ struct schema_field {
     int64_t most;                     /* INT: the range is from -most - 1 to most */
     const struct schema *(*of)(void); /* A, LIST */
     const char *const *words;         /* ONE_OF, SET_OF: by value, from 1, ends with NULL */
+
+    /* Only in the tables of schema_inline.h: */
+    bool embedded;
+    bool filled;                /* a text or an array must not be empty */
+    const char *prefix;         /* a text must begin with it */
+    enum schema_damage if_lost; /* the object's state without this member; 0: SCHEMA_USABLE */
 };
 
 struct schema {
     size_t size;
     const struct schema_field *fields;
+    size_t damaged_offset; /* schema_inline.h */
 };
 
 enum schema_problem {

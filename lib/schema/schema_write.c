@@ -176,7 +176,9 @@ json_t *schema_write(const struct schema *schema, const void *in)
         const void *value = schema_may_be_absent(field) ? present_value(field, member) : member;
         json_t *json = value != NULL ? write_value(field, value) : NULL;
 
-        if (json != NULL || is_always_written(field))
+        if (field->embedded)
+            json_object_update_new(object, json);
+        else if (json != NULL || is_always_written(field))
             json_object_set_new(object, field->key, json != NULL ? json : json_null());
     }
     for (const struct schema_field *field = schema->fields; field->key != NULL; field++)

@@ -67,10 +67,9 @@ enum status parts_parse(const char *list, unsigned *conditions, struct error *er
 static unsigned conditions_of(const struct fault *fault, const json_t *params,
                               const json_t *numbers)
 {
-    bool node = fault->failure != NULL && fault->failure(params) == FAILURE_NODE;
+    bool node = fault_failure_kind(fault, params) == FAILURE_NODE;
 
-    return (node ? TESTS_NODE_LOSS : 0) |
-           (fault->causes != NULL ? fault->causes(params, numbers) : 0);
+    return (node ? TESTS_NODE_LOSS : 0) | fault_causes(fault, params, numbers);
 }
 
 static unsigned worst_moment_of(unsigned conditions)

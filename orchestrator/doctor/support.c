@@ -144,7 +144,7 @@ static void ask(const struct facts *facts, const struct node_facts *target,
     adapt(fault, node, params);
     if (facts->topology->url != NULL &&
         (fault->fit_url == NULL ||
-         fault->fit_url(params, facts->topology->url->connections, &error) != STATUS_OK)) {
+         fault_fit_url(fault, params, facts->topology->url->connections, &error) != STATUS_OK)) {
         settle(&question, SUPPORT_UNAVAILABLE,
                fault->fit_url == NULL ? "needs agents on the database hosts" : error.message,
                error.hint);

@@ -117,8 +117,8 @@ static bool must_fail_over(const struct draft *draft, size_t index)
     const struct fault *fault = choice->fault;
 
     return (int) index == draft->loss && !draft->drawing->beyond_quorum &&
-           draft->catalog->ha->topology->promise.failover_ms > 0 && fault->failure != NULL &&
-           fault->failure(choice->params) == FAILURE_NODE;
+           draft->catalog->ha->topology->promise.failover_ms > 0 &&
+           fault_failure_kind(fault, choice->params) == FAILURE_NODE;
 }
 
 /* Most faults last until the HA manager has had time to react to the last one. */

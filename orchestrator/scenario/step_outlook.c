@@ -147,8 +147,7 @@ static enum fault_failure own_failure(const struct step *step, const json_t *par
 {
     if (step->kind == STEP_SWITCHOVER)
         return FAILURE_SWITCHOVER;
-    return step->kind == STEP_FAULT && step->fault->failure != NULL ? step->fault->failure(params)
-                                                                    : FAILURE_OTHER;
+    return step->kind == STEP_FAULT ? fault_failure_kind(step->fault, params) : FAILURE_OTHER;
 }
 
 unsigned outlook_impact(const struct step *step)

@@ -24,6 +24,7 @@
 #include "faults/fault.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "lib/os/process.h"
 #include "lib/pg/pg_processes.h"
 #include "tests/support/agents/guardian_rig.h"
@@ -147,7 +148,7 @@ static void expect_reason(const struct fault *fault, const char *word)
     OWNED_JSON json_t *params = drive_params(fault, target_of(fault));
     struct error err = {0};
 
-    ck_assert_int_eq(fault->supported(&context, params, &err), STATUS_UNSUPPORTED);
+    ck_assert_int_eq(fault_call_supported(fault, &context, params, &err), STATUS_UNSUPPORTED);
     ck_assert_msg(strstr(err.message, word) != NULL && err.hint[0] != '\0', "%s", err.message);
 }
 
@@ -292,9 +293,10 @@ START_TEST(a_record_that_is_none_is_refused)
     struct error err = {0};
     struct fault_context bare = {.node = "n1", .uid = "x", .deadline_ns = deadline_in_ms(1000)};
 
-    ck_assert_int_eq(fault->inject(&bare, empty, &err), STATUS_INVALID);
-    ck_assert_int_eq(fault->observe(&bare, empty, &observation, &err), STATUS_INVALID);
-    ck_assert_int_eq(fault->undo(&bare, empty, &err), STATUS_INVALID);
+    ck_assert_int_eq(fault_call_inject(fault, &bare, empty, &err), STATUS_INVALID);
+    ck_assert_int_eq(fault_call_observe(fault, &bare, empty, &observation, &err), STATUS_INVALID);
+    if (fault->holds) /* most of the others have nothing to undo */
+        ck_assert_int_eq(fault_call_undo(fault, &bare, empty, &err), STATUS_INVALID);
     ck_assert_int_ne(err.message[0], '\0');
 }
 END_TEST
@@ -310,7 +312,7 @@ START_TEST(a_node_without_means_is_told_what_is_missing)
     struct error err = {0};
 
     setenv("PATH", "/nowhere", 1); /* of this test's own process */
-    ck_assert_int_eq(fault->supported(&bare, params, &err), STATUS_UNSUPPORTED);
+    ck_assert_int_eq(fault_call_supported(fault, &bare, params, &err), STATUS_UNSUPPORTED);
     ck_assert_msg(err.message[0] != '\0' && err.hint[0] != '\0', "\"%s\", hint \"%s\"", err.message,
                   err.hint);
 }
@@ -406,9 +408,39 @@ START_TEST(it_bites_and_is_undone)
 }
 END_TEST
 
+/* Every member that the undo claims not to use has the wrong type. */
+static json_t *only_for_undo(struct arena *arena, const struct fault *fault, const json_t *record)
+{
+    const struct texts members = drive_members(arena, record);
+    json_t *least = json_own(arena, json_deep_copy(record));
+
+    EACH (path, members) {
+        OWNED_JSON json_t *damaged = drive_damage(json_deep_copy(record), *path, false);
+
+        if (drive_damage_of(fault, damaged) == SCHEMA_USABLE)
+            drive_damage(least, *path, false);
+    }
+    if (fault->params_key != NULL)
+        json_object_del(least, fault->params_key);
+    return least;
+}
+
+static void undo_each_part(struct arena *arena, const struct fault *fault, const json_t *record)
+{
+    const struct texts members = drive_members(arena, record);
+
+    EACH (path, members) {
+        OWNED_JSON json_t *damaged = drive_damage(json_deep_copy(record), *path, false);
+
+        if (drive_damage_of(fault, damaged) == SCHEMA_PARTLY_USABLE)
+            ck_assert_int_eq(fault_call_undo(fault, &context, damaged, NULL), STATUS_INVALID);
+    }
+}
+
 /* As the guardian's helper does it after a crash: nothing is known but the record and the power. */
 START_TEST(undo_needs_only_the_record)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     const struct fault *fault = fault_list()[_i];
 
     if (lacks_something(fault))
@@ -421,7 +453,9 @@ START_TEST(undo_needs_only_the_record)
                                  .argument = &power};
 
     inject(fault, record);
-    drive_undo(fault, &bare, record);
+    drive_undo(fault, &bare, only_for_undo(arena, fault, record));
+    drive_expect(fault, &bare, record, effect_after_undo(fault));
+    undo_each_part(arena, fault, record);
     drive_expect(fault, &bare, record, effect_after_undo(fault));
 }
 END_TEST

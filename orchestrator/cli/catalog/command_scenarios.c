@@ -25,7 +25,7 @@ static bool needs_agents(const struct step *step)
         return false;
     OWNED_JSON json_t *params = json_deep_copy(step->params);
     return step->fault == NULL || step->fault->fit_url == NULL ||
-           step->fault->fit_url(params, INT32_MAX, NULL) != STATUS_OK;
+           fault_fit_url(step->fault, params, INT32_MAX, NULL) != STATUS_OK;
 }
 
 static bool names_role(const struct step *step, const char *role)

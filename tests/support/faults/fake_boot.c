@@ -49,7 +49,7 @@ static _Noreturn void be_node(const struct fault *fault, const struct fault_cont
 
     timely.deadline_ns = deadline_in_ms(END_MS);
     if (getpid() == 1) /* else it would be somebody else's restart */
-        fault->inject(&timely, record, &err);
+        err.code = fault_call_inject(fault, &timely, record, &err);
     fprintf(stderr, "%s left the node running: %s\n", fault->name, err.message);
     _exit(1);
 }

@@ -2,11 +2,14 @@
 #include "tests/support/faults/fault_drive.h"
 
 #include <check.h>
+#include <dlfcn.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/data/array.h"
 #include "lib/data/json.h"
 
 enum { SETTLED_MS = 10000 };
@@ -53,15 +56,45 @@ static json_t *through_journal(json_t *record)
     return read;
 }
 
+/* A callback of the release, whose arguments are JSON; NULL if today's code is to be used. */
+static void *released(const struct fault *fault, const char *callback)
+{
+    const char *path = getenv("RELEASE_FAULTS");
+
+    if (path == NULL)
+        return NULL;
+    void *library = dlopen(path, RTLD_NOW);
+    ck_assert_msg(library != NULL, "%s", dlerror());
+    void *(*find)(const char *) = (void *(*) (const char *) ) dlsym(library, callback);
+    ck_assert(find != NULL);
+    return find(fault->name);
+}
+
+static void save_record(const struct fault *fault, json_t *record)
+{
+    const char *path = getenv("SAVE_RECORDS");
+    OWNED_FILE FILE *file = path != NULL ? fopen(path, "ae") : NULL;
+    OWNED_JSON json_t *line = json_pack("{s:s, s:O}", "fault", fault->name, "record", record);
+
+    if (file != NULL && json_dumpf(line, file, JSON_COMPACT) == 0)
+        fputc('\n', file);
+}
+
 json_t *drive_prepare(const struct fault *fault, const struct fault_context *context,
                       const char *params)
 {
     OWNED_JSON json_t *values = drive_params(fault, params);
     struct error err = {0};
     json_t *record = NULL;
+    enum status (*prepare)(const struct fault_context *, const json_t *, json_t **,
+                           struct error *) = released(fault, "release_prepare");
 
-    must(fault, "supported", fault->supported(context, values, &err), &err);
-    must(fault, "prepare", fault->prepare(context, values, &record, &err), &err);
+    must(fault, "supported", fault_call_supported(fault, context, values, &err), &err);
+    must(fault, "prepare",
+         prepare != NULL ? prepare(context, values, &record, &err)
+                         : fault_call_prepare(fault, context, values, &record, &err),
+         &err);
+    save_record(fault, record);
     return through_journal(record);
 }
 
@@ -84,16 +117,21 @@ void drive_expect_unsupported(const struct fault *fault, const struct fault_cont
     OWNED_JSON json_t *values = drive_params(fault, params);
     struct error err = {0};
 
-    ck_assert_int_eq(fault->supported(context, values, &err), STATUS_UNSUPPORTED);
+    ck_assert_int_eq(fault_call_supported(fault, context, values, &err), STATUS_UNSUPPORTED);
     ck_assert_msg(strstr(err.message, word) != NULL && err.hint[0] != '\0', "%s", err.message);
 }
 
 void drive_inject(const struct fault *fault, const struct fault_context *context,
                   const json_t *record)
 {
+    enum status (*inject)(const struct fault_context *, const json_t *, struct error *) =
+        released(fault, "release_inject");
     struct error err = {0};
 
-    must(fault, "inject", fault->inject(context, record, &err), &err);
+    must(fault, "inject",
+         inject != NULL ? inject(context, record, &err)
+                        : fault_call_inject(fault, context, record, &err),
+         &err);
 }
 
 void drive_undo(const struct fault *fault, const struct fault_context *context,
@@ -101,7 +139,7 @@ void drive_undo(const struct fault *fault, const struct fault_context *context,
 {
     struct error err = {0};
 
-    must(fault, "undo", fault->undo(context, record, &err), &err);
+    must(fault, "undo", fault_call_undo(fault, context, record, &err), &err);
 }
 
 static void expect(const struct fault *fault, const char *who, enum effect effect)
@@ -126,7 +164,7 @@ void drive_expect(const struct fault *fault, const struct fault_context *context
 
     do {
         drive_done();
-        must(fault, "observe", fault->observe(context, record, &last, &err), &err);
+        must(fault, "observe", fault_call_observe(fault, context, record, &last, &err), &err);
     } while (looks_again(fault, effect) && !deadline_passed(deadline_ns));
     expect(fault, "observe", effect);
 }
@@ -137,8 +175,66 @@ void drive_expect_witness(const struct fault *fault, const struct fault_context 
     struct error err = {0};
 
     drive_done();
-    must(fault, "witness", fault->witness(context, record, &last, &err), &err);
+    must(fault, "witness", fault_call_witness(fault, context, record, &last, &err), &err);
     expect(fault, "witness", effect);
+}
+
+static void list_members(struct arena *arena, const json_t *json, const char *prefix,
+                         const char ***paths, size_t *count)
+{
+    for (size_t i = 0; i < json_array_size(json); i++)
+        list_members(arena, json_array_get(json, i), arena_printf(arena, "%s%zu/", prefix, i),
+                     paths, count);
+    EACH_KEY (key, (struct values){json}) {
+        ARRAY_APPEND(arena, *paths, *count, arena_printf(arena, "%s%s", prefix, key));
+        list_members(arena, json_object_get(json, key), arena_printf(arena, "%s%s/", prefix, key),
+                     paths, count);
+    }
+}
+
+struct texts drive_members(struct arena *arena, const json_t *record)
+{
+    const char **paths = NULL;
+    size_t count = 0;
+
+    list_members(arena, record, "", &paths, &count);
+    return (struct texts){count, paths};
+}
+
+json_t *drive_damage(json_t *record, const char *path, bool removed)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    json_t *parent = record;
+
+    for (const char *slash; (slash = strchr(path, '/')) != NULL; path = slash + 1)
+        parent = json_is_array(parent)
+                     ? json_array_get(parent, strtoul(path, NULL, 10))
+                     : json_object_get(parent, arena_strndup(arena, path, (size_t) (slash - path)));
+    const json_t *value = json_object_get(parent, path);
+    if (removed)
+        json_object_del(parent, path);
+    else
+        json_object_set_new(parent, path,
+                            json_is_number(value) ? json_string("1") : json_real(0.5));
+    return record;
+}
+
+enum schema_damage drive_damage_of(const struct fault *fault, const json_t *record)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    return schema_salvage(arena, fault->record(), record, arena_alloc(arena, fault->record()->size),
+                          NULL);
+}
+
+const void *drive_read(struct arena *arena, const struct schema *schema, const json_t *json)
+{
+    void *out = arena_alloc(arena, schema->size);
+    struct error err = {0};
+
+    ck_assert_msg(fault_read_struct(arena, schema, json, out, &err) == STATUS_OK, "%s",
+                  err.message);
+    return out;
 }
 
 bool drive_knows(const char *name)

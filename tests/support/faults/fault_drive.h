@@ -2,6 +2,9 @@
 /*
  * A fault driven as the agent drives it, for tests: every step must succeed, else the test ends
  * with the fault's own words.
+ *
+ * With RELEASE_FAULTS=LIBRARY, an earlier release prepares and injects the faults that it has; see
+ * tests/compatibility/undo.sh. With SAVE_RECORDS=FILE, each prepared record is appended to FILE.
  */
 #ifndef ORDEAL_TESTS_SUPPORT_FAULT_DRIVE_H
 #define ORDEAL_TESTS_SUPPORT_FAULT_DRIVE_H
@@ -29,6 +32,13 @@ void drive_expect(const struct fault *fault, const struct fault_context *context
                   const json_t *record, enum effect effect);
 void drive_expect_witness(const struct fault *fault, const struct fault_context *context,
                           const json_t *record, enum effect effect);
+/* The paths of all members of a record, such as "limits/settings/0/prior". */
+struct texts drive_members(struct arena *arena, const json_t *record);
+/* Removes that member, or gives it another type. Returns `record`. */
+json_t *drive_damage(json_t *record, const char *path, bool removed);
+enum schema_damage drive_damage_of(const struct fault *fault, const json_t *record);
+/* A part of a record as its struct, which the arena owns. */
+const void *drive_read(struct arena *arena, const struct schema *schema, const json_t *json);
 /* A number of the last observation, which must have it. */
 int64_t drive_number(const char *name);
 bool drive_knows(const char *name); /* it has that number */

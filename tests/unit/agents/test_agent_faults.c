@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agents/fault/fault_record.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -118,6 +119,35 @@ static void come_back(void)
 }
 
 /* --- the usual life -------------------------------------------------------------------------- */
+
+/* Runs the guardian's helper on the journal's record without one member; NULL if it fails. */
+static const char *undo_without(struct arena *arena, const char *uid, const char *key)
+{
+    const char *const argv[] = {arena_printf(arena, "/proc/%d/exe", (int) agent_fixture_agent(0)),
+                                "--undo", NULL};
+    OWNED_RESULT struct process_result result = {0};
+    struct fault_history history;
+
+    ck_assert_int_eq(fault_history_find(arena, agent_fixture_state(), uid, &history, NULL),
+                     STATUS_OK);
+    json_object_del(json_object_get(history.json, "record"), key);
+    OWNED_MEMORY char *text = json_dumps(history.json, JSON_COMPACT);
+    const struct process_spec spec = {.argv = argv, .input = text, .timeout_ms = PATIENCE_MS};
+    return process_run(&spec, &result, NULL) == STATUS_OK
+               ? arena_strdup(arena, buffer_text(&result.output))
+               : NULL;
+}
+
+START_TEST(a_damaged_record_is_closed_only_if_it_was_undone)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    json_decref(freeze("f-1"));
+    ck_assert_pstr_eq(undo_without(arena, "f-1", "port"), "unknown\n");
+    ck_assert_uint_eq(stopped(NULL), 0);
+    ck_assert_ptr_null(undo_without(arena, "f-1", "processes"));
+}
+END_TEST
 
 START_TEST(a_freeze_is_seen_and_undone)
 {
@@ -482,6 +512,7 @@ int main(void)
                                   a_lost_connection_changes_nothing_until_the_lease_lapses,
                                   another_run_waits_for_the_faults_of_the_first,
                                   the_agents_death_undoes,
+                                  a_damaged_record_is_closed_only_if_it_was_undone,
                                   the_guardians_death_undoes_at_its_restart};
     Suite *suite = suite_create("agent faults");
     TCase *cases = tcase_create("agent faults");

@@ -8,7 +8,6 @@
 #include <string.h>
 #include <sys/mount.h>
 
-#include "faults/common/group_settings.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -49,7 +48,7 @@ static void expect_refused(const char *name, const char *params, const char *wor
     json_t *record = NULL;
     struct error err = {0};
 
-    ck_assert_int_eq(fault->prepare(&context, values, &record, &err), STATUS_REFUSED);
+    ck_assert_int_eq(fault_call_prepare(fault, &context, values, &record, &err), STATUS_REFUSED);
     ck_assert_msg(strstr(err.message, word) != NULL, "%s", err.message);
 }
 
@@ -82,6 +81,15 @@ START_TEST(limits_go_back_to_what_they_were)
     ck_assert_int_eq(cgroup_memory(group, &now, NULL), STATUS_OK);
     ck_assert_int_eq(now.limit_bytes, 30 * MIB);
     ck_assert_int_le(now.usage_bytes, 30 * MIB);
+    /* Without its prior value the memory limit stays, and the swap limit is still restored. */
+    OWNED_JSON json_t *damaged = drive_damage(
+        json_deep_copy(record),
+        cgroup_version() == CGROUP_V1 ? "limits/settings/0/prior" : "limits/settings/1/prior",
+        true);
+    ck_assert_int_eq(fault_call_undo(fault, &context, damaged, NULL), STATUS_INVALID);
+    drive_expect(fault, &context, record, EFFECT_PARTIAL);
+    ck_assert_int_eq(cgroup_memory(group, &now, NULL), STATUS_OK);
+    ck_assert_int_eq(now.limit_bytes, 30 * MIB);
     drive_undo(fault, &context, record);
     ck_assert_int_eq(cgroup_memory(group, &now, NULL), STATUS_OK);
     ck_assert_int_eq(now.limit_bytes, before.limit_bytes);
@@ -198,7 +206,8 @@ START_TEST(swap_of_a_slow_disk)
 
     show_swap();
     OWNED_JSON json_t *params = drive_params(fault, given);
-    if (fault->supported(&context, params, &err) == STATUS_UNSUPPORTED) { /* "/" of a container */
+    if (fault_call_supported(fault, &context, params, &err) ==
+        STATUS_UNSUPPORTED) { /* "/" of a container */
         ck_assert_msg(strstr(err.message, "swap is not on a disk") != NULL, "%s", err.message);
         return;
     }
@@ -233,7 +242,8 @@ START_TEST(a_disk_with_a_rate)
 
     context.volumes = &root;
     context.volume_count = 1;
-    if (fault->supported(&context, params, &err) == STATUS_UNSUPPORTED) { /* "/" of a container */
+    if (fault_call_supported(fault, &context, params, &err) ==
+        STATUS_UNSUPPORTED) { /* "/" of a container */
         ck_assert_msg(strstr(err.message, "is not on a disk") != NULL, "%s", err.message);
         return;
     }
@@ -311,8 +321,8 @@ START_TEST(a_quota_that_somebody_overwrote_is_absent)
     struct observation seen = {0};
 
     drive_inject(fault, &context, record);
-    ck_assert_int_eq(group_settings_restore(json_object_get(record, "quota"), NULL), STATUS_OK);
-    ck_assert_int_eq(fault->observe(&context, record, &seen, NULL), STATUS_OK);
+    drive_undo(fault, &context, record);
+    ck_assert_int_eq(fault_call_observe(fault, &context, record, &seen, NULL), STATUS_OK);
     ck_assert_int_eq(seen.effect, EFFECT_ABSENT);
     ck_assert(json_is_false(json_object_get(seen.numbers, "over")));
     json_decref(seen.numbers);

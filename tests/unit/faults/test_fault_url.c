@@ -101,7 +101,7 @@ START_TEST(harmful_parameters_are_refused)
     const struct fault *fault = fault_find(refused[_i].fault);
     OWNED_JSON json_t *values = drive_params(fault, refused[_i].params);
 
-    ck_assert_int_eq(fault->fit_url(values, 1000, NULL), STATUS_UNSUPPORTED);
+    ck_assert_int_eq(fault_fit_url(fault, values, 1000, NULL), STATUS_UNSUPPORTED);
 }
 END_TEST
 
@@ -112,10 +112,10 @@ START_TEST(parameters_change_only_if_they_must_and_stay_valid)
             continue;
         OWNED_JSON json_t *values = drive_params(*fault, "{}");
         OWNED_JSON json_t *before = json_deep_copy(values);
-        ck_assert_int_eq((*fault)->fit_url(values, 1000, NULL), STATUS_OK);
+        ck_assert_int_eq(fault_fit_url(*fault, values, 1000, NULL), STATUS_OK);
         ck_assert(json_equal(values, before));
-        ck_assert_int_eq((*fault)->fit_url(values, 2, NULL), STATUS_UNSUPPORTED);
-        ck_assert_int_eq((*fault)->fit_url(values, 5, NULL), STATUS_OK);
+        ck_assert_int_eq(fault_fit_url(*fault, values, 2, NULL), STATUS_UNSUPPORTED);
+        ck_assert_int_eq(fault_fit_url(*fault, values, 5, NULL), STATUS_OK);
         ck_assert_int_eq(fault_validate(*fault, values, NULL), STATUS_OK);
     }
 }
@@ -167,7 +167,7 @@ START_TEST(a_fault_takes_effect_within_its_connections)
     const struct fault *fault = fault_find(uses[_i].fault);
     OWNED_JSON json_t *values = drive_params(fault, uses[_i].params);
 
-    ck_assert_int_eq(fault->fit_url(values, CONNECTIONS, NULL), STATUS_OK);
+    ck_assert_int_eq(fault_fit_url(fault, values, CONNECTIONS, NULL), STATUS_OK);
     OWNED_MEMORY char *params = json_dumps(values, 0);
     OWNED_JSON json_t *record = drive_prepare(fault, &context, params);
     OWNED_MEMORY char *stored = json_dumps(record, 0);

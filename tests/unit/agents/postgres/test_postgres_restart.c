@@ -173,7 +173,7 @@ START_TEST(a_fault_restarts_it_and_mends_a_start_that_failed)
     drive_expect(fault, &context, record, EFFECT_ABSENT);
     OWNED_JSON json_t *fatal =
         drive_prepare(fault, &context, "{'settings': 'shared_buffers=900GB', 'restart': true}");
-    ck_assert_int_ne(fault->inject(&context, fatal, &err), STATUS_OK);
+    ck_assert_int_ne(fault_call_inject(fault, &context, fatal, &err), STATUS_OK);
     ck_assert_int_eq(postmaster(), 0);
     drive_undo(fault, &context, fatal);
     ck_assert_int_ne(postmaster(), 0);

@@ -160,7 +160,7 @@ START_TEST(the_configured_value_of_a_setting_is_still_seen)
 
     query("ALTER DATABASE ordeal SET lock_timeout = '7s'");
     OWNED_PG PGconn *connection = postgres_fixture_connect(fixture, 0);
-    ck_assert_int_eq(server_settings_look(connection, list, deadline_in_ms(20000), &seen, NULL),
+    ck_assert_int_eq(server_settings_read(connection, list, deadline_in_ms(20000), &seen, NULL),
                      STATUS_OK);
     const json_t *setting = json_array_get(json_object_get(seen, "settings"), 0);
     ck_assert_str_eq(json_text(setting, "shown", ""), "7s");

@@ -218,7 +218,8 @@ static void await_met(void)
         ck_assert_msg(!deadline_passed(until_ns), "%s", drive_text());
         poll(NULL, 0, LOOK_MS);
         struct observation seen = {0};
-        ck_assert_int_eq(fault_archive_store.observe(&context, record, &seen, NULL), STATUS_OK);
+        ck_assert_int_eq(fault_call_observe(&fault_archive_store, &context, record, &seen, NULL),
+                         STATUS_OK);
         bool met = seen.effect == EFFECT_ACTIVE;
         json_decref(seen.numbers);
         if (met)
@@ -228,9 +229,10 @@ static void await_met(void)
 
 static int64_t failures(void)
 {
-    OWNED_JSON json_t *address = local_server_json(&context), *state = NULL;
+    const struct local_server address = local_server_of(&context);
+    OWNED_JSON json_t *state = NULL;
 
-    ck_assert_int_eq(archive_state(address, context.deadline_ns, &state, NULL), STATUS_OK);
+    ck_assert_int_eq(archive_state(&address, context.deadline_ns, &state, NULL), STATUS_OK);
     return json_number(state, "failed", -1);
 }
 
@@ -397,12 +399,14 @@ static void be_second(const char *name)
     OWNED_JSON json_t *early =
         drive_prepare(&fault_archive_object, &other, "{'object': 'segment', 'kind': 'empty'}");
     inject(&fault_archive_object, "{'object': 'segment', 'kind': 'cut'}");
-    ck_assert_int_eq(fault_archive_object.inject(&other, early, &err), STATUS_CONFLICT);
+    ck_assert_int_eq(fault_call_inject(&fault_archive_object, &other, early, &err),
+                     STATUS_CONFLICT);
     drive_undo(&fault_archive_object, &other, early);
     ck_assert_int_eq(size_of(name), SEGMENT / 2);
     OWNED_JSON json_t *params =
         drive_params(&fault_archive_object, "{'object': 'segment', 'kind': 'empty'}");
-    ck_assert_int_eq(fault_archive_object.prepare(&other, params, &late, &err), STATUS_CONFLICT);
+    ck_assert_int_eq(fault_call_prepare(&fault_archive_object, &other, params, &late, &err),
+                     STATUS_CONFLICT);
     undo(&fault_archive_object);
     ck_assert_int_eq(size_of(name), SEGMENT);
 }
@@ -424,7 +428,7 @@ START_TEST(an_object_in_a_folder)
     be_second(name);
     /* not mounted yet after a boot: nobody may say that all is well */
     must_shell("mv " STORE "/wal " STORE "/away");
-    ck_assert_int_ne(fault_archive_object.undo(&context, record, NULL), STATUS_OK);
+    ck_assert_int_ne(fault_call_undo(&fault_archive_object, &context, record, NULL), STATUS_OK);
     must_shell("mv " STORE "/away " STORE "/wal");
     must_shell("mkdir -p " STORE "/wal/basebackups_005/base_1/parts; cd " STORE
                "/wal/basebackups_005; echo 1234 > base_1/parts/1; echo 1 > base_1/small;"
@@ -438,7 +442,7 @@ START_TEST(an_object_in_a_folder)
     json_t *none = NULL;
     OWNED_JSON json_t *history =
         drive_params(&fault_archive_object, "{'object': 'history', 'kind': 'missing'}");
-    ck_assert_int_eq(fault_archive_object.prepare(&context, history, &none, &err),
+    ck_assert_int_eq(fault_call_prepare(&fault_archive_object, &context, history, &none, &err),
                      STATUS_NOT_FOUND);
     context.archive = &archive;
 }
@@ -457,7 +461,7 @@ static enum status prepare_beside(const char *archivers_place, const char *files
     shown.show = show;
     shown.files = files;
     other.archive = &shown;
-    return fault_archive_object.prepare(&other, params, &prepared, &err);
+    return fault_call_prepare(&fault_archive_object, &other, params, &prepared, &err);
 }
 
 START_TEST(the_archive_of_another_cluster_is_left_alone)

@@ -29,7 +29,7 @@ enum { LIMIT_MS = 5000, BEGAN = 5, DEATH_STEP_NS = 50000 };
 
 static char home[64], uid[40];
 static struct fault_context context;
-static json_t *burden;
+static struct burden *burden;
 
 /* The test stands in a group of its own, as an agent does; a burden for the node goes beside it. */
 static void setup(void)
@@ -40,11 +40,13 @@ static void setup(void)
     snprintf(home, sizeof home, "ordeal-test-%d", (int) getpid());
     snprintf(group, sizeof group, "%s/agent", home);
     snprintf(uid, sizeof uid, "b%d", (int) getpid());
-    context = (struct fault_context){.node = "n1", .uid = uid, .deadline_ns = INT64_MAX};
+    context = (struct fault_context){
+        .node = "n1", .uid = uid, .deadline_ns = INT64_MAX, .arena = arena_new()};
+    burden = arena_alloc(context.arena, sizeof *burden);
     ck_assert_int_eq(cgroup_create(group, NULL), STATUS_OK);
     ck_assert_int_eq(cgroup_join(group, getpid(), NULL), STATUS_OK);
     ck_assert_int_eq(prctl(PR_SET_CHILD_SUBREAPER, 1), 0);
-    ck_assert_msg(burden_record(&context, BURDEN_NODE, &burden, &err) == STATUS_OK, "%s",
+    ck_assert_msg(burden_record(&context, BURDEN_NODE, burden, &err) == STATUS_OK, "%s",
                   err.message);
 }
 
@@ -52,7 +54,7 @@ static void teardown(void)
 {
     static const char *const controllers[] = {"freezer", "memory", "cpu", "blkio", "unified"};
 
-    json_decref(burden);
+    arena_free(context.arena);
     for (size_t i = 0; i < sizeof controllers / sizeof controllers[0]; i++)
         if (cgroup_has(controllers[i]))
             ck_assert_int_eq(cgroup_join_in(controllers[i], "", getpid(), NULL), STATUS_OK);
@@ -116,17 +118,17 @@ START_TEST(its_numbers_are_read_from_the_record_alone)
     int step = 7;
     struct error err;
 
-    ck_assert_int_eq(burden_look(burden, first, &err), STATUS_NOT_FOUND);
+    ck_assert_int_eq(burden_read_board(burden, first, &err), STATUS_NOT_FOUND);
     start(&step);
     ck_assert_uint_eq(member_count(), 1);
-    ck_assert_int_eq(burden_look(burden, first, NULL), STATUS_OK);
+    ck_assert_int_eq(burden_read_board(burden, first, NULL), STATUS_OK);
     deadline_ns = deadline_in_ms(LIMIT_MS);
     while (later[1] <= first[1] && !deadline_passed(deadline_ns))
-        ck_assert_int_eq(burden_look(burden, later, NULL), STATUS_OK);
+        ck_assert_int_eq(burden_read_board(burden, later, NULL), STATUS_OK);
     ck_assert_int_gt(later[1], first[1]);
     ck_assert_int_eq(later[1] % 7, 0);
     end();
-    ck_assert_int_eq(burden_look(burden, first, &err), STATUS_NOT_FOUND);
+    ck_assert_int_eq(burden_read_board(burden, first, &err), STATUS_NOT_FOUND);
     must_be_alone();
 }
 END_TEST
@@ -210,7 +212,7 @@ START_TEST(its_children_end_with_it)
 
     ck_assert_int_eq(burden_start(burden, "test", multiply, &step, deadline_ns, NULL), STATUS_OK);
     while (numbers[0] < 20 && !deadline_passed(deadline_ns))
-        ck_assert_int_eq(burden_look(burden, numbers, NULL), STATUS_OK);
+        ck_assert_int_eq(burden_read_board(burden, numbers, NULL), STATUS_OK);
     ck_assert_uint_gt(member_count(), 4);
     end();
     must_be_alone();

@@ -396,8 +396,8 @@ START_TEST(faults_name_their_kind_of_failure)
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         const struct fault *fault = fault_find(kinds[i].fault);
         OWNED_JSON json_t *params = drive_params(fault, kinds[i].params);
-        ck_assert_msg(fault->failure(params) == kinds[i].failure, "%s %s", kinds[i].fault,
-                      kinds[i].params);
+        ck_assert_msg(fault_failure_kind(fault, params) == kinds[i].failure, "%s %s",
+                      kinds[i].fault, kinds[i].params);
     }
 }
 END_TEST

@@ -193,7 +193,7 @@ static void expect_soon(const json_t *record, enum effect effect)
 
     do {
         json_decref(seen.numbers);
-        ck_assert_int_eq(fault->observe(&context, record, &seen, NULL), STATUS_OK);
+        ck_assert_int_eq(fault_call_observe(fault, &context, record, &seen, NULL), STATUS_OK);
     } while (seen.effect != effect && !deadline_passed(deadline_ns));
     json_decref(seen.numbers);
     ck_assert_msg(seen.effect == effect, "%s: %s", effect_name(seen.effect), seen.text);
@@ -298,7 +298,9 @@ static bool asks_role(const char *params)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *values = drive_params(fault, params);
-    struct storm_target target = storm_target_read(arena, &context, values);
+    struct storm_target target = storm_target_read(
+        arena, &context,
+        (struct storm_route){"topology", values_int((struct values){values}, "port")});
     struct storm_plan plan = {0};
 
     ck_assert_int_eq(storm_aim(arena, &target, &plan, NULL), STATUS_OK);
@@ -372,7 +374,7 @@ START_TEST(what_cannot_begin_says_why)
     other.ssl_root = "/nowhere/ca.crt";
     OWNED_JSON json_t *values = drive_params(fault, "{}");
     struct error err = {0};
-    ck_assert_int_eq(fault->supported(&context, values, &err), STATUS_INVALID);
+    ck_assert_int_eq(fault_call_supported(fault, &context, values, &err), STATUS_INVALID);
     ck_assert_msg(strstr(err.message, "/nowhere/ca.crt") != NULL, "%s", err.message);
 }
 END_TEST

@@ -42,7 +42,7 @@ static json_t *ramp(const char *params)
 
     drive_inject(fault, &context, record);
     drive_expect(fault, &context, record, EFFECT_ACTIVE);
-    ck_assert_int_eq(fault->observe(&context, record, &last, &err), STATUS_OK);
+    ck_assert_int_eq(fault_call_observe(fault, &context, record, &last, &err), STATUS_OK);
     drive_undo(fault, &context, record);
     drive_expect(fault, &context, record, EFFECT_ABSENT);
     return last.numbers;

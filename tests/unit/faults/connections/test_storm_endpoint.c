@@ -66,7 +66,7 @@ static int64_t observed(const json_t *record, const char *name)
 {
     struct observation seen = {0};
 
-    ck_assert_int_eq(fault->observe(&context, record, &seen, NULL), STATUS_OK);
+    ck_assert_int_eq(fault_call_observe(fault, &context, record, &seen, NULL), STATUS_OK);
     int64_t number = json_number(seen.numbers, name, -1);
     json_decref(seen.numbers);
     return number;
@@ -86,10 +86,9 @@ static const struct {
 START_TEST(the_target_follows_from_endpoint_and_port)
 {
     for (size_t i = 0; i < sizeof targets / sizeof targets[0]; i++) {
-        OWNED_JSON json_t *values =
-            targets[i].asked != 0 ? json_pack("{s:i}", "port", targets[i].asked) : json_object();
+        const struct storm_route route = {"off", {targets[i].asked, targets[i].asked != 0}};
         use_endpoint(targets[i].endpoint);
-        struct storm_target target = storm_target_read(arena, &context, values);
+        struct storm_target target = storm_target_read(arena, &context, route);
         ck_assert_msg((target.address != NULL) == targets[i].routed &&
                           target.pooled == targets[i].pooled && target.port == targets[i].port,
                       "case %zu", i);

@@ -188,9 +188,10 @@ START_TEST(a_volume_that_is_not_mounted_yet_is_waited_for)
 
     drive_inject(fault, &context, record);
     disk_volume_down(&xfs);
-    ck_assert_int_eq(fault->undo(&context, record, &err), STATUS_FAILED);
+    ck_assert_int_eq(fault_call_undo(fault, &context, record, &err), STATUS_FAILED);
     ck_assert_msg(strstr(err.message, "not mounted") != NULL, "%s", err.message);
-    ck_assert_int_eq(fault->observe(&context, record, &observation, &err), STATUS_FAILED);
+    ck_assert_int_eq(fault_call_observe(fault, &context, record, &observation, &err),
+                     STATUS_FAILED);
     disk_volume_up(&xfs);
     drive_expect(fault, &context, record, EFFECT_ACTIVE);
     drive_undo(fault, &context, record);
@@ -235,7 +236,7 @@ START_TEST(more_files_than_there_is_time_for)
     struct error err = {0};
 
     context.deadline_ns = deadline_in_ms(600);
-    ck_assert_int_eq(fault->inject(&context, record, &err), STATUS_REFUSED);
+    ck_assert_int_eq(fault_call_inject(fault, &context, record, &err), STATUS_REFUSED);
     ck_assert_msg(strstr(err.message, " files/s, but only 0 s are left") != NULL, "%s",
                   err.message);
     ck_assert_msg(strstr(err.hint, "leave-inodes: ") != NULL, "%s", err.hint);
@@ -252,7 +253,7 @@ static void expect_refused(const char *text, enum status expected, const char *w
     OWNED_JSON json_t *params = drive_params(fault, text);
     struct error err = {0};
 
-    ck_assert_int_eq(fault->supported(&context, params, &err), expected);
+    ck_assert_int_eq(fault_call_supported(fault, &context, params, &err), expected);
     ck_assert_msg(strstr(err.message, word) != NULL || strstr(err.hint, word) != NULL, "%s (%s)",
                   err.message, err.hint);
 }
@@ -277,7 +278,7 @@ START_TEST(undo_touches_no_other_folder)
 
     for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) {
         OWNED_JSON json_t *record = json_pack("{s:s, s:s}", "path", "/tmp", "folder", folders[i]);
-        ck_assert_int_eq(fault->undo(&context, record, &err), STATUS_INVALID);
+        ck_assert_int_eq(fault_call_undo(fault, &context, record, &err), STATUS_INVALID);
     }
     ck_assert_int_eq(access(xfs.image, F_OK), 0);
 }
@@ -289,7 +290,7 @@ START_TEST(it_says_what_it_touches)
     OWNED_JSON json_t *params = drive_params(fault, "{}");
     OWNED_JSON json_t *paths = json_array();
 
-    ck_assert_int_eq(fault->touches(&context, params, paths, NULL), STATUS_OK);
+    ck_assert_int_eq(fault_call_touches(fault, &context, params, paths, NULL), STATUS_OK);
     ck_assert_uint_eq(json_array_size(paths), 1);
     ck_assert_str_eq(json_string_value(json_array_get(paths, 0)), "/tmp/volume-xfs");
 }

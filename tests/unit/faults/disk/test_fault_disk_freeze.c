@@ -136,7 +136,7 @@ START_TEST(what_somebody_else_froze_is_left_alone)
     struct error err = {0};
 
     ck_assert_int_eq(ioctl(fd, FIFREEZE, 0), 0);
-    ck_assert_int_eq(fault->prepare(&context, params, &record, &err), STATUS_REFUSED);
+    ck_assert_int_eq(fault_call_prepare(fault, &context, params, &record, &err), STATUS_REFUSED);
     ck_assert_ptr_nonnull(strstr(err.message, "takes no writes even before the fault"));
     ck_assert_int_eq(ioctl(fd, FITHAW, 0), 0);
 }
@@ -148,7 +148,7 @@ START_TEST(the_file_system_below_is_never_frozen)
     struct error err = {0};
 
     disk_volume_down(&xfs);
-    ck_assert_int_eq(fault->inject(&context, record, &err), STATUS_NOT_FOUND);
+    ck_assert_int_eq(fault_call_inject(fault, &context, record, &err), STATUS_NOT_FOUND);
     drive_undo(fault, &context, record);
 }
 END_TEST

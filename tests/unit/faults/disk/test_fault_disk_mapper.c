@@ -126,7 +126,7 @@ static void expect_refused(enum status wanted, const char *word)
     OWNED_JSON json_t *params = drive_params(delay, "{'delay': 10}");
     struct error err = {0};
 
-    expect_status(delay->supported(&context, params, &err), &err, wanted, word);
+    expect_status(fault_call_supported(delay, &context, params, &err), &err, wanted, word);
 }
 
 START_TEST(without_a_layer_the_hint_names_the_alternatives)
@@ -137,7 +137,7 @@ START_TEST(without_a_layer_the_hint_names_the_alternatives)
     disk_volume_down(&xfs);
     xfs.layered = false;
     disk_volume_up(&xfs);
-    expect_status(errors->supported(&context, params, &err), &err, STATUS_UNSUPPORTED,
+    expect_status(fault_call_supported(errors, &context, params, &err), &err, STATUS_UNSUPPORTED,
                   "has no device-mapper layer");
     ck_assert(strstr(err.hint, "disk.limit") != NULL && strstr(err.hint, "dmsetup create") != NULL);
 }
@@ -152,7 +152,7 @@ START_TEST(an_ext4_that_would_panic_is_refused)
     disk_volume_down(&ext4);
     must_shell("tune2fs -e panic %s", ext4.image);
     disk_volume_up(&ext4);
-    enum status status = errors->supported(&context, params, &err);
+    enum status status = fault_call_supported(errors, &context, params, &err);
     disk_volume_down(&ext4);
     must_shell("tune2fs -e continue %s", ext4.image);
     expect_status(status, &err, STATUS_UNSUPPORTED, "errors=panic");
@@ -182,7 +182,9 @@ static double fastest_ms(const json_t *record, enum disk_operation operation)
     int64_t fastest_ns = INT64_MAX, latency_ns = 0;
 
     for (int i = 0; i < 3; i++) {
-        ck_assert_int_eq(disk_probe(record, operation, &latency_ns), 0);
+        ck_assert_int_eq(disk_probe(json_text(record, "device", ""), json_text(record, "path", ""),
+                                    operation, &latency_ns),
+                         0);
         fastest_ns = latency_ns < fastest_ns ? latency_ns : fastest_ns;
     }
     return (double) fastest_ns / NS_PER_MS;
@@ -257,11 +259,13 @@ START_TEST(a_volume_that_was_extended_keeps_its_table)
     struct error err = {0};
 
     must_shell(LOAD(EXTENDED));
-    expect_status(delay->undo(&context, record, &err), &err, STATUS_CONFLICT, "inactive table");
+    expect_status(fault_call_undo(delay, &context, record, &err), &err, STATUS_CONFLICT,
+                  "inactive table");
     must_shell("true" RESUME);
     drive_expect(delay, &context, record, EFFECT_ABSENT);
     undo(delay, record);
-    expect_status(delay->inject(&context, record, &err), &err, STATUS_CONFLICT, "has changed");
+    expect_status(fault_call_inject(delay, &context, record, &err), &err, STATUS_CONFLICT,
+                  "has changed");
     expect_table(EXTENDED);
 }
 END_TEST
@@ -273,7 +277,8 @@ START_TEST(a_changed_table_with_the_target_is_reported)
 
     must_shell(LOAD(DELAYED "655360 8 linear $LOOP 0\\n") RESUME);
     drive_expect(delay, &context, record, EFFECT_PARTIAL);
-    expect_status(delay->undo(&context, record, &err), &err, STATUS_CONFLICT, "changed the table");
+    expect_status(fault_call_undo(delay, &context, record, &err), &err, STATUS_CONFLICT,
+                  "changed the table");
     expect_table(DELAYED "655360 8 linear $LOOP 0\\n");
 }
 END_TEST
@@ -315,7 +320,9 @@ static void fail_and_recover(const struct disk_volume *volume, const char *param
     json_t *record = injected(errors, params);
     drive_expect(errors, &context, record, EFFECT_ACTIVE);
     ck_assert_int_ne(write_synced(volume, "lost"), 0);
-    ck_assert_int_eq(disk_probe(record, DISK_READ, &latency_ns), read_error);
+    ck_assert_int_eq(disk_probe(json_text(record, "device", ""), json_text(record, "path", ""),
+                                DISK_READ, &latency_ns),
+                     read_error);
     drive_expect(errors, &context, record, EFFECT_ACTIVE);
     undo(errors, record);
     expect_table(SEGMENTS);
@@ -336,7 +343,7 @@ START_TEST(only_reads_fail_where_the_kernel_can_do_that)
 {
     OWNED_JSON json_t *params = drive_params(errors, "{'operations': 'reads'}");
     struct error err = {0};
-    enum status status = errors->supported(&context, params, &err);
+    enum status status = fault_call_supported(errors, &context, params, &err);
     int64_t latency_ns = 0;
 
     if (status != STATUS_OK) {
@@ -345,7 +352,9 @@ START_TEST(only_reads_fail_where_the_kernel_can_do_that)
     }
     json_t *record = injected(errors, "{'operations': 'reads'}");
     drive_expect(errors, &context, record, EFFECT_ACTIVE);
-    ck_assert_int_eq(disk_probe(record, DISK_FLUSH, &latency_ns), 0);
+    ck_assert_int_eq(disk_probe(json_text(record, "device", ""), json_text(record, "path", ""),
+                                DISK_FLUSH, &latency_ns),
+                     0);
     undo(errors, record);
     expect_table(SEGMENTS);
 }

@@ -170,6 +170,7 @@ END_TEST
  */
 START_TEST(a_disk_that_is_back_already_is_mounted)
 {
+    OWNED_ARENA struct arena *scratch = arena_new();
     for (int released = 0; released < 2; released++) {
         OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
         OWNED_FD int held = -1;
@@ -177,7 +178,9 @@ START_TEST(a_disk_that_is_back_already_is_mounted)
         drive_inject(fault, &context, record);
         take_away();
         if (released == 1)
-            ck_assert_int_eq(disk_release(record, context.deadline_ns, NULL), STATUS_OK);
+            ck_assert_int_eq(disk_release(drive_read(scratch, disk_mount_schema(), record),
+                                          context.deadline_ns, NULL),
+                             STATUS_OK);
         bring_back(&xfs, &held);
         drive_expect(fault, &context, record, released == 1 ? EFFECT_PARTIAL : EFFECT_ACTIVE);
         drive_undo(fault, &context, record);
@@ -198,7 +201,7 @@ START_TEST(a_disk_that_does_not_come_back_is_told)
     drive_inject(fault, &context, record);
     take_away();
     context.deadline_ns = deadline_in_ms(1000);
-    ck_assert_int_eq(fault->undo(&context, record, &err), STATUS_TIMEOUT);
+    ck_assert_int_eq(fault_call_undo(fault, &context, record, &err), STATUS_TIMEOUT);
     ck_assert_ptr_nonnull(strstr(err.message, "eui.1234 did not reappear"));
     context.deadline_ns = deadline_in_ms(20000);
     OWNED_FD int held = -1;

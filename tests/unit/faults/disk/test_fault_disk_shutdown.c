@@ -138,7 +138,7 @@ START_TEST(who_holds_it_is_named)
 
     drive_inject(fault, &context, record);
     context.deadline_ns = deadline_in_ms(100);
-    ck_assert_int_eq(fault->undo(&context, record, &err), STATUS_CONFLICT);
+    ck_assert_int_eq(fault_call_undo(fault, &context, record, &err), STATUS_CONFLICT);
     snprintf(pid, sizeof pid, ": %d", (int) getpid());
     ck_assert_msg(strstr(err.message, pid) != NULL, "%s", err.message);
     close(take_fd(&fd));
@@ -194,7 +194,7 @@ START_TEST(the_file_system_below_is_never_ended)
     struct error err = {0};
 
     disk_volume_down(&xfs);
-    ck_assert_int_eq(fault->inject(&context, record, &err), STATUS_NOT_FOUND);
+    ck_assert_int_eq(fault_call_inject(fault, &context, record, &err), STATUS_NOT_FOUND);
     ck_assert_ptr_nonnull(strstr(err.message, "nothing is mounted"));
     ck_assert_int_eq(disk_volume_cut(&xfs, &err), STATUS_OK);
 }

@@ -174,7 +174,7 @@ START_TEST(a_named_process_dies_and_the_server_runs_on)
     ck_assert_int_eq(process_fork(hold, &size, &agent, NULL), STATUS_OK);
     for (int64_t deadline_ns = deadline_in_ms(READY_MS);;) { /* until it has its name */
         OWNED_JSON json_t *values = drive_params(fault, "{'process': 'named', 'name': 'ha-agent'}");
-        if (fault->supported(&context, values, &err) == STATUS_OK)
+        if (fault_call_supported(fault, &context, values, &err) == STATUS_OK)
             break;
         ck_assert_msg(!deadline_passed(deadline_ns), "%s", err.message);
     }
@@ -221,7 +221,7 @@ START_TEST(an_injection_that_was_cut_short_is_undone)
     struct error err = {0};
 
     late.deadline_ns = 0; /* the scores are set */
-    ck_assert_int_ne(fault->inject(&late, record, &err), STATUS_OK);
+    ck_assert_int_ne(fault_call_inject(fault, &late, record, &err), STATUS_OK);
     drive_undo(fault, &context, record);
     expect_as_before();
 }

@@ -80,7 +80,8 @@ static enum effect look(const json_t *record)
     struct observation seen = {0};
     struct error err = {0};
 
-    ck_assert_msg(fault->observe(&context, record, &seen, &err) == STATUS_OK, "%s", err.message);
+    ck_assert_msg(fault_call_observe(fault, &context, record, &seen, &err) == STATUS_OK, "%s",
+                  err.message);
     json_decref(seen.numbers);
     return seen.effect;
 }
@@ -159,8 +160,9 @@ START_TEST(a_process_that_died_is_no_effect)
 
     drive_inject(fault, &context, record);
     drive_expect(fault, &context, record, EFFECT_ACTIVE);
-    ck_assert_int_eq(burden_members(arena, json_object_get(record, "burden"), &pids, &count, NULL),
-                     STATUS_OK);
+    const struct burden *burden =
+        drive_read(arena, burden_schema(), json_object_get(record, "burden"));
+    ck_assert_int_eq(burden_members(arena, burden, &pids, &count, NULL), STATUS_OK);
     ck_assert_uint_eq(count, 1);
     ck_assert_int_eq(kill(pids[0], SIGKILL), 0);
     await_absent(record);
@@ -177,8 +179,9 @@ START_TEST(one_that_ended_with_the_server_held_until_then)
     size_t count = 0;
 
     drive_inject(fault, &context, record);
-    ck_assert_int_eq(burden_members(arena, json_object_get(record, "burden"), &pids, &count, NULL),
-                     STATUS_OK);
+    const struct burden *burden =
+        drive_read(arena, burden_schema(), json_object_get(record, "burden"));
+    ck_assert_int_eq(burden_members(arena, burden, &pids, &count, NULL), STATUS_OK);
     ck_assert_uint_eq(count, 1);
     throwaway_stop(&server);
     ck_assert_int_eq(kill(pids[0], SIGKILL), 0);
@@ -336,10 +339,10 @@ static void expect_refused(const char *params, enum status wanted, const char *w
     OWNED_JSON json_t *values = drive_params(fault, params);
     struct error err = {0};
     json_t *record = NULL;
-    enum status status = fault->supported(&context, values, &err);
+    enum status status = fault_call_supported(fault, &context, values, &err);
 
     if (status == STATUS_OK)
-        status = fault->prepare(&context, values, &record, &err);
+        status = fault_call_prepare(fault, &context, values, &record, &err);
     ck_assert_msg(status == wanted, "%s: %s", status_name(status), err.message);
     ck_assert_msg(strstr(err.message, words) != NULL, "%s", err.message);
     ck_assert_int_ne(err.hint[0], '\0');
@@ -361,7 +364,7 @@ START_TEST(what_cannot_be_held_is_refused_with_the_reason)
     expect_refused("{'swap-in': 1048576}", STATUS_UNSUPPORTED, "no free swap");
     OWNED_JSON json_t *values = drive_params(fault, "{'swap-in': 1048576}");
     struct forecast forecast = {0};
-    fault->forecast(&context, values, &forecast);
+    fault_call_forecast(fault, &context, values, &forecast);
     ck_assert(forecast.lacks_swap);
 }
 END_TEST
@@ -383,7 +386,7 @@ START_TEST(a_cgroup_without_a_limit_gets_one_for_the_fault)
     struct forecast forecast = {0};
 
     ck_assert_int_eq(cgroup_limit(group, &(struct cgroup_limits){0}, NULL), STATUS_OK);
-    fault->forecast(&context, values, &forecast);
+    fault_call_forecast(fault, &context, values, &forecast);
     ck_assert_msg(strstr(forecast.text, "limits the cgroup to") != NULL &&
                       strstr(forecast.text, "which needs about") != NULL,
                   "%s", forecast.text);

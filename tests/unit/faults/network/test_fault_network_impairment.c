@@ -350,7 +350,9 @@ START_TEST(packets_pass_when_the_queue_dies)
     size_t count = 0;
 
     ck_assert_int_eq(net_call(NULL, "10.9.0.2", DCS_PORT), TCP_SILENT);
-    ck_assert_int_eq(burden_members(arena, burden, &pids, &count, NULL), STATUS_OK);
+    ck_assert_int_eq(
+        burden_members(arena, drive_read(arena, burden_schema(), burden), &pids, &count, NULL),
+        STATUS_OK);
     ck_assert(count == 1 && kill(pids[0], SIGKILL) == 0 && waitpid(pids[0], NULL, 0) == pids[0]);
     ck_assert_int_eq(net_call(NULL, "10.9.0.2", DCS_PORT), TCP_REFUSED);
     expect(loss, EFFECT_PARTIAL);
@@ -367,7 +369,8 @@ static bool dies(const struct active *one, bool injects, int nth)
     pid_t pid = fork();
     if (pid == 0) {
         setenv("PATH", arena_printf(arena, "/tmp/fatal:%s", getenv("PATH")), 1);
-        _exit((int) (injects ? one->fault->inject : one->fault->undo)(&context, one->record, NULL));
+        _exit((int) (injects ? fault_call_inject : fault_call_undo)(one->fault, &context,
+                                                                    one->record, NULL));
     }
     ck_assert(waitpid(pid, &ended, 0) == pid && (ended == 0 || WIFSIGNALED(ended)));
     return ended != 0;

@@ -116,9 +116,9 @@ static void expect_prepare_fails(const struct fault_context *with, const char *p
     struct error err = {0};
     json_t *record = NULL;
 
-    ck_assert_int_eq(fault->supported(with, params, &err), expected);
+    ck_assert_int_eq(fault_call_supported(fault, with, params, &err), expected);
     ck_assert_msg(strstr(err.message, word) != NULL, "%s", err.message);
-    ck_assert_int_eq(fault->prepare(with, params, &record, &err), expected);
+    ck_assert_int_eq(fault_call_prepare(fault, with, params, &record, &err), expected);
     ck_assert_msg(strstr(err.message, word) != NULL, "%s", err.message);
     ck_assert_ptr_null(record);
 }
@@ -140,7 +140,7 @@ START_TEST(a_peer_without_an_address_is_refused)
     OWNED_JSON json_t *params = drive_params(fault, "{'peers': ['text']}");
     struct error err = {0};
 
-    ck_assert_int_eq(fault->supported(&context, params, &err), STATUS_INVALID);
+    ck_assert_int_eq(fault_call_supported(fault, &context, params, &err), STATUS_INVALID);
     ck_assert_ptr_nonnull(strstr(err.message, "n2.example"));
 }
 END_TEST
@@ -342,8 +342,8 @@ START_TEST(a_record_that_names_a_foreign_table_is_refused)
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         json_object_set_new(record, "table", json_string(names[i]));
-        ck_assert_int_eq(fault->inject(&context, record, &err), STATUS_INVALID);
-        ck_assert_int_eq(fault->undo(&context, record, &err), STATUS_INVALID);
+        ck_assert_int_eq(fault_call_inject(fault, &context, record, &err), STATUS_INVALID);
+        ck_assert_int_eq(fault_call_undo(fault, &context, record, &err), STATUS_INVALID);
     }
 }
 END_TEST

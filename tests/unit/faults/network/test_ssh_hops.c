@@ -174,7 +174,7 @@ START_TEST(a_damaged_hop_never_reaches_nft)
     OWNED_JSON json_t *record = drive_prepare(isolate, &context, "{}");
     json_object_set_new(json_array_get(json_object_get(record, "hops"), 0), "client",
                         json_string("0.0.0.0/0"));
-    ck_assert_int_eq(isolate->inject(&context, record, &err), STATUS_INVALID);
+    ck_assert_int_eq(fault_call_inject(isolate, &context, record, &err), STATUS_INVALID);
 }
 END_TEST
 

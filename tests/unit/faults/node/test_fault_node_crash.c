@@ -77,7 +77,7 @@ static void expect_prepare_fails(const char *params_text, enum status expected, 
     struct error err = {0};
     json_t *record = NULL;
 
-    ck_assert_int_eq(fault->prepare(&context, params, &record, &err), expected);
+    ck_assert_int_eq(fault_call_prepare(fault, &context, params, &record, &err), expected);
     ck_assert_msg(strstr(err.message, word) != NULL, "%s", err.message);
     ck_assert_ptr_null(record);
 }
@@ -97,7 +97,7 @@ START_TEST(no_power_driver_is_unsupported)
     struct error err = {0};
 
     without.power = NULL;
-    ck_assert_int_eq(fault->supported(&without, params, &err), STATUS_UNSUPPORTED);
+    ck_assert_int_eq(fault_call_supported(fault, &without, params, &err), STATUS_UNSUPPORTED);
     ck_assert_ptr_nonnull(strstr(err.hint, "power"));
 }
 END_TEST
@@ -110,9 +110,9 @@ START_TEST(a_driver_that_cannot_cut)
     struct error err = {0};
 
     without.power_cuts = false;
-    ck_assert_int_eq(loss->supported(&without, params, &err), STATUS_UNSUPPORTED);
+    ck_assert_int_eq(fault_call_supported(loss, &without, params, &err), STATUS_UNSUPPORTED);
     ck_assert_ptr_nonnull(strstr(err.hint, "power.cut"));
-    ck_assert_int_eq(fault->supported(&without, params, &err), STATUS_OK);
+    ck_assert_int_eq(fault_call_supported(fault, &without, params, &err), STATUS_OK);
 }
 END_TEST
 
@@ -204,12 +204,12 @@ START_TEST(a_driver_that_fails_is_reported)
     struct error err = {0};
 
     power.broken = true;
-    ck_assert_int_eq(fault->inject(&context, record, &err), STATUS_FAILED);
+    ck_assert_int_eq(fault_call_inject(fault, &context, record, &err), STATUS_FAILED);
     drive_expect(fault, &context, record, EFFECT_ABSENT);
     power.broken = false;
     drive_inject(fault, &context, record);
     power.broken = true;
-    ck_assert_int_eq(fault->undo(&context, record, &err), STATUS_FAILED);
+    ck_assert_int_eq(fault_call_undo(fault, &context, record, &err), STATUS_FAILED);
     drive_expect(fault, &context, record, EFFECT_ACTIVE);
 }
 END_TEST

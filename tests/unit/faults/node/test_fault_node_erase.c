@@ -41,6 +41,14 @@ static void setup(void)
     context.deadline_ns = deadline_in_ms(30000);
 }
 
+static void release_volume(const json_t *record)
+{
+    OWNED_ARENA struct arena *scratch = arena_new();
+    const struct disk_mount *mount = drive_read(scratch, disk_mount_schema(), record);
+
+    ck_assert_int_eq(disk_release(mount, context.deadline_ns, NULL), STATUS_OK);
+}
+
 static void teardown(void)
 {
     drive_done();
@@ -130,7 +138,7 @@ START_TEST(before_the_new_one_the_old_one_comes_back)
         OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
         drive_inject(&fault_disk_shutdown, &context, record);
         if (released == 1)
-            ck_assert_int_eq(disk_release(record, context.deadline_ns, NULL), STATUS_OK);
+            release_volume(record);
         drive_expect(fault, &context, record, EFFECT_PARTIAL);
         drive_undo(fault, &context, record);
         drive_expect(fault, &context, record, EFFECT_ABSENT);
@@ -147,7 +155,7 @@ static void die_half_way(const char *params, const struct disk_volume *volume)
     static const char nothing[64 * 1024];
 
     drive_inject(&fault_disk_shutdown, &context, record);
-    ck_assert_int_eq(disk_release(record, context.deadline_ns, NULL), STATUS_OK);
+    release_volume(record);
     OWNED_FD int device = open(volume->device, O_WRONLY | O_CLOEXEC);
     ck_assert_int_eq(pwrite(device, nothing, sizeof nothing, 0), sizeof nothing);
     ck_assert_int_eq(fsync(device), 0);
@@ -190,7 +198,7 @@ static void lose_power_half_way(const char *params, struct disk_volume *volume,
     OWNED_FD int held = -1;
 
     drive_inject(&fault_disk_shutdown, &context, record);
-    ck_assert_int_eq(disk_release(record, context.deadline_ns, NULL), STATUS_OK);
+    release_volume(record);
     OWNED_FD int device = open(volume->device, O_WRONLY | O_CLOEXEC);
     ck_assert_int_eq(pwrite(device, nothing, sizeof nothing, 0), sizeof nothing);
     ck_assert_int_eq(fsync(device), 0);
@@ -253,10 +261,10 @@ START_TEST(a_volume_that_cannot_be_mounted_is_not_erased)
     struct error err = {0};
 
     drive_inject(&fault_disk_shutdown, &context, record);
-    ck_assert_int_eq(disk_release(record, context.deadline_ns, NULL), STATUS_OK);
+    release_volume(record);
     OWNED_FD int device = open(xfs.device, O_RDONLY | O_EXCL | O_CLOEXEC);
     ck_assert_int_ge(device, 0);
-    ck_assert_int_eq(fault->undo(&context, record, &err), STATUS_SYSTEM);
+    ck_assert_int_eq(fault_call_undo(fault, &context, record, &err), STATUS_SYSTEM);
     ck_assert_msg(strstr(err.message, "could not mount") != NULL, "%s", err.message);
     close(take_fd(&device));
     drive_undo(fault, &context, record);

@@ -48,9 +48,9 @@ START_TEST(a_node_that_may_not_restart)
     ck_assert_int_eq(syscall(SYS_capget, &header, rights), 0);
     rights[0].effective &= ~(1U << CAP_SYS_BOOT); /* of this test's own process */
     ck_assert_int_eq(syscall(SYS_capset, &header, rights), 0);
-    ck_assert_int_eq(fault->supported(&context, params, &err), STATUS_UNSUPPORTED);
+    ck_assert_int_eq(fault_call_supported(fault, &context, params, &err), STATUS_UNSUPPORTED);
     ck_assert_ptr_nonnull(strstr(err.message, "CAP_SYS_BOOT"));
-    ck_assert_int_ne(fault->inject(&context, record, &err), STATUS_OK);
+    ck_assert_int_ne(fault_call_inject(fault, &context, record, &err), STATUS_OK);
     drive_expect(fault, &context, record, EFFECT_ABSENT);
 }
 END_TEST
@@ -76,7 +76,7 @@ START_TEST(sysrq_is_given_its_letter)
     OWNED_JSON json_t *record = drive_prepare(fault, &machine, "{'method': 'sysrq'}");
     ck_assert_int_eq(read(trigger, letters, sizeof letters), 0);
     machine.deadline_ns = deadline_in_ms(50);
-    ck_assert_int_eq(fault->inject(&machine, record, &err), STATUS_TIMEOUT);
+    ck_assert_int_eq(fault_call_inject(fault, &machine, record, &err), STATUS_TIMEOUT);
     ck_assert_int_eq(read(trigger, letters, sizeof letters - 1), 1);
     ck_assert_str_eq(letters, "b");
     drive_expect(fault, &machine, record, EFFECT_ABSENT);

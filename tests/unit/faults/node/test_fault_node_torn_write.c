@@ -174,7 +174,7 @@ START_TEST(a_page_without_an_image_is_refused)
 
     leave_images_out();
     throwaway_write(&server);
-    ck_assert_int_eq(fault->prepare(&context, params, &record, &err), STATUS_REFUSED);
+    ck_assert_int_eq(fault_call_prepare(fault, &context, params, &record, &err), STATUS_REFUSED);
     ck_assert_msg(strstr(err.hint, "irreparable: yes") != NULL, "%s", err.hint);
 }
 END_TEST
@@ -186,7 +186,7 @@ START_TEST(with_images_no_page_is_irreparable)
     struct error err = {0};
 
     throwaway_write(&server);
-    ck_assert_int_eq(fault->prepare(&context, params, &record, &err), STATUS_REFUSED);
+    ck_assert_int_eq(fault_call_prepare(fault, &context, params, &record, &err), STATUS_REFUSED);
     ck_assert_msg(strstr(err.message, "would repair every page") != NULL, "%s", err.message);
 }
 END_TEST
@@ -199,7 +199,7 @@ START_TEST(an_idle_server_has_no_page_to_tear)
 
     throwaway_write(&server);
     run("CHECKPOINT");
-    ck_assert_int_eq(fault->prepare(&context, params, &record, &err), STATUS_NOT_FOUND);
+    ck_assert_int_eq(fault_call_prepare(fault, &context, params, &record, &err), STATUS_NOT_FOUND);
     ck_assert_msg(strstr(err.hint, "load") != NULL, "%s", err.hint);
 }
 END_TEST
@@ -226,7 +226,7 @@ START_TEST(a_checkpoint_in_between_leaves_the_page_alone)
     struct error err = {0};
 
     run("CHECKPOINT");
-    ck_assert_int_eq(fault->inject(&context, record, &err), STATUS_CONFLICT);
+    ck_assert_int_eq(fault_call_inject(fault, &context, record, &err), STATUS_CONFLICT);
     drive_expect(fault, &context, record, EFFECT_PARTIAL);
     throwaway_restart(&server);
     ck_assert(holds("SELECT count(*) = 100 FROM ordeal.journal"));
@@ -275,7 +275,7 @@ START_TEST(without_the_workload_nothing_is_torn)
 
     throwaway_write(&server);
     run("COMMENT ON SCHEMA ordeal IS 'of the application'");
-    ck_assert_int_eq(fault->prepare(&context, params, &record, &err), STATUS_NOT_FOUND);
+    ck_assert_int_eq(fault_call_prepare(fault, &context, params, &record, &err), STATUS_NOT_FOUND);
     ck_assert_str_eq(err.message, "database postgres has no table of Ordeal's workload");
 }
 END_TEST

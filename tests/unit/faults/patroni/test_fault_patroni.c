@@ -23,6 +23,7 @@
 #include "tests/support/faults/fault_drive.h"
 #include "tests/support/postgres/postgres_version.h"
 #include "tests/support/postgres/throwaway_postgres.h"
+#include "tests/support/suite.h"
 
 #define HERE "/tmp/pair/"
 #define PAIR "/tmp/patroni_pair "
@@ -486,14 +487,14 @@ START_TEST(an_undo_fails_until_the_dcs_answers)
     const json_t *record = inject(fault->name, N1, "{'settings': 'failsafe_mode=true'}");
 
     must_shell(PAIR "kill etcd");
-    ck_assert_int_eq(fault->undo(on(N1), record, NULL), STATUS_UNREACHABLE);
+    ck_assert_int_eq(fault_call_undo(fault, on(N1), record, NULL), STATUS_UNREACHABLE);
     drive_expect(fault, on(N1), record, EFFECT_UNKNOWN);
     ck_assert(json_is_string(json_object_get(kept(fingerprint_of_node(n1)), "patroni_unknown")));
     ck_assert(residue_is_blind(
         kept(residue_compared(question_of_n1(), before, kept(fingerprint_of_node(n1))))));
     must_shell(PAIR "start etcd");
     for (int64_t limit_ns = deadline_in_ms(CALL_MS);
-         fault->undo(on(N1), record, NULL) != STATUS_OK;)
+         fault_call_undo(fault, on(N1), record, NULL) != STATUS_OK;)
         ck_assert(!deadline_passed(limit_ns));
     expect_original();
     must_shell(PAIR "healthy");
@@ -557,7 +558,8 @@ int main(void)
     tcase_add_unchecked_fixture(cases, start_cluster, NULL);
     tcase_add_checked_fixture(cases, setup, teardown);
     for (size_t i = 0; i < sizeof tests / sizeof tests[0]; i++)
-        tcase_add_test(cases, tests[i]);
+        if (is_selected(tests[i]))
+            tcase_add_test(cases, tests[i]);
     suite_add_tcase(suite, cases);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_VERBOSE);

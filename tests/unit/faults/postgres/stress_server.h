@@ -38,7 +38,7 @@ static inline void expect_settled(const json_t *record, enum effect effect)
 
     do {
         json_decref(seen.numbers);
-        ck_assert_int_eq(fault->observe(&context, record, &seen, NULL), STATUS_OK);
+        ck_assert_int_eq(fault_call_observe(fault, &context, record, &seen, NULL), STATUS_OK);
     } while (!deadline_passed(until_ns) ||
              (seen.effect != effect && !deadline_passed(deadline_ns)));
     json_decref(seen.numbers);

@@ -100,7 +100,7 @@ START_TEST(without_a_primary_it_is_not_undone)
 
     throwaway_stop(&server);
     hasty.deadline_ns = deadline_in_ms(200);
-    ck_assert_int_eq(fault->undo(&hasty, record, &err), STATUS_UNREACHABLE);
+    ck_assert_int_eq(fault_call_undo(fault, &hasty, record, &err), STATUS_UNREACHABLE);
     ck_assert_msg(strstr(err.message, "still exists") != NULL, "%s", err.message);
 }
 END_TEST

@@ -119,7 +119,7 @@ static void expect_nobody(const char *params)
     json_t *record = NULL;
     struct error err = {0};
 
-    ck_assert_int_eq(fault->prepare(&context, values, &record, &err), STATUS_NOT_FOUND);
+    ck_assert_int_eq(fault_call_prepare(fault, &context, values, &record, &err), STATUS_NOT_FOUND);
     ck_assert_ptr_null(record);
 }
 
@@ -268,7 +268,7 @@ START_TEST(whoever_came_later_is_left_alone)
     json_array_set_new(first, 1, json_integer(json_integer_value(json_array_get(first, 1)) - 1));
     drive_inject(fault, &context, record);
     expect_gone(".x..");
-    ck_assert_int_eq(fault->inject(&context, record, &err), STATUS_NOT_FOUND);
+    ck_assert_int_eq(fault_call_inject(fault, &context, record, &err), STATUS_NOT_FOUND);
 }
 END_TEST
 

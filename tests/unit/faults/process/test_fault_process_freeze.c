@@ -276,15 +276,28 @@ START_TEST(orphans_are_woken_too)
 }
 END_TEST
 
+START_TEST(a_damaged_process_does_not_keep_the_others_stopped)
+{
+    OWNED_JSON json_t *record = prepare("everything", "signal");
+    OWNED_JSON json_t *damaged = drive_damage(json_deep_copy(record), "processes/0/pid", true);
+
+    drive_inject(fault, &context, record);
+    ck_assert_int_eq(fault_call_undo(fault, &context, damaged, NULL), STATUS_INVALID);
+    ck_assert_uint_eq(count_stopped(), 1);
+    drive_undo(fault, &context, drive_damage(record, "processes/0/class", true));
+    ck_assert_uint_eq(count_stopped(), 0);
+}
+END_TEST
+
 START_TEST(a_broken_record_is_refused)
 {
     OWNED_JSON json_t *record = prepare("everything", "cgroup");
     struct error err = {0};
 
     json_object_del(record, "home");
-    ck_assert_int_eq(fault->undo(&context, record, &err), STATUS_INVALID);
+    ck_assert_int_eq(fault_call_undo(fault, &context, record, &err), STATUS_INVALID);
     json_object_del(record, "data_directory");
-    ck_assert_int_eq(fault->undo(&context, record, &err), STATUS_INVALID);
+    ck_assert_int_eq(fault_call_undo(fault, &context, record, &err), STATUS_INVALID);
 }
 END_TEST
 
@@ -306,6 +319,7 @@ static Suite *suite(const char *skip_reason)
     tcase_add_test(real, one_that_runs_again_is_partial);
     tcase_add_test(real, undo_after_the_server_was_killed);
     tcase_add_test(real, orphans_are_woken_too);
+    tcase_add_test(real, a_damaged_process_does_not_keep_the_others_stopped);
     if (ways == 2) {
         tcase_add_test(real, everybody_returns_to_the_old_group);
         tcase_add_test(real, a_broken_record_is_refused);

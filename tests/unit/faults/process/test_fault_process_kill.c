@@ -64,7 +64,7 @@ START_TEST(a_node_without_a_database_is_unsupported)
     struct fault_context none = {.node = "c1", .uid = "test"};
     struct error err = {0};
 
-    ck_assert_int_eq(fault->supported(&none, params, &err), STATUS_UNSUPPORTED);
+    ck_assert_int_eq(fault_call_supported(fault, &none, params, &err), STATUS_UNSUPPORTED);
     ck_assert_ptr_nonnull(strstr(err.message, "c1"));
     ck_assert_int_ne(err.hint[0], '\0');
 }
@@ -187,7 +187,7 @@ static void await_refusal(const struct fault_context *client, const json_t *reco
     while (seen.effect != EFFECT_ACTIVE && !deadline_passed(deadline_ns)) {
         json_decref(seen.numbers);
         seen.numbers = NULL;
-        ck_assert_int_eq(fault->witness(client, record, &seen, NULL), STATUS_OK);
+        ck_assert_int_eq(fault_call_witness(fault, client, record, &seen, NULL), STATUS_OK);
     }
     ck_assert_msg(seen.effect == EFFECT_ACTIVE, "%s", seen.text);
     json_decref(seen.numbers);
@@ -310,7 +310,7 @@ START_TEST(none_of_that_kind_is_an_error)
     struct error err = {0};
     json_t *record = NULL;
 
-    ck_assert_int_eq(fault->prepare(&context, params, &record, &err), STATUS_NOT_FOUND);
+    ck_assert_int_eq(fault_call_prepare(fault, &context, params, &record, &err), STATUS_NOT_FOUND);
     ck_assert_ptr_nonnull(strstr(err.message, "walreceiver"));
     ck_assert_ptr_null(record);
 }
@@ -325,7 +325,7 @@ START_TEST(a_reused_pid_is_not_hit)
 
     json_object_set_new(victim, "start_ticks",
                         json_integer(json_number(victim, "start_ticks", 0) - 1));
-    ck_assert_int_eq(fault->inject(&context, record, &err), STATUS_NOT_FOUND);
+    ck_assert_int_eq(fault_call_inject(fault, &context, record, &err), STATUS_NOT_FOUND);
     ck_assert_uint_eq(count_of(PG_CHECKPOINTER), 1);
 }
 END_TEST
@@ -340,7 +340,7 @@ START_TEST(ordeal_itself_is_refused)
         json_pack("{s:s, s:s, s:s, s:[{s:i, s:I, s:s}]}", "process", "backend", "signal", "kill",
                   "data_directory", server.data, "processes", "pid", (int) self.pid, "start_ticks",
                   (json_int_t) self.start_ticks, "class", "backend");
-    ck_assert_int_eq(fault->inject(&context, record, &err), STATUS_REFUSED);
+    ck_assert_int_eq(fault_call_inject(fault, &context, record, &err), STATUS_REFUSED);
 }
 END_TEST
 

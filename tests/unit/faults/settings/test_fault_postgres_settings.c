@@ -153,7 +153,7 @@ START_TEST(what_outranks_a_file_is_told)
 
     drive_expect_unsupported(fault, &context, "{'settings': 'server_version=1'}", "cannot be set");
     drive_expect_unsupported(fault, &context, "{'settings': 'shared_buffers=1'}", "start");
-    ck_assert_int_eq(fault->supported(&context, unknown, &err), STATUS_INVALID);
+    ck_assert_int_eq(fault_call_supported(fault, &context, unknown, &err), STATUS_INVALID);
     ck_assert_ptr_nonnull(strstr(err.message, "no_such_setting"));
     run("ALTER ROLE postgres SET work_mem = '2MB'");
     drive_expect_unsupported(fault, &context, "{'settings': 'work_mem=1MB'}", "user");
@@ -354,7 +354,7 @@ START_TEST(the_end_of_a_copy_is_waited_for)
     stop_server();
     ck_assert_int_eq(auto_conf_lock(server.data, context.deadline_ns, &lock, &err), STATUS_OK);
     context.deadline_ns = deadline_in_ms(100);
-    ck_assert_int_eq(fault->undo(&context, record, &err), STATUS_CONFLICT);
+    ck_assert_int_eq(fault_call_undo(fault, &context, record, &err), STATUS_CONFLICT);
     close(lock);
     context.deadline_ns = deadline_in_ms(10000);
     undo(record);
@@ -372,7 +372,7 @@ START_TEST(without_its_data_nothing_is_called_undone)
     snprintf(moved, sizeof moved, "%s.moved", server.data);
     ck_assert_int_eq(rename(server.data, moved), 0);
     context.deadline_ns = deadline_in_ms(100);
-    ck_assert_int_eq(fault->undo(&context, record, &err), STATUS_NOT_FOUND);
+    ck_assert_int_eq(fault_call_undo(fault, &context, record, &err), STATUS_NOT_FOUND);
     ck_assert_int_eq(rename(moved, server.data), 0);
     context.deadline_ns = deadline_in_ms(10000);
     undo(record);
@@ -391,7 +391,7 @@ START_TEST(a_file_that_cannot_be_loaded_is_named)
     ck_assert_ptr_nonnull(file);
     fputs("this is no setting\n", file);
     fflush(file);
-    ck_assert_int_eq(fault->inject(&context, record, &err), STATUS_FAILED);
+    ck_assert_int_eq(fault_call_inject(fault, &context, record, &err), STATUS_FAILED);
     ck_assert_msg(strstr(err.message, "postgresql.conf line") != NULL, "%s", err.message);
 }
 END_TEST

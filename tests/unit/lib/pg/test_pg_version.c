@@ -19,7 +19,7 @@ START_TEST(member_space_of_64_bits_is_refused)
     OWNED_JSON json_t *values = json_object();
     struct error err = {0};
 
-    ck_assert_int_eq(fault->supported(&context, values, &err), STATUS_UNSUPPORTED);
+    ck_assert_int_eq(fault_call_supported(fault, &context, values, &err), STATUS_UNSUPPORTED);
     ck_assert_msg(strstr(err.message, "64 bits") != NULL, "%s", err.message);
 }
 END_TEST
