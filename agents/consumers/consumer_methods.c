@@ -4,7 +4,7 @@
 #include <sys/mman.h>
 
 #include "agents/consumers/consumers.h"
-#include "agents/load/connect/descriptors.h"
+#include "agents/load/descriptors.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"

@@ -9,7 +9,7 @@
  *
  * One that ticks has no connection and stays what it is until it stops (agents/load/warm.h).
  *
- * A client tries one host at a time (agents/load/connect/logins.h). It leaves a statement that
+ * A client tries one host at a time (agents/load/logins.h). It leaves a statement that
  * does not answer after STATEMENT_MS and a commit after the plan's commit timeout, by closing the
  * connection without a cancel: that is what applications do, and a cancel would end the wait for
  * the standbys.

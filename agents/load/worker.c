@@ -12,7 +12,7 @@
 #include <sys/timerfd.h>
 
 #include "agents/load/client.h"
-#include "agents/load/connect/descriptors.h"
+#include "agents/load/descriptors.h"
 #include "agents/load/pool.h"
 #include "agents/load/warm.h"
 #include "lib/base/clock.h"

@@ -9,10 +9,10 @@
 #ifndef ORDEAL_AGENTS_LOAD_WORKER_H
 #define ORDEAL_AGENTS_LOAD_WORKER_H
 
-#include "agents/load/connect/logins.h"
-#include "agents/load/connect/resolver.h"
 #include "agents/load/fresh.h"
 #include "agents/load/ledger_writer.h"
+#include "agents/load/logins.h"
+#include "agents/load/resolver.h"
 #include "agents/load/shared.h"
 #include "agents/load/statement.h"
 #include "agents/load/timers.h"

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agents/postgres/url/url_server.h"
+#include "agents/postgres/url_server.h"
 #include "faults/common/local_server.h"
 #include "lib/base/clock.h"
 #include "lib/base/file.h"

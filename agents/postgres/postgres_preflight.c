@@ -12,10 +12,10 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "agents/postgres/hidden.h"
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
-#include "agents/postgres/url/hidden.h"
-#include "agents/postgres/url/url_server.h"
+#include "agents/postgres/url_server.h"
 #include "faults/common/server_settings.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"

@@ -10,7 +10,7 @@
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
 #include "agents/postgres/postgres_schema.h"
-#include "agents/postgres/url/url_server.h"
+#include "agents/postgres/url_server.h"
 #include "faults/postgres/stress.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"

@@ -19,7 +19,7 @@
 #include "agents/postgres/kept_session.h"
 #include "agents/postgres/postgres_files.h"
 #include "agents/postgres/postgres_local.h"
-#include "agents/postgres/url/url_server.h"
+#include "agents/postgres/url_server.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"

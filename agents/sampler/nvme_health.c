@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "agents/host/host_facts.h"
-#include "agents/load/connect/descriptors.h"
+#include "agents/load/descriptors.h"
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/base/log.h"

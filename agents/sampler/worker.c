@@ -11,7 +11,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "agents/load/connect/descriptors.h"
+#include "agents/load/descriptors.h"
 #include "agents/sampler/logins.h"
 #include "agents/sampler/memory.h"
 #include "agents/sampler/nvme_health.h"

@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 
 #include "agents/core/halt_file.h"
-#include "agents/load/connect/descriptors.h"
+#include "agents/load/descriptors.h"
 #include "agents/logs/excerpt.h"
 #include "agents/userload/launch.h"
 #include "agents/userload/tally.h"

@@ -18,7 +18,7 @@
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
 #include "agents/postgres/postgres_schema.h"
-#include "agents/postgres/url/url_server.h"
+#include "agents/postgres/url_server.h"
 #include "agents/verify/postgres_present.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"

@@ -13,8 +13,8 @@
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
 #include "lib/os/host_lookup.h"
-#include "lib/pg/options/driver_url.h"
-#include "lib/pg/options/pg_options.h"
+#include "lib/pg/driver_url.h"
+#include "lib/pg/pg_options.h"
 #include "lib/rpc/ca_bundle.h"
 
 enum { DEFAULT_PORT = 5432, HOSTS_MAX = 10, HOST_MS = 5000, LABEL_MAX = 63 };

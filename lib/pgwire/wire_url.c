@@ -15,7 +15,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/os/host_lookup.h"
-#include "lib/pg/options/pg_options.h"
+#include "lib/pg/pg_options.h"
 #include "lib/pgwire/wire_inside.h"
 
 enum { LOGIN_MS = 10000, LOOKUP_MS = 200, REFRESH_MS = 1000 };

@@ -3,7 +3,7 @@
 # tier: full
 # takes: 200 s
 # A login that can create a schema can run Ordeal, beside a backup; what stops it is named.
-. tests/url/support/cases.sh "$1" dump refusals event-trigger rejected-writes assumed-role \
+. tests/support/url_cases.sh "$1" dump refusals event-trigger rejected-writes assumed-role \
     hardened missing-setting -- "${@:2}"
 
 dump() { "$pg_bin/pg_dump" -h "$work/socket1" -U backup app; }

@@ -5,7 +5,7 @@
 # limit: 3600 s
 # A clean switchover passes behind each kind of endpoint, ROUNDS times (default 2), and harms nobody.
 [ $$ -eq 1 ] || make --silent pgpool || exit
-. tests/url/support/cases.sh "$1" direct haproxy session transaction pgpool -- "${@:2}"
+. tests/support/url_cases.sh "$1" direct haproxy session transaction pgpool -- "${@:2}"
 
 # The numbers of free connections vary.
 diagnosis() { # URL

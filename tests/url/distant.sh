@@ -6,7 +6,7 @@
 . tests/support/url.sh "$1"
 
 new_server 1
-python3 "$OLDPWD/tests/url/support/delay_proxy.py" 5000 5432 40 &
+python3 "$OLDPWD/tests/support/delay_proxy.py" 5000 5432 40 &
 url=postgres://app:$password@127.0.0.1:5000/app
 until_ok 10 psql -X "$url" -c ''
 trip_ms=$(psql -Xq "$url" -c SELECT -c '\timing' -c SELECT | awk '/^Time/ { print int($2) }')

@@ -5,7 +5,7 @@
 # limit: 1800 s
 # Writes that keep failing or hanging behind HAProxy and PgBouncer, beside an independent client.
 # usage: first_attempts.sh BUILD [CASE...]
-. tests/url/support/cases.sh "$1" clean rotation mixed-pool poisoned-pool stale-pool frozen frozen-closed \
+. tests/support/url_cases.sh "$1" clean rotation mixed-pool poisoned-pool stale-pool frozen frozen-closed \
     distant-rotation silent-host forwarding pinning -- "${@:2}"
 
 move='tell-haproxy "disable server pg/s1; enable server pg/s2"'
@@ -48,7 +48,7 @@ case_rotation() {
 # At a round trip of 150 ms, Ordeal logs in only about three times in 10 s.
 case_distant_rotation() {
     new_haproxy
-    python3 "$OLDPWD/tests/url/support/delay_proxy.py" 5001 5000 75 &
+    python3 "$OLDPWD/tests/support/delay_proxy.py" 5001 5000 75 &
     until_ok 10 reachable "${proxy/5000/5001}"
     expect 1 as_user ordeal run failover --url "${proxy/5000/5001}" --watch-for 60s --yes -o distant \
         --action 'failover=switchover 1 2; tell-haproxy "enable server pg/s2"'

@@ -4,7 +4,7 @@
 # takes: 330 s
 # What a service may do instead of one prompt promotion: restart, move its disk, switch by logical
 # replication, begin late, or switch back.    usage: services.sh BUILD [CASE]
-. tests/url/support/cases.sh "$1" restart logical empty late twice unsettled -- "${@:2}"
+. tests/support/url_cases.sh "$1" restart logical empty late twice unsettled -- "${@:2}"
 
 cat >bin/move <<'END'
 #!/bin/sh -e

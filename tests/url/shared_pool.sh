@@ -4,7 +4,7 @@
 # alone: it limits the time of a login
 # Ordeal leaves room in a pool that the application uses.
 [ $$ -eq 1 ] || make --silent pgpool || exit
-. tests/url/support/cases.sh "$1" half-full nearly-full fills-up client-limit pgpool full aborted -- "${@:2}"
+. tests/support/url_cases.sh "$1" half-full nearly-full fills-up client-limit pgpool full aborted -- "${@:2}"
 
 sessions() { admin 1 "SELECT count(*) FROM pg_stat_activity WHERE $1"; } # CONDITION
 held=0

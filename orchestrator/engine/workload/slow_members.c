@@ -6,7 +6,7 @@
 
 #include "lib/data/json.h"
 #include "orchestrator/engine/workload/workload_state.h"
-#include "orchestrator/scenario/load/load_fit.h"
+#include "orchestrator/scenario/load_fit.h"
 
 enum { MEASURE_MS = 30000 };
 enum { TRIPS_PER_LOGIN = 9 }; /* TCP, TLS, SCRAM and the first query */

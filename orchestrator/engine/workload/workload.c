@@ -14,7 +14,7 @@
 #include "orchestrator/analysis/outage/first_attempts.h"
 #include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/engine/workload/workload_state.h"
-#include "orchestrator/scenario/load/load_fit.h"
+#include "orchestrator/scenario/load_fit.h"
 
 enum { START_MS = 30000, FIRST_ACK_MS = 20000, STOP_MARGIN_MS = 20000 };
 enum { RECENT_MS = 2000 }; /* ten load.status */

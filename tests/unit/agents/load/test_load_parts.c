@@ -8,7 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "agents/load/connect/descriptors.h"
+#include "agents/load/descriptors.h"
 #include "agents/load/plan.h"
 #include "agents/load/schedule.h"
 #include "agents/load/statement.h"

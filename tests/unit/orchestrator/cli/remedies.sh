@@ -3,7 +3,7 @@
 # tier: full
 # alone: its agents would report the loop devices of a lab as leftovers
 # Runs are broken in several ways, and the command that Ordeal then names is run as it was printed.
-# tests/lab/remedies/hints.sh has the commands that need a lab, and test_fingerprint_* those for leftovers.
+# tests/lab/remedies.sh has the commands that need a lab, and test_fingerprint_* those for leftovers.
 # shellcheck disable=SC2016 # the backquotes are those of the messages
 . tests/support/loopback_cluster.sh "$@"
 PATH=$programs:$bin:$PATH

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "agents/load/connect/logins.h"
+#include "agents/load/logins.h"
 
 #include <sys/param.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/scenario/load/load_fit.h"
+#include "orchestrator/scenario/load_fit.h"
 
 #include <sys/param.h>
 

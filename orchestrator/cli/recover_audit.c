@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/cli/recover/recover_audit.h"
+#include "orchestrator/cli/recover_audit.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -6,7 +6,7 @@
 #include "lib/base/owned.h"
 #include "orchestrator/base/hint.h"
 #include "orchestrator/cli/files.h"
-#include "orchestrator/cli/recover/recover_audit.h"
+#include "orchestrator/cli/recover_audit.h"
 #include "orchestrator/engine/engine.h"
 #include "orchestrator/profile/sequence.h"
 #include "orchestrator/record/record.h"

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # shellcheck shell=bash disable=SC2154,SC2034
-# For tests beside an application, sourced:  . tests/url/support/cases.sh "$1" CASE... -- "${@:2}"
+# For tests beside an application, sourced:  . tests/support/url_cases.sh "$1" CASE... -- "${@:2}"
 # Each of the cases, or of those after --, runs the script anew, which ends with "$case".
 if [ $$ -ne 1 ] && [ "$(id -u)" -eq 0 ]; then
     cases="${*:2}"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "lib/pg/options/pg_options.h"
+#include "lib/pg/pg_options.h"
 
 #include <stdlib.h>
 #include <string.h>

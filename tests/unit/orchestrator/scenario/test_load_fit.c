@@ -5,7 +5,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/scenario/load/load_fit.h"
+#include "orchestrator/scenario/load_fit.h"
 #include "tests/support/suite.h"
 
 START_TEST(a_slow_cpu_makes_a_connection_cost_more_than_its_login)

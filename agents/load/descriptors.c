@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "agents/load/connect/descriptors.h"
+#include "agents/load/descriptors.h"
 
 #include <stdbool.h>
 #include <stdlib.h>

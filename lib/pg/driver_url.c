@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-#include "lib/pg/options/driver_url.h"
+#include "lib/pg/driver_url.h"
 
 #include <string.h>
 
-#include "lib/pg/options/pg_options.h"
+#include "lib/pg/pg_options.h"
 
 #define WORD "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_+-."
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Catalogs and functions that a hardened database has revoked from PUBLIC. */
-#ifndef ORDEAL_AGENTS_POSTGRES_URL_HIDDEN_H
-#define ORDEAL_AGENTS_POSTGRES_URL_HIDDEN_H
+#ifndef ORDEAL_AGENTS_POSTGRES_HIDDEN_H
+#define ORDEAL_AGENTS_POSTGRES_HIDDEN_H
 
 #include <jansson.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "agents/postgres/url/hidden.h"
+#include "agents/postgres/hidden.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "agents/load/connect/resolver.h"
+#include "agents/load/resolver.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

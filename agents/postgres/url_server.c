@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-#include "agents/postgres/url/url_server.h"
+#include "agents/postgres/url_server.h"
 
 #include <stdlib.h>
 
-#include "agents/postgres/url/hidden.h"
+#include "agents/postgres/hidden.h"
 #include "faults/common/local_server.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
