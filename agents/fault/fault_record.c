@@ -188,7 +188,7 @@ enum status fault_record_read(struct arena *arena, const json_t *json, int64_t d
     const json_t *context = NULL;
     int version = 0;
 
-    TRY(json_read(json, "record", err, "{s:s, s:s, s:s, s:i, s:o, s:o, s:o}", "uid", &record.uid,
+    TRY(json_read(json, "record", err, "{s:s, s:s, s:s, s:i, s:o, s?o, s:o}", "uid", &record.uid,
                   "run", &record.run, "fault", &name, "version", &version, "context", &context,
                   "params", &record.params, "record", &record.record));
     if (version != RECORD_VERSION)

@@ -454,6 +454,10 @@ START_TEST(undo_needs_only_the_record)
 
     inject(fault, record);
     drive_undo(fault, &bare, only_for_undo(arena, fault, record));
+    if (fault->executor == EXECUTE_POWER) { /* without the address it cannot wait for the node */
+        ck_assert_int_eq(power.ons, 1);
+        drive_undo(fault, &bare, record);
+    }
     drive_expect(fault, &bare, record, effect_after_undo(fault));
     undo_each_part(arena, fault, record);
     drive_expect(fault, &bare, record, effect_after_undo(fault));

@@ -20,13 +20,17 @@ says_to_upgrade() {
     ! grep -q '"fault.inject"' "$work/run-$1/journal.ndjson" || fail "$1 injected a fault"
 }
 
-lab_of a5febb8
-expect 4 run primary-kill
-says_to_upgrade primary-kill
-expect 0 "$ordeal" lab down --name "$lab"
-
-lab_of 6f6187e4 -t "$work/6f6187e4/topologies/lab-archive.yaml"
-expect 4 run torn-write
-says_to_upgrade torn-write
-expect 0 run smoke
-sed 's/^/table: /' "$work/out"
+for commit in ${2-a5febb8 6f6187e4 1db0f6c6}; do
+    if [ "$commit" = a5febb8 ]; then
+        lab_of "$commit"
+        expect 4 run primary-kill
+        says_to_upgrade primary-kill
+    else
+        lab_of "$commit" -t "$work/$commit/topologies/lab-archive.yaml"
+        [ "$commit" != 6f6187e4 ] || { expect 4 run torn-write && says_to_upgrade torn-write; }
+        expect 0 run smoke
+        sed 's/^/table: /' "$work/out"
+    fi
+    expect 0 "$ordeal" lab down --name "$lab"
+    rm -r "$work"/run-*
+done

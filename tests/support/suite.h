@@ -10,13 +10,18 @@
 #include <check.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 static inline int run_suite(const char *name, double timeout_s, void (*setup)(void),
                             void (*teardown)(void), const TTest *const *tests, size_t count)
 {
     Suite *suite = suite_create(name);
+    const char *only = getenv("ONLY_TESTS"); /* the names of several tests */
 
     for (size_t i = 0; i < count; i++) {
+        if (only != NULL && strstr(only, tests[i]->name) == NULL)
+            continue;
         TCase *one = tcase_create(tests[i]->name); /* so that CK_RUN_CASE selects it */
 
         tcase_set_timeout(one, timeout_s);

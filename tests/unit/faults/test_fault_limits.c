@@ -270,11 +270,13 @@ END_TEST
 START_TEST(the_undo_of_a_disk_limit_does_not_need_the_old_number)
 {
     bool first = cgroup_version() == CGROUP_V1;
-    OWNED_JSON json_t *record = json_pack(
-        "{s:s, s:s, s:[{s:s, s:s, s:s, s:i, s:s, s:i}]}", "controller", "blkio", "group", group,
-        "settings", "file", first ? "blkio.throttle.read_iops_device" : "io.max", "prior",
-        first ? "259:999 0" : "259:999 riops=max", "value",
-        first ? "259:999 77" : "259:999 riops=77", "limit", 0, "disk", "259:999", "per_second", 77);
+    OWNED_JSON json_t *record =
+        json_pack("{s:i, s:s, s:s, s:[{s:s, s:s, s:s, s:i, s:s, s:i, s:i}]}", "since_ns", 1,
+                  "controller", "blkio", "group", group, "settings", "file",
+                  first ? "blkio.throttle.read_iops_device" : "io.max", "prior",
+                  first ? "259:999 0" : "259:999 riops=max", "value",
+                  first ? "259:999 77" : "259:999 riops=77", "limit", 0, "disk", "259:999",
+                  "per_second", 77, "before", 0);
 
     drive_undo(fault_find("disk.limit"), &context, record);
     drive_expect(fault_find("disk.limit"), &context, record, EFFECT_ABSENT);

@@ -180,7 +180,21 @@ START_TEST(quorum_needs_patroni_4)
 }
 END_TEST
 
+START_TEST(ignore_slots_goes_with_its_last_entry)
+{
+    OWNED_JSON json_t *empty = json_object(), *slot = json_pack("[{s:s}]", "slot", "ordeal_a");
+
+    ck_assert(!patroni_edit_is_planned(slot));
+    ck_assert_int_eq(patroni_edit_plan(empty, slot, NULL), STATUS_OK);
+    ck_assert(patroni_edit_is_planned(slot));
+    OWNED_JSON json_t *with = patroni_edit_apply(empty, "ordeal_a", slot);
+    OWNED_JSON json_t *without = patroni_edit_revert(with, "ordeal_a", slot);
+    ck_assert(json_equal(without, empty));
+}
+END_TEST
+
 TEST_MAIN("edits of Patroni's configuration", 10, setup, teardown,
+          ignore_slots_goes_with_its_last_entry,
           an_undo_restores_values_and_removes_what_was_absent, what_others_have_set_is_left_alone,
           two_nodes_do_not_restore_each_others_value, an_overwritten_list_of_slots_is_repaired,
           commas_inside_a_value_separate_nothing, bad_keys_and_values_are_refused_with_the_reason,

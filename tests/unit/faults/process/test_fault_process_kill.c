@@ -336,10 +336,10 @@ START_TEST(ordeal_itself_is_refused)
     struct error err = {0};
 
     ck_assert_int_eq(process_identify(getppid(), &self, NULL), STATUS_OK);
-    OWNED_JSON json_t *record =
-        json_pack("{s:s, s:s, s:s, s:[{s:i, s:I, s:s}]}", "process", "backend", "signal", "kill",
-                  "data_directory", server.data, "processes", "pid", (int) self.pid, "start_ticks",
-                  (json_int_t) self.start_ticks, "class", "backend");
+    OWNED_JSON json_t *record = json_pack(
+        "{s:s, s:n, s:i, s:s, s:s, s:s, s:[{s:i, s:I, s:s}]}", "node", "n1", "address", "port", 0,
+        "process", "backend", "signal", "kill", "data_directory", server.data, "processes", "pid",
+        (int) self.pid, "start_ticks", (json_int_t) self.start_ticks, "class", "backend");
     ck_assert_int_eq(fault_call_inject(fault, &context, record, &err), STATUS_REFUSED);
 }
 END_TEST
