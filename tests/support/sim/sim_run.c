@@ -231,6 +231,7 @@ void sim_prepare(const char *topology, const char *scenario)
             STATUS_OK ||
         files_run_folder(arena, "run", "run", &folder, &err) != STATUS_OK)
         sim_fail("%s", errors.count > 0 ? errors.texts[0] : err.message);
+    sim_run.topology->file = "/topology.yaml"; /* so that no journal depends on its directory */
     if (sim_run.topology->url != NULL)
         sim_run.topology->url->connections = URL_CONNECTIONS;
     sim_run.options = (struct engine_options){.topology = sim_run.topology,
