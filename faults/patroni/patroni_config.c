@@ -40,7 +40,7 @@ static json_t *parameters_of(const json_t *changes)
 
     for (size_t i = 0; i < json_array_size(changes); i++) {
         const json_t *change = json_array_get(changes, i);
-        const char *key = json_text(change, "key", "");
+        const char *key = patroni_change_key(change);
         if (strncmp(key, PATRONI_PARAMETERS, strlen(PATRONI_PARAMETERS)) == 0)
             json_array_append_new(list,
                                   json_pack("{s:s, s:O}", "name", key + strlen(PATRONI_PARAMETERS),
@@ -167,7 +167,7 @@ static void describe(const json_t *changes, const json_t *config, struct observa
 
     for (size_t i = 0; i < count; i++) {
         const json_t *change = json_array_get(changes, i);
-        const char *key = json_text(change, "key", "");
+        const char *key = patroni_change_key(change);
         const json_t *now = patroni_value(config, key), *prior = json_object_get(change, "prior");
         set += patroni_same_value(now, json_object_get(change, "value"));
         buffer_printf(&text, "%s%s is %s, was %s", i > 0 ? "; " : "", key,

@@ -75,10 +75,11 @@ bool patroni_same_value(const json_t *one, const json_t *other)
 
 /* --- planning -------------------------------------------------------------------------------- */
 
-/* The key that a change touches. */
-static const char *key_of(const json_t *change)
+const char *patroni_change_key(const json_t *change)
 {
-    return json_text(change, "key", IGNORE_SLOTS);
+    const char *key = values_text((struct values){change}, "key");
+
+    return key != NULL ? key : IGNORE_SLOTS;
 }
 
 static const json_t *claimed(const json_t *config, const char *key, const char **ret_claim)
@@ -91,7 +92,7 @@ static const json_t *claimed(const json_t *config, const char *key, const char *
         if (strncmp(name, CLAIM_PREFIX, strlen(CLAIM_PREFIX)) != 0)
             continue;
         for (size_t i = 0; i < json_array_size(changes); i++)
-            if (strcmp(key_of(json_array_get(changes, i)), key) == 0) {
+            if (strcmp(patroni_change_key(json_array_get(changes, i)), key) == 0) {
                 *ret_claim = name;
                 return json_array_get(changes, i);
             }
@@ -102,8 +103,8 @@ static const json_t *claimed(const json_t *config, const char *key, const char *
 static void note_prior(const json_t *config, json_t *change)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    struct path path = path_of(arena, key_of(change));
-    const json_t *prior = patroni_value(config, key_of(change));
+    struct path path = path_of(arena, patroni_change_key(change));
+    const json_t *prior = patroni_value(config, patroni_change_key(change));
     size_t depth = 0;
 
     while (depth < path.parents && holder(config, &path, depth + 1) != NULL)
@@ -116,7 +117,7 @@ static void note_prior(const json_t *config, json_t *change)
 static enum status plan_one(const json_t *config, json_t *change, struct error *err)
 {
     const char *claim = NULL;
-    const json_t *other = claimed(config, key_of(change), &claim);
+    const json_t *other = claimed(config, patroni_change_key(change), &claim);
 
     if (other == NULL) {
         note_prior(config, change);
@@ -124,8 +125,8 @@ static enum status plan_one(const json_t *config, json_t *change, struct error *
     }
     if (!patroni_same_value(json_object_get(other, "value"), json_object_get(change, "value"))) {
         error_set(err, STATUS_CONFLICT,
-                  "%s is cluster-wide, and fault %s has set it to another value", key_of(change),
-                  claim + strlen(CLAIM_PREFIX));
+                  "%s is cluster-wide, and fault %s has set it to another value",
+                  patroni_change_key(change), claim + strlen(CLAIM_PREFIX));
         error_hint(err, "Undo that fault first, or use the same value.");
         return STATUS_CONFLICT;
     }
@@ -202,10 +203,10 @@ static void derive_ignore_slots(json_t *config, const json_t *change)
 static void set_value(json_t *config, const json_t *change)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    struct path path = path_of(arena, key_of(change));
+    struct path path = path_of(arena, patroni_change_key(change));
     const json_t *value = json_object_get(change, "value");
 
-    if (patroni_same_value(patroni_value(config, key_of(change)), value))
+    if (patroni_same_value(patroni_value(config, patroni_change_key(change)), value))
         return;
     for (size_t i = 0; i < path.parents; i++)
         if (holder(config, &path, i + 1) == NULL)
@@ -217,18 +218,19 @@ static void set_value(json_t *config, const json_t *change)
 static void restore_value(json_t *config, const json_t *change)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    struct path path = path_of(arena, key_of(change));
+    struct path path = path_of(arena, patroni_change_key(change));
     const json_t *prior = json_object_get(change, "prior");
     json_t *object = holder(config, &path, path.parents);
+    size_t depth = (size_t) values_int((struct values){change}, "depth").value;
 
-    if (!patroni_same_value(patroni_value(config, key_of(change)),
+    if (!patroni_same_value(patroni_value(config, patroni_change_key(change)),
                             json_object_get(change, "value")))
         return;
     if (prior != NULL)
         json_object_set_new(object, path.parts[path.parents], json_deep_copy(prior));
     else
         json_object_del(object, path.parts[path.parents]);
-    for (size_t level = path.parents; level > (size_t) json_number(change, "depth", 0); level--)
+    for (size_t level = path.parents; level > depth; level--)
         if (json_object_size(holder(config, &path, level)) == 0)
             json_object_del(holder(config, &path, level - 1), path.parts[level - 1]);
 }

@@ -18,6 +18,8 @@
 
 /* "ordeal_UID" */
 const char *patroni_claim_key(struct arena *arena, const char *uid);
+/* The key that a change touches, which is ignore_slots for a slot. */
+const char *patroni_change_key(const json_t *change);
 /* The value of a dotted key; NULL when it is absent or null. Borrowed. */
 json_t *patroni_value(const json_t *config, const char *key);
 /* As people write it, without quotes; "unset" for NULL. */

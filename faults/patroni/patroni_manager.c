@@ -260,7 +260,7 @@ static enum status prepare_settings(const struct fault_context *context, json_t 
 
 static const char *name_of(const json_t *change)
 {
-    const char *dot = strrchr(json_text(change, "key", ""), '.');
+    const char *dot = strrchr(patroni_change_key(change), '.');
 
     return dot != NULL ? dot + 1 : "";
 }
@@ -271,7 +271,7 @@ static bool shares_setting(const json_t *json, const char *name)
 
     for (size_t i = 0; i < json_array_size(changes); i++)
         if (strcasecmp(name_of(json_array_get(changes, i)), name) == 0)
-            return json_flag(json_array_get(changes, i), "shared", false);
+            return values_is_true(values_at((struct values){changes}, i), "shared");
     return false;
 }
 
