@@ -313,6 +313,8 @@ int sim_execute(void)
     if (status == STATUS_OK && is_kept())
         status = json_write_text("output.txt", sim_run.output, &err);
     SIM_REQUIRE(status == STATUS_OK, "the run has no result: %s", err.message);
+    if (sim_run.topology->url != NULL) /* cluster_free() ends an agent that is its child */
+        sim_stop_services(sim.agents, sim.agents->services);
     sim_check_end();
     return sim_run.result.exit_code;
 }
