@@ -271,8 +271,8 @@ enum status fault_call_observe(const struct fault *fault, const struct fault_con
     enum status status = read_call(arena, fault, context, record, &call, err);
 
     if (status == STATUS_OK)
-        status = fault->observe(call.context, call.record, ret_observation, err);
-    if (status != STATUS_INVALID || !context->undone)
+        return fault->observe(call.context, call.record, ret_observation, err);
+    if (!context->undone)
         return status;
     observation_set(ret_observation, EFFECT_UNKNOWN, NULL, "undone, but not verified: %s",
                     err != NULL ? err->message : "the record is damaged");

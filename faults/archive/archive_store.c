@@ -35,7 +35,7 @@ PARAMS(REQUIRED(CHOICE, kind, .choices = "error|slow|cut|damage",
        OPTIONAL(THROUGHPUT, rate, .minimum = 1024, .maximum = INT64_C(1) << 40,
                 .help = "with slow: total throughput of all requests"));
 
-RECORD(EMBEDDED(settings_record, changes, UNDO_NEEDS), REQUIRED(A(store_way), way),
+RECORD(EMBEDDED(settings_record, changes, UNDO_PART), REQUIRED(A(store_way), way),
        REQUIRED(A(burden), burden, UNDO_PART), REQUIRED(TEXT, mark, .prefix = MARK, UNDO_PART));
 
 static enum status validate(const struct fault_params *params, struct error *err)
@@ -157,7 +157,8 @@ static enum status inject(const struct fault_context *context, const struct undo
 static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
-    enum status status = settings_undo(context, &record->changes, err);
+    enum status status =
+        record->changes.damaged ? STATUS_OK : settings_undo(context, &record->changes, err);
     /* An archiver on the detour would try for minutes to reach a proxy that is gone, and nothing
        would be archived meanwhile. The server calls it anew. */
     if (record->mark[0] != '\0')

@@ -28,7 +28,7 @@ PARAMS(DISK_PARAM_VOLUME, DEFAULT(CHOICE, operations, "writes", .choices = "writ
 /* ---- supported and prepare ---- */
 
 RECORD(REQUIRED(TEXT, operations), EMBEDDED(disk_table, layer, UNDO_NEEDS),
-       EMBEDDED(disk_mount, mount, UNDO_NEEDS));
+       EMBEDDED(disk_mount, mount, UNDO_PART));
 
 /* flakey got the feature error_reads without a new version number. */
 static enum status check_kernel(const struct fault_params *params, struct error *err)
@@ -126,6 +126,8 @@ static enum status undo(const struct fault_context *context, const struct undo_r
 {
     bool failing = false;
 
+    if (record->mount.damaged)
+        return disk_table_restore(&record->layer, err);
     TRY(disk_table_is_live(&record->layer, &failing, err));
     if (failing)
         TRY(disk_remount_shut_down(&record->mount, err));

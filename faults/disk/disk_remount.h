@@ -18,7 +18,7 @@
 STRUCT(disk_mount, REQUIRED(TEXT, boot_id, .filled = true, UNDO_NEEDS), REQUIRED(TEXT, volume),
        REQUIRED(TEXT, path, .prefix = "/", UNDO_NEEDS), REQUIRED(TEXT, source, UNDO_NEEDS),
        REQUIRED(TEXT, type, UNDO_NEEDS), REQUIRED(TEXT, options, UNDO_NEEDS),
-       REQUIRED(TEXT, super, UNDO_NEEDS), REQUIRED(FLAG, clears_itself, UNDO_NEEDS),
+       REQUIRED(TEXT, super, UNDO_NEEDS), REQUIRED(FLAG, clears_itself, UNDO_PART),
        NULLABLE(TEXT, data_directory, UNDO_PART), REQUIRED(TEXT, sysfs, UNDO_NEEDS),
        OPTIONAL(A(disk_mark), disk, UNDO_NEEDS), OPTIONAL(TEXT, link));
 

@@ -34,7 +34,7 @@ enum { MODE_BITS = 07777, HEAD_BYTES = 4096 };
 PARAMS(DISK_PARAM_VOLUME);
 
 STRUCT(old_file_system, REQUIRED(TEXT, uuid, .filled = true, UNDO_NEEDS),
-       REQUIRED(TEXT, label, UNDO_NEEDS));
+       OPTIONAL(TEXT, label, UNDO_PART));
 
 /* Of the volume's top directory. */
 STRUCT(ownership, REQUIRED(BITS(32), uid, UNDO_NEEDS), REQUIRED(BITS(32), gid, UNDO_NEEDS),
@@ -160,7 +160,7 @@ static enum status make_empty(const struct undo_record *record, const char *devi
 
     for (; maker->argv[count] != NULL; count++)
         argv[count] = maker->argv[count];
-    if (*label != '\0') {
+    if (label != NULL && *label != '\0') {
         argv[count++] = "-L";
         argv[count++] = label;
     }

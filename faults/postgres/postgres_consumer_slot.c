@@ -25,7 +25,7 @@ PARAMS(
     FIELD(OPTIONAL, DURATION, boot_lease, "boot-lease", .minimum = 1000, .maximum = 60000,
           .help = "after a boot, keep the slot for so long, in which the lease may be renewed"));
 
-RECORD(EMBEDDED(slot_record, slot, UNDO_NEEDS), REQUIRED(TEXT, copies));
+RECORD(EMBEDDED(slot_record, slot, UNDO_PART), REQUIRED(TEXT, copies));
 
 static enum status validate(const struct fault_params *params, struct error *err)
 {
@@ -195,6 +195,8 @@ static enum status undo(const struct fault_context *context, const struct undo_r
         change != NULL ? manager->revert(change, context->deadline_ns, err) : STATUS_OK;
 
     KILL_POINT("inside-undo");
+    if (record->slot.damaged)
+        return status;
     /* Even without the DCS, the WAL is released. The undo is repeated until both have worked. */
     enum status dropped = drop(context, record, status == STATUS_OK ? err : NULL);
     return status == STATUS_OK ? dropped : status;

@@ -157,7 +157,12 @@ static enum status add_settings(struct arena *arena, json_t *list, const json_t 
         const json_t *now = json_array_get(json_object_get(seen, "settings"), i);
         const char *prior =
             auto_conf_value(arena, buffer_text(&text), json_text(setting, "name", ""));
-        json_object_set_new(setting, "prior", prior != NULL ? json_string(prior) : json_null());
+        if (json_object_set_new(setting, "prior",
+                                prior != NULL ? json_string(prior) : json_null()) != 0)
+            return error_set(
+                err, STATUS_UNSUPPORTED,
+                "the value of %s in postgresql.auto.conf is not UTF-8, so it could not be restored",
+                json_text(setting, "name", ""));
         json_object_set(setting, "before", json_object_get(now, "value"));
         json_object_set(setting, "shown", json_object_get(now, "shown"));
         TRY(fault_read_struct(arena, changed_setting_schema(), setting, &change, err));

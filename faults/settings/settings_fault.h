@@ -12,7 +12,7 @@
  * the value in force, as pg_settings and SHOW give it. With `dcs`, the HA manager sets it.
  */
 STRUCT(changed_setting, REQUIRED(TEXT, name, UNDO_NEEDS), REQUIRED(TEXT, value, UNDO_NEEDS),
-       OPTIONAL(FLAG, dcs, UNDO_NEEDS), NULLABLE(TEXT, prior, UNDO_NEEDS), NULLABLE(TEXT, before),
+       OPTIONAL(FLAG, dcs, UNDO_NEEDS), NULLABLE(TEXT, prior, UNDO_PART), NULLABLE(TEXT, before),
        NULLABLE(TEXT, shown));
 
 /* `started` identifies the postmaster. With `restart`, the fault may restart PostgreSQL. */

@@ -158,7 +158,7 @@ START_TEST(other_failures_keep_the_record_open)
     const struct fault fault = harmless("cpu.limit");
     struct observation seen = {0};
 
-    answer = STATUS_TIMEOUT;
+    answer = STATUS_INVALID; /* as for output of nft that does not parse */
     ck_assert_int_eq(fault_call_undo(&fault, &before, record_of(fault.name), NULL), answer);
     ck_assert_int_eq(fault_call_observe(&fault, &after, record_of(fault.name), &seen, NULL),
                      answer);
