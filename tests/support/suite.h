@@ -8,19 +8,27 @@
 #define ORDEAL_TESTS_SUPPORT_SUITE_H
 
 #include <check.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+/* ONLY_TESTS in the environment lists the names of the tests to run. */
+static inline bool is_selected(const TTest *test)
+{
+    const char *only = getenv("ONLY_TESTS");
+
+    return only == NULL || strstr(only, test->name) != NULL;
+}
+
 static inline int run_suite(const char *name, double timeout_s, void (*setup)(void),
                             void (*teardown)(void), const TTest *const *tests, size_t count)
 {
     Suite *suite = suite_create(name);
-    const char *only = getenv("ONLY_TESTS"); /* the names of several tests */
 
     for (size_t i = 0; i < count; i++) {
-        if (only != NULL && strstr(only, tests[i]->name) == NULL)
+        if (!is_selected(tests[i]))
             continue;
         TCase *one = tcase_create(tests[i]->name); /* so that CK_RUN_CASE selects it */
 
