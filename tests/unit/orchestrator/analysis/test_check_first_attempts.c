@@ -66,6 +66,12 @@ static void fault_holds(struct run_builder *run)
                         json_integer(run_node_ns("n1", 9000)));
 }
 
+static void undone_early(struct run_builder *run)
+{
+    json_object_set_new(run_find(run, "fault.undone"), "undone_ns",
+                        json_integer(run_node_ns("n1", 5500)));
+}
+
 static void yields(struct run_builder *run)
 {
     run_event_in_time(
@@ -86,6 +92,7 @@ static const struct {
     {9920, 20, 3, few_attempts, true, 0},
     {9920, 20, 2, few_attempts, false, 0},
     {7000, 10, 70, NULL, false, 0},
+    {7000, 10, 70, undone_early, false, 0},
     {1000, 10, 150, NULL, false, 1},
     {1000, 5, 300, NULL, false, 0},
     {8000, 10, 150, old_run, false, 0},

@@ -10,6 +10,7 @@
  *
  * A run's name says all about it: SCENARIO,DISTURBANCE,PHASE,NODE,METHOD,NUMBER,SEED.
  */
+#include <assert.h>
 #include <fnmatch.h>
 #include <malloc.h>
 #include <sys/mman.h>
@@ -82,7 +83,7 @@ static void spoil(struct sim_message *message)
          field != NULL; field = field->next)
         if (choose(++count) == 0)
             chosen = field;
-    SIM_REQUIRE(chosen != NULL, "the reply has nothing to spoil");
+    assert(chosen != NULL);
     required_field_spoil(chosen, choose(2) == 0);
     complaint = arena_printf(sim.arena, "%s: invalid reply: \"%s\"", message->method, chosen->path);
     sim_run.aborted = true;
