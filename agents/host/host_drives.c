@@ -5,6 +5,7 @@
  * queue/write_cache is the kernel's view, which an administrator can override. queue/fua keeps what
  * the drive reported: the NVMe and SCSI drivers set it only together with a volatile cache.
  */
+#include <glob.h>
 #include <string.h>
 
 #include "agents/host/host_facts.h"
@@ -13,6 +14,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/data/json.h"
+#include "lib/protocol/protocol.h"
 
 enum { VALUE_SIZE = 64, DEVICES_MAX = 256 };
 
@@ -28,13 +30,18 @@ struct walk {
     struct device devices[DEVICES_MAX];
 };
 
-/* "" when it cannot be read. */
-static const char *attribute(struct arena *arena, const char *directory, const char *name)
+const char *host_attribute(struct arena *arena, const char *directory, const char *pattern)
 {
-    char text[VALUE_SIZE];
+    char text[VALUE_SIZE] = "";
+    glob_t files = {0};
 
-    file_read_text(arena_printf(arena, "%s/%s", directory, name), text, sizeof text);
-    return arena_strndup(arena, text, strcspn(text, "\n"));
+    if (glob(arena_printf(arena, "%s/%s", directory, pattern), GLOB_BRACE, NULL, &files) == 0)
+        file_read_text(files.gl_pathv[0], text, sizeof text);
+    globfree(&files);
+    size_t length = strcspn(text, "\n");
+    while (length > 0 && text[length - 1] == ' ')
+        length--;
+    return arena_strndup(arena, text, length);
 }
 
 static void set_unknown(const struct walk *walk, const char *reason)
@@ -47,13 +54,13 @@ static void add_device(struct walk *walk, const char *link, const char *write_th
 {
     const char *directory = path_resolved(walk->arena, link);
 
-    if (attribute(walk->arena, directory, "partition")[0] != '\0')
+    if (host_attribute(walk->arena, directory, "partition")[0] != '\0')
         directory = path_resolved(walk->arena, arena_printf(walk->arena, "%s/..", directory));
     for (size_t i = 0; i < walk->count; i++)
         if (strcmp(walk->devices[i].directory, directory) == 0)
             return;
     if (write_through == NULL &&
-        strcmp(attribute(walk->arena, directory, "queue/write_cache"), "write through") == 0)
+        strcmp(host_attribute(walk->arena, directory, "queue/write_cache"), "write through") == 0)
         write_through = path_base(directory);
     if (walk->count < DEVICES_MAX)
         walk->devices[walk->count++] = (struct device){directory, write_through};
@@ -81,23 +88,26 @@ static bool add_lower_devices(struct walk *walk, struct device device)
 static json_t *drive_facts(struct arena *arena, struct device device, bool cache)
 {
     enum { SECTOR_BYTES = 512 }; /* the unit of `size`, whatever the drive's sectors are */
-    const char *directory = device.directory, *model = attribute(arena, directory, "device/model");
-    size_t length = strlen(model);
+    const char *directory = device.directory;
+    const char *firmware = host_attribute(arena, directory, "device/{firmware_rev,rev}");
+    /* Under NVMe's native multipath only the paths have a timeout. */
+    const char *timeout =
+        host_attribute(arena, directory, "{.,device/nvme*/nvme*c*}/queue/io_timeout");
 
-    while (length > 0 && model[length - 1] == ' ')
-        length--;
-    return json_pack("{s:s, s:b, s:s*, s:o, s:I}", "name", path_base(directory), "volatile_cache",
-                     cache, "write_through", device.write_through, "model",
-                     json_lossy_string(arena_strndup(arena, model, length)), "bytes",
-                     (json_int_t) strtoll(attribute(arena, directory, "size"), NULL, 10) *
-                         SECTOR_BYTES);
+    return JSON_OF(host_drive, .name = path_base(directory),
+                   .model = host_attribute(arena, directory, "device/model"),
+                   .bytes =
+                       strtoll(host_attribute(arena, directory, "size"), NULL, 10) * SECTOR_BYTES,
+                   .volatile_cache = cache, .write_through = device.write_through,
+                   .firmware = firmware[0] != '\0' ? firmware : NULL,
+                   .io_timeout_ms = {strtoll(timeout, NULL, 10), timeout[0] != '\0'});
 }
 
 static void add_drive(const struct walk *walk, struct device device)
 {
     const char *name = path_base(device.directory);
-    const char *mode = attribute(walk->arena, device.directory, "queue/write_cache");
-    const char *fua = attribute(walk->arena, device.directory, "queue/fua");
+    const char *mode = host_attribute(walk->arena, device.directory, "queue/write_cache");
+    const char *fua = host_attribute(walk->arena, device.directory, "queue/fua");
     bool cache = strcmp(mode, "write back") == 0 || strcmp(fua, "1") == 0;
 
     if (!cache && (mode[0] == '\0' || fua[0] == '\0'))
@@ -107,9 +117,9 @@ static void add_drive(const struct walk *walk, struct device device)
                               drive_facts(walk->arena, device, cache));
 }
 
-json_t *host_mount_facts(const char *root, const struct mount_entry *mount)
+static const struct walk *walk_down(struct arena *arena, const char *root,
+                                    const struct mount_entry *mount)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     struct walk *walk = arena_alloc(arena, sizeof *walk);
     char directory[PATH_MAX];
 
@@ -125,5 +135,24 @@ json_t *host_mount_facts(const char *root, const struct mount_entry *mount)
     for (size_t i = 0; i < walk->count; i++)
         if (!add_lower_devices(walk, walk->devices[i]))
             add_drive(walk, walk->devices[i]);
-    return walk->facts;
+    json_own(arena, walk->facts);
+    return walk;
+}
+
+json_t *host_mount_facts(const char *root, const struct mount_entry *mount)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    return json_incref(walk_down(arena, root, mount)->facts);
+}
+
+struct texts host_mount_devices(struct arena *arena, const char *root,
+                                const struct mount_entry *mount)
+{
+    const struct walk *walk = walk_down(arena, root, mount);
+    struct texts directories = {0};
+
+    for (size_t i = 0; i < walk->count; i++)
+        LIST_ADD(arena, directories, walk->devices[i].directory);
+    return directories;
 }

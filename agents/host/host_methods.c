@@ -5,12 +5,14 @@
 
 #include "agents/core/method.h"
 #include "agents/host/host_facts.h"
+#include "agents/host/host_health.h"
 #include "agents/host/host_units.h"
 #include "faults/common/daemons.h"
 #include "faults/common/tcp_probe.h"
 #include "faults/common/tcp_table.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/kernel/kmsg.h"
 
 enum { FACTS_MS = 10000 };
 
@@ -23,6 +25,15 @@ static json_t *kernel_facts(struct arena *arena)
         return json_null();
     return json_lossy_string(
         arena_printf(arena, "%s %s %s", name.sysname, name.release, name.machine));
+}
+
+static json_t *health_facts(struct arena *arena, const struct session *session)
+{
+    OWNED_FD int fd = kmsg_open();
+    const struct nvme_sample sample =
+        host_health(arena, "", session, &(struct nvme_messages){.fd = fd});
+
+    return JSON_FROM(nvme_sample, &sample);
 }
 
 static enum status node_facts(const struct method_call *call, json_t **ret_result,
@@ -46,6 +57,8 @@ static enum status node_facts(const struct method_call *call, json_t **ret_resul
         json_pack("{s:o, s:o, s:o, s:o, s:o}", "units", host_unit_facts(call->session), "kernel",
                   kernel_facts(arena), "mounts", facts, "dcs", host_dcs_facts(mounts, count),
                   "boot", host_boot_facts("", call->state_folder, getpid()));
+    if (host_health_applies("", call->session))
+        json_object_set_new(*ret_result, "health", health_facts(arena, call->session));
     return STATUS_OK;
 }
 

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The SMART / Health Information log of the NVMe drives below PostgreSQL's data directory and the
- * volumes under test.
+ * Samples of the health of drives and arrays (agents/host/host_health.h).
  *
  * A command to a hung drive cannot be interrupted, and would keep its whole process from exiting.
- * So a child process reads the logs and sends them through a pipe, which is read without waiting.
+ * So a child process reads the logs and sends them through a socket that is read without waiting.
  */
 #ifndef ORDEAL_AGENTS_SAMPLER_NVME_HEALTH_H
 #define ORDEAL_AGENTS_SAMPLER_NVME_HEALTH_H
@@ -13,18 +12,17 @@
 #include "agents/sampler/stream.h"
 #include "lib/os/process.h"
 
-enum { NVME_HEALTH_MS = 5000, NVME_HEALTH_LOG_BYTES = 512 };
+enum { NVME_HEALTH_MS = 5000 };
 
 struct nvme_health {
     const struct session *session;
     struct stream *stream;
     struct line line;
     struct process reader;
-    int pipe[2];
+    int sockets[2];
+    struct nvme_packet *packet;
 };
 
-/* Is there such a drive? This asks only sysfs. */
-bool nvme_health_has_drive(const struct session *session);
 /* Forks, so it must precede the sampler's threads. */
 MUST_CHECK enum status nvme_health_start(struct nvme_health *health, struct arena *arena,
                                          const struct session *session, struct stream *stream,
@@ -33,7 +31,5 @@ MUST_CHECK enum status nvme_health_start(struct nvme_health *health, struct aren
 void nvme_health_collect(struct nvme_health *health);
 /* Kills the child, and waits for it only until the deadline. */
 void nvme_health_end(struct nvme_health *health, int64_t deadline_ns);
-/* Adds the members of one drive's sample to an open object. */
-void nvme_health_write(struct line *line, const uint8_t log[NVME_HEALTH_LOG_BYTES]);
 
 #endif

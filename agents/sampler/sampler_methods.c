@@ -3,7 +3,7 @@
 #include "agents/sampler/sampler.h"
 
 #include "agents/core/step_times.h"
-#include "agents/sampler/nvme_health.h"
+#include "agents/host/host_health.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/pg/pg_memory.h"
@@ -87,7 +87,8 @@ static enum status start(const struct method_call *call, json_t **ret_result, st
                          call->session->node);
     if (!already) {
         step_times()->count = 0;
-        order.nvme = has_nvme = call->session->url == NULL && nvme_health_has_drive(call->session);
+        order.nvme = has_nvme =
+            call->session->url == NULL && host_health_applies("", call->session);
         TRY(sampler_start(call->agent, &order, on_end, &current, err));
         logins_ms = order.logins_ms;
     }

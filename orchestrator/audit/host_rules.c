@@ -4,6 +4,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/os/unit.h"
+#include "orchestrator/analysis/samples/drive_health.h"
 #include "orchestrator/audit/audit.h"
 
 /* etcd warns of the same offset. */
@@ -109,6 +110,22 @@ static void write_cache(const struct audit *audit)
     }
 }
 
+static void drive_health(const struct audit *audit)
+{
+    const struct node_facts_reply *host = host_of(audit);
+    struct arena *arena = audit->facts->arena;
+    struct nvme_sample names = {0}; /* all that agents up to 1.0 tell */
+
+    EACH (mount, host->mounts)
+        EACH (drive, mount->drives)
+            if (strncmp(drive->name, "nvme", strlen("nvme")) == 0)
+                LIST_ADD(arena, names.drives, .name = drive->name);
+    const struct drive_findings findings =
+        drive_health_now(arena, host->health != NULL ? host->health : &names);
+    EACH (finding, findings)
+        (finding->checked ? audit_found : audit_unchecked)(audit, "%s", finding->text);
+}
+
 static void dcs_volume(const struct audit *audit)
 {
     const struct host_dcs *dcs = host_of(audit)->dcs;
@@ -187,6 +204,12 @@ const struct audit_rule host_rules[] = {
      .why = "fsync does not flush the cache, so a power loss destroys acknowledged commits.",
      .fix = "Let the kernel flush the drive's cache.",
      .check = write_cache},
+    {.id = DRIVE_HEALTH_RULE,
+     .source = FACT_HOST,
+     .risk = RISK_DATA,
+     .why = "A failing or hot drive stalls commits, and can lose the member's data.",
+     .fix = "See `nvme smart-log`, `dmesg` and /proc/mdstat. Replace or cool the drive.",
+     .check = drive_health},
     {.id = "dcs-volume",
      .source = FACT_HOST,
      .risk = RISK_OUTAGE,

@@ -24,22 +24,50 @@ static const char *drive_text(struct arena *arena, const struct host_drive *driv
                                                        : "volatile cache that is not flushed");
 }
 
+static const char *firmware_text(struct arena *arena, const struct host_drive *drive)
+{
+    (void) arena;
+    return drive->firmware;
+}
+
+static const char *timeout_text(struct arena *arena, const struct host_drive *drive)
+{
+    const struct opt_int ms = drive->io_timeout_ms;
+
+    return ms.known ? arena_printf(arena, "%.10g s", (double) ms.value / 1000) : NULL;
+}
+
 static int compare_texts(const void *left, const void *right)
 {
     return strcmp(*(const char *const *) left, *(const char *const *) right);
 }
 
+/* Sorted; NULL if no drive has such a text. */
+static json_t *drives_json(struct arena *arena, const struct host_mount *mount,
+                           const char *(*text_of)(struct arena *, const struct host_drive *) )
+{
+    const char **texts = arena_array(arena, mount->drives.count + 1, sizeof *texts);
+    size_t count = 0;
+
+    EACH (drive, mount->drives) {
+        texts[count] = text_of(arena, drive);
+        count += texts[count] != NULL;
+    }
+    qsort(texts, count, sizeof *texts, compare_texts);
+    return count > 0 ? json_from_argv(texts) : NULL;
+}
+
+/* What the drives or this version of the agent do not report is left out. */
 static json_t *volume_json(struct arena *arena, const struct host_mount *mount)
 {
-    const char **drives = arena_array(arena, mount->drives.count + 1, sizeof *drives);
+    json_t *drives = drives_json(arena, mount, drive_text);
 
-    for (size_t i = 0; i < mount->drives.count; i++)
-        drives[i] = drive_text(arena, &mount->drives.items[i]);
-    qsort(drives, mount->drives.count, sizeof *drives, compare_texts);
-    return json_pack("{s:o, s:o}", "mount",
+    return json_pack("{s:o, s:o, s:o*, s:o*}", "mount",
                      json_sprintf("%s (%s: %s)", mount->point,
                                   mount->type != NULL ? mount->type : "?", mount->options),
-                     "drives", json_from_argv(drives));
+                     "drives", drives != NULL ? drives : json_array(), "firmware",
+                     drives_json(arena, mount, firmware_text), "io_timeout",
+                     drives_json(arena, mount, timeout_text));
 }
 
 static json_t *host_json(struct arena *arena, const struct fact *fact)

@@ -5,6 +5,7 @@
 
 #include "lib/base/embed.h"
 #include "lib/base/owned.h"
+#include "orchestrator/analysis/samples/drive_health.h"
 #include "orchestrator/certificate/description.h"
 #include "orchestrator/certificate/render.h"
 #include "orchestrator/reports/conditions_report.h"
@@ -276,6 +277,16 @@ static void put_texts(const struct sheet *sheet, struct texts texts, const char 
     page_printf(sheet->out, "</ul>\n");
 }
 
+static struct texts warnings_of(const struct sheet *sheet, bool of_drives)
+{
+    struct texts texts = {0};
+
+    EACH (warning, sheet->certificate->warnings)
+        if (is_drive_warning(*warning) == of_drives)
+            LIST_ADD(sheet->arena, texts, *warning);
+    return texts;
+}
+
 static void put_evidence(const struct sheet *sheet)
 {
     const struct certificate *certificate = sheet->certificate;
@@ -315,10 +326,11 @@ void certificate_html(const struct certificate *certificate, struct buffer *out)
                  certificate->reason);
     put_figures(&sheet);
     put_conditions(&sheet);
+    put_texts(&sheet, warnings_of(&sheet, true), "drives", "Warnings about the drives");
     put_parts(&sheet);
     put_gaps(&sheet);
     put_scenarios(&sheet);
-    put_texts(&sheet, certificate->warnings, "warnings", "Warnings");
+    put_texts(&sheet, warnings_of(&sheet, false), "warnings", "Warnings");
     put_cluster(&sheet);
     put_database_nodes(&sheet, certificate->cluster.nodes);
     put_other_nodes(&sheet, certificate->cluster.nodes);

@@ -3,6 +3,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/wrap.h"
+#include "orchestrator/analysis/samples/drive_health.h"
 #include "orchestrator/base/terminal.h"
 #include "orchestrator/certificate/render.h"
 #include "orchestrator/reports/conditions_report.h"
@@ -81,6 +82,9 @@ static void put_summary(const struct certificate *certificate, bool scenarios, s
         buffer_puts(out, "\n");
     }
     put_longest(arena, certificate, out);
+    EACH (warning, certificate->warnings)
+        if (is_drive_warning(*warning))
+            put_indented(out, LABEL, "warning", *warning);
     EACH (gap, certificate->not_tested)
         put_indented(out, LABEL, "not tested",
                      arena_printf(arena, "%s %s (%s)", gap->kind, gap->name, gap->reason));

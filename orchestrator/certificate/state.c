@@ -11,6 +11,7 @@
 #include "lib/base/path.h"
 #include "lib/base/version.h"
 #include "lib/data/json.h"
+#include "orchestrator/analysis/samples/drive_health.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/certificate/description.h"
 #include "orchestrator/certificate/manifest.h"
@@ -193,6 +194,33 @@ static enum status check_ready(const struct diagnosis *diagnosis, struct error *
     return STATUS_OK;
 }
 
+static bool is_of_drives(const struct audit_finding *finding)
+{
+    return strcmp(finding->rule->id, DRIVE_HEALTH_RULE) == 0 && finding->node != NULL;
+}
+
+/* At every examination, since a drive can also fail between the samples of two runs. */
+static enum status add_drive_warnings(struct state *state, const struct diagnosis *diagnosis,
+                                      struct error *err)
+{
+    json_t *list = json_from_argv(state->saved.warnings.items);
+
+    EACH (finding, diagnosis->findings) {
+        if (!is_of_drives(finding))
+            continue;
+        const char *text =
+            drive_warning(state->arena, finding->node, finding->checked, finding->text);
+        bool known = false;
+        EACH (warning, state->saved.warnings)
+            known = known || strcmp(*warning, text) == 0;
+        if (!known)
+            json_array_append_new(list, json_lossy_string(text));
+    }
+    bool added = json_array_size(list) > state->saved.warnings.count;
+    state->saved.warnings = texts_of_json(state->arena, list);
+    return added ? save(state, err) : STATUS_OK;
+}
+
 static json_t *warnings_json(const struct diagnosis *diagnosis)
 {
     json_t *list = json_array();
@@ -201,7 +229,7 @@ static json_t *warnings_json(const struct diagnosis *diagnosis)
         const char *text = audit_joint_text(diagnosis->facts->arena, &diagnosis->findings, finding);
 
         /* the runs report those of the preflight */
-        if (text != NULL && finding->checked && !finding->rule->preflight)
+        if (text != NULL && finding->checked && !finding->rule->preflight && !is_of_drives(finding))
             json_array_append_new(list, json_lossy_string(text));
     }
     return list;
@@ -233,8 +261,11 @@ enum status state_take_cluster(struct state *state, const struct diagnosis *diag
     if (changes.unknown.count > 0)
         return error_set(err, STATUS_REFUSED, "could not read these facts of the cluster: %s",
                          description_list(state->arena, changes.unknown));
-    if (changes.changed.count == 0)
-        return begun ? STATUS_OK : begin(state, diagnosis, cluster, err);
+    if (changes.changed.count == 0) {
+        if (!begun)
+            TRY(begin(state, diagnosis, cluster, err));
+        return add_drive_warnings(state, diagnosis, err);
+    }
     error_set(err, STATUS_REFUSED, "the cluster has changed since the certification in %s began",
               state->directory);
     error_detail(err, "%s", description_list(state->arena, changes.changed));

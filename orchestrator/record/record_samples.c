@@ -221,7 +221,8 @@ static void load_stream(struct arena *arena, const struct record *record, const 
     stream->problem =
         index_file(record, stream, arena_printf(arena, "%s/%s", record->folder, stream->path));
     stream->damaged = stream->problem != NULL;
-    stream->cut_off &= !reaches_end_of_load(record, stream);
+    stream->ends_early = !reaches_end_of_load(record, stream);
+    stream->cut_off &= stream->ends_early;
     if (!stream->damaged && stream->period_ns == 0)
         stream->problem = arena_printf(arena, "%s is empty", stream->path);
     arena_adopt(arena, stream, close_stream);

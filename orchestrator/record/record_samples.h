@@ -14,6 +14,7 @@
 #include <stdio.h>
 
 #include "lib/base/buffer.h"
+#include "lib/protocol/protocol.h"
 #include "orchestrator/record/record.h"
 
 #define SCHEMA_FILE "orchestrator/record/samples.def"
@@ -31,7 +32,8 @@ struct record_stream {
     const char *path;        /* within the run directory */
     const char *problem;     /* why it cannot be read, with file and line; or NULL */
     bool damaged;            /* the problem is not just that the file is empty */
-    bool cut_off;            /* it stops before the end of the load, unlike its sampler */
+    bool ends_early;         /* its samples stop before the end of the load */
+    bool cut_off;            /* they do, unlike its sampler */
     bool thinned;            /* it reached the size limit, and has few samples between the steps */
     bool placed;             /* the clock of its node is known */
     int64_t period_ns;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "orchestrator/analysis/outage/first_attempts.h"
+#include "orchestrator/analysis/samples/drive_health.h"
 #include "orchestrator/analysis/samples/samples.h"
 #include "orchestrator/result/result_parts.h"
 
@@ -121,9 +122,27 @@ static void add_first_attempts(struct result *result, const struct first_attempt
     }
 }
 
+/* Returns those that only say what is unknown. */
+static struct texts add_drives(struct result *result)
+{
+    struct texts unknown = {0};
+
+    EACH (node, result->analysis->record->topology->nodes) {
+        const struct drive_findings findings = drive_health_in_run(result->analysis, node->name);
+
+        EACH (found, findings)
+            texts_add(result->arena, found->checked ? &result->warnings : &unknown, "%s",
+                      drive_warning(result->arena, node->name, found->checked, found->text));
+    }
+    return unknown;
+}
+
+/* The most important come first, since the summary shows only a few. */
 void result_find_warnings(struct result *result)
 {
-    if (result->figures.attempts != NULL) /* first, since the summary shows only a few */
+    const struct texts unknown_drives = add_drives(result);
+
+    if (result->figures.attempts != NULL)
         add_first_attempts(result, result->figures.attempts);
     RECORD_EACH (result->analysis->record, warning, warning)
         texts_add(result->arena, &result->warnings, "%s", warning->text);
@@ -146,4 +165,6 @@ void result_find_warnings(struct result *result)
             EACH (warning, warnings)
                 texts_add(result->arena, &result->warnings, "%s: %s", slot->check->name, *warning);
     }
+    EACH (warning, unknown_drives)
+        texts_add(result->arena, &result->warnings, "%s", *warning);
 }

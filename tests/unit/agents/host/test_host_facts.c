@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* The facts of a host, from a directory that stands for its root. */
+#include <errno.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 
 #include "agents/host/host_facts.h"
+#include "agents/host/host_health.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -146,6 +149,81 @@ START_TEST(what_sysfs_does_not_show_is_unknown)
 }
 END_TEST
 
+START_TEST(firmware_and_timeout_also_under_multipath)
+{
+    queue(NVME0, "write back", "1");
+    link_to(NVME0, "sys/dev/block", "259:1");
+    ck_assert_ptr_null(json_object_get(drive(mount_on("259:1"), "nvme0n1"), "io_timeout_ms"));
+    put(NVME0, "device/firmware_rev", "1.0     ");
+    put(NVME0, "device/nvme3/nvme0c3n1/queue/io_timeout", "30000");
+    ck_assert_str_eq(json_text(drive(mount_on("259:1"), "nvme0n1"), "firmware", ""), "1.0");
+    ck_assert_int_eq(json_number(drive(mount_on("259:1"), "nvme0n1"), "io_timeout_ms", 0), 30000);
+    put(NVME0, "queue/io_timeout", "255000");
+    ck_assert_int_eq(json_number(drive(mount_on("259:1"), "nvme0n1"), "io_timeout_ms", 0), 255000);
+}
+END_TEST
+
+/* ---- health ---- */
+
+START_TEST(the_health_of_a_mirror)
+{
+    const struct session session = {.is_database = true, .database.data = "/proc"};
+    struct nvme_messages messages = {.fd = -1};
+    struct mount_entry mount;
+
+    ck_assert(!host_health_applies(root, &session));
+    put("sys/block/nvme0n1", "size", "1");
+    ck_assert(host_health_applies(root, &session));
+    ck_assert_pstr_eq(host_health(arena, root, &session, &messages).unknown,
+                      "sysfs shows no block device for /proc (proc)");
+    ck_assert_int_eq(disk_find_mount(arena, "/proc", &mount, NULL), STATUS_OK);
+    queue(DM, "write back", "1");
+    link_to(DM, "sys/dev/block", mount.device);
+    ck_assert(!host_health_applies(root, &session));
+
+    link_to(MD, DM "/slaves", "md0");
+    link_to(NVME0, MD "/slaves", "nvme0n1");
+    put(MD, "md/array_state", "clean");
+    put(MD, "md/degraded", "1");
+    put(NVME0, "device/serial", "S1  ");
+    const struct nvme_sample sample = host_health(arena, root, &session, &messages);
+    ck_assert(sample.drives.count == 1 && sample.arrays.count == 1 && sample.kernel == NULL);
+    ck_assert_int_eq(sample.arrays.items[0].degraded, 1);
+    ck_assert_str_eq(sample.arrays.items[0].state, "clean");
+    ck_assert_str_eq(sample.drives.items[0].serial, "S1");
+    ck_assert_int_eq(sample.drives.items[0].failure.value, ENOENT);
+    ck_assert(!sample.drives.items[0].critical_warning.known);
+}
+END_TEST
+
+/* Like /dev/kmsg, the socket gives one record for each read. */
+START_TEST(timeouts_and_resets_in_the_kernels_log)
+{
+    static const char *const texts[] = {
+        "I/O 12 QID 3 timeout, aborting",
+        "I/O 12 (Write) QID 3 timeout, aborting",
+        "I/O tag 12 (100c) opcode 0x1 (Write) QID 3 timeout, reset controller",
+        "I/O tag 12 (100c) QID 3 timeout, completion polled",
+        "controller is down; will reset: CSTS=0xffffffff, PCI_STATUS=0x10",
+        "Device not ready; aborting reset, CSTS=0x1",
+        "resetting controller"};
+    int ends[2];
+
+    ck_assert_int_eq(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK, 0, ends), 0);
+    struct nvme_messages messages = {.fd = ends[0]};
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        dprintf(ends[1], "4,1,%zu,-;nvme nvme1: %s\n SUBSYSTEM=nvme\n", i, texts[i]);
+        dprintf(ends[1], "6,2,99,-;nvme nvme1: Shutdown timeout set to 8 seconds\n");
+        const struct nvme_message *last =
+            host_health(arena, root, &(struct session){0}, &messages).kernel;
+        ck_assert_str_eq(last->text, arena_printf(arena, "nvme nvme1: %s", texts[i]));
+        ck_assert_int_eq(last->us, (int64_t) i);
+    }
+    close(ends[0]);
+    close(ends[1]);
+}
+END_TEST
+
 /* ---- boot ---- */
 
 static const json_t *starts(const char *cgroups)
@@ -209,5 +287,6 @@ END_TEST
 
 TEST_MAIN("host facts", 20, setup, teardown, an_overridden_cache_differs_from_none,
           drives_are_found_below_lvm_and_md, what_sysfs_does_not_show_is_unknown,
-          only_an_enabled_unit_starts_at_boot, the_supervisor_needs_cron,
-          a_dcs_member_is_found_by_its_open_files)
+          firmware_and_timeout_also_under_multipath, the_health_of_a_mirror,
+          timeouts_and_resets_in_the_kernels_log, only_an_enabled_unit_starts_at_boot,
+          the_supervisor_needs_cron, a_dcs_member_is_found_by_its_open_files)

@@ -8,11 +8,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agents/sampler/nvme_health.h"
+#include "agents/host/host_health.h"
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/os/process.h"
 #include "tests/support/agents/agent_fixture.h"
 #include "tests/support/postgres/throwaway_postgres.h"
 #include "tests/support/suite.h"
@@ -21,26 +22,30 @@ enum { LEASE_MS = 30000, WAIT_MS = 20000, TEXT_SIZE = 4096 };
 
 static void expect_fields(const uint8_t log[NVME_HEALTH_LOG_BYTES], const char *expected)
 {
-    char text[TEXT_SIZE] = "";
-    struct line line = {.data = text, .size = sizeof text - 1};
+    struct sample_drive drive = host_health_of_log(log);
 
-    line_open(&line, '{');
-    nvme_health_write(&line, log);
-    line_close(&line, '}');
+    drive.name = "";
+    OWNED_JSON json_t *json = JSON_FROM(sample_drive, &drive);
+    json_object_del(json, "name");
+    OWNED_MEMORY char *text = json_dumps(json, JSON_COMPACT);
     ck_assert_str_eq(text, expected);
 }
 
 START_TEST(the_fields_of_the_log)
 {
-    uint8_t log[NVME_HEALTH_LOG_BYTES] = {0x04, 0x3b,      0x01,         97,           10,
-                                          130,  [159] = 9, [160] = 0x02, [161] = 0x01, [176] = 9};
+    uint8_t log[NVME_HEALTH_LOG_BYTES] = {
+        0x04,      0x3b,      0x01,         97,           10,        130,
+        [143] = 9, [144] = 7, [160] = 0x02, [161] = 0x01, [176] = 9, [192] = 1,
+        [196] = 2, [200] = 9, [220] = 9,    [224] = 10,   [228] = 20};
 
     expect_fields(log, "{\"critical_warning\":4,\"temperature_k\":315,\"available_spare\":97,"
-                       "\"spare_threshold\":10,\"percentage_used\":130,\"media_errors\":258}");
+                       "\"spare_threshold\":10,\"percentage_used\":130,\"media_errors\":258,"
+                       "\"unsafe_shutdowns\":7,\"hot_minutes\":3,\"throttled_s\":30}");
     memset(log, 0, sizeof log);
     log[175] = 1;
     expect_fields(log, "{\"critical_warning\":0,\"available_spare\":0,\"spare_threshold\":0,"
-                       "\"percentage_used\":0,\"media_errors\":9223372036854775807}");
+                       "\"percentage_used\":0,\"media_errors\":9223372036854775807,"
+                       "\"unsafe_shutdowns\":0,\"hot_minutes\":0,\"throttled_s\":0}");
 }
 END_TEST
 
@@ -117,10 +122,12 @@ END_TEST
 static const char *why_no_drive(void)
 {
     OWNED_JSON json_t *volumes = json_pack("{s:s}", "data", "/usr");
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct nvme_sample sample = host_health(arena, "", &(struct session){.volumes = volumes},
+                                                  &(struct nvme_messages){.fd = -1});
 
-    return nvme_health_has_drive(&(struct session){.volumes = volumes})
-               ? throwaway_isolate()
-               : "this host's root is not on an NVMe drive";
+    return sample.drives.count > 0 ? throwaway_isolate()
+                                   : "this host's root is not on an NVMe drive";
 }
 
 int main(void)

@@ -511,6 +511,10 @@ static const struct example {
     {"write-cache", "treats dm-0 as write through", NULL, STANDBY, FACT_HOST,
      MOUNT("rw", "'volatile_cache': true, 'write_through': 'dm-0'"),
      MOUNT("rw", "'volatile_cache': false, 'write_through': 'dm-0'")},
+    {"drive-health", "nvme0n1 had 2 media errors in its life", NULL, STANDBY, FACT_HOST,
+     "{'health': {'drives': [{'name': 'nvme0n1', 'media_errors': 2}]}}",
+     "{'health': {'drives': [{'name': 'nvme0n1', 'media_errors': 0, 'throttled_s': 0}],"
+     "'kernel': {'text': '', 'us': 0}}}"},
     {"dcs-volume", "etcd keeps its data on /data", NULL, STANDBY, FACT_HOST,
      "{'dcs': {'shared_mount': '/data'}}", "{'dcs': {'program': 'etcd'}}"},
     {"systemd-unit", "patroni.service is stopped by an OOM kill", NULL, STANDBY, FACT_HOST,
@@ -626,6 +630,8 @@ START_TEST(an_older_agent_hides_only_what_it_does_not_report)
 {
     answer(STANDBY, FACT_GREETING,
            "{'version': '0.0.1', 'certificate_days': null, 'policy': null}");
+    answer(PRIMARY, FACT_HOST, MOUNT("rw", "'volatile_cache': false"));
+    ck_assert_ptr_nonnull(strstr(find("drive-health", false)->text, "newer than 1.0"));
     spoil_if(true, &facts->nodes[STANDBY].facts[FACT_HOST]);
     set(STANDBY, "fsync", "off");
     ck_assert_str_eq(find("write-cache", false)->node, "n2");

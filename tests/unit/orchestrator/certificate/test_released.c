@@ -199,6 +199,7 @@ START_TEST(what_a_later_release_adds_is_no_change)
 {
     expect_changes("{'pooler': {'mode': 'session'}, 'promise': {'read_ms': 1}}", "none", "none");
     expect_changes("{'nodes': {'n1': {'postgresql': {'io_method': 'sync'}}}}", "none", "none");
+    expect_changes("{'nodes': {'n1': {'host': {'data': {'firmware': ['1']}}}}}", "none", "none");
     expect_changes("{'arch': null, 'nodes': {'c1': {'host': null}}}", "none", "none");
 }
 END_TEST
