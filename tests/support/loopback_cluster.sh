@@ -7,6 +7,7 @@
 # The script runs again with its own network, /etc/hosts, /tmp and process IDs, so nothing leaves it and everything
 # ends with it. The hosts are db1.test, db2.test and app.test; $primary, $standby and $client may name their nodes.
 # Afterward the working directory is /tmp, which has topology.yaml. With $checksums set, pages have checksums.
+# The servers are in memory, or on the file system of $device.
 set -euo pipefail
 programs=$(realpath "$1")
 bin=$(pg_config --bindir)
@@ -57,7 +58,7 @@ set_up_host() {
     mount --bind hosts /etc/hosts
     chmod 755 .
     mkdir volume node
-    mount -t tmpfs -o mode=755 tmpfs volume
+    if [ -n "${device:-}" ]; then mount "$device" volume; else mount -t tmpfs -o mode=755 tmpfs volume; fi
     install -d -o postgres volume/{db1,db2,app}
     install -o postgres -m 600 <(echo secret) password
 }
@@ -77,7 +78,7 @@ start_servers() {
     local options=()
     if "$bin/initdb" --help | grep -q no-data-checksums; then options=(--no-data-checksums); fi
     [ -z "${checksums:-}" ] || options=(--data-checksums)
-    "${as_postgres[@]}" "$bin/initdb" -N -A trust "${options[@]}" -D volume/db1/data >/dev/null
+    "${as_postgres[@]}" "$bin/initdb" -N -A trust "${options[@]}" --pgdata volume/db1/data >/dev/null
     printf '%s\n' 'host all all 127.0.0.0/8 trust' 'host replication all 127.0.0.0/8 trust' \
         >volume/db1/data/pg_hba.conf
     start_server db1 127.0.0.11
