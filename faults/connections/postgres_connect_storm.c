@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * postgres.connect-storm: many clients connect at once, from one process, and do with their
+ * postgres.connect-storm: many clients connect at once, and do with their
  * connections what real ones do when something went wrong.
  */
 #include <inttypes.h>
@@ -142,7 +142,8 @@ static int64_t client_busy_percent(const int64_t *numbers)
  */
 static bool is_own_limit(const int64_t *numbers)
 {
-    int64_t cpu_percent = per(100 * numbers[STORM_CPU_US], numbers[STORM_ELAPSED_US]);
+    int64_t cpu_percent =
+        per(100 * numbers[STORM_CPU_US], numbers[STORM_ELAPSED_US] * numbers[STORM_PROCESSES]);
     int64_t waits_percent = client_busy_percent(numbers) * numbers[STORM_QUEUE_PERCENT] / 100;
 
     return numbers[STORM_STARVED] > 0 ||

@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -325,29 +327,125 @@ static void publish_counts(const struct storm_counts *counts, _Atomic int64_t *n
 
 /* --- the storm ------------------------------------------------------------------------------- */
 
-int storm_rage(const struct storm_plan *plan, const struct storm_target *target,
-               _Atomic int64_t *numbers)
+/* One process of a storm, in shared memory. A reader may see parts of two successive states. */
+struct generator {
+    struct storm_plan plan;
+    struct storm_counts counts;
+    int64_t cpu_us, busy_us, queue_percent;
+};
+
+/* One process cannot do the TLS handshakes that a large server can. */
+static size_t count_generators(const struct storm_plan *plan)
+{
+    enum { LOGINS_PER_PROCESS = 100 };
+    size_t wanted = ((size_t) plan->rate + LOGINS_PER_PROCESS - 1) / LOGINS_PER_PROCESS;
+    size_t most = MIN((size_t) sysconf(_SC_NPROCESSORS_ONLN), plan->clients);
+
+    if (plan->kind != STORM_RECONNECT || plan->login.url != NULL || wanted <= 2 || most < 2)
+        return 1;
+    return MIN(wanted, most);
+}
+
+static void add_error(struct storm_counts *sum, const struct storm_error *error)
+{
+    struct storm_error *slot = sum->errors;
+
+    while (slot < &sum->errors[STORM_ERRORS - 1] && slot->count > 0 &&
+           error_code(slot) != error_code(error))
+        slot++;
+    if (slot->count == 0)
+        *slot = *error;
+    else
+        slot->count += error->count;
+}
+
+/* What clients of the kind STORM_RECONNECT count. */
+static void add_counts(struct storm_counts *sum, const struct storm_counts *more)
+{
+    struct histogram latency;
+
+    sum->started += more->started;
+    sum->done += more->done;
+    sum->failed += more->failed;
+    sum->refused += more->refused;
+    sum->elsewhere += more->elsewhere;
+    sum->lost += more->lost;
+    sum->starved += more->starved;
+    sum->open += more->open;
+    sum->behind += more->behind;
+    sum->slowest_us = MAX(sum->slowest_us, more->slowest_us);
+    histogram_snapshot(&more->latency, &latency);
+    histogram_merge(&sum->latency, &latency);
+    for (size_t i = 0; i < STORM_ERRORS; i++)
+        add_error(sum, &more->errors[i]);
+}
+
+static void publish(const struct generator *all, size_t count, _Atomic int64_t *numbers)
+{
+    struct generator sum = all[0];
+
+    for (size_t i = 1; i < count; i++) {
+        add_counts(&sum.counts, &all[i].counts);
+        sum.cpu_us += all[i].cpu_us;
+        sum.busy_us += all[i].busy_us;
+        sum.queue_percent += all[i].queue_percent;
+    }
+    atomic_store(&numbers[STORM_PROCESSES], (int64_t) count);
+    atomic_store(&numbers[STORM_CPU_US], sum.cpu_us);
+    atomic_store(&numbers[STORM_BUSY_US], sum.busy_us / (int64_t) count);
+    atomic_store(&numbers[STORM_QUEUE_PERCENT], sum.queue_percent / (int64_t) count);
+    publish_counts(&sum.counts, numbers);
+}
+
+/* The first process has `numbers`, and publishes the counts of all `count`. */
+static int generate(struct generator *self, size_t count, _Atomic int64_t *numbers)
 {
     OWNED_FD int schedstat = open("/proc/self/schedstat", O_RDONLY | O_CLOEXEC);
-    struct storm_watching watching = {.target = target, .numbers = numbers};
     struct storm *storm = NULL;
-    struct process child;
 
     signal(SIGPIPE, SIG_IGN);
-    atomic_store(&numbers[STORM_SESSIONS], -1);
-    atomic_store(&numbers[STORM_FULL_MS], -1);
-    if (storm_new(plan, &storm, NULL) != STATUS_OK)
-        return 1;
-    if (plan->login.url == NULL && process_fork(storm_watch, &watching, &child, NULL) != STATUS_OK)
+    if (storm_new(&self->plan, &storm, NULL) != STATUS_OK)
         return 1;
     int64_t begun_ns = clock_boot_ns(), begun_us = own_cpu_us(), waited = waited_us(schedstat);
     for (;;) {
-        storm_turn(storm, deadline_in_ms(PUBLISH_MS));
-        int64_t used_us = own_cpu_us() - begun_us;
-        atomic_store(&numbers[STORM_CPU_US], used_us);
-        atomic_store(&numbers[STORM_BUSY_US], used_us + waited_us(schedstat) - waited);
-        atomic_store(&numbers[STORM_QUEUE_PERCENT], (int64_t) (100 * storm_queue(storm)));
-        publish_counts(storm_counts(storm), numbers);
+        storm_turn(storm, deadline_in_ms(numbers != NULL ? PUBLISH_MS : PUBLISH_MS / 4));
+        self->cpu_us = own_cpu_us() - begun_us;
+        self->busy_us = self->cpu_us + waited_us(schedstat) - waited;
+        self->queue_percent = (int64_t) (100 * storm_queue(storm));
+        self->counts = *storm_counts(storm);
+        if (numbers == NULL)
+            continue;
+        publish(self, count, numbers);
         atomic_store(&numbers[STORM_ELAPSED_US], (clock_boot_ns() - begun_ns) / 1000);
     }
+}
+
+static int generate_more(void *generator)
+{
+    return generate(generator, 1, NULL);
+}
+
+int storm_rage(const struct storm_plan *plan, const struct storm_target *target,
+               _Atomic int64_t *numbers)
+{
+    struct storm_watching watching = {.target = target, .numbers = numbers};
+    size_t count = count_generators(plan);
+    struct generator *all =
+        mmap(NULL, count * sizeof *all, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    struct process child;
+
+    atomic_store(&numbers[STORM_SESSIONS], -1);
+    atomic_store(&numbers[STORM_FULL_MS], -1);
+    if (all == MAP_FAILED)
+        return 1;
+    if (plan->login.url == NULL && process_fork(storm_watch, &watching, &child, NULL) != STATUS_OK)
+        return 1;
+    for (size_t i = 0; i < count; i++) {
+        all[i].plan = *plan;
+        all[i].plan.clients = (plan->clients + i) / count;
+        all[i].plan.rate = plan->rate * (double) all[i].plan.clients / (double) plan->clients;
+        if (i > 0 && process_fork(generate_more, &all[i], &child, NULL) != STATUS_OK)
+            return 1;
+    }
+    return generate(all, count, numbers);
 }

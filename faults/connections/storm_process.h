@@ -50,6 +50,7 @@ enum storm_number {
     STORM_SERVER_US,          /* processor time of the server */
     STORM_SERVER_CONNECTIONS, /* for so many connections */
     STORM_SERVER_SHARED,      /* 1: what others' logins used is in it */
+    STORM_PROCESSES,          /* of the clients; STORM_CPU_US is their sum */
     STORM_FIRST_ERROR,
     STORM_NUMBERS = STORM_FIRST_ERROR + STORM_ERROR_NUMBERS
 };

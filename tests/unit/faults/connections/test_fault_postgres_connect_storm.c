@@ -252,6 +252,22 @@ START_TEST(a_server_that_keeps_up_is_not_saturated)
 }
 END_TEST
 
+START_TEST(the_processes_of_a_fast_storm_share_its_clients_and_counts)
+{
+    OWNED_JSON json_t *record = drive_prepare(
+        fault, &context, "{'rate': 1000, 'clients': 5, 'query': 'SELECT pg_sleep(2)'}");
+
+    drive_inject(fault, &context, record);
+    expect_soon(record, EFFECT_ACTIVE);
+    do
+        drive_expect(fault, &context, record, EFFECT_ACTIVE);
+    while (drive_number("started") - drive_number("done") != 5);
+    ck_assert_int_le(sessions(), 5);
+    drive_undo(fault, &context, record);
+    drive_expect(fault, &context, record, EFFECT_ABSENT);
+}
+END_TEST
+
 /* --- who else gets in --------------------------------------------------------------------------
  */
 
@@ -388,6 +404,7 @@ int main(void)
                                   slots_run_out_and_the_superuser_still_gets_in,
                                   who_was_there_once_is_not_there_now,
                                   a_server_that_keeps_up_is_not_saturated,
+                                  the_processes_of_a_fast_storm_share_its_clients_and_counts,
                                   the_replication_user_is_tried_where_there_is_one,
                                   a_storm_that_limits_itself_is_partial,
                                   through_a_pooler_the_server_is_asked_whether_it_is_a_standby,
