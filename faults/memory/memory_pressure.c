@@ -26,7 +26,7 @@
 #include "lib/data/json.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/cgroup_values.h"
-#include "lib/pg/pg_processes.h"
+#include "lib/pg/pg_memory.h"
 
 enum {
     BASE_MS = 2000,    /* the load's own pressure is measured so long before the fault */
@@ -660,6 +660,25 @@ static enum status observe_end(const struct fault_context *context, const struct
     return STATUS_OK;
 }
 
+/* The swap of the cgroup may be mostly the fault's own. */
+static void add_server_swap(const struct fault_context *context, struct observation *observation)
+{
+    size_t length = strlen(observation->text);
+    struct pg_swap swap;
+
+    if (context->data_directory == NULL ||
+        !pg_swap_read(pg_postmaster(context->data_directory), &swap))
+        return;
+    int64_t bytes = 1024 * (swap.private_kib + swap.shared_kib);
+    json_object_update_new(observation->numbers,
+                           json_pack("{s:I, s:I, s:b}", "server_swap_bytes", (json_int_t) bytes,
+                                     "shared_swap_bytes", (json_int_t) swap.shared_kib * 1024,
+                                     "huge_pages", swap.huge_pages));
+    snprintf(observation->text + length, sizeof observation->text - length,
+             "; PostgreSQL has %.1f MiB in swap%s", (double) bytes / 0x1p20,
+             swap.huge_pages ? " (its huge pages cannot be swapped)" : "");
+}
+
 static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
@@ -676,6 +695,8 @@ static enum status observe(const struct fault_context *context, const struct und
         pressure.point->measure == MEASURE_OOM_KILLS
             ? observe_kills(context, &pressure, numbers[PRESSURE_HELD_BYTES], ret_observation, err)
             : observe_set_point(&pressure, numbers, ret_observation, err);
+    if (status == STATUS_OK && pressure.point->measure != MEASURE_OOM_KILLS)
+        add_server_swap(context, ret_observation);
     size_t length = status == STATUS_OK ? strlen(ret_observation->text) : 0;
     if (status == STATUS_OK && record->limits != NULL)
         snprintf(ret_observation->text + length, sizeof ret_observation->text - length,

@@ -3,7 +3,9 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
+#include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/kernel/proc.h"
 
@@ -71,4 +73,40 @@ enum status pg_memory_survey(const char *data_directory, struct pg_memory_sum re
         pg_memory_add(&sum->memory, &memory);
     }
     return STATUS_OK;
+}
+
+/* VmSwap needs no walk over the pages, but counts in full those that the process has inherited. */
+static int64_t private_swap_kib(pid_t pid, int64_t exact_until_ns)
+{
+    enum { SHORT_WALK_KIB = 1 << 20 };
+    char status[TEXT_SIZE];
+    struct pg_memory memory;
+
+    if (proc_read(pid, "status", status, sizeof status) <= 0 || kib_of(status, "\nVmSwap:") <= 0)
+        return 0;
+    if (kib_of(status, "\nVmRSS:") < SHORT_WALK_KIB && !deadline_passed(exact_until_ns) &&
+        pg_memory_read(pid, &memory))
+        return memory.swapped_kib;
+    return kib_of(status, "\nVmSwap:");
+}
+
+/* The line Swap counts all of a shared mapping, whichever process has touched it. */
+bool pg_swap_read(pid_t postmaster, struct pg_swap *ret_swap)
+{
+    enum { EXACT_MS = 200 };
+    int64_t exact_until_ns = deadline_in_ms(EXACT_MS);
+    char pages[TEXT_SIZE], status[TEXT_SIZE];
+    OWNED_DIR DIR *proc = proc_open();
+    struct proc_stat process;
+
+    if (proc_read(postmaster, "smaps_rollup", pages, sizeof pages) <= 0 ||
+        proc_read(postmaster, "status", status, sizeof status) <= 0)
+        return false;
+    int64_t shared_kib = kib_of(pages, "\nSwap:") - kib_of(status, "\nVmSwap:");
+    *ret_swap = (struct pg_swap){.shared_kib = MAX(shared_kib, 0),
+                                 .huge_pages = kib_of(status, "\nHugetlbPages:") > 0};
+    for (pid_t pid; (pid = proc_next(proc)) != 0;)
+        if (pid == postmaster || (proc_stat(pid, &process) && process.parent == postmaster))
+            ret_swap->private_kib += private_swap_kib(pid, exact_until_ns);
+    return true;
 }

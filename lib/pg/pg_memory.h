@@ -42,4 +42,13 @@ MUST_CHECK enum status pg_memory_survey(const char *data_directory,
                                         struct pg_memory_sum ret_sums[PG_CLASSES],
                                         struct error *err);
 
+/* What a server has in swap, without the other processes of its cgroup. */
+struct pg_swap {
+    int64_t private_kib, shared_kib;
+    bool huge_pages; /* they hold its shared memory, and cannot be swapped */
+};
+
+/* Cheap on a large server too. False if the postmaster has ended. */
+bool pg_swap_read(pid_t postmaster, struct pg_swap *ret_swap);
+
 #endif
