@@ -30,6 +30,7 @@ static enum status hello(const struct method_call *call, json_t **ret_result, st
                   (json_int_t) clock_boot_ns(), "wall_ns", (json_int_t) clock_wall_ns());
     json_object_set_new(*ret_result, "policy", policy_summary(call->state_folder));
     json_object_set_new(*ret_result, "reports_progress", json_true());
+    json_object_set_new(*ret_result, "cores", json_integer(sysconf(_SC_NPROCESSORS_ONLN)));
     if (pem_days_left(SSL_CTX_get0_certificate(agent->tls), &days))
         json_object_set_new(*ret_result, "certificate_days", json_integer(days));
     return STATUS_OK;

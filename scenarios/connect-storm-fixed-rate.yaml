@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # connect-storm for a server of any size: it fits the default max_connections, and does not require
-# that the server falls behind. One client process can keep up this rate with TLS and SCRAM.
+# that the server falls behind. At 9 ms of CPU time each, the logins use about half of its cores.
 schema: ordeal/scenario-1
 title: Open connections at a fixed rate; no failover may follow
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
@@ -12,7 +12,9 @@ method:
   - name: storm
     fault: postgres.connect-storm
     target: { role: client }
-    with: { rate: 200/s, clients: 40 }
+    with:
+      rate: 50 x cores, at most 100 x client_cores, at least 200/s
+      clients: 4 x cores, at most 50% of free_connections, at least 40
     for: 15s
     expect: { failover: no }
 recovery: { timeout: recovery-limit, settle: 3s }

@@ -12,7 +12,10 @@ method:
   - name: contend
     fault: postgres.multixact
     target: { role: client }
-    with: { clients: 32, updaters: 28, reach: multixacts }
+    with:
+      clients: 4 x cores, at most 40% of free_connections, at least 32
+      updaters: 1 x cores, at most 20% of free_connections, at least 28
+      reach: multixacts
     for: 25s
     expect: { failover: no }
 recovery: { timeout: recovery-limit, settle: 3s }

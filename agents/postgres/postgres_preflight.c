@@ -7,6 +7,7 @@
  * databases and functions all end there.
  */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -68,6 +69,11 @@ static const char server_query[] =
 static const char size_query[] =
     "SELECT json_build_object('data_bytes', sum(pg_database_size(oid))) FROM pg_database";
 
+static const char recycled_query[] =
+    "SELECT json_build_object('recycled_wal_bytes', coalesce(sum(size), 0)) FROM pg_ls_waldir()"
+    " WHERE NOT pg_is_in_recovery() AND name ~ '^[0-9A-F]{24}$'"
+    " AND name COLLATE \"C\" > pg_walfile_name(pg_current_wal_lsn())";
+
 static const char workload_database_query[] =
     "SELECT json_build_object("
     "'functions', (SELECT coalesce(json_agg(json_build_object('scope', 'function',"
@@ -121,7 +127,38 @@ static void add_alter_system(const struct method_call *call, PGconn *connection,
         json_object_set_new(facts, "alter_system_error", json_from_error(&why));
 }
 
-/* The lowest memory limit of the backend's cgroup and those above it applies. */
+/* Not positive without a quota. Version 2 has "QUOTA PERIOD" in one file. */
+static double quota_cores(struct arena *arena, const char *group)
+{
+    const char *quota = "", *period = NULL;
+
+    if (cgroup_get(arena, "cpu", group, "cpu.max", &quota, NULL) == STATUS_OK)
+        period = strchr(quota, ' ');
+    else if (cgroup_get(arena, "cpu", group, "cpu.cfs_quota_us", &quota, NULL) != STATUS_OK ||
+             cgroup_get(arena, "cpu", group, "cpu.cfs_period_us", &period, NULL) != STATUS_OK)
+        return 0;
+    return period != NULL ? strtod(quota, NULL) / strtod(period, NULL) : 0;
+}
+
+static void add_core_limit(struct arena *arena, pid_t backend, json_t *facts)
+{
+    const char *group;
+    double limit = 0;
+
+    if (cgroup_of_in(arena, "cpu", backend, &group, NULL) != STATUS_OK)
+        return;
+    char *path = arena_strdup(arena, group);
+    for (char *end = path + strlen(path); end != NULL; end = strrchr(path, '/')) {
+        *end = '\0';
+        double cores = quota_cores(arena, path);
+        if (cores > 0 && (limit == 0 || cores < limit))
+            limit = cores;
+    }
+    if (limit > 0)
+        json_object_set_new(facts, "core_limit", json_real(limit));
+}
+
+/* The lowest limit of the backend's cgroup and those above it applies. */
 static void add_capacity(PGconn *connection, json_t *facts)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -130,6 +167,9 @@ static void add_capacity(PGconn *connection, json_t *facts)
     const char *group;
 
     json_object_set_new(facts, "cores", json_integer(sysconf(_SC_NPROCESSORS_ONLN)));
+    json_object_set_new(facts, "memory_bytes",
+                        json_integer(sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE)));
+    add_core_limit(arena, PQbackendPID(connection), facts);
     if (cgroup_of_in(arena, "memory", PQbackendPID(connection), &group, NULL) != STATUS_OK)
         return;
     char *path = arena_strdup(arena, group);
@@ -154,6 +194,9 @@ static enum status ask_server(const struct method_call *call, json_t **ret_facts
     TRY(postgres_query_json(connection, server_query, call->deadline_ns, ret_facts, err));
     TRY(postgres_query_json(connection, size_query, call->deadline_ns, &size, err));
     json_object_update_new(*ret_facts, size);
+    if (postgres_query_json(connection, recycled_query, call->deadline_ns, &size,
+                            &(struct error){0}) == STATUS_OK)
+        json_object_update_new(*ret_facts, size);
     add_alter_system(call, connection, *ret_facts);
     add_archiver(call, connection, *ret_facts);
     add_capacity(connection, *ret_facts);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "lib/base/owned.h"
+#include "orchestrator/audit/capacity.h"
 #include "orchestrator/audit/costs.h"
 #include "orchestrator/cli/access.h"
 #include "orchestrator/scenario/plan.h"
@@ -32,7 +33,9 @@ static enum status print_plan(struct arena *arena, const struct scenario *writte
     OWNED_BUFFER struct buffer text = BUFFER(1024 * 1024);
     const struct ha_state *state = &facts->state;
     struct ha ha = *facts->ha;
-    struct scenario *scenario = scenario_resolve(arena, written, ha.topology, &ha.settings);
+    const struct capacity capacity = capacity_of(facts, written);
+    struct scenario *scenario =
+        scenario_resolve_for(arena, written, ha.topology, &ha.settings, &capacity);
 
     outlook_ask_hosts(arena, &ha, scenario);
     enum status status = plan_text(arena, scenario, ha.topology, state, seed, &text, err);
@@ -40,7 +43,8 @@ static enum status print_plan(struct arena *arena, const struct scenario *writte
     ha.driver = ha_of(ha.topology, scenario->manager_must);
     if (status == STATUS_OK)
         plan_outlook(arena, scenario, &ha, state, seed, &text);
-    const char *costs = costs_text(facts, (struct values){scenario->checks});
+    const char *costs =
+        ha.topology->url != NULL ? NULL : costs_text(facts, (struct values){scenario->checks});
     if (status == STATUS_OK && costs != NULL)
         buffer_printf(&text, "%s\n", costs);
     if (values_has((struct values){scenario->checks}, "restore") &&
@@ -78,7 +82,8 @@ static enum status plan(struct arena *arena, const struct invocation *invocation
         status = ha.driver->state(&ha, arena, &state, err);
     struct facts *facts = facts_new(arena, &ha);
     facts->state = state;
-    if (status == STATUS_OK && topology->url == NULL) {
+    if (status == STATUS_OK) {
+        facts_ask_nodes(facts, FACT_GREETING, "hello");
         facts_ask_servers(facts);
         facts_ask_scratch(facts);
     }

@@ -30,8 +30,9 @@ struct preflight {
     size_t refusals;
     size_t refusals_of_scenario; /* those that would not hold for other scenarios */
     size_t lacks;                /* those for what the topology or its HA driver lacks */
-    int64_t data_mib;            /* of the largest member */
-    bool refused_lack;           /* the run is refused for no other reason than such a lack */
+    struct capacity capacity;
+    int64_t data_mib;   /* of the largest member */
+    bool refused_lack;  /* the run is refused for no other reason than such a lack */
     bool unrecoverable; /* refused because the cluster could not recover from the scenario */
     bool asynchronous;  /* a certifying run has found the replication asynchronous */
     char primary[TOPOLOGY_NAME_MAX + 1];

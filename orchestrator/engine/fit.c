@@ -178,11 +178,14 @@ enum status fit_settings(struct engine *engine, struct error *err)
     const struct scenario *before = engine->scenario;
 
     engine->limits = limits_of(engine->topology, &engine->ha.settings);
-    struct scenario *scenario = scenario_resolve(engine->arena, engine->options->scenario,
-                                                 engine->topology, &engine->ha.settings);
+    struct scenario *scenario =
+        scenario_resolve_for(engine->arena, engine->options->scenario, engine->topology,
+                             &engine->ha.settings, &engine->preflight.capacity);
     outlook_ask_hosts(engine->arena, &engine->ha, scenario);
     engine->scenario = scenario;
     TRY(record_limits(engine, before, err));
+    refuse_lacks(engine);
+    engine->preflight.refused_lack = engine->preflight.refusals > 0;
     ask_longer_holds(engine, before);
     ask_resets(engine);
     refuse_missing_daemons(engine);

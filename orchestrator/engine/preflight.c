@@ -13,6 +13,7 @@
 #include "lib/base/utf8.h"
 #include "lib/data/json.h"
 #include "orchestrator/audit/audit.h"
+#include "orchestrator/audit/capacity.h"
 #include "orchestrator/audit/rebuild.h"
 #include "orchestrator/base/hint.h"
 #include "orchestrator/engine/parts/parts.h"
@@ -423,6 +424,7 @@ enum status preflight_run(struct engine *engine, struct error *err)
     check_failover(&inspection);
     facts_ask_servers(inspection.facts);
     journal_sizes(&inspection);
+    engine->preflight.capacity = capacity_of(inspection.facts, engine->scenario);
     check_replication(&inspection);
     apply_rules(&inspection, FACT_SERVER);
     check_rebuild(&inspection);

@@ -66,6 +66,7 @@ void outlook_ask_hosts(struct arena *arena, struct ha *ha, struct scenario *scen
             !target_lacks_swap(arena, ha, step))
             continue;
         step->params = step->without_swap;
+        step->shares = NULL;
         step->expect = (struct run_expect){FAILOVER_ANY, WRITES_ANY};
         ask(arena, cluster, topology, step);
     }

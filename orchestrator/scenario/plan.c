@@ -226,6 +226,8 @@ static void write_params(struct writing *writing, const struct step *step)
     {
         buffer_printf(writing->text, "%s%s ", separator, key);
         write_param(writing->text, param_find(step->fault->params, key), value);
+        if (json_object_get(step->shares, key) != NULL)
+            buffer_printf(writing->text, " (%s)", json_text(step->shares, key, ""));
         separator = ", ";
     }
     for (size_t i = 0; i < step->node_count; i++) {

@@ -12,6 +12,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/scenario/plan.h"
+#include "orchestrator/scenario/scenario_reading.h"
 #include "orchestrator/scenario/scenario_schema.h"
 
 enum {

@@ -17,6 +17,7 @@
 #include "orchestrator/record/events.h"
 #include "orchestrator/scenario/probe.h"
 #include "orchestrator/scenario/scenario_limits.h"
+#include "orchestrator/scenario/share.h"
 #include "orchestrator/scenario/target.h"
 #include "topologies/topology.h"
 
@@ -44,6 +45,7 @@ struct step {
     const struct yaml_node *at;
     struct target target;
     json_t *params;                   /* without those that name nodes */
+    json_t *shares;                   /* the texts of those that are relative, or NULL */
     json_t *without_swap;             /* the parameters for hosts without swap, or NULL */
     const struct forecast *forecasts; /* for each node of the topology; NULL: not asked */
     size_t node_count;
@@ -128,6 +130,11 @@ void scenario_read(struct arena *arena, const char *path, const struct yaml_node
 struct scenario *scenario_resolve(struct arena *arena, const struct scenario *written,
                                   const struct topology *topology,
                                   const struct ha_settings *settings);
+/* The same with relative sizes for this server; `capacity` NULL leaves the assumed ones. */
+struct scenario *scenario_resolve_for(struct arena *arena, const struct scenario *written,
+                                      const struct topology *topology,
+                                      const struct ha_settings *settings,
+                                      const struct capacity *capacity);
 /* The part of scenario_resolve() for a connection string. */
 void scenario_fit_url(struct arena *arena, const struct topology *topology,
                       struct scenario *scenario);
@@ -166,24 +173,9 @@ const struct topology_node *scenario_load_node(const json_t *load, const struct 
 /* What a workload takes; its rate is a text in a file and a number when it is recorded. */
 extern const struct param scenario_workload_params[];
 
-/* Of steps and loads. */
-#define SCENARIO_NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
-
-/* Parts of the reader, one file each. */
-struct scenario_reading {
-    struct arena *arena;
-    struct yaml_errors *errors;
-    const struct topology *topology;
-    struct scenario *scenario;
-};
-void scenario_read_steps(struct scenario_reading *reading, const struct yaml_node *method);
-void scenario_read_checks(struct scenario_reading *reading, const struct yaml_node *checks);
-void scenario_read_loads(struct scenario_reading *reading, const struct yaml_node *loads);
-void scenario_read_use(struct scenario_reading *reading, const struct yaml_node *node, bool stop,
-                       struct probe_use *use);
-/* "500/s", or "max", which is 0. New reference; NULL after a complaint. */
-json_t *scenario_read_rate(struct scenario_reading *reading, const struct yaml_node *at,
-                           const char *text);
+/* The fault's own validation. Sets the step's settle_ms and hold_ms. */
+MUST_CHECK enum status scenario_validate_fault(struct step *step, const struct limits *limits,
+                                               struct error *err);
 /* Let the arena own a JSON value. */
 json_t *scenario_own(struct arena *arena, json_t *json);
 

@@ -59,6 +59,8 @@ static void add_fault(json_t *json, const struct step *step)
         json_object_set_new(with, step->nodes[i].name, target_json(&step->nodes[i].target));
     json_object_set_new(json, "fault", json_string(step->fault->name));
     json_object_set_new(json, "with", with);
+    if (step->shares != NULL)
+        json_object_set(json, "shares", step->shares);
     if (step->hold_ms > 0)
         json_object_set_new(json, "for", json_integer(step->hold_ms));
     if (step->until_failover)

@@ -13,6 +13,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/scenario/scenario.h"
+#include "orchestrator/scenario/scenario_reading.h"
 #include "orchestrator/scenario/scenario_schema.h"
 
 enum {

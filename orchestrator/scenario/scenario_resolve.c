@@ -2,6 +2,7 @@
 /* A scenario as it runs on one cluster: named durations have values, `only-if` is decided. */
 #include <string.h>
 
+#include "orchestrator/base/hint.h"
 #include "orchestrator/scenario/scenario.h"
 
 enum { SETTLED_MS = 1000 }; /* room for the last observation of a fault that builds up */
@@ -144,9 +145,38 @@ static void resolve_action(struct arena *arena, const struct topology *topology,
             arena_printf(arena, "it needs a command, as in --action '%s=COMMAND'", step->action);
 }
 
+/* ---- relative sizes ---- */
+
+static enum status resolve_sizes(struct arena *arena, const struct limits *limits,
+                                 const struct capacity *capacity, struct step *step,
+                                 struct error *err)
+{
+    const struct values shares = {step->shares};
+
+    step->params = scenario_own(arena, json_deep_copy(step->params));
+    EACH_KEY (name, shares) {
+        const struct param *param = param_find(step->fault->params, name);
+        double value = 0;
+
+        TRY(share_resolve(param, values_text(shares, name), capacity, &value, err));
+        json_object_set_new(step->params, name, share_json(param, value));
+    }
+    return scenario_validate_fault(step, limits, err);
+}
+
+/* ---- all of it ---- */
+
 struct scenario *scenario_resolve(struct arena *arena, const struct scenario *written,
                                   const struct topology *topology,
                                   const struct ha_settings *settings)
+{
+    return scenario_resolve_for(arena, written, topology, settings, NULL);
+}
+
+struct scenario *scenario_resolve_for(struct arena *arena, const struct scenario *written,
+                                      const struct topology *topology,
+                                      const struct ha_settings *settings,
+                                      const struct capacity *capacity)
 {
     const struct limits limits = limits_of(topology, settings);
     struct scenario *scenario = copy_of(arena, written, 1, sizeof *written);
@@ -158,12 +188,16 @@ struct scenario *scenario_resolve(struct arena *arena, const struct scenario *wr
     unroll(arena, topology, scenario);
     for (size_t i = 0; i < scenario->step_count; i++) {
         struct step *step = &scenario->steps[i];
+        struct error why = {0};
 
         resolve_action(arena, topology, ha_of(topology, written->manager_must), step);
         if (step->kind == STEP_PAUSE)
             step->pause_ms = limit_ms(&limits, step->length, step->pause_ms);
         else
             step->hold_ms = scenario_hold_ms(step, &limits);
+        if (capacity != NULL && step->shares != NULL &&
+            resolve_sizes(arena, &limits, capacity, step, &why) != STATUS_OK)
+            step->lack = error_with_hint(arena, &why);
     }
     for (size_t i = 0; i < scenario->stop_count; i++) {
         struct probe_use *use = &scenario->stops[i];

@@ -13,6 +13,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/scenario/scenario.h"
+#include "orchestrator/scenario/scenario_reading.h"
 #include "orchestrator/scenario/scenario_schema.h"
 #include "orchestrator/scenario/suggestion.h"
 
@@ -178,6 +179,35 @@ static const struct yaml_node *add_from_target(struct scenario_reading *reading,
     return with;
 }
 
+/* The mapping with numbers for an assumed server in the place of relative sizes. */
+static const struct yaml_node *read_shares(struct scenario_reading *reading, struct step *step,
+                                           const struct yaml_node *with)
+{
+    struct arena *arena = reading->arena;
+    struct yaml_node *copy = arena_alloc(arena, sizeof *copy);
+
+    *copy = *with;
+    copy->items = arena_array(arena, with->count + 1, sizeof(struct yaml_node *));
+    for (size_t i = 0; i < with->count; i++) {
+        const struct param *param = param_find(step->fault->params, with->keys[i]->text);
+        const struct yaml_node *node = copy->items[i] = with->items[i];
+        struct error error = {0};
+
+        if (param == NULL || node->kind != YAML_SCALAR || !share_is_relative(param, node->text))
+            continue;
+        double value = (double) param->minimum;
+        if (share_resolve(param, node->text, &capacity_assumed, &value, &error) != STATUS_OK)
+            yaml_complain(reading->errors, node, "%s", error.message);
+        copy->items[i] =
+            scalar_at(arena, node,
+                      arena_printf(arena, "%.0f%s", value, param->type == PARAM_SIZE ? "B" : ""));
+        if (step->shares == NULL)
+            step->shares = scenario_own(arena, json_object());
+        json_object_set_new(step->shares, param->name, json_string(node->text));
+    }
+    return copy;
+}
+
 static void read_nodes_params(struct scenario_reading *reading, struct step *step,
                               const struct yaml_node *with)
 {
@@ -200,22 +230,27 @@ static void read_nodes_params(struct scenario_reading *reading, struct step *ste
     }
 }
 
-/* The fault's own validation; node lists are not resolved yet, so a stand-in takes their place. */
-static void validate_fault(struct scenario_reading *reading, struct step *step)
+/* Node lists are not resolved yet, so a stand-in takes their place. */
+enum status scenario_validate_fault(struct step *step, const struct limits *limits,
+                                    struct error *err)
 {
-    const struct limits limits = limits_of(reading->topology, NULL);
     OWNED_JSON json_t *params = json_deep_copy(step->params);
-    struct error error = {0};
 
     for (size_t i = 0; i < step->node_count; i++)
         json_object_set_new(params, step->nodes[i].name, json_pack("[s]", "node"));
-    enum status status = fault_validate(step->fault, params, &error);
-    if (status == STATUS_OK) {
-        step->settle_ms = fault_settle_ms(step->fault, params);
-        step->hold_ms = scenario_hold_ms(step, &limits);
-        status = fault_check_settled(step->fault, params, step->hold_ms, &error);
-    }
-    if (status != STATUS_OK)
+    TRY(fault_validate(step->fault, params, err));
+    step->settle_ms = fault_settle_ms(step->fault, params);
+    step->hold_ms = scenario_hold_ms(step, limits);
+    return fault_check_settled(step->fault, params, step->hold_ms, err);
+}
+
+static void validate_fault(struct scenario_reading *reading, struct step *step)
+{
+    const struct limits limits = limits_of(reading->topology, NULL);
+    struct error error = {0};
+
+    /* with relative sizes, only the real server decides */
+    if (scenario_validate_fault(step, &limits, &error) != STATUS_OK && step->shares == NULL)
         yaml_complain(reading->errors, step->at, "%s%s%s", error.message,
                       error.hint[0] != '\0' ? "; " : "", error.hint);
 }
@@ -259,7 +294,7 @@ static void read_fault_step(struct scenario_reading *reading, struct step *step,
     const struct yaml_node *with =
         fields->with != NULL ? fields->with : empty_at(reading->arena, step->at);
     if (with->kind == YAML_MAPPING)
-        with = add_from_target(reading, step, with);
+        with = read_shares(reading, step, add_from_target(reading, step, with));
     step->params =
         scenario_own(reading->arena, yaml_read_params(with, step->fault->params, reading->errors));
     read_nodes_params(reading, step, with);
@@ -269,6 +304,7 @@ static void read_fault_step(struct scenario_reading *reading, struct step *step,
     if (fields->without_swap == NULL)
         return;
     struct step instead = *step;
+    instead.shares = NULL;
     instead.params = step->without_swap =
         scenario_own(reading->arena,
                      yaml_read_params(fields->without_swap, step->fault->params, reading->errors));

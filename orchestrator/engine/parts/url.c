@@ -54,7 +54,8 @@ static void check_connections(struct engine *engine, struct facts *facts)
     if (url->max_connections == 0)
         url->connections = MIN(url->connections, server->access->free_connections / 2);
     const struct scenario *fitted =
-        scenario_resolve(engine->arena, engine->options->scenario, engine->topology, NULL);
+        scenario_resolve_for(engine->arena, engine->options->scenario, engine->topology, NULL,
+                             &engine->preflight.capacity);
     if (fitted->connections > url->connections)
         preflight_refuse(engine, "connections", NULL, "Allow more with --max-connections.",
                          "the run needs %" PRId64 " connections, but may use only %" PRId64

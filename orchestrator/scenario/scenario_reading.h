@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: MIT */
+/* What the files that read a scenario share. */
+#ifndef ORDEAL_ORCHESTRATOR_SCENARIO_READING_H
+#define ORDEAL_ORCHESTRATOR_SCENARIO_READING_H
+
+#include "orchestrator/scenario/scenario.h"
+
+/* Of steps and loads. */
+#define SCENARIO_NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
+
+struct scenario_reading {
+    struct arena *arena;
+    struct yaml_errors *errors;
+    const struct topology *topology;
+    struct scenario *scenario;
+};
+void scenario_read_steps(struct scenario_reading *reading, const struct yaml_node *method);
+void scenario_read_checks(struct scenario_reading *reading, const struct yaml_node *checks);
+void scenario_read_loads(struct scenario_reading *reading, const struct yaml_node *loads);
+void scenario_read_use(struct scenario_reading *reading, const struct yaml_node *node, bool stop,
+                       struct probe_use *use);
+/* "500/s", or "max", which is 0. New reference; NULL after a complaint. */
+json_t *scenario_read_rate(struct scenario_reading *reading, const struct yaml_node *at,
+                           const char *text);
+
+#endif
