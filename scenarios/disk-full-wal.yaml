@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # PostgreSQL stops with a PANIC at the next WAL segment, and again after each crash recovery. No
 # acknowledged commit may be lost. Needs a volume named "wal" in the topology, as in
-# topologies/lab-node.yaml.
+# topologies/lab-node.yaml. With wal_recycle = on, use disk-full-wal-recycled.
 schema: ordeal/scenario-1
 title: Fill the primary's WAL volume; writes must resume
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 8, payload: 1900B }

@@ -12,13 +12,19 @@ method:
   - name: read
     fault: postgres.update
     target: { role: client }
-    with: { kind: read, size: 640MiB, rows-a-page: 1 }
+    with:
+      kind: read
+      size: 5 x shared_buffers, at most 50% of free_space, at least 640MiB
+      rows-a-page: 1
     for: 10s
     expect: { failover: no }
   - name: upsert
     fault: postgres.update
     target: { role: client }
-    with: { kind: upsert, size: 640MiB, rows-a-page: 1 }
+    with:
+      kind: upsert
+      size: 5 x shared_buffers, at most 50% of free_space, at least 640MiB
+      rows-a-page: 1
     for: 10s
     after: read
     expect: { failover: no }

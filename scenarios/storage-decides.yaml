@@ -14,13 +14,18 @@ method:
   - name: local
     fault: postgres.update
     target: { role: client }
-    with: { size: 640MiB, rows-a-page: 1 }
+    with:
+      size: 5 x shared_buffers, at most 50% of free_space, at least 640MiB
+      rows-a-page: 1
     for: 12s
     expect: { failover: no }
   - name: limited
     fault: postgres.update
     target: { role: client }
-    with: { size: 640MiB, rows-a-page: 1, delay: 2s }
+    with:
+      size: 5 x shared_buffers, at most 50% of free_space, at least 640MiB
+      rows-a-page: 1
+      delay: 2s
     for: 18s
     after: local
     expect: { failover: no }

@@ -104,6 +104,13 @@ static enum status fit_url(struct fault_params *params, int64_t connections, str
     return storm_fit_url(STORM_ROUTE(params), &params->clients, NULL, 0, connections, err);
 }
 
+static void forecast(const struct fault_context *context, const struct fault_params *params,
+                     struct forecast *ret_forecast)
+{
+    (void) context;
+    stress_forecast_fill(params->size, ret_forecast);
+}
+
 /* --- observe --------------------------------------------------------------------------------- */
 
 static int64_t settles_ms(const struct fault_params *params)
@@ -171,6 +178,7 @@ const struct fault fault_postgres_update = {
     .excludes = "postgres-update",
     .settles_ms = settles_ms,
     .fit_url = fit_url,
+    .forecast = forecast,
     .metrics = &metrics,
     .example = {.target = "c1", .with = "size=256MiB clients=4", .hold_ms = 8000},
     .tests = {.quick = "clients=1 size=128MiB",

@@ -13,6 +13,7 @@ enum {
 
 PARAMS(DEFAULT(THROUGHPUT, rate, "16MiB/s", .minimum = PIECE_BYTES, .maximum = INT64_C(1) << 40,
                .help = "rate at which the fault writes WAL"),
+       OPTIONAL(SIZE, skip, .help = "WAL that is first used up by switching segments"),
        STORM_TARGET_PARAMS);
 
 enum figure { WRITTEN, REPLAY_LAG, FIGURES };
@@ -39,11 +40,22 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
     static const char *const setup[] = {NULL};
     int64_t pieces = (int64_t) (rate_of(params) / 10 / CLIENTS / PIECE_BYTES + 0.5);
     int64_t bytes = (int64_t) (rate_of(params) / 10 / CLIENTS);
+    const char **fill = arena_array(arena, 3, sizeof *fill);
 
+    /* at most 160 MB a second, and no faster than the synchronous standbys */
+    fill[0] = "SET synchronous_commit = on";
+    fill[1] = arena_printf(
+        arena,
+        "DO $$ DECLARE segment bigint := pg_size_bytes(current_setting('wal_segment_size'));"
+        " BEGIN FOR i IN 1..%" PRId64 " / segment LOOP"
+        " PERFORM pg_logical_emit_message(true, 'ordeal', ''), pg_switch_wal(); COMMIT;"
+        " PERFORM pg_sleep(segment / 160e6); END LOOP; END $$",
+        params->skip.value);
     (void) context;
     return (struct stress){
         .title = "postgres.wal",
         .setup = setup,
+        .fill = params->skip.known ? fill : NULL,
         .session = "SET synchronous_commit = local",
         .work_count = 1,
         .works = {{arena_printf(
@@ -57,6 +69,13 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         .sample_sql = sample_sql,
         .figure_count = FIGURES,
     };
+}
+
+static void forecast(const struct fault_context *context, const struct fault_params *params,
+                     struct forecast *ret_forecast)
+{
+    (void) context;
+    stress_forecast_fill(params->skip.value, ret_forecast);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
@@ -97,6 +116,7 @@ const struct fault fault_postgres_wal = {
     .loses = "nothing; the server stops if the WAL volume fills up",
     .excludes = "postgres-wal",
     .settle_ms = SETTLE_MS,
+    .forecast = forecast,
     .metrics = &metrics,
     .example = {.target = "c1", .with = "rate=4MiB/s", .hold_ms = 5000},
     .tests = {.quick = "rate=1MiB/s"},

@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "faults/common/needs.h"
 #include "faults/connections/server_watch.h"
@@ -20,6 +21,7 @@ _Static_assert((int) STRESS_NUMBERS <= (int) BURDEN_NUMBERS, "the figures do not
 enum {
     PUBLISH_MS = 100,
     FILL_MARGIN_MS = 15000, /* of inject()'s deadline */
+    FILL_MAX_S = 12 * 3600,
     SAMPLE_EVERY_MS = 250,
     SAMPLE_MS = 5000,
     TIMEOUT_MS = 10000, /* of an attempt to get a session */
@@ -511,18 +513,36 @@ static int work(void *argument, struct burden_board *board)
 }
 
 /* Tables that take longer are filled while the fault holds, and it is partial until then. */
-static enum status wait_filled(const struct burden *burden, int64_t until_ns, struct error *err)
+static enum status wait_filled(const struct fault_context *context, const struct burden *burden,
+                               int64_t until_ns, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     int64_t numbers[BURDEN_NUMBERS] = {0};
+    int64_t report_ns = deadline_in_ms(SAMPLE_MS);
 
-    do
+    do {
         TRY(burden_read_board(burden, numbers, err));
-    while (numbers[STRESS_FILLED] == 0 && wait_more(until_ns, PUBLISH_MS / 10));
+        if (context->advanced != NULL && deadline_passed(report_ns)) {
+            TRY(context->advanced(context->advanced_argument, err));
+            report_ns = deadline_in_ms(SAMPLE_MS);
+        }
+    } while (numbers[STRESS_FILLED] == 0 && wait_more(until_ns, PUBLISH_MS / 10));
     if (numbers[STRESS_FILLED] < 0)
         return error_set(err, STATUS_FAILED, "could not fill the workload's tables: %s",
                          server_errors(arena, numbers));
     return STATUS_OK;
+}
+
+void stress_forecast_fill(int64_t bytes, struct forecast *forecast)
+{
+    enum { MIB_PER_SECOND = 20 }; /* of one session on a slow server */
+    long long mib = bytes >> 20, seconds = mib / MIB_PER_SECOND;
+
+    forecast->preparation_ms = 1000 * MIN(seconds, FILL_MAX_S);
+    if (seconds > 0)
+        forecast_add(forecast,
+                     "before it takes effect, the server writes %lld MiB, in up to %lld s", mib,
+                     seconds);
 }
 
 enum status stress_inject(const struct fault_context *context, const struct undo_record *record,
@@ -553,7 +573,7 @@ enum status stress_inject(const struct fault_context *context, const struct undo
     storm.retry_ms += stress.back_off_ms;
     TRY(make_schema(arena, context, &stress, err));
     TRY(burden_start(burden, stress.title, work, &job, context->deadline_ns, err));
-    return wait_filled(burden, job.due_ns, err);
+    return wait_filled(context, burden, job.due_ns, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */

@@ -145,6 +145,9 @@ MUST_CHECK enum status stress_sweep(PGconn *connection, const char *prefix, int6
     .params_key = "params", .supported = supported, .prepare = stress_prepare, .inject = inject,   \
     .observe = observe, .undo = stress_undo
 
+/* Gives the injection time for a `fill` that writes so much. */
+void stress_forecast_fill(int64_t bytes, struct forecast *forecast);
+
 /* What the board tells of a column: all of it, growth in a second, and the mean of all looks. */
 struct stress_figure stress_figure(const int64_t *numbers, size_t column);
 double stress_rate(const int64_t *numbers, size_t column);
