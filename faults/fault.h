@@ -97,6 +97,7 @@ struct fault {
     const char *limitation; /* what it does not model, for the report of every run that uses it */
     const struct fault_metrics *metrics; /* NULL: reports show none */
     const struct fault_plot *plots;      /* likewise */
+    const struct fault_ramp *ramps;      /* NULL: none */
     struct fault_example example;
     unsigned needs; /* enum fault_needs */
     enum fault_destroys destroys;

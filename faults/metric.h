@@ -3,6 +3,7 @@
 #ifndef ORDEAL_FAULTS_METRIC_H
 #define ORDEAL_FAULTS_METRIC_H
 
+#include <jansson.h>
 #include <stdbool.h>
 
 #define METRIC_MIB (1.0 / (1 << 20)) /* the scale from bytes to MiB */
@@ -38,6 +39,25 @@ struct fault_plot {
      */
     bool sampled;
     const char *x, *y[PLOT_LINES]; /* all of `y` have one unit */
+};
+
+/* What a fault's last observation says about one level of a ramp. */
+struct fault_level {
+    double value; /* of the parameter */
+    bool active;  /* the effect */
+    const json_t *params, *numbers;
+    const json_t *first;    /* the numbers of the first level */
+    const char *gave_way;   /* result: what on the server did, or NULL */
+    const char *limited_by; /* result: what else kept the fault from this level, or NULL */
+};
+
+/* A parameter that a scenario's `ramp` can change from level to level. */
+struct fault_ramp {
+    const char *param, *label, *unit;
+    const char *kind;    /* the value that the parameter `kind` must have, or NULL */
+    const char *latency; /* the label of `p99_us` in its numbers, or NULL */
+    bool leaves_memory;  /* the parameter falls, and the level is the rest of the memory in MiB */
+    void (*evaluate)(struct fault_level *level);
 };
 
 #endif

@@ -9,6 +9,7 @@
 
 #include "faults/connections/storm_fault.h"
 #include "faults/connections/storm_process.h"
+#include "lib/data/json.h"
 
 enum {
     CLIENTS = 20,
@@ -359,6 +360,36 @@ static const struct fault_plot plots[] = {
     {0},
 };
 
+static void evaluate_rate(struct fault_level *level)
+{
+    double reached = json_number_value(json_object_get(level->numbers, "connections_per_second"));
+    /* over a long distance, the clients are busy although the server is not */
+    double busy = level->value * (double) json_number(level->first, "p50_us", 0) / 1e6;
+
+    level->limited_by = storm_configured_limit(level->numbers);
+    if (level->limited_by != NULL || 100 * reached >= ABOUT_PERCENT * level->value)
+        return;
+    if (!level->active && reached > 0)
+        level->limited_by = "the client's CPU";
+    else if (busy >= (double) json_number(level->params, "clients", CLIENTS_OPEN_LOOP))
+        level->limited_by = "the parameter clients";
+    else
+        level->gave_way =
+            json_number(level->numbers, "failed", 0) > 0 ? "logins failed" : "logins fell behind";
+}
+
+static void evaluate_clients(struct fault_level *level)
+{
+    storm_evaluate_sessions(level, level->value);
+}
+
+static const struct fault_ramp ramps[] = {
+    {"rate", "logins", "/s", .kind = "reconnect", .latency = "login p99",
+     .evaluate = evaluate_rate},
+    {"clients", "idle connections", "", .kind = "hold", .evaluate = evaluate_clients},
+    {0},
+};
+
 static unsigned causes(const struct fault_params *params, const json_t *numbers)
 {
     enum { STORM_CLIENTS = 10 }; /* fewer measure a login */
@@ -383,6 +414,7 @@ const struct fault fault_postgres_connect_storm = {
     .params_key = "params",
     .metrics = &metrics,
     .plots = plots,
+    .ramps = ramps,
     .example = {.target = "c1", .hold_ms = 3000},
     .tests = {.quick = "clients=4", .minimal = "clients=2"},
     .validate = validate,

@@ -6,6 +6,7 @@
 #include "faults/common/needs.h"
 #include "faults/connections/storm_sources.h"
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum status storm_can_hold(const struct storm_plan *plan, struct error *err)
 {
@@ -135,4 +136,28 @@ enum status storm_fault_observe(const struct storm_fault *fault, const struct fa
     observation_set(ret_observation, fault->effect(params, numbers),
                     fault->numbers(params, numbers), "%s", buffer_text(&text));
     return STATUS_OK;
+}
+
+const char *storm_configured_limit(const json_t *numbers)
+{
+    const json_t *errors = json_object_get(numbers, "errors");
+
+    if (json_number(numbers, "client_starved", 0) > 0)
+        return "the client's ports or files";
+    if (json_number(errors, "08P01", 0) > 0)
+        return "the pooler";
+    return json_number(errors, "53300", 0) > 0 ? "a connection limit (53300)" : NULL;
+}
+
+void storm_evaluate_sessions(struct fault_level *level, double wanted)
+{
+    level->limited_by = storm_configured_limit(level->numbers);
+    if (json_number(level->numbers, "lost", 0) > 0)
+        level->gave_way = "sessions were lost";
+    if (level->limited_by != NULL || (double) json_number(level->numbers, "open", 0) >= wanted)
+        return;
+    if (json_number(level->numbers, "failed", 0) == 0)
+        level->limited_by = "the time for the logins";
+    else if (level->gave_way == NULL)
+        level->gave_way = "logins failed";
 }

@@ -88,4 +88,9 @@ MUST_CHECK enum status storm_fault_observe(const struct storm_fault *fault,
                                            const struct undo_record *record,
                                            struct observation *ret_observation, struct error *err);
 
+/* For a ramp of `wanted` sessions that stay open. */
+void storm_evaluate_sessions(struct fault_level *level, double wanted);
+/* What has refused connections without being overloaded, or NULL. */
+const char *storm_configured_limit(const json_t *numbers);
+
 #endif

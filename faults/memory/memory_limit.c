@@ -360,6 +360,18 @@ static const struct fault_plot plots[] = {
     {0},
 };
 
+/* A limit that the server does not reach has held. */
+static void evaluate_memory(struct fault_level *level)
+{
+    if (json_number(level->numbers, "oom_kills", 0) > 0)
+        level->gave_way = "OOM kill";
+}
+
+static const struct fault_ramp ramps[] = {
+    {"memory", "memory taken", "MiB", .leaves_memory = true, .evaluate = evaluate_memory},
+    {0},
+};
+
 static void forecast(const struct fault_context *context, const struct fault_params *params,
                      struct forecast *ret_forecast)
 {
@@ -388,6 +400,7 @@ const struct fault fault_memory_limit = {
     .excludes = "memory",
     FAULT_TABLES,
     .plots = plots,
+    .ramps = ramps,
     .example = {.target = "n3", .with = "memory=16MiB", .hold_ms = 3000},
     .needs = NEEDS_MEMORY_CGROUP,
     .tests = {.quick = "memory=64MiB",

@@ -8,6 +8,7 @@
 
 #include "faults/postgres/stress.h"
 #include "lib/base/buffer.h"
+#include "lib/data/json.h"
 
 enum {
     READS_MS = 15000, /* until versions are older than what 8 and 16 buffers hold */
@@ -334,6 +335,26 @@ static const struct fault_plot plots[] = {
     {0},
 };
 
+static void evaluate_clients(struct fault_level *level)
+{
+    enum { SLOW_US = 1000000 };
+
+    storm_evaluate_sessions(level,
+                            level->value + (double) json_number(level->params, "updaters", 0));
+    if (level->gave_way != NULL || level->limited_by != NULL)
+        return;
+    if (json_number(level->numbers, "p99_us", 0) > SLOW_US)
+        level->gave_way = "row lock p99 over 1 s";
+    else if (!level->active)
+        level->limited_by = "a fault without effect";
+}
+
+static const struct fault_ramp ramps[] = {
+    {"clients", "row-locking sessions", "", .latency = "row lock p99",
+     .evaluate = evaluate_clients},
+    {0},
+};
+
 static unsigned causes(const struct fault_params *params, const json_t *numbers)
 {
     (void) params;
@@ -352,6 +373,7 @@ const struct fault fault_postgres_multixact = {
     .fit_url = fit_url,
     .metrics = &metrics,
     .plots = plots,
+    .ramps = ramps,
     .example = {.target = "c1", .with = "clients=8 updaters=20 reach=multixacts", .hold_ms = 3000},
     .tests = {.quick = "clients=4 updaters=2 pause=50ms reach=multixacts",
               .minimal = "clients=2 updaters=1 reach=multixacts",

@@ -25,6 +25,13 @@ struct run_expect step_expects(const struct record *record, const char *name)
     return expect;
 }
 
+bool step_is_ramp(const struct record *record, const char *name)
+{
+    const struct run_step *step = step_named(record, name);
+
+    return step != NULL && step->ramp != NULL;
+}
+
 bool scenario_has_expectations(const struct record *record)
 {
     EACH (step, record->scenario->method) {

@@ -10,6 +10,7 @@ const struct run_step *step_named(const struct record *record, const char *name)
 /* With `writes: auto` as it was resolved; `any` for an unknown step. */
 struct run_expect step_expects(const struct record *record, const char *name);
 /* Does any step expect anything of failover or writes? */
+bool step_is_ramp(const struct record *record, const char *name);
 bool scenario_has_expectations(const struct record *record);
 bool scenario_plans_faults(const struct record *record); /* or actions */
 /* Names of the nodes with the role database; ends with NULL. */

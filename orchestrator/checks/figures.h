@@ -87,6 +87,7 @@ struct figures {
     const struct first_attempts *attempts; /* by the check failover-time, or NULL */
     struct commit_figures commits;
     struct restore_figures restore;
+    const struct server_limit *limit; /* by the check limit, or NULL */
 };
 
 #endif

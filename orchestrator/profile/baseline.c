@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/profile/baseline.h"
 
+#include <math.h>
 #include <string.h>
+
+#include "orchestrator/analysis/interval.h"
 
 struct comparing {
     struct arena *arena;
@@ -127,14 +130,36 @@ static const char *counterpart(const struct comparing *self, const char *scenari
     return scenario;
 }
 
+/* Over all runs of a scenario: the lowest level that held, and the highest that gave way. */
+static struct interval limit_range(const struct sequence *runs, const char *scenario)
+{
+    struct interval range = {NAN, NAN};
+
+    for (const struct part *part = runs->parts; part < runs->parts + runs->count; part++) {
+        if (part->limit == NULL || strcmp(part->name, scenario) != 0)
+            continue;
+        range.low = fmin(range.low, part->limit->held.value);
+        range.high =
+            fmax(range.high, part->limit->gave_way.known ? part->limit->gave_way.value : HUGE_VAL);
+    }
+    return range;
+}
+
 static void add_scenario(const struct comparing *self, const char *scenario, const char *earlier)
 {
     for (const struct check *const *check = check_list(); *check != NULL; check++) {
         const struct part_check *before = worst_of(self->before, earlier, (*check)->name),
                                 *now = worst_of(self->now, scenario, (*check)->name);
 
-        if (before != NULL || now != NULL)
-            add_check(self->baseline, scenario, before, now);
+        if (before == NULL && now == NULL)
+            continue;
+        add_check(self->baseline, scenario, before, now);
+        struct compared_check *row = &self->baseline->items[self->baseline->count - 1];
+        if (*check == check_find("limit") && row->change == CHANGE_NONE &&
+            limit_range(self->now, scenario).high <= limit_range(self->before, earlier).low) {
+            row->change = CHANGE_LIMIT_FELL;
+            self->baseline->fallen++;
+        }
     }
 }
 

@@ -119,6 +119,11 @@ struct measures measures_of(struct arena *arena, const struct result *result)
     if (failover_ns.known)
         add(arena, &measures, (struct measure){"failover", "ms", false, in_ms(failover_ns.value)});
     EACH (fault, result->faults)
-        add_fault(arena, fault, &measures);
+        if (!step_is_ramp(result->analysis->record, fault->step))
+            add_fault(arena, fault, &measures);
+    const struct server_limit *limit = result->figures.limit;
+    if (limit != NULL && limit->gave_way.known)
+        add(arena, &measures,
+            (struct measure){"limit", arena_strdup(arena, limit->unit), true, limit->held.value});
     return measures;
 }

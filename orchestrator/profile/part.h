@@ -19,6 +19,7 @@
 #include "orchestrator/engine/engine.h"
 #include "orchestrator/profile/measures.h"
 #include "orchestrator/reports/junit.h"
+#include "orchestrator/reports/limit_report.h"
 
 struct figure {
     bool known;
@@ -67,6 +68,7 @@ struct part {
         const char *size, *at_fault;
     } conditions;
     struct texts warnings;
+    const struct server_limit *limit; /* of its ramp, or NULL */
     struct measures measures;
     struct junit_suite junit;
 };
@@ -103,6 +105,7 @@ void part_skip(struct arena *arena, struct part *part, const char *reason, bool 
 const char *part_seconds(struct arena *arena, struct figure figure);
 /* The conditions of the run with the longest outage; NULL if no run measured one. */
 const char *part_conditions(struct arena *arena, const struct part *parts, size_t count);
+struct server_limits part_limits(struct arena *arena, const struct part *parts, size_t count);
 /* At most 100 columns wide. */
 void part_table(const struct part *parts, size_t count, struct buffer *text);
 /* A list of objects, a part each; the caller owns it. */

@@ -84,6 +84,17 @@ const char *part_conditions(struct arena *arena, const struct part *parts, size_
                         longest->conditions.at_fault);
 }
 
+struct server_limits part_limits(struct arena *arena, const struct part *parts, size_t count)
+{
+    struct server_limit *items = arena_array(arena, count + 1, sizeof *items);
+    struct server_limits limits = {.items = items};
+
+    for (size_t i = 0; i < count; i++)
+        if (parts[i].limit != NULL)
+            items[limits.count++] = *parts[i].limit;
+    return limits;
+}
+
 void part_table(const struct part *parts, size_t count, struct buffer *text)
 {
     buffer_printf(text, "%-32s %-13s %8s %10s %8s %8s %5s %7s\n", "scenario", "verdict", "outage",
@@ -154,6 +165,8 @@ json_t *part_json(const struct part *parts, size_t count)
             json_object_set_new(object, "recorded_verdict", json_string(part->recorded_verdict));
         if (part->conditions.json != NULL)
             json_object_set(object, "conditions", part->conditions.json);
+        if (part->limit != NULL)
+            json_object_set_new(object, "limit", limit_json(part->limit));
         if (part->restore.took_ms.known)
             json_object_set_new(object, "restore", restore_json(&part->restore));
         if (part->skipped != NULL)

@@ -213,6 +213,7 @@ static void render(const struct sequence *sequence, struct buffer *out)
                     sequence->repeats ? "Repeats of" : "Profile", sequence->name,
                     totals.first->cluster, totals.first->started);
     put_figures(sequence, &totals, out);
+    html_limits(part_limits(sequence->arena, sequence->parts, sequence->count), out);
     html_baseline(sequence->baseline, out);
     if (sequence->repeats)
         distributions_html(sequence, out);

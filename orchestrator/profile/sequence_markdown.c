@@ -49,6 +49,7 @@ static void render(const struct sequence *sequence, struct buffer *out)
     for (size_t i = sequence->count; i < sequence->wanted; i++)
         markdown_row(
             out, CELLS(path_base(sequence->parts[i].folder), "not run", "-", "-", "-", "-", ""));
+    limit_table_markdown(part_limits(sequence->arena, sequence->parts, sequence->count), out);
     buffer_puts(out, "\n");
     const char *conditions = part_conditions(sequence->arena, sequence->parts, sequence->count);
     if (conditions != NULL)

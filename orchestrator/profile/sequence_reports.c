@@ -52,6 +52,7 @@ static void render_text(const struct sequence *sequence, struct buffer *out)
     part_table(sequence->parts, sequence->count, out);
     if (sequence->repeats)
         spread_text(sequence->arena, sequence->parts, sequence->count, out);
+    limit_table_text(part_limits(sequence->arena, sequence->parts, sequence->count), out);
     const char *conditions = part_conditions(sequence->arena, sequence->parts, sequence->count);
     if (conditions != NULL) {
         buffer_puts(out, "\nconditions: ");

@@ -106,6 +106,7 @@ static enum event_level write_method(const struct event *event, struct buffer *l
     case EVENT_step_healthy:
         return LINE(AS(step_healthy)->ok ? EVENT_MILESTONE : EVENT_PROBLEM, "%s", event->text);
     case EVENT_load_rate:
+    case EVENT_step_level:
     case EVENT_step_waited:
         return LINE(EVENT_MILESTONE, "%s", event->text);
     case EVENT_load_guard:

@@ -301,6 +301,22 @@ static json_t *with_file(const struct replay *replay, const struct run_step *ste
     return with;
 }
 
+/* The same levels; the server decides again where they end. */
+static json_t *ramp_file(const struct run_step *step)
+{
+    const struct run_ramp *ramp = step->ramp;
+    const struct param *param =
+        ramp != NULL ? param_find(fault_find(step->fault)->params, ramp->of) : NULL;
+    OWNED_BUFFER struct buffer to = BUFFER(64);
+
+    if (param == NULL)
+        return NULL;
+    OWNED_JSON json_t *last = share_json(param, ramp->last);
+    param_text(param, last, &to);
+    return json_pack("{s:s, s:s, s:o, s:o}", "of", ramp->of, "to", buffer_text(&to), "by",
+                     json_sprintf("%g%%", ramp->by), "p99", scenario_duration(ramp->p99));
+}
+
 static json_t *action_file(const struct replay *replay, const struct run_step *step,
                            const struct event_step_start *event)
 {
@@ -328,8 +344,9 @@ static json_t *action_file(const struct replay *replay, const struct run_step *s
         duration = json_string("until-failover");
     else if (step->for_ms.known)
         duration = scenario_duration(step->for_ms.value);
-    return json_pack("{s:o, s:s, s:o, s:o*, s:s*}", "target", target, "fault", step->fault, "with",
-                     with_file(replay, step, event->params), "for", duration, "until", step->until);
+    return json_pack("{s:o, s:s, s:o, s:o*, s:s*, s:o*}", "target", target, "fault", step->fault,
+                     "with", with_file(replay, step, event->params), "for", duration, "until",
+                     step->until, "ramp", ramp_file(step));
 }
 
 /* A step that waited for a failover or a switchover waits for it again. */

@@ -15,6 +15,7 @@ static const struct {
                [CHANGE_NEWLY_FAILS] = {"newly-fails", "NEWLY FAILS"},
                [CHANGE_STILL_FAILS] = {"still-fails", "still fails"},
                [CHANGE_NOT_DECIDED] = {"not-decided", "not decided"},
+               [CHANGE_LIMIT_FELL] = {"limit-fell", "LIMIT FELL"},
                [CHANGE_FIXED] = {"fixed", "fixed"}};
 
 static const char *outcome_text(struct arena *arena, const struct check_outcome *outcome,
@@ -57,10 +58,14 @@ const char *baseline_headline(struct arena *arena, const struct baseline *baseli
 {
     size_t count = baseline->newly_failing;
 
-    return arena_printf(arena, "%s, compared with %s",
+    return arena_printf(arena, "%s%s, compared with %s",
                         count == 0   ? "no check newly fails"
                         : count == 1 ? "1 check newly fails"
                                      : arena_printf(arena, "%zu checks newly fail", count),
+                        baseline->fallen == 0
+                            ? ""
+                            : arena_printf(arena, " and %zu limit%s fell", baseline->fallen,
+                                           baseline->fallen == 1 ? "" : "s"),
                         baseline->folder);
 }
 

@@ -5,6 +5,7 @@
 #include "lib/base/owned.h"
 #include "orchestrator/reports/baseline_report.h"
 #include "orchestrator/reports/conditions_report.h"
+#include "orchestrator/reports/limit_report.h"
 #include "orchestrator/reports/text.h"
 
 enum { SCREEN_LINES = 24 };
@@ -79,6 +80,8 @@ static void put_body(const struct text *text, const struct brevity *brevity)
     text_stated_load(text, result);
     EACH (load, result->loads)
         text_load(text, load);
+    if (result->figures.limit != NULL)
+        limit_table_text((struct server_limits){1, result->figures.limit}, text->out);
     buffer_puts(text->out, "\n");
     put_checks(*text, VERDICT_FAIL, brevity->items);
     put_checks(*text, VERDICT_INCONCLUSIVE, brevity->items);

@@ -224,7 +224,10 @@ void text_faults(const struct text *text, size_t most)
         const char *nodes = fault->node;
 
         while (++i < faults->count && strcmp(faults->items[i].step, fault->step) == 0)
-            nodes = arena_printf(text->arena, "%s, %s", nodes, faults->items[i].node);
+            if (strcmp(faults->items[i].node, fault->node) == 0)
+                fault = &faults->items[i]; /* the next level of a ramp */
+            else
+                nodes = arena_printf(text->arena, "%s, %s", nodes, faults->items[i].node);
         lines[count++] = arena_printf(text->arena, "%s %s %s %s%s", fault->fault,
                                       fault->switchover ? "from" : "on", nodes,
                                       text_fault_time(text, fault), headline_metrics(text, fault));

@@ -10,6 +10,7 @@ enum check_change {
     CHANGE_NEWLY_FAILS, /* also if the baseline did not evaluate it */
     CHANGE_STILL_FAILS,
     CHANGE_NOT_DECIDED, /* it passed or failed in the baseline, and now does neither */
+    CHANGE_LIMIT_FELL,  /* it passes, but a level that held in the baseline gives way */
     CHANGE_FIXED
 };
 
@@ -30,7 +31,7 @@ struct compared_check {
 struct baseline {
     const char *folder;
     bool several; /* scenarios */
-    size_t newly_failing;
+    size_t newly_failing, fallen;
     size_t count;
     struct compared_check *items; /* in the order of the runs */
     struct texts warnings;        /* why the figures may not be comparable */

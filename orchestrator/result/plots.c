@@ -112,6 +112,26 @@ static void fill_sampled(const struct result *result, struct plot *plot)
     }
 }
 
+/* --- of a ramp -------------------------------------------------------------------------------- */
+
+struct plot plot_of_limit(struct arena *arena, const struct server_limit *limit)
+{
+    static const struct fault_plot declared = {.title = "Latency"};
+    struct plot plot = {.declared = &declared, .x_label = limit->label, .x_unit = limit->unit};
+    struct plot_line commits = {.label = "commit p99"}, own = {.label = limit->latency};
+
+    EACH (level, *limit) {
+        if (level->p99_us.known)
+            add_point(arena, &commits, level->level, (double) level->p99_us.value / 1000);
+        if (own.label != NULL && level->fault_p99_us.value > 0)
+            add_point(arena, &own, level->level, (double) level->fault_p99_us.value / 1000);
+    }
+    add_line(&plot, commits, "ms");
+    add_line(&plot, own, "ms");
+    plot.gave_way = limit->gave_way.value;
+    return plot;
+}
+
 /* --- all of them ------------------------------------------------------------------------------ */
 
 static bool x_varies(const struct plot *plot)
@@ -130,6 +150,8 @@ struct plots plots_of(const struct result *result)
     EACH (injected, result->faults) {
         const struct fault *fault = fault_find(injected->fault);
 
+        if (step_is_ramp(result->analysis->record, injected->step))
+            continue;
         for (const struct fault_plot *declared = fault == NULL ? NULL : fault->plots;
              declared != NULL && declared->title != NULL; declared++) {
             struct plot plot = {.declared = declared, .fault = injected};

@@ -6,6 +6,7 @@
 #include "faults/metric.h"
 #include "orchestrator/analysis/injections.h"
 #include "orchestrator/analysis/room.h"
+#include "orchestrator/checks/limit.h"
 
 struct result;
 
@@ -23,6 +24,7 @@ struct plot {
     const struct injected *fault;
     const char *node; /* whose samples it shows, or NULL */
     const char *x_label, *x_unit, *y_unit;
+    double gave_way; /* the x at which the server did; 0: none */
     size_t count;
     struct plot_line items[PLOT_LINES];
 };
@@ -34,5 +36,7 @@ struct plots {
 
 /* From the result's faults, primaries and series. The labels of sampled plots are series' names. */
 struct plots plots_of(const struct result *result);
+/* It belongs to no single fault, and may have no line. */
+struct plot plot_of_limit(struct arena *arena, const struct server_limit *limit);
 
 #endif

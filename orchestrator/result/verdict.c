@@ -141,12 +141,12 @@ static void check_effect(const struct injected *fault, struct reasons *reasons)
                     fault->fault, fault->node, state, fault->effect->text);
 }
 
-/* With `until-failover` or `until`, the duration is a maximum. */
+/* With `until-failover`, `until` or `ramp`, the duration is a maximum. */
 static bool ended_as_planned(const struct record *record, const struct injected *fault)
 {
     const struct run_step *step = step_named(record, fault->step);
 
-    return step != NULL && (step->until_failover || step->until != NULL) &&
+    return step != NULL && (step->until_failover || step->until != NULL || step->ramp != NULL) &&
            fault->held_ns < fault->undone_ns;
 }
 
@@ -212,13 +212,15 @@ static void check_agent(const struct injected *fault, struct reasons *reasons)
     check_silence(fault, "guardian", fault->heartbeats->guardian_slowest_ns, reasons);
 }
 
+/* A level that could not be reached ends its ramp, and the check `limit` evaluates that. */
 static void check_steps(const struct record *record, struct reasons *reasons)
 {
     RECORD_EACH (record, fault_failed, failed)
-        reasons_add(reasons, "fault %s on %s was not injected: %s", failed->fault, failed->node,
-                    failed->error.message);
+        if (!step_is_ramp(record, failed->step))
+            reasons_add(reasons, "fault %s on %s was not injected: %s", failed->fault, failed->node,
+                        failed->error.message);
     RECORD_EACH (record, step_skipped, skipped)
-        if (!skipped->optional)
+        if (!skipped->optional && !step_is_ramp(record, skipped->step))
             reasons_add(reasons, "step %s was skipped: %s", skipped->step, skipped->reason);
 }
 
@@ -318,7 +320,8 @@ static void check_conduct(struct result *result)
     if (result_load_stop(result) != NULL)
         reasons_add(reasons, "%s", result_load_stop(result));
     EACH (fault, result->faults) {
-        check_effect(fault, reasons);
+        if (!step_is_ramp(record, fault->step))
+            check_effect(fault, reasons);
         check_duration(record, fault, reasons);
         check_upgrade(record, fault, reasons);
         check_agent(fault, reasons);

@@ -26,6 +26,8 @@ struct planning {
 
 static int64_t length_ms(const struct step *step)
 {
+    if (step->ramp.of != NULL)
+        return scenario_ramp_ms(step);
     return step->kind == STEP_PAUSE ? step->pause_ms : step->hold_ms;
 }
 
@@ -283,6 +285,16 @@ static void write_forecasts(struct writing *writing, const struct step *step,
     }
 }
 
+static void write_ramp(struct buffer *text, const struct step *step)
+{
+    const struct param *param = param_find(step->fault->params, step->ramp.of->param);
+    OWNED_JSON json_t *last = share_json(param, step->ramp.last);
+
+    buffer_printf(text, "\n  ramp     %s in steps of %g%% to ", param->name, step->ramp.by_percent);
+    param_text(param, last, text);
+    buffer_puts(text, ", until the server gives way; it may crash");
+}
+
 static void write_fault(struct writing *writing, const struct step *step,
                         const struct target_nodes *nodes)
 {
@@ -300,6 +312,8 @@ static void write_fault(struct writing *writing, const struct step *step,
                       units_duration_text(step->hold_ms, hold, sizeof hold));
     buffer_puts(text, step->optional ? " (optional)\n  with     " : "\n  with     ");
     write_params(writing, step);
+    if (step->ramp.of != NULL)
+        write_ramp(text, step);
     buffer_puts(text, "\n  target   ");
     write_target(writing, step, nodes);
     buffer_printf(

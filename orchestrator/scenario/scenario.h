@@ -36,6 +36,14 @@ struct step_nodes {
     struct target target;
 };
 
+/* The fault is injected once for each level, from its value in `params` to `last`. */
+struct step_ramp {
+    const struct fault_ramp *of; /* NULL: the step is no ramp */
+    const char *to;              /* `last` as written */
+    double last, by_percent, memory_bytes;
+    int64_t p99_ms;
+};
+
 struct step {
     const char *name;
     enum step_kind kind;
@@ -48,6 +56,7 @@ struct step {
     json_t *shares;                   /* the texts of those that are relative, or NULL */
     json_t *without_swap;             /* the parameters for hosts without swap, or NULL */
     const struct forecast *forecasts; /* for each node of the topology; NULL: not asked */
+    struct step_ramp ramp;
     size_t node_count;
     struct step_nodes *nodes;
     int64_t hold_ms;         /* for: */
@@ -142,6 +151,12 @@ void scenario_fit_url(struct arena *arena, const struct topology *topology,
 double scenario_writes_per_second(const struct scenario *scenario, const struct topology_url *url);
 /* The longest time for which the step holds its fault. */
 int64_t scenario_hold_ms(const struct step *step, const struct limits *limits);
+/* The parameters of a ramp's level, counted from 0; NULL after the last. New reference. */
+json_t *scenario_level(const struct step *step, size_t index);
+/* The planned time of all levels. */
+int64_t scenario_ramp_ms(const struct step *step);
+MUST_CHECK enum status scenario_resolve_ramp(struct step *step, const struct capacity *capacity,
+                                             struct error *err);
 /* The file of that name, or else the shipped one, or else NAME.yaml or NAME.yml. */
 const char *scenario_find(struct arena *arena, const char *name);
 /* The whole resolved scenario for the journal. */

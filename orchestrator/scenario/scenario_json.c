@@ -53,6 +53,7 @@ static void add_timing(json_t *json, const struct scenario *scenario, const stru
 
 static void add_fault(json_t *json, const struct step *step)
 {
+    const struct step_ramp *ramp = &step->ramp;
     json_t *with = json_deep_copy(step->params);
 
     for (size_t i = 0; i < step->node_count; i++)
@@ -61,6 +62,12 @@ static void add_fault(json_t *json, const struct step *step)
     json_object_set_new(json, "with", with);
     if (step->shares != NULL)
         json_object_set(json, "shares", step->shares);
+    if (ramp->of != NULL)
+        json_object_set_new(json, "ramp",
+                            JSON_OF(run_ramp, .of = ramp->of->param, .to = ramp->to,
+                                    .last = ramp->last, .by = ramp->by_percent, .p99 = ramp->p99_ms,
+                                    .label = ramp->of->label, .unit = ramp->of->unit,
+                                    .latency = ramp->of->latency));
     if (step->hold_ms > 0)
         json_object_set_new(json, "for", json_integer(step->hold_ms));
     if (step->until_failover)

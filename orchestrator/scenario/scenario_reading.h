@@ -15,6 +15,9 @@ struct scenario_reading {
     struct scenario *scenario;
 };
 void scenario_read_steps(struct scenario_reading *reading, const struct yaml_node *method);
+void scenario_read_ramp(struct scenario_reading *reading, const struct yaml_node *node,
+                        struct step *step);
+extern const struct yaml_field scenario_ramp_fields[];
 void scenario_read_checks(struct scenario_reading *reading, const struct yaml_node *checks);
 void scenario_read_loads(struct scenario_reading *reading, const struct yaml_node *loads);
 void scenario_read_use(struct scenario_reading *reading, const struct yaml_node *node, bool stop,

@@ -161,6 +161,8 @@ static enum status resolve_sizes(struct arena *arena, const struct limits *limit
         TRY(share_resolve(param, values_text(shares, name), capacity, &value, err));
         json_object_set_new(step->params, name, share_json(param, value));
     }
+    if (step->ramp.of != NULL)
+        TRY(scenario_resolve_ramp(step, capacity, err));
     return scenario_validate_fault(step, limits, err);
 }
 
@@ -195,7 +197,7 @@ struct scenario *scenario_resolve_for(struct arena *arena, const struct scenario
             step->pause_ms = limit_ms(&limits, step->length, step->pause_ms);
         else
             step->hold_ms = scenario_hold_ms(step, &limits);
-        if (capacity != NULL && step->shares != NULL &&
+        if (capacity != NULL && (step->shares != NULL || step->ramp.of != NULL) &&
             resolve_sizes(arena, &limits, capacity, step, &why) != STATUS_OK)
             step->lack = error_with_hint(arena, &why);
     }

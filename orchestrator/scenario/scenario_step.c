@@ -26,7 +26,7 @@ enum { STEPS_MAX = 200, NODES_PARAMS_MAX = 4, WORDS_MAX = 200 };
 struct step_fields {
     const char *name, *fault, *action, *power, *at, *after, *with_step, *or_at, *only_if, *until;
     const struct yaml_node *pause, *hold, *switchover, *target, *with, *without_swap, *expect,
-        *wait;
+        *wait, *ramp;
     bool optional, rolling;
 };
 
@@ -46,6 +46,7 @@ const struct yaml_field scenario_step_fields[] = {
     FIELD("target", YAML_NODE, target, .schema = scenario_schema_target),
     FIELD("with", YAML_NODE, with),
     FIELD("without-swap", YAML_NODE, without_swap),
+    FIELD("ramp", YAML_NODE, ramp, .fields = scenario_ramp_fields),
     FIELD("for", YAML_NODE, hold),
     FIELD("until", YAML_TEXT, until),
     FIELD("rolling", YAML_BOOLEAN, rolling),
@@ -241,6 +242,8 @@ enum status scenario_validate_fault(struct step *step, const struct limits *limi
     TRY(fault_validate(step->fault, params, err));
     step->settle_ms = fault_settle_ms(step->fault, params);
     step->hold_ms = scenario_hold_ms(step, limits);
+    if (step->ramp.of != NULL) /* each level settles before its `for` begins */
+        return STATUS_OK;
     return fault_check_settled(step->fault, params, step->hold_ms, err);
 }
 
@@ -299,6 +302,8 @@ static void read_fault_step(struct scenario_reading *reading, struct step *step,
         scenario_own(reading->arena, yaml_read_params(with, step->fault->params, reading->errors));
     read_nodes_params(reading, step, with);
     check_hold(reading, step);
+    if (fields->ramp != NULL && reading->errors->count == before)
+        scenario_read_ramp(reading, fields->ramp, step);
     if (reading->errors->count == before)
         validate_fault(reading, step);
     if (fields->without_swap == NULL)
@@ -599,6 +604,11 @@ static void read_step(struct scenario_reading *reading, struct step *step,
         scenario_read_use(reading, fields->wait, false, &step->wait);
     if (fields->until != NULL)
         read_until(reading, step, fields->until);
+    if (fields->ramp != NULL &&
+        (step->kind != STEP_FAULT || !is_one_node(&step->target) || fields->rolling ||
+         fields->until != NULL || fields->without_swap != NULL))
+        yaml_complain(reading->errors, fields->ramp,
+                      "ramp needs a fault on one node, without rolling, until or without-swap");
     step->rolling = fields->rolling;
     if (step->rolling)
         check_rolling(reading, step);

@@ -31,9 +31,10 @@ static bool is_relative(const struct step_run *run)
 
     if (other == NULL)
         return false;
-    bool open_ended = other->step->until_failover || other->step->until_healthy ||
-                      other->step->wait.probe != NULL || other->step->until != NULL ||
-                      other->step->kind == STEP_SWITCHOVER || other->step->kind == STEP_ACTION;
+    bool open_ended = other->step->ramp.of != NULL || other->step->until_failover ||
+                      other->step->until_healthy || other->step->wait.probe != NULL ||
+                      other->step->until != NULL || other->step->kind == STEP_SWITCHOVER ||
+                      other->step->kind == STEP_ACTION;
     return (open_ended && run->step->timing != STEP_AT_STEP) || is_relative(other);
 }
 
@@ -281,10 +282,16 @@ static void inject_all(struct step_run *run, const struct target_nodes *nodes, j
         if (!other->over && (other->node->roles & nodes->nodes[0]->roles & ROLE_DCS) != 0 &&
             (outlook_impact(run->step) & outlook_impact(other->run->step) & IMPACT_DCS) != 0)
             run->unused = NULL;
-    announce(run, nodes, params, state);
+    if (run->ramp == NULL)
+        announce(run, nodes, params, state);
     run->open = run->asking = nodes->count;
+    if (run->step->ramp.of != NULL) {
+        ramp_inject(run, nodes->nodes[0], state);
+        return;
+    }
     for (size_t i = 0; i < nodes->count; i++)
-        injection_start(run, nodes->nodes[i], target_without_self(params, nodes->nodes[i]), state);
+        injection_start(run, nodes->nodes[i], target_without_self(params, nodes->nodes[i]),
+                        run->step->hold_ms, state);
 }
 
 static void switch_over(struct step_run *run, const struct target_nodes *nodes,

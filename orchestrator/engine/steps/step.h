@@ -34,6 +34,7 @@ struct step_run {
     struct writer writer; /* at its start */
     struct switchover *switchover; /* that it has requested, or NULL */
     struct wait *wait;             /* of a `wait-for` that has begun, or NULL */
+    struct ramp_run *ramp;         /* of a ramp that has begun, or NULL */
 
     /* On a game day: */
     bool withheld, declined;   /* it waits for the operator; who said skip */
@@ -118,6 +119,13 @@ void connections_refresh(struct engine *engine);
 void wait_begin(struct step_run *run);
 void waits_poll(struct engine *engine, const struct ha_state *state); /* `state` may be NULL */
 
+/* ---- step_ramp.c ---- */
+
+bool ramp_has_measured(const struct step_run *run); /* then the hold of the level ends */
+/* Injects the next level. The step ends when commits have recovered from the last one. */
+void ramp_inject(struct step_run *run, const struct topology_node *node,
+                 const struct ha_state *state);
+
 /* ---- until_healthy.c ---- */
 
 /* Blocks while a step `pause: until-healthy` runs. Fails only if the run is aborted. */
@@ -133,8 +141,8 @@ void steps_give_up(struct engine *engine, const char *reason);
     for (struct injection *each = (engine)->method.injections; each != NULL; each = each->next)
 
 /* Takes `params`. */
-void injection_start(struct step_run *run, const struct topology_node *node, json_t *params,
-                     const struct ha_state *state);
+struct injection *injection_start(struct step_run *run, const struct topology_node *node,
+                                  json_t *params, int64_t hold_ms, const struct ha_state *state);
 /* One of those that `asking` counts has answered; after the last one the faults go out. */
 void step_asked(struct step_run *run);
 /* Initializes the members with which each event of a step's injection begins. */

@@ -27,7 +27,7 @@ static void finish(struct injection *injection)
         return;
     injection->over = true;
     assert(run->open > 0);
-    if (--run->open == 0)
+    if (--run->open == 0 && run->ramp == NULL)
         step_ended(run);
 }
 
@@ -354,8 +354,8 @@ static void on_changed(struct injection *injection, enum injection_event event)
     }
 }
 
-void injection_start(struct step_run *run, const struct topology_node *node, json_t *params,
-                     const struct ha_state *state)
+struct injection *injection_start(struct step_run *run, const struct topology_node *node,
+                                  json_t *params, int64_t hold_ms, const struct ha_state *state)
 {
     struct engine *engine = run->engine;
     bool by_power = run->step->fault->executor == EXECUTE_POWER;
@@ -366,7 +366,7 @@ void injection_start(struct step_run *run, const struct topology_node *node, jso
     struct injection *injection = injection_new(
         engine_injector(engine), run->step->fault,
         arena_printf(engine->arena, "%s-s%zu-%zu", engine->prefix, run->index + 1, number), node,
-        params, run->step->hold_ms);
+        params, hold_ms);
     injection->changed = on_changed;
     injection->run = run;
     survey_lags(engine->arena, state, &injection->lags);
@@ -376,10 +376,11 @@ void injection_start(struct step_run *run, const struct topology_node *node, jso
         injection_fail(injection, ON_REFUSAL,
                        &(struct error){.code = STATUS_UNSUPPORTED,
                                        .message = "the topology has no power driver"});
-        return;
+        return injection;
     }
     hold_observe_before(injection);
     injection_ask(injection, by_power); /* otherwise fault.supported applies the node's policy */
+    return injection;
 }
 
 /* ---- at the end of a run ---- */

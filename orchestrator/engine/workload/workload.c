@@ -124,6 +124,7 @@ static void take_status(struct engine *engine, struct load_node *load,
     load->acked = status->acked;
     load->errors = status->errors;
     load->weak = status->weak;
+    load->stalled_ms = status->blind_ms;
     load->rate = status->rate;
     load->p50_us = status->p50_us;
     load->p99_us = status->p99_us;
@@ -483,13 +484,15 @@ struct load_mark load_mark(const struct engine *engine)
 
 void load_journal_baseline(struct engine *engine, struct load_mark from)
 {
-    const struct load_node *load = &workload_of(engine)->nodes[0];
+    struct workload_run *self = workload_of(engine);
+    const struct load_node *load = &self->nodes[0];
     int64_t from_ns = from.at_ns, acked = acked_total(engine) - from.acked;
     double seconds = (double) (load->now_ns - from_ns) / NS_PER_SECOND;
 
+    self->baseline_rate = seconds > 0 ? (double) acked / seconds : 0.0;
+    self->baseline_p99_us = worst_p99_us(engine);
     JOURNAL(engine->journal, baseline, .from = from_ns, .to = load->now_ns, .acked = acked,
-            .rate = seconds > 0 ? (double) acked / seconds : 0.0, .p50_us = load->p50_us,
-            .p99_us = worst_p99_us(engine));
+            .rate = self->baseline_rate, .p50_us = load->p50_us, .p99_us = self->baseline_p99_us);
 }
 
 static void explain_weak_commits(int64_t weak, struct error *err)

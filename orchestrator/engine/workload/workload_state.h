@@ -15,6 +15,7 @@ struct load_node {
     int64_t reported_ns; /* of its last status, on the orchestrator's clock */
     int64_t now_ns, acked, p50_us, p99_us, last_ack_ns; /* of load.status */
     int64_t errors;           /* transactions that ended without counting as acknowledged */
+    int64_t stalled_ms;       /* for which a worker did not run, so far */
     int64_t weak;             /* the weak commits among them */
     struct opt_int failed_ns; /* of load.status; unknown from agents up to 1.0 */
     int64_t returned_ns;      /* the end of the last outage, on the same clock */
@@ -40,6 +41,8 @@ struct workload_run {
 
     struct load_sample samples[LOAD_SAMPLES];
     size_t sample_count;
+    double baseline_rate;
+    int64_t baseline_p99_us;
     struct writer writer; /* the newest that the load has reported */
     struct writer left;   /* by the failover that is expected last */
 

@@ -11,7 +11,9 @@ static void put_check(struct arena *arena, const struct baseline *baseline,
 
     page_printf(out, "<tr><td>%s<td>%s<td>%s<td>%s<td>", row.name, row.before, row.now, row.limit);
     if (check->change != CHANGE_NONE)
-        page_badge(out, tone_of_check(check->now.verdict), row.change);
+        page_badge(
+            out, check->change == CHANGE_LIMIT_FELL ? TONE_FAIL : tone_of_check(check->now.verdict),
+            row.change);
     buffer_puts(out, "\n");
 }
 

@@ -145,3 +145,34 @@ void html_measurements(const struct text *text)
         page_heading(text->out, "measurements", "Measurements");
     buffer_puts(text->out, buffer_text(&body));
 }
+
+/* --- ramps ------------------------------------------------------------------------------------ */
+
+void html_limits(struct server_limits limits, struct buffer *out)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    if (limits.count == 0)
+        return;
+    page_heading(out, "limits", "Limits");
+    buffer_puts(out, "<div class=\"scroll\"><table>\n<thead><tr><th>Stress<th>Held<th>Gave way "
+                     "at<th>Recovery<th>Cause</thead>\n");
+    EACH (limit, limits) {
+        const struct limit_row row = limit_row(arena, limit);
+
+        page_printf(out, "<tr><td>%s<td>%s<td>%s<td>%s<td>%s\n", row.stress, row.held, row.gave_way,
+                    row.recovery, row.cause);
+    }
+    buffer_puts(out, "</table></div>\n<div class=\"plots\">\n");
+    for (size_t i = 0; i < limits.count && i < MOST_PLOTS; i++) {
+        const struct plot plot = plot_of_limit(arena, &limits.items[i]);
+
+        if (plot.count == 0)
+            continue;
+        page_printf(out, "<figure><figcaption><b>%s against %s</b></figcaption>\n",
+                    plot.declared->title, plot.x_label);
+        plot_draw(out, &plot, html_series_label);
+        buffer_puts(out, "</figure>\n");
+    }
+    buffer_puts(out, "</div>\n");
+}

@@ -83,7 +83,7 @@ static void begin_svg(const struct frame *frame, const char *x_label, const char
 
 static struct frame frame_of(struct buffer *out, const struct plot *plot)
 {
-    struct plot_point most = {0, 0};
+    struct plot_point most = {plot->gave_way, 0};
 
     EACH (line, *plot) {
         EACH (point, line->points)
@@ -135,6 +135,13 @@ void plot_draw(struct buffer *out, const struct plot *plot, const char *(*label)
     bool counted = strlen(plot->x_unit) > strlen("MiB/s"); /* the unit repeats the label */
 
     begin_svg(&frame, x_label, counted ? "" : plot->x_unit, plot->y_unit);
+    if (plot->gave_way > 0)
+        page_printf(out,
+                    "<path style=\"stroke:var(--text);stroke-width:1;stroke-dasharray:3 3\" "
+                    "d=\"M%.1f %dV%d\"/>"
+                    "<text x=\"%.1f\" y=\"11\" text-anchor=\"end\">gave way</text>\n",
+                    x_of(&frame, plot->gave_way), TOP - 6, frame.bottom,
+                    x_of(&frame, plot->gave_way) + 16);
     for (size_t i = 0; i < plot->count; i++) {
         page_printf(out, "<g class=\"series-%zu\">", i);
         (plot->declared->sampled ? put_samples : put_steps)(&frame, &plot->items[i]);

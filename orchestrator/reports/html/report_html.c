@@ -136,6 +136,8 @@ static void put_sections(const struct text *text)
     html_gameday(text);
     html_timeline(text);
     html_gameday_log(text);
+    if (text->result->figures.limit != NULL)
+        html_limits((struct server_limits){1, text->result->figures.limit}, text->out);
     html_failover(text);
     html_checks(text);
     html_lost_commits(text);

@@ -7,6 +7,7 @@
 #define ORDEAL_ORCHESTRATOR_REPORTS_HTML_SECTIONS_H
 
 #include "orchestrator/reports/html/page.h"
+#include "orchestrator/reports/limit_report.h"
 #include "orchestrator/reports/text.h"
 
 /* The most that a page lists, so that its size is bounded. */
@@ -24,6 +25,7 @@ void html_measurements(const struct text *text);
 void html_events(const struct text *text);
 /* Also for the page of a profile. `baseline` may be NULL. */
 void html_baseline(const struct baseline *baseline, struct buffer *out);
+void html_limits(struct server_limits limits, struct buffer *out);
 
 /* The data of the timeline's charts, for charts.js; the caller owns it. */
 json_t *html_charts(const struct text *text);
