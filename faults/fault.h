@@ -68,6 +68,10 @@ enum fault_condition {
     CAUSES_MULTIXACT_CONTENTION = 1 << 2,
     CAUSES_CONNECTION_STORM = 1 << 3,
     CAUSES_OOM_WITHOUT_SWAP = 1 << 4, /* a ramp through the page cache, on a host without swap */
+    CAUSES_DRIVE_FAILURE = 1 << 5,    /* reads and writes */
+    CAUSES_BLOCKED_WRITES = 1 << 6,
+    CAUSES_BLOCKED_READS = 1 << 7,
+    CAUSES_POWER_LOSS = 1 << 8,
 };
 
 struct fault {

@@ -188,6 +188,12 @@ static enum status observe(const struct fault_context *context, const struct und
     return STATUS_OK;
 }
 
+static unsigned causes(const struct fault_params *params, const json_t *numbers)
+{
+    (void) numbers;
+    return choice_is(params->operations, "all") ? CAUSES_DRIVE_FAILURE : 0;
+}
+
 DISK_TOUCHES
 
 const struct fault fault_disk_error = {
@@ -200,6 +206,7 @@ const struct fault fault_disk_error = {
     .reversible = false,
     .restores = "remount with log replay, then restart and rejoin through the HA manager",
     .loses = "unsynced writes to the volume, and all sessions of a server that uses it",
+    .application_data = DISK_FAILURE_DATA,
     .excludes = "disk",
     FAULT_TABLES,
     .limitation = "the disk errors affect every block, and the volume is mounted again afterwards; "
@@ -213,4 +220,5 @@ const struct fault fault_disk_error = {
     .inject = inject,
     .observe = observe,
     .undo = undo,
+    .causes = causes,
 };

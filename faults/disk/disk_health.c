@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "faults/disk/disk.h"
+#include "faults/disk/disk_probe.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/os/process.h"
@@ -31,7 +32,7 @@ const char *disk_health_text(enum disk_health health)
     return texts[health];
 }
 
-/* ---- a write ---- */
+/* ---- a write or a read ---- */
 
 /* The exit code is the errno. */
 static int write_nothing(void *argument)
@@ -41,6 +42,13 @@ static int write_nothing(void *argument)
         arena_printf(arena, "%s/ordeal-probe-%d", (const char *) argument, (int) getpid());
 
     return unlink(nobody) == 0 || errno == ENOENT ? 0 : errno;
+}
+
+static int read_block(void *argument)
+{
+    int64_t latency_ns = 0;
+
+    return disk_probe(argument, "", DISK_READ, &latency_ns);
 }
 
 /* Until it has ended or hung for long enough; the time that it hung, 0: it ended. */
@@ -65,19 +73,19 @@ static enum status watch(const struct process *child, int64_t *ret_hung_ms, stru
         }
         if (deadline_passed(deadline_ns))
             return error_set(err, STATUS_TIMEOUT,
-                             "a test write neither completed nor blocked within %d ms", PROBE_MS);
+                             "a test access neither completed nor blocked within %d ms", PROBE_MS);
     }
     return STATUS_OK;
 }
 
 /* `ret_problem`: its errno, 0: it went through. A child that hangs is killed and not waited for. */
-static enum status try_write(const char *point, int64_t *ret_hung_ms, int *ret_problem,
-                             struct error *err)
+static enum status try_access(int (*attempt)(void *argument), const char *place,
+                              int64_t *ret_hung_ms, int *ret_problem, struct error *err)
 {
     struct process child;
     int outcome = 0;
 
-    TRY(process_fork(write_nothing, (void *) (uintptr_t) point, &child, err));
+    TRY(process_fork(attempt, (void *) (uintptr_t) place, &child, err));
     enum status status = watch(&child, ret_hung_ms, err);
     if (status != STATUS_OK || *ret_hung_ms > 0) {
         kill(child.pid, SIGKILL);
@@ -87,6 +95,13 @@ static enum status try_write(const char *point, int64_t *ret_hung_ms, int *ret_p
     status = process_reap(&child, deadline_in_ms(PROBE_MS), &outcome, err);
     *ret_problem = WEXITSTATUS(outcome);
     return status;
+}
+
+enum status disk_try_read(const char *device, int64_t *ret_hung_ms, struct error *err)
+{
+    int problem = 0;
+
+    return try_access(read_block, device, ret_hung_ms, &problem, err);
 }
 
 /* ---- all of it ---- */
@@ -124,7 +139,7 @@ enum status disk_look(const char *point, struct disk_state *ret_state, struct er
         return STATUS_OK;
     }
     if (status == STATUS_OK)
-        status = try_write(point, &hung_ms, &problem, err);
+        status = try_access(write_nothing, point, &hung_ms, &problem, err);
     if (status != STATUS_OK)
         return error_context(err, "could not stat %s", point);
     if (problem != 0 && problem != EIO && problem != EROFS) {

@@ -33,6 +33,9 @@ MUST_CHECK enum status disk_remount_record(const struct fault_context *context,
 MUST_CHECK enum status disk_shutdown_prepare(const struct fault_context *context, const char *name,
                                              struct disk_mount *record, struct error *err);
 MUST_CHECK enum status disk_shutdown_inject(const struct disk_mount *record, struct error *err);
+/* `causes` and `application_data` of a fault that fails every access. */
+unsigned disk_shutdown_causes(const struct fault_params *params, const json_t *numbers);
+#define DISK_FAILURE_DATA "the HA manager may delete and rebuild the node's copy of all databases"
 /* STATUS_UNSUPPORTED when nothing stays of its disk by which another boot could find it. */
 MUST_CHECK enum status disk_remount_check_mark(const struct disk_mount *record, struct error *err);
 /* Of such a record: active while every access fails. */

@@ -72,6 +72,13 @@ static enum status observe(const struct fault_context *context, const struct und
     return disk_remount_observe(&record->mount, ret_observation, err);
 }
 
+unsigned disk_shutdown_causes(const struct fault_params *params, const json_t *numbers)
+{
+    (void) params;
+    (void) numbers;
+    return CAUSES_DRIVE_FAILURE;
+}
+
 DISK_TOUCHES
 
 const struct fault fault_disk_shutdown = {
@@ -83,6 +90,7 @@ const struct fault fault_disk_shutdown = {
     .reversible = false,
     .restores = "remount with log replay, then restart and rejoin through the HA manager",
     .loses = "unsynced writes to the volume, and all sessions of a server that uses it",
+    .application_data = DISK_FAILURE_DATA,
     .excludes = "disk",
     FAULT_TABLES,
     .example = {.target = "n3", .hold_ms = 3000},
@@ -93,4 +101,5 @@ const struct fault fault_disk_shutdown = {
     .inject = inject,
     .observe = observe,
     .undo = undo,
+    .causes = disk_shutdown_causes,
 };

@@ -20,9 +20,11 @@ static const char *const types[] = {"xfs", "ext4", NULL};
 
 static enum status advise_layer(struct error *err)
 {
-    error_hint(err, "Use disk.limit, or add a layer: put the volume on a linear LVM volume, or "
-                    "unmount it, run dmsetup create pgdata --table \"0 $(blockdev --getsz DEVICE) "
-                    "linear DEVICE 0\" and mount /dev/mapper/pgdata.");
+    error_hint(err,
+               "Use disk.shutdown for errors, disk.freeze for a stall or disk.limit for a slow "
+               "drive. Or add a layer: put the volume on a linear LVM volume, or "
+               "unmount it, run dmsetup create pgdata --table \"0 $(blockdev --getsz DEVICE) "
+               "linear DEVICE 0\" and mount /dev/mapper/pgdata.");
     return STATUS_UNSUPPORTED;
 }
 
@@ -38,7 +40,7 @@ static enum status check_usable(const struct mapper_device *device, const char *
                    device->name);
         return STATUS_REFUSED;
     }
-    if (mapper_has_target(target))
+    if (target[0] == '\0' || mapper_has_target(target))
         return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED, "this kernel lacks the device-mapper target %s", target);
     error_hint(err, "Install the package with the kernel module dm-%s, or use disk.limit.", target);
@@ -80,7 +82,8 @@ static enum status check_independent(const struct fault_volume *volume, dev_t nu
 }
 
 static enum status check_volume(struct arena *arena, const struct fault_volume *volume,
-                                dev_t number, struct mapper_device *ret_device, struct error *err)
+                                dev_t number, bool linear, struct mapper_device *ret_device,
+                                struct error *err)
 {
     TRY(needs_capability(CAP_SYS_ADMIN, "CAP_SYS_ADMIN", err));
     enum status status = mapper_read(arena, number, ret_device, err);
@@ -91,7 +94,7 @@ static enum status check_volume(struct arena *arena, const struct fault_volume *
         return advise_layer(err);
     }
     TRY(status);
-    for (size_t i = 0; i < json_array_size(ret_device->live); i++) {
+    for (size_t i = 0; linear && i < json_array_size(ret_device->live); i++) {
         const char *target = json_text(json_array_get(ret_device->live, i), "target", "");
         if (strcmp(target, "linear") == 0)
             continue;
@@ -113,7 +116,7 @@ enum status disk_table_record(struct arena *arena, const struct fault_volume *vo
 
     TRY(clock_boot_id(boot_id, err));
     TRY(disk_find_mount(arena, volume->path, &mount, err));
-    TRY(check_volume(arena, volume, mapper_number(mount.device), &device, err));
+    TRY(check_volume(arena, volume, mapper_number(mount.device), target[0] != '\0', &device, err));
     TRY(check_usable(&device, target, err));
     *record = (struct disk_table){.boot_id = arena_strdup(arena, boot_id),
                                   .volume = volume->name,
@@ -197,16 +200,23 @@ static json_t *table_of_fault(struct arena *arena, const struct layer *layer,
     return table;
 }
 
+static enum status read_unchanged(struct arena *arena, const struct disk_table *table,
+                                  struct layer *layer, struct error *err)
+{
+    TRY(read_layer(arena, table, layer, err));
+    if (!is_original(layer, layer->now.live) || has_inactive(layer) || layer->now.suspended)
+        return error_set(err, STATUS_CONFLICT,
+                         "another program has changed the device of volume %s", layer->volume);
+    return STATUS_OK;
+}
+
 enum status disk_table_replace(const struct disk_table *table, disk_table_params *params,
                                const struct undo_record *record, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct layer layer;
 
-    TRY(read_layer(arena, table, &layer, err));
-    if (!is_original(&layer, layer.now.live) || has_inactive(&layer) || layer.now.suspended)
-        return error_set(err, STATUS_CONFLICT,
-                         "another program has changed the device of volume %s", layer.volume);
+    TRY(read_unchanged(arena, table, &layer, err));
     enum status status =
         mapper_load(layer.number, table_of_fault(arena, &layer, params, record), err);
     KILL_POINT("inside-inject");
@@ -271,6 +281,35 @@ enum status disk_table_restore(const struct disk_table *record, struct error *er
     if (mapper_uses(layer.now.live, layer.target))
         return refuse_overwrite(&layer, "changed the table of", err);
     return tidy(&layer, err);
+}
+
+/* ---- suspend and resume ---- */
+
+enum status disk_table_suspend(const struct disk_table *record, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct layer layer;
+
+    TRY(read_unchanged(arena, record, &layer, err));
+    return mapper_suspend(layer.number, err);
+}
+
+/* A resume would also make another program's table live. */
+enum status disk_table_resume(const struct disk_table *record, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct layer layer;
+
+    TRY(read_layer(arena, record, &layer, err));
+    if (!layer.now.suspended)
+        return STATUS_OK;
+    if (!has_inactive(&layer))
+        return mapper_resume(layer.number, err);
+    error_set(err, STATUS_CONFLICT,
+              "another program has loaded an inactive table into the suspended device %s",
+              layer.now.name);
+    error_hint(err, "Let that program finish, or run \"dmsetup clear %s\".", layer.now.name);
+    return STATUS_CONFLICT;
 }
 
 /* ---- observe ---- */

@@ -2,6 +2,7 @@
 /*
  * What disk.delay and disk.error share: the linear segments of a volume's device-mapper table are
  * replaced with segments of another target that map the same sectors, and are put back.
+ * disk.freeze only suspends the device, whatever its table.
  *
  * A table is recognized as the fault's by its target and its mapping. Any other table is the work
  * of another program, such as lvextend, and is never overwritten: the original would shrink or
@@ -23,7 +24,8 @@ STRUCT(disk_table, REQUIRED(TEXT, boot_id, .filled = true, UNDO_NEEDS), REQUIRED
 
 /*
  * STATUS_UNSUPPORTED when the volume has no linear layer or the kernel lacks the target;
- * STATUS_REFUSED while another program is changing the device.
+ * STATUS_REFUSED while another program is changing the device. With the target "", any layer will
+ * do, and the record is for disk_table_suspend().
  */
 MUST_CHECK enum status disk_table_record(struct arena *arena, const struct fault_volume *volume,
                                          const char *target, struct disk_table *record,
@@ -38,5 +40,8 @@ MUST_CHECK enum status disk_table_restore(const struct disk_table *record, struc
 /* Active: the fault's table is live. Partial: loaded only, modified, or the device is suspended. */
 MUST_CHECK enum status disk_table_observe(const struct disk_table *record,
                                           struct observation *ret_observation, struct error *err);
+MUST_CHECK enum status disk_table_suspend(const struct disk_table *record, struct error *err);
+/* Fine when it is not suspended. */
+MUST_CHECK enum status disk_table_resume(const struct disk_table *record, struct error *err);
 
 #endif

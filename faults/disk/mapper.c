@@ -224,6 +224,12 @@ enum status mapper_resume(dev_t number, struct error *err)
     return command_on(number, DM_DEV_SUSPEND, DM_SKIP_LOCKFS_FLAG, "resume a device", err);
 }
 
+enum status mapper_suspend(dev_t number, struct error *err)
+{
+    return command_on(number, DM_DEV_SUSPEND, DM_SUSPEND_FLAG | DM_SKIP_LOCKFS_FLAG,
+                      "suspend a device", err);
+}
+
 enum status mapper_clear(dev_t number, struct error *err)
 {
     return command_on(number, DM_TABLE_CLEAR, 0, "drop an inactive table", err);

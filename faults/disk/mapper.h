@@ -39,6 +39,8 @@ MUST_CHECK enum status mapper_load(dev_t number, const json_t *table, struct err
  * swaps the tables and resumes it within this one call. The file system is not synced.
  */
 MUST_CHECK enum status mapper_resume(dev_t number, struct error *err);
+/* Holds back all I/O until mapper_resume(). The file system is not synced. */
+MUST_CHECK enum status mapper_suspend(dev_t number, struct error *err);
 /* Drops the inactive table. */
 MUST_CHECK enum status mapper_clear(dev_t number, struct error *err);
 /* A device without a table, whose name is also its UUID. */

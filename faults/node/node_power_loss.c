@@ -13,6 +13,13 @@ static enum status prepare(const struct fault_context *context, const struct fau
     return power_off_prepare(context, params, "cut", record, err);
 }
 
+static unsigned causes(const struct fault_params *params, const json_t *numbers)
+{
+    (void) params;
+    (void) numbers;
+    return CAUSES_POWER_LOSS;
+}
+
 const struct fault fault_node_power_loss = {
     .abi = FAULT_ABI,
     .name = "node.power-loss",
@@ -23,6 +30,7 @@ const struct fault fault_node_power_loss = {
     .restores = "power on, then rejoin through the HA manager",
     .loses = "all sessions of the node, their transactions in flight, and all writes that were not "
              "flushed to disk",
+    .application_data = "a power driver that stops a cloud instance erases its local drives",
     .excludes = "power",
     FAULT_TABLES,
     .limitation = "data that the kernel had written back survives the power loss; volatile device "
@@ -39,5 +47,6 @@ const struct fault fault_node_power_loss = {
     .undo = power_off_undo,
     .witness = power_off_witness,
     .failure = failure_of_node,
+    .causes = causes,
     .variants = FAULT_VARIANTS({"database", ""}),
 };

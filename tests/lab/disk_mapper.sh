@@ -12,7 +12,7 @@ layers() { cat /sys/block/dm-*/dm/name 2>/dev/null | grep -c '^ordeal-lab-' || t
 without_layer() {
     "$ordeal" doctor -v -t "$topology" 2>"$work/err" | tr -s '\n ' ' ' >"$work/out" || true
     says 'disk.delay, disk.error on n1[^:]*: volume data [^ ]* has no device-mapper layer'
-    says 'Use disk.limit, or add a layer'
+    says 'Use disk.shutdown for errors, disk.freeze for a stall'
     expect 4 "$ordeal" inject disk.error -t "$topology" --target n3 --for 1s
     says 'dmsetup create'
     printf 'schema: ordeal/profile-1\ntitle: Errors\nscenarios: [disk-write-errors]\noptional: [disk-write-errors]\n' >"$work/profile.yaml"
@@ -33,9 +33,9 @@ with_layer() {
     wait $! || fail "disk.error: $(cat "$work/error")"
     start_postgres n1
     [ "$(sql n1 'SELECT count(*) FROM kept WHERE n > 0')" = 100 ] || fail "committed rows are lost"
-    "$ordeal" inject disk.freeze -t "$topology" --target n3 --for 60s >"$work/freeze" 2>&1 &
-    until_ok 20 grep -q 'disk.freeze: active' "$work/freeze"
-    expect 0 "$ordeal" lab down --name "$lab" # it must thaw the volume through its layer
+    "$ordeal" inject disk.freeze -t "$topology" --target n3 --with reads=yes --for 60s >"$work/freeze" 2>&1 &
+    until_ok 20 grep -q 'disk.freeze: active.*reads block' "$work/freeze"
+    expect 0 "$ordeal" lab down --name "$lab" # it must resume the layer, and thaw the volume through it
     kill $! 2>/dev/null || true
     [ "$(layers)" -eq "$before" ] || fail "layers are left: $(layers)"
 }

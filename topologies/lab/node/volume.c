@@ -228,8 +228,13 @@ static const char *topmost(struct arena *arena, const char *device)
 static void thaw(const char *device)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_FD int fd = open_hidden(topmost(arena, device));
+    const char *mounted = topmost(arena, device);
+    struct stat layer;
 
+    if (mounted != device && stat(mounted, &layer) == 0 &&
+        mapper_resume(layer.st_rdev, NULL) != STATUS_OK)
+        return; /* a thaw would wait for the suspended layer */
+    OWNED_FD int fd = open_hidden(mounted);
     if (fd >= 0)
         ioctl(fd, FITHAW, 0); /* refused when it is not frozen */
 }

@@ -80,7 +80,7 @@ static void hang_and_go_on(const char *params, const char *file)
 START_TEST(writes_hang_and_go_on)
 {
     hang_and_go_on("{}", "/tmp/volume-xfs/file");
-    hang_and_go_on("{'volume': 'wal'}", "/tmp/volume-ext4/file");
+    hang_and_go_on("{'volume': 'wal', 'reads': true}", "/tmp/volume-ext4/file");
 }
 END_TEST
 
