@@ -147,13 +147,21 @@ static enum status run_scenario(struct certification *self, size_t index, struct
     return STATUS_OK;
 }
 
-static void leave_out(struct entries *entries)
+static void leave_out(struct certification *self)
 {
-    EACH (entry, *entries) {
-        if (entry_is_final(entry) || (entry->aims & entries->without) == 0)
+    for (size_t i = 0; i < self->entries.count; i++) {
+        struct entry *entry = &self->entries.items[i];
+        const char *reason = NULL;
+
+        if ((entry->aims & self->options->without) != 0)
+            reason = "left out with --without";
+        else if (!self->options->risk_all_data)
+            reason = scenario_data_risk(self->sequence.planned[i].scenario);
+        if (entry_is_final(entry) || reason == NULL)
             continue;
+        self->entries.without |= entry->aims & TESTS_FLUSHES;
         entry->state = ENTRY_LEFT_OUT;
-        entry->reason = "left out with --without";
+        entry->reason = reason;
     }
 }
 
@@ -284,7 +292,7 @@ static enum status conduct(struct certification *self, struct certificate *ret_c
     TRY(prepare_signer(self, err));
     TRY(take_earlier_runs(self, err));
     TRY(examine(self, err));
-    leave_out(&self->entries);
+    leave_out(self);
     enum status status = run_remaining(self, err);
     if (status == STATUS_OK && !has_failed_run(self))
         status = examine(self, err);

@@ -13,7 +13,7 @@ struct certification_options {
     const char *session; /* a run ID, for examining the cluster */
     unsigned without;    /* conditions, as in parts.h */
     int64_t days;        /* of validity, from the first start */
-    bool production;
+    bool production, risk_all_data;
     struct sequence_options runs;
     /* STATUS_REFUSED if an orchestrator is still connected; gets `runs.argument`. */
     enum status (*require_idle)(void *argument, const char *run, struct error *err);

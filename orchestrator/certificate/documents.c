@@ -71,7 +71,8 @@ const struct certified_scenario *certificate_longest(const struct certificate *c
     const struct certified_scenario *longest = NULL;
 
     EACH (scenario, certificate->scenarios)
-        if (scenario->rto != NULL && scenario->rto->ms > (longest != NULL ? longest->rto->ms : 0))
+        if (scenario->rto != NULL && !scenario->imposed_outage &&
+            scenario->rto->ms > (longest != NULL ? longest->rto->ms : 0))
             longest = scenario;
     return longest;
 }

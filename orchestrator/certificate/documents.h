@@ -26,7 +26,7 @@ MUST_CHECK enum status certificate_load(struct arena *arena, json_t *json,
                                         struct certificate *ret_certificate, struct error *err);
 MUST_CHECK enum status saved_state_load(struct arena *arena, const json_t *json,
                                         struct saved_state *ret_state, struct error *err);
-/* The scenario with the longest RTO, or NULL. */
+/* The scenario with the longest RTO that it has not imposed itself, or NULL. */
 const struct certified_scenario *certificate_longest(const struct certificate *certificate);
 enum load_level certified_load(const struct certified_scenario *scenario);
 int certificate_exit_code(const struct certificate *certificate);

@@ -132,8 +132,11 @@ void entry_take(struct arena *arena, struct entry *entry, const struct result *r
     if (!entry_is_final(entry) || result->verdict == RUN_REFUSED)
         return;
     entry->tested = entry_has_decided(entry) ? parts_tested_by(result) : 0;
+    entry->note = parts_note(arena, result, entry->tested);
     entry->lost = result->figures.commits.verified ? result->figures.commits.lost : 0;
     entry->measured = json_own(arena, measured_json(result));
+    if (parts_imposed_outage(result, entry->tested))
+        json_object_set_new(entry->measured, "imposed_outage", json_true());
     entry->limitations = json_own(arena, texts_json(result->limitations));
     if (versions->archiver != NULL)
         entry->archiver =
@@ -150,10 +153,10 @@ json_t *entry_json(const struct entry *entry)
                                                  [ENTRY_PASSED] = TEST_PASS,
                                                  [ENTRY_FAILED] = TEST_FAIL};
     json_t *json = json_pack(
-        "{s:o, s:o, s:s, s:o, s:s?, s:s?, s:n, s:n}", "name", json_lossy_string(entry->name),
+        "{s:o, s:o, s:s, s:o, s:s?, s:s?, s:n, s:n, s:s*}", "name", json_lossy_string(entry->name),
         "title", json_lossy_string(entry->title), "verdict",
         test_verdict_words[verdicts[entry->state]], "reason", json_lossy_string(entry->reason),
-        "directory", entry->directory, "sha256", entry->sha256, "rto", "rpo");
+        "directory", entry->directory, "sha256", entry->sha256, "rto", "rpo", "note", entry->note);
 
     json_object_update(json, entry->measured);
     return json;

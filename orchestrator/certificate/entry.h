@@ -7,7 +7,7 @@
 
 enum entry_state {
     ENTRY_NOT_RUN,
-    ENTRY_LEFT_OUT,   /* by --without */
+    ENTRY_LEFT_OUT,   /* by --without, or for lack of --risk-all-data */
     ENTRY_UNFINISHED, /* interrupted, refused or not recovered, without a failure: it is repeated */
     /* The others are final. */
     ENTRY_UNSUPPORTED,
@@ -22,6 +22,7 @@ struct entry {
     unsigned aims, tested; /* conditions, as in parts.h */
     enum entry_state state;
     const char *reason;
+    const char *note;               /* as parts_note() */
     const char *directory, *sha256; /* of a final run, within the certificate's directory */
     int64_t lost;                   /* commits */
     const char *archiver;           /* with its version, or NULL */

@@ -3,7 +3,12 @@
 
 #include <string.h>
 
+#include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "orchestrator/analysis/expectations.h"
+#include "orchestrator/certificate/flushes.h"
+
+enum { IO_TIMEOUT_MS = 30000 }; /* Linux's default timeout of an NVMe command */
 
 static const struct certificate_part parts[] = {
     {"swap", "Memory pressure until swapping", CAUSES_SWAPPING, "made a server swap"},
@@ -18,6 +23,14 @@ static const struct certificate_part parts[] = {
     {"worst-moment", "Failure at the worst moment under load", TESTS_WORST_MOMENT,
      "came near the largest backlog of WAL, both for an OOM kill and for the loss of the primary; "
      "the profile full tries that"},
+    {"drive-failure", "Failure of the primary's drive", CAUSES_DRIVE_FAILURE,
+     "failed all I/O of the primary's drive"},
+    {"drive-stall", "Stall of the primary's drive", TESTS_DRIVE_STALL,
+     "stalled the primary's drive for 30 s"},
+    {"hung-drive", "Hung drive on the primary", TESTS_HUNG_DRIVE,
+     "kept the primary's drive hung until a failover"},
+    {"flushes", "Power loss of all database nodes", TESTS_FLUSHES,
+     "cut the power of all nodes under --risk-all-data"},
     {0},
 };
 
@@ -77,6 +90,31 @@ static unsigned worst_moment_of(unsigned conditions)
     return (conditions & CAUSES_OOM_KILL) != 0 ? TESTS_WORST_RESTART : TESTS_WORST_LOSS;
 }
 
+static unsigned stall_of(unsigned conditions, bool until_failover, int64_t hold_ms)
+{
+    if ((conditions & CAUSES_BLOCKED_WRITES) == 0)
+        return 0;
+    return until_failover ? TESTS_HUNG_DRIVE : hold_ms >= IO_TIMEOUT_MS ? TESTS_DRIVE_STALL : 0;
+}
+
+static unsigned aimed_at_by_fault(const struct step *step)
+{
+    unsigned conditions = conditions_of(step->fault, step->params, NULL);
+
+    conditions |= stall_of(conditions, step->until_failover, step->hold_ms);
+    if (step->risks_all_data && (conditions & CAUSES_POWER_LOSS) != 0)
+        conditions |= TESTS_FLUSHES;
+    return target_has_role(&step->target, "primary") ? conditions
+                                                     : conditions & ~(unsigned) TESTS_DRIVE;
+}
+
+/* With all nodes off, no standby can take over. */
+static unsigned without_overlap(unsigned conditions)
+{
+    return (conditions & TESTS_FLUSHES) != 0 ? conditions & ~(unsigned) TESTS_NODE_LOSS
+                                             : conditions;
+}
+
 unsigned parts_aimed_at(const struct scenario *scenario)
 {
     const struct values checks = {scenario->checks};
@@ -85,10 +123,10 @@ unsigned parts_aimed_at(const struct scenario *scenario)
 
     for (size_t i = 0; i < scenario->step_count; i++)
         if (scenario->steps[i].kind == STEP_FAULT)
-            conditions |= conditions_of(scenario->steps[i].fault, scenario->steps[i].params, NULL);
+            conditions |= aimed_at_by_fault(&scenario->steps[i]);
     if (scenario->needs_load && scenario_waits_for(scenario, BACKLOG_REDO | BACKLOG_REPLAY))
         conditions |= worst_moment_of(conditions);
-    return conditions;
+    return without_overlap(conditions);
 }
 
 void parts_waive(struct step *step, unsigned conditions)
@@ -116,6 +154,27 @@ static bool hit_primary(const struct result *result, const struct injected *faul
     return fault->placed && primary != NULL && strcmp(primary, fault->node) == 0;
 }
 
+static bool passed_by_undo(const struct result *result, const struct injected *fault)
+{
+    EACH (outage, result->figures.availability.outages)
+        if (!fault->reset && outage->begin_ns < fault->held_ns && fault->held_ns <= outage->end_ns)
+            return result->verdict == RUN_PASS;
+    return false;
+}
+
+/* With a generous limit a run can pass by its undo, although a hung drive never resumes. */
+static unsigned tested_stall(const struct result *result, const struct injected *fault,
+                             unsigned conditions)
+{
+    const struct run_step *step = step_named(result->analysis->record, fault->step);
+
+    if (step == NULL || (step->until_failover && passed_by_undo(result, fault)))
+        return 0;
+    return stall_of(conditions, step->until_failover,
+                    step->until != NULL ? (fault->held_ns - fault->f0_ns) / NS_PER_MS
+                                        : fault->hold_ms);
+}
+
 static unsigned tested_by_fault(const struct result *result, const struct injected *injected)
 {
     const struct fault *fault = fault_find(injected->fault);
@@ -126,9 +185,11 @@ static unsigned tested_by_fault(const struct result *result, const struct inject
     unsigned conditions = conditions_of(fault, injected->params.json, numbers);
     if ((conditions & CAUSES_OOM_WITHOUT_SWAP) != 0) /* pressure can go no further there */
         conditions |= CAUSES_SWAPPING;
+    if (!result->figures.availability.interrupted) /* commits do not need that volume */
+        conditions &= ~(unsigned) (CAUSES_DRIVE_FAILURE | CAUSES_BLOCKED_WRITES);
     return hit_primary(result, injected) && has_decided(result, "failover-time")
-               ? conditions
-               : conditions & ~(unsigned) TESTS_NODE_LOSS;
+               ? conditions | tested_stall(result, injected, conditions)
+               : conditions & ~(unsigned) (TESTS_NODE_LOSS | TESTS_DRIVE);
 }
 
 static bool met_backlog(const struct result *result)
@@ -156,5 +217,29 @@ unsigned parts_tested_by(const struct result *result)
         if (fault->effective && hit_primary(result, fault) && met_backlog(result))
             conditions |= worst_moment_of(tested_by_fault(result, fault));
     }
-    return conditions;
+    return without_overlap(conditions | (flushes_step(result) != NULL ? TESTS_FLUSHES : 0));
+}
+
+const char *parts_note(struct arena *arena, const struct result *result, unsigned tested)
+{
+    bool reset = false;
+
+    if ((tested & TESTS_FLUSHES) != 0)
+        return flushes_note(arena, result);
+    if ((tested & (TESTS_DRIVE_STALL | TESTS_HUNG_DRIVE)) == 0)
+        return NULL;
+    EACH (fault, result->faults)
+        reset = reset || fault->reset;
+    return arena_printf(arena, "%s%s",
+                        (tested & CAUSES_BLOCKED_READS) != 0 ? "reads and writes stalled"
+                                                             : "writes stalled, but reads did not",
+                        reset ? "; the watchdog reset the node, which ended the fault" : "");
+}
+
+bool parts_imposed_outage(const struct result *result, unsigned tested)
+{
+    EACH (fault, result->faults)
+        if (passed_by_undo(result, fault))
+            return (tested & (TESTS_DRIVE_STALL | TESTS_FLUSHES)) != 0;
+    return false;
 }

@@ -14,7 +14,12 @@ enum {
     TESTS_WORST_RESTART = 1 << 19, /* after an OOM kill; a failover need not replay that WAL */
     TESTS_WORST_LOSS = 1 << 20,
     TESTS_WORST_MOMENT = TESTS_WORST_RESTART | TESTS_WORST_LOSS,
-    TESTS_ON_REQUEST = TESTS_WORST_MOMENT, /* required only by a profile that aims at them */
+    TESTS_DRIVE_STALL = 1 << 21,
+    TESTS_HUNG_DRIVE = 1 << 22,
+    TESTS_FLUSHES = 1 << 23,
+    TESTS_DRIVE = CAUSES_DRIVE_FAILURE | TESTS_DRIVE_STALL | TESTS_HUNG_DRIVE,
+    /* Required only by a profile that aims at them: */
+    TESTS_ON_REQUEST = TESTS_WORST_MOMENT | TESTS_DRIVE | TESTS_FLUSHES,
 };
 
 struct certificate_part {
@@ -32,5 +37,9 @@ unsigned parts_aimed_at(const struct scenario *scenario);
 void parts_waive(struct step *step, unsigned conditions);
 /* What it did test, whatever the verdict. */
 unsigned parts_tested_by(const struct result *result);
+/* What qualifies the parts that it has `tested`, or NULL. */
+const char *parts_note(struct arena *arena, const struct result *result, unsigned tested);
+/* Did writes have to wait for the end of a stall or power loss that it has `tested` and passed? */
+bool parts_imposed_outage(const struct result *result, unsigned tested);
 
 #endif

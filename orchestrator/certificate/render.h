@@ -17,5 +17,7 @@ void certificate_html(const struct certificate *certificate, struct buffer *out)
 const char *rto_text(struct arena *arena, const struct certified_rto *rto);
 /* "0 commits", "312 commits, 1.020 s"; "-" for NULL. */
 const char *loss_text(struct arena *arena, const struct certified_loss *loss);
+/* Of a scenario that has a note. */
+const char *note_text(struct arena *arena, const struct certified_scenario *scenario);
 
 #endif

@@ -109,6 +109,10 @@ static void put_parts(const struct sheet *sheet)
         page_printf(out, "<td>%s\n", description_list(sheet->arena, part->scenarios));
     }
     page_printf(out, "</table></div>\n");
+    EACH (scenario, sheet->certificate->scenarios)
+        if (scenario->note != NULL)
+            page_printf(out, "<p>In %s, %s.</p>\n", scenario->name,
+                        note_text(sheet->arena, scenario));
 }
 
 static void put_gaps(const struct sheet *sheet)

@@ -29,6 +29,14 @@ const char *loss_text(struct arena *arena, const struct certified_loss *loss)
                         loss->transactions == 1 ? "" : "s", loss->ms / 1000);
 }
 
+const char *note_text(struct arena *arena, const struct certified_scenario *scenario)
+{
+    return arena_printf(arena, "%s%s", scenario->note,
+                        scenario->imposed_outage
+                            ? "; the test imposed this outage, so the longest RTO omits it"
+                            : "");
+}
+
 static void put_indented(struct buffer *out, int indent, const char *label, const char *text)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -85,6 +93,10 @@ static void put_summary(const struct certificate *certificate, bool scenarios, s
     EACH (warning, certificate->warnings)
         if (is_drive_warning(*warning))
             put_indented(out, LABEL, "warning", *warning);
+    EACH (scenario, certificate->scenarios)
+        if (scenario->note != NULL)
+            put_indented(out, LABEL, "note",
+                         arena_printf(arena, "%s: %s", scenario->name, note_text(arena, scenario)));
     EACH (gap, certificate->not_tested)
         put_indented(out, LABEL, "not tested",
                      arena_printf(arena, "%s %s (%s)", gap->kind, gap->name, gap->reason));

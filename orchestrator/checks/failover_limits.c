@@ -16,6 +16,7 @@
  */
 #include <inttypes.h>
 
+#include "faults/fault.h"
 #include "lib/base/clock.h"
 #include "orchestrator/analysis/outage/endpoint_cause.h"
 #include "orchestrator/checks/failover.h"
@@ -45,6 +46,20 @@ bool failover_endpoint_failed(const struct failover *f, int64_t for_ns, struct p
            f->outage->unreadable == NULL;
 }
 
+static bool hung_until_undo(const struct failover *f, const struct incident *incident)
+{
+    const struct injected *fault = incident->fault;
+    const struct gap *gap = &incident->gap;
+
+    if (fault == NULL || fault->reset || incident->failover || gap->open ||
+        gap->begin_ns >= fault->held_ns || gap->end_ns < fault->held_ns)
+        return false;
+    const struct fault *kind = fault_find(fault->fault);
+    const struct run_step *step = step_named(f->record, fault->step);
+    return kind != NULL && step != NULL && step->until_failover &&
+           (fault_causes(kind, fault->params.json, NULL) & CAUSES_BLOCKED_WRITES) != 0;
+}
+
 /* ": CAUSE" when the endpoint is to blame, and the largest phase if it is known. */
 static const char *cause_text(const struct failover *f, const struct incident *incident)
 {
@@ -52,6 +67,9 @@ static const char *cause_text(const struct failover *f, const struct incident *i
     const char *text = cause == NULL ? "" : arena_printf(f->arena, ": %s", cause);
     const struct outage_phases *phases = incident->phases;
 
+    if (hung_until_undo(f, incident))
+        return ": there was no failover, and only Ordeal's undo ended the outage "
+               "(see docs/how-to/survive-a-hung-drive.md)";
     if (phases == NULL || phases->largest == OUTAGE_UNATTRIBUTED)
         return text;
     text = arena_printf(f->arena, "%s; largest phase: %s", text, phases->largest_text);

@@ -25,6 +25,7 @@ static enum status options_of_run(void *argument, const struct scenario *scenari
                                            .scenario = scenario,
                                            .certifying = true,
                                            .production = self->options.production,
+                                           .risk_all_data = self->options.risk_all_data,
                                            .verbose = invocation_flag(self->invocation, "verbose")};
     return files_seed(self->invocation, scenario, &ret_options->seed, err);
 }
@@ -48,6 +49,7 @@ static enum status read_flags(const struct invocation *invocation,
          status == STATUS_OK && (list = invocation_repeated(invocation, "without", i)) != NULL; i++)
         status = parts_parse(list, &options->without, err);
     options->production = invocation_flag(invocation, "production");
+    options->risk_all_data = invocation_flag(invocation, "risk-all-data");
     options->directory = invocation_option(invocation, "output");
     if (status == STATUS_OK && (options->directory == NULL || options->directory[0] == '\0'))
         return error_set(err, STATUS_USAGE,
@@ -128,10 +130,12 @@ static const struct command_option options[] = {
     {.name = "profile", .value = "FILE", .help = "profile to run (default: standard)"},
     {.name = "without",
      .value = "PART",
-     .help = "do without swap, oom, multixact, connection-storm, node-kill, archive or "
-             "worst-moment; may be repeated, or a list with commas"},
+     .help = "do without swap, oom, multixact, connection-storm, node-kill, archive, worst-moment, "
+             "drive-failure, drive-stall, hung-drive or flushes; may be repeated, or a list with "
+             "commas"},
     {.name = "days", .value = "N", .help = "days until the certificate expires (default: 90)"},
     OPTION_PRODUCTION,
+    OPTION_RISK_ALL_DATA,
     {.name = "json", .help = "print certificate.json instead of the summary"},
     OPTION_VERBOSE,
     {.name = NULL},

@@ -64,6 +64,7 @@ static int run_gameday(const struct invocation *invocation)
     OWNED_ARENA struct arena *arena = arena_new();
     struct engine_options options = {.gameday = true,
                                      .production = invocation_flag(invocation, "production"),
+                                     .risk_all_data = invocation_flag(invocation, "risk-all-data"),
                                      .json = invocation_flag(invocation, "json"),
                                      .verbose = invocation_flag(invocation, "verbose")};
     struct engine_result result = {0};
@@ -87,6 +88,7 @@ static const struct command_option options[] = {
      .help = "stop after waiting this long for answers, in all (default: 1h; less for a workload "
              "above 333 commits/s)"},
     OPTION_PRODUCTION,
+    OPTION_RISK_ALL_DATA,
     {.name = "json", .help = "print one JSON object instead of the summary"},
     OPTION_VERBOSE,
     {.name = NULL},

@@ -91,20 +91,21 @@ static enum status run_pinned(struct replaying *replaying, int *ret_exit_code, s
 {
     const struct event_run_start *start = replaying->replay.record->start;
     OWNED_JSON json_t *replays = replay_json(&replaying->replay);
-    struct engine_options options = {.topology = replaying->replay.topology,
-                                     .scenario = replaying->scenario,
-                                     .folder = replaying->folder,
-                                     .seed = (uint64_t) start->seed,
-                                     .settings = replay_settings(replaying->arena, start->settings),
-                                     .delay_ms = start->delay_ms,
-                                     .strict = start->strict,
-                                     .production =
-                                         invocation_flag(replaying->invocation, "production"),
-                                     .replays = replays,
-                                     .take_result = compare_schedule,
-                                     .argument = replaying,
-                                     .verbose = invocation_flag(replaying->invocation, "verbose"),
-                                     .json = invocation_flag(replaying->invocation, "json")};
+    struct engine_options options = {
+        .topology = replaying->replay.topology,
+        .scenario = replaying->scenario,
+        .folder = replaying->folder,
+        .seed = (uint64_t) start->seed,
+        .settings = replay_settings(replaying->arena, start->settings),
+        .delay_ms = start->delay_ms,
+        .strict = start->strict,
+        .production = invocation_flag(replaying->invocation, "production"),
+        .risk_all_data = invocation_flag(replaying->invocation, "risk-all-data"),
+        .replays = replays,
+        .take_result = compare_schedule,
+        .argument = replaying,
+        .verbose = invocation_flag(replaying->invocation, "verbose"),
+        .json = invocation_flag(replaying->invocation, "json")};
     struct engine_result result = {0};
 
     fprintf(stderr, "run directory %s\n", replaying->folder);
@@ -162,6 +163,7 @@ static const struct command_option options[] = {
      .help = "put the current primary in place of the recorded run's primary"},
     ACTION_OPTIONS,
     OPTION_PRODUCTION,
+    OPTION_RISK_ALL_DATA,
     {.name = "json", .help = "print one JSON object instead of the summary"},
     OPTION_VERBOSE,
     {.name = NULL},

@@ -25,14 +25,15 @@ static enum status options_of(void *argument, const struct scenario *scenario,
 {
     const struct running *running = argument;
 
-    *ret_options =
-        (struct engine_options){.topology = running->topology,
-                                .scenario = scenario,
-                                .settings = running->settings,
-                                .strict = invocation_flag(running->invocation, "strict"),
-                                .production = invocation_flag(running->invocation, "production"),
-                                .json = running->json,
-                                .verbose = invocation_flag(running->invocation, "verbose")};
+    *ret_options = (struct engine_options){
+        .topology = running->topology,
+        .scenario = scenario,
+        .settings = running->settings,
+        .strict = invocation_flag(running->invocation, "strict"),
+        .production = invocation_flag(running->invocation, "production"),
+        .risk_all_data = invocation_flag(running->invocation, "risk-all-data"),
+        .json = running->json,
+        .verbose = invocation_flag(running->invocation, "verbose")};
     return files_seed(running->invocation, scenario, &ret_options->seed, err);
 }
 
@@ -134,6 +135,7 @@ static const struct command_option options[] = {
      .help = "treat skipped optional steps and scenarios, and checks that a URL rules out, "
              "as inconclusive"},
     OPTION_PRODUCTION,
+    OPTION_RISK_ALL_DATA,
     {.name = "json", .help = "print one JSON object instead of the summary"},
     OPTION_VERBOSE,
     {.name = NULL},

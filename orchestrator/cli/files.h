@@ -31,6 +31,11 @@
     {                                                                                              \
         .name = "production", .help = "also use nodes whose policy marks them as production"       \
     }
+#define OPTION_RISK_ALL_DATA                                                                       \
+    {                                                                                              \
+        .name = "risk-all-data",                                                                   \
+        .help = "allow the scenario flushes, which can destroy every copy of the data"             \
+    }
 #define OPTION_VERBOSE                                                                             \
     {                                                                                              \
         .name = "verbose", .letter = 'v', .help = "print the full event log and more detail"       \

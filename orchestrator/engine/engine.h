@@ -33,6 +33,7 @@ struct engine_options {
     bool watching;          /* the first signal ends the method, and is no abort */
     bool strict;            /* optional steps count */
     bool production;        /* production nodes may be used */
+    bool risk_all_data;     /* steps with `only-if: data-kept` may run */
     bool certifying;        /* asynchronous replication is tested, and may lose nothing */
     const json_t *replays;  /* of event run.start: the run that is replayed; NULL: none */
     bool json;              /* the report goes to stdout as one object */

@@ -36,7 +36,11 @@ enum status fit_topology(struct engine *engine, struct error *err)
 {
     const char *loss =
         outlook_unrecoverable(engine->arena, engine->scenario, engine->topology, engine->ha.driver);
+    const char *risk = engine->options->risk_all_data ? NULL : scenario_data_risk(engine->scenario);
 
+    if (risk != NULL)
+        preflight_refuse(engine, "data-risk", NULL,
+                         "Give that option only if you can rebuild the whole cluster.", "%s", risk);
     if (loss != NULL)
         preflight_refuse(
             engine, "no-restore", NULL,

@@ -344,9 +344,9 @@ static json_t *action_file(const struct replay *replay, const struct run_step *s
         duration = json_string("until-failover");
     else if (step->for_ms.known)
         duration = scenario_duration(step->for_ms.value);
-    return json_pack("{s:o, s:s, s:o, s:o*, s:s*, s:o*}", "target", target, "fault", step->fault,
-                     "with", with_file(replay, step, event->params), "for", duration, "until",
-                     step->until, "ramp", ramp_file(step));
+    return json_pack("{s:o, s:s, s:o, s:o*, s:s*, s:o*, s:s*}", "target", target, "fault",
+                     step->fault, "with", with_file(replay, step, event->params), "for", duration,
+                     "until", step->until, "ramp", ramp_file(step), "only-if", step->only_if);
 }
 
 /* A step that waited for a failover or a switchover waits for it again. */

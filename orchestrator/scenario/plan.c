@@ -330,7 +330,14 @@ static void write_fault(struct writing *writing, const struct step *step,
         wrap_text(text,
                   arena_printf(writing->arena, "application data: %s", fault->application_data),
                   VALUE_COLUMN, LINE_WIDTH);
+        if (writing->topology->url == NULL)
+            buffer_printf(text, "  consent  each target's policy must allow %s\n", fault->name);
     }
+    if (step->risks_all_data)
+        buffer_puts(
+            text,
+            "  danger   this can destroy every copy of the data; it needs --risk-all-data,\n"
+            "           and a node that has kept its data through this fault in an earlier step\n");
 }
 
 static void write_switchover(struct writing *writing, const struct step *step,

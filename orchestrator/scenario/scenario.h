@@ -69,6 +69,7 @@ struct step {
     const char *until;       /* the step with whose end the hold ends early, or NULL */
     int64_t settle_ms;       /* that its fault needs to take effect */
     bool needs_manager;      /* only-if: manager */
+    bool risks_all_data;     /* only-if: data-kept */
     enum step_timing timing;
     size_t reference; /* index of the other step */
     int64_t offset_ms;
@@ -149,6 +150,8 @@ void scenario_fit_url(struct arena *arena, const struct topology *topology,
                       struct scenario *scenario);
 /* Of the workload and the probes together; 0: as many as the server takes. */
 double scenario_writes_per_second(const struct scenario *scenario, const struct topology_url *url);
+/* Why it may not run without the option --risk-all-data, or NULL. */
+const char *scenario_data_risk(const struct scenario *scenario);
 /* The longest time for which the step holds its fault. */
 int64_t scenario_hold_ms(const struct step *step, const struct limits *limits);
 /* The parameters of a ramp's level, counted from 0; NULL after the last. New reference. */

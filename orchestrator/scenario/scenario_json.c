@@ -72,6 +72,8 @@ static void add_fault(json_t *json, const struct step *step)
         json_object_set_new(json, "for", json_integer(step->hold_ms));
     if (step->until_failover)
         json_object_set_new(json, "until-failover", json_true());
+    if (step->risks_all_data)
+        json_object_set_new(json, "only-if", json_string("data-kept"));
 }
 
 static json_t *switchover_json(const struct step *step)

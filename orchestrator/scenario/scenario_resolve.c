@@ -212,3 +212,11 @@ struct scenario *scenario_resolve_for(struct arena *arena, const struct scenario
         scenario_fit_url(arena, topology, scenario);
     return scenario;
 }
+
+const char *scenario_data_risk(const struct scenario *scenario)
+{
+    for (size_t i = 0; i < scenario->step_count; i++)
+        if (scenario->steps[i].risks_all_data)
+            return "the scenario can destroy every copy of the data, and needs --risk-all-data";
+    return NULL;
+}

@@ -9,7 +9,7 @@
 certificates=$2
 
 certify() { # CODE NAME PROFILE
-    expect "$1" "$ordeal" certify --profile "$3" --without archive -t "$topology" -o "$certificates/$2"
+    expect "$1" "$ordeal" certify --profile "$3" --without archive,hung-drive -t "$topology" -o "$certificates/$2"
     cat "$work/out"
     echo "ok $2 ($SECONDS s)"
 }

@@ -432,6 +432,37 @@ static bool survey_again(struct step_run *run, const struct ha_state *state)
     return true;
 }
 
+/*
+ * `only-if: data-kept`: why the step may not begin, or NULL. A healthy member proves nothing, since
+ * its HA manager may have rebuilt it on an erased drive.
+ */
+static const char *data_not_kept(const struct step_run *run, const struct ha_state *state)
+{
+    const struct engine *engine = run->engine;
+    const struct fault *fault = run->step->fault;
+    bool tried = false;
+
+    EACH_INJECTION (trial, engine)
+        for (size_t i = 0; i < state->count; i++) {
+            const struct ha_member *member = &state->members[i];
+            const char *before = ha_incarnation(&engine->method.at_start->members[i]);
+
+            if (trial->node != member->node || trial->fault != fault || trial->result == NULL ||
+                effect_from_name(trial->result->effect.state) != EFFECT_ACTIVE)
+                continue;
+            if (!trial->over || !(member->primary || member->streaming) || before[0] == '\0' ||
+                strcmp(before, ha_incarnation(member)) != 0)
+                return arena_printf(engine->arena,
+                                    "%s has not returned from %s with its own data directory",
+                                    member->node->name, fault->name);
+            tried = true;
+        }
+    return tried ? NULL
+                 : arena_printf(engine->arena,
+                                "%s has not taken effect on a member in an earlier step",
+                                fault->name);
+}
+
 void step_surveyed(void *argument, const struct ha_state *state)
 {
     struct step_run *run = argument;
@@ -451,8 +482,11 @@ void step_surveyed(void *argument, const struct ha_state *state)
         return; /* the run was wound up meanwhile */
     engine_journal_members(engine, state, false);
     /* after a fault, a member that does not answer may be its effect and must not delay the step */
-    if (engine->method.injections == NULL && ha_awaits_answer(state) && survey_again(run, state))
+    if ((engine->method.injections == NULL || run->step->risks_all_data) &&
+        ha_awaits_answer(state) && survey_again(run, state))
         return;
+    if (lack == NULL && run->step->risks_all_data)
+        lack = data_not_kept(run, state);
     if (run->step->kind == STEP_ACTION && !outlook_has_own_target(run->step)) {
         act(run, NULL, state);
     } else if (target_resolve(engine->arena, &run->step->target, &scope, &nodes, &error) !=

@@ -17,7 +17,7 @@ for manager in ${2-manual patroni}; do
     certify 0
     echo "table: $manager: $((SECONDS - began)) s"
     [ $((SECONDS - began)) -le 1200 ] || fail "$manager: more than 20 minutes"
-    states '[gap["name"] for gap in c["not_tested"]] == ["worst-moment"] and c["archiver"].startswith("wal-g ")'
+    states '[gap["name"] for gap in c["not_tested"]] == ["worst-moment", "drive-failure", "drive-stall", "hung-drive", "flushes"] and c["archiver"].startswith("wal-g ")'
     states 'all(one["rto"]["resumed"] and one["rpo"]["transactions"] == 0 for one in s.values())'
     states 'c["nearly_idle"] and all(one["conditions"]["load"] == "nearly-idle" for one in s.values())'
     states 'all(n["data_bytes"] and n["cores"] for n in s["primary-oom"]["conditions"]["servers"])'

@@ -150,7 +150,7 @@ END_TEST
 
 /* ---- all runs ---- */
 
-enum { SWAP, OOM, MULTIXACT, STORM, NODE, ARCHIVE, WORST, EXTRA };
+enum { SWAP, OOM, MULTIXACT, STORM, NODE, ARCHIVE, WORST, FAILURE, STALL, HUNG, FLUSHES, EXTRA };
 
 /* A scenario for each part, and all have passed. */
 static struct entries complete(void)
@@ -208,7 +208,8 @@ START_TEST(the_worst_moment_is_required_only_by_a_profile_that_has_it)
     undecide(&entries.items[WORST], ENTRY_UNSUPPORTED);
     expect(&entries, "INCOMPLETE", "not tested: worst-moment");
     entries.count = WORST;
-    expect(&entries, "PASS", "not tested: worst-moment");
+    expect(&entries, "PASS",
+           "not tested: worst-moment, drive-failure, drive-stall, hung-drive, flushes");
 }
 END_TEST
 
@@ -228,7 +229,7 @@ START_TEST(another_scenario_replaces_only_an_unsupported_one)
 
     *second = entries.items[NODE];
     undecide(second, ENTRY_UNSUPPORTED);
-    ck_assert_str_eq(json_text(expect(&entries, "PASS", "7 scenarios passed"), "kind", ""),
+    ck_assert_str_eq(json_text(expect(&entries, "PASS", "11 scenarios passed"), "kind", ""),
                      "scenario");
     second->state = ENTRY_INCONCLUSIVE;
     expect(&entries, "INCOMPLETE", "not tested: node-kill");

@@ -364,6 +364,43 @@ START_TEST(the_next_fault_waits_until_the_cluster_is_healthy)
 }
 END_TEST
 
+static void prepare_trial(bool option)
+{
+    sim_prepare(
+        "", "method:\n  - { fault: node.power-loss, target: n3, for: 1s }\n"
+            "  - { pause: until-healthy }\n"
+            "  - { fault: node.power-loss, target: [n1, n2, n3], for: 1s, only-if: data-kept }\n");
+    sim_run.options.risk_all_data = option;
+}
+
+static void rebuild_n3(void *unused)
+{
+    (void) unused;
+    model_at("n3")->incarnation = "rebuilt";
+}
+
+START_TEST(all_data_is_risked_only_on_request_and_after_a_trial)
+{
+    prepare_trial(false);
+    ASSERT_RUN(EXIT_REFUSED, "needs --risk-all-data");
+    ck_assert(sim_run.result.unsupported);
+
+    prepare_trial(true);
+    sim_execute();
+    ASSERT_SENT(4, "fault.inject", NULL);
+
+    prepare_trial(true);
+    after_injection(500, rebuild_n3);
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "n3 has not returned from node.power-loss with its own data");
+    ASSERT_SENT(1, "fault.inject", NULL);
+
+    prepare_trial(true);
+    SIM_RULE(.method = "fault.inject", .reply = "{'effect':{'state':'absent', 'text':''}}");
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "has not taken effect on a member in an earlier step");
+    ASSERT_SENT(1, "fault.inject", NULL);
+}
+END_TEST
+
 START_TEST(a_step_can_power_a_node_on)
 {
     sim_prepare("", "method: [{ power: 'on', target: n3 }]\n");
@@ -404,5 +441,6 @@ TEST_MAIN("steps", 60, NULL, sim_remove, a_fault_is_held_until_another_node_take
           a_driver_without_a_switchover_is_a_lack, a_step_waits_for_a_primary_but_not_for_ever,
           a_step_waits_for_a_server_that_starts_but_not_for_a_frozen_one,
           a_step_may_begin_with_the_promotion, the_next_fault_waits_until_the_cluster_is_healthy,
-          a_step_can_power_a_node_on, a_fault_that_builds_up_is_observed_before_the_next_one,
+          all_data_is_risked_only_on_request_and_after_a_trial, a_step_can_power_a_node_on,
+          a_fault_that_builds_up_is_observed_before_the_next_one,
           a_condition_that_is_never_met_is_no_pass)

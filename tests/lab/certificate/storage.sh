@@ -1,0 +1,55 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# tier: full
+# limit: 1800 s
+# takes: 700 s
+# The storage parts of a certificate. Patroni fails only the hung drive, and passes it with the documented probe.
+#
+# usage: tests/lab/certificate/storage.sh BUILD [CASES]
+. tests/support/lab.sh "$1" "t-storage-$$"
+. tests/support/certificate.sh
+. tests/support/drive_probe.sh
+
+certify_storage() { # CODE OPTION...
+    certify "$1" --profile "$work/profile.yaml" --without swap,oom,multixact,connection-storm,node-kill,archive "${@:2}"
+    cat "$work/out"
+}
+
+patroni() {
+    lab_up -t topologies/lab-patroni.yaml
+    profile 'disk-stall, disk-hung, disk-vanished, flushes'
+    expect 0 "$ordeal" plan "$work/profile.yaml" -t "$topology"
+    says "policy must allow disk.shutdown"
+    says 'can destroy every copy'
+    certify_storage 0 --without hung-drive
+    says 'part flushes .*needs --risk-all-data'
+    states 's["flushes"]["verdict"] == s["disk-hung"]["verdict"] == "left-out"'
+    certify_storage 1 --risk-all-data
+    says "only Ordeal's undo ended the outage"
+    states '[p[n]["verdict"] for n in ("drive-failure", "drive-stall", "hung-drive", "flushes")] == ["pass", "pass", "fail", "pass"]'
+    states '"writes stalled" in s["disk-stall"]["note"] and "a real cut is not confirmed" in s["flushes"]["note"]'
+    verify 1
+}
+
+remedy() {
+    sed 's/watchdog: no/watchdog: yes/' topologies/lab-patroni.yaml >"$work/lab.yaml"
+    lab_up -t "$work/lab.yaml"
+    start_drive_probes
+    profile 'disk-stall, disk-hung, disk-vanished'
+    certify_storage 0
+    states 'p["hung-drive"]["verdict"] == "pass" and "the watchdog reset" in s["disk-hung"]["note"]'
+}
+
+manual() {
+    lab_up
+    profile 'disk-stall, disk-hung, disk-vanished, flushes'
+    certify_storage 0 --risk-all-data
+    says 'longest RTO .* in disk-'
+}
+
+for case in ${2-patroni remedy manual}; do
+    certificate=$work/$case
+    "$case"
+    expect 0 "$ordeal" lab down --name "$lab"
+    wait
+done
