@@ -30,7 +30,7 @@ database:
     wal_receiver_status_interval: 1s
     shared_buffers: 64MB
     max_connections: 200
-    wal_keep_size: 256MB
+    wal_keep_size: 640MB # above max_wal_size, for the rewind of a former primary
     max_slot_wal_keep_size: 768MB
     min_wal_size: 128MB
     max_wal_size: 512MB
