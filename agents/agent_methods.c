@@ -2,6 +2,7 @@
 /* Methods of the agent itself: greeting, session, heartbeat, and the power driver. */
 #include <dirent.h>
 #include <errno.h>
+#include <math.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -13,6 +14,7 @@
 #include "lib/base/log.h"
 #include "lib/base/version.h"
 #include "lib/data/json.h"
+#include "lib/os/cores.h"
 #include "lib/rpc/pem.h"
 
 enum { POWER_TIMEOUT_MS = 120000 };
@@ -30,7 +32,8 @@ static enum status hello(const struct method_call *call, json_t **ret_result, st
                   (json_int_t) clock_boot_ns(), "wall_ns", (json_int_t) clock_wall_ns());
     json_object_set_new(*ret_result, "policy", policy_summary(call->state_folder));
     json_object_set_new(*ret_result, "reports_progress", json_true());
-    json_object_set_new(*ret_result, "cores", json_integer(sysconf(_SC_NPROCESSORS_ONLN)));
+    json_object_set_new(*ret_result, "cores",
+                        json_integer((json_int_t) ceil(cores_usable_by(getpid()))));
     if (pem_days_left(SSL_CTX_get0_certificate(agent->tls), &days))
         json_object_set_new(*ret_result, "certificate_days", json_integer(days));
     return STATUS_OK;

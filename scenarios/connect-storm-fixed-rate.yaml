@@ -14,7 +14,7 @@ method:
     target: { role: client }
     with:
       rate: 50 x cores, at most 100 x client_cores, at least 200/s
-      clients: 4 x cores, at most 50% of free_connections, at least 40
+      clients: 40 # more could exceed the connection limit of a proxy or pooler
     for: 15s
     expect: { failover: no }
 recovery: { timeout: recovery-limit, settle: 3s }

@@ -14,7 +14,7 @@ method:
     target: { role: client }
     with:
       kind: read
-      size: 5 x shared_buffers, at most 50% of free_space, at least 640MiB
+      size: 125% of memory, at most 50% of free_space, at least 640MiB
       rows-a-page: 1
     for: 10s
     expect: { failover: no }
@@ -23,7 +23,7 @@ method:
     target: { role: client }
     with:
       kind: upsert
-      size: 5 x shared_buffers, at most 50% of free_space, at least 640MiB
+      size: 125% of memory, at most 50% of free_space, at least 640MiB
       rows-a-page: 1
     for: 10s
     after: read

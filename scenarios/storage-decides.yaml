@@ -15,7 +15,7 @@ method:
     fault: postgres.update
     target: { role: client }
     with:
-      size: 5 x shared_buffers, at most 50% of free_space, at least 640MiB
+      size: 125% of memory, at most 50% of free_space, at least 640MiB
       rows-a-page: 1
     for: 12s
     expect: { failover: no }
@@ -23,7 +23,7 @@ method:
     fault: postgres.update
     target: { role: client }
     with:
-      size: 5 x shared_buffers, at most 50% of free_space, at least 640MiB
+      size: 125% of memory, at most 50% of free_space, at least 640MiB
       rows-a-page: 1
       delay: 2s
     for: 18s

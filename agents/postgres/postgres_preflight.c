@@ -23,6 +23,7 @@
 #include "lib/data/json.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/cgroup_values.h"
+#include "lib/os/cores.h"
 #include "lib/pg/pg_guest.h"
 
 #define OWN_SETTINGS "'client_min_messages', 'default_transaction_read_only', 'synchronous_commit'"
@@ -127,37 +128,6 @@ static void add_alter_system(const struct method_call *call, PGconn *connection,
         json_object_set_new(facts, "alter_system_error", json_from_error(&why));
 }
 
-/* Not positive without a quota. Version 2 has "QUOTA PERIOD" in one file. */
-static double quota_cores(struct arena *arena, const char *group)
-{
-    const char *quota = "", *period = NULL;
-
-    if (cgroup_get(arena, "cpu", group, "cpu.max", &quota, NULL) == STATUS_OK)
-        period = strchr(quota, ' ');
-    else if (cgroup_get(arena, "cpu", group, "cpu.cfs_quota_us", &quota, NULL) != STATUS_OK ||
-             cgroup_get(arena, "cpu", group, "cpu.cfs_period_us", &period, NULL) != STATUS_OK)
-        return 0;
-    return period != NULL ? strtod(quota, NULL) / strtod(period, NULL) : 0;
-}
-
-static void add_core_limit(struct arena *arena, pid_t backend, json_t *facts)
-{
-    const char *group;
-    double limit = 0;
-
-    if (cgroup_of_in(arena, "cpu", backend, &group, NULL) != STATUS_OK)
-        return;
-    char *path = arena_strdup(arena, group);
-    for (char *end = path + strlen(path); end != NULL; end = strrchr(path, '/')) {
-        *end = '\0';
-        double cores = quota_cores(arena, path);
-        if (cores > 0 && (limit == 0 || cores < limit))
-            limit = cores;
-    }
-    if (limit > 0)
-        json_object_set_new(facts, "core_limit", json_real(limit));
-}
-
 /* The lowest limit of the backend's cgroup and those above it applies. */
 static void add_capacity(PGconn *connection, json_t *facts)
 {
@@ -169,7 +139,7 @@ static void add_capacity(PGconn *connection, json_t *facts)
     json_object_set_new(facts, "cores", json_integer(sysconf(_SC_NPROCESSORS_ONLN)));
     json_object_set_new(facts, "memory_bytes",
                         json_integer(sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE)));
-    add_core_limit(arena, PQbackendPID(connection), facts);
+    json_object_set_new(facts, "core_limit", json_real(cores_usable_by(PQbackendPID(connection))));
     if (cgroup_of_in(arena, "memory", PQbackendPID(connection), &group, NULL) != STATUS_OK)
         return;
     char *path = arena_strdup(arena, group);

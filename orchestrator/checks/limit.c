@@ -82,8 +82,12 @@ static enum status evaluate(struct analysis *analysis, struct values params,
         arena, "%s: %s held; %s%s%s", limit->label, limit_held_text(arena, limit), limit->cause,
         limit->gave_way.known ? " at " : "",
         limit->gave_way.known ? limit_level_text(arena, limit->gave_way.value, limit->unit) : "");
+    /* The built-in failover rejoins members only after the ramp, and the quorum may need them. */
+    bool rejoined_later = analysis->record->topology->ha.ordeal_repoints &&
+                          RECORD_LAST(analysis->record, ha_rejoin) != NULL;
     if (limit->measured && !limit->recovery_ms.known)
-        check_conclude(result, VERDICT_FAIL, "commits did not recover; %s", text);
+        check_conclude(result, rejoined_later ? VERDICT_INCONCLUSIVE : VERDICT_FAIL,
+                       "commits did not recover; %s", text);
     else if (!limit->measured || limit->count == 0)
         check_conclude(result, VERDICT_INCONCLUSIVE, "%s", text);
     else
@@ -103,6 +107,7 @@ const struct check check_limit = {
         "tests/unit/orchestrator/engine/test_engine_ramp.c: no_recovery_is_a_failure",
     .params = params,
     .by_name = true,
+    .needs_agents = true,
     .limitation = "A level lasts seconds, so what builds up over minutes is not seen.",
     .evaluate = evaluate,
 };

@@ -24,7 +24,7 @@ static bool needs_agents(const struct step *step)
     if (step->kind == STEP_PAUSE || step->kind == STEP_ACTION)
         return false;
     OWNED_JSON json_t *params = json_deep_copy(step->params);
-    return step->fault == NULL || step->fault->fit_url == NULL ||
+    return step->fault == NULL || step->ramp.of != NULL || step->fault->fit_url == NULL ||
            fault_fit_url(step->fault, params, INT32_MAX, NULL) != STATUS_OK;
 }
 

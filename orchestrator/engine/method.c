@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -14,6 +15,7 @@
 #include "orchestrator/engine/gameday/gameday.h"
 #include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/scenario/plan.h"
+#include "orchestrator/scenario/step_outlook.h"
 
 enum { ATTEND_MS = 50, SURVEY_EVERY_MS = 1000, UNDER_WAY_MS = 1000 };
 enum { USUAL_WAIT_MS = 120000 }; /* a `wait-for` rarely lasts until its time limit */
@@ -283,6 +285,15 @@ int64_t method_longest_ms(const struct engine *engine)
     if (plan_spans(engine->arena, scenario, &spans, &error) == STATUS_OK)
         for (size_t i = 0; i < scenario->step_count; i++)
             longest = spans[i].end_ms > longest ? spans[i].end_ms : longest;
+    for (size_t i = 0; i < scenario->step_count; i++) {
+        int64_t preparation_ms = 0;
+
+        for (size_t j = 0; j < engine->topology->node_count; j++)
+            preparation_ms = MAX(preparation_ms, outlook_on(&scenario->steps[i], engine->topology,
+                                                            &engine->topology->nodes[j])
+                                                     ->preparation_ms);
+        longest += preparation_ms;
+    }
     return scenario->baseline_ms + engine->options->delay_ms + longest + scenario->settle_ms +
            SPARE_MS;
 }

@@ -282,8 +282,7 @@ static void inject_all(struct step_run *run, const struct target_nodes *nodes, j
         if (!other->over && (other->node->roles & nodes->nodes[0]->roles & ROLE_DCS) != 0 &&
             (outlook_impact(run->step) & outlook_impact(other->run->step) & IMPACT_DCS) != 0)
             run->unused = NULL;
-    if (run->ramp == NULL)
-        announce(run, nodes, params, state);
+    announce(run, nodes, params, state);
     run->open = run->asking = nodes->count;
     if (run->step->ramp.of != NULL) {
         ramp_inject(run, nodes->nodes[0], state);
@@ -487,7 +486,9 @@ void step_surveyed(void *argument, const struct ha_state *state)
         return;
     if (lack == NULL && run->step->risks_all_data)
         lack = data_not_kept(run, state);
-    if (run->step->kind == STEP_ACTION && !outlook_has_own_target(run->step)) {
+    if (run->ramp != NULL) { /* its later levels stay on the node of the first */
+        ramp_inject(run, NULL, state);
+    } else if (run->step->kind == STEP_ACTION && !outlook_has_own_target(run->step)) {
         act(run, NULL, state);
     } else if (target_resolve(engine->arena, &run->step->target, &scope, &nodes, &error) !=
                    STATUS_OK ||

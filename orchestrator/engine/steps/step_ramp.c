@@ -63,6 +63,15 @@ static const char *slowdown(const struct step_run *run, const struct event_step_
     return NULL;
 }
 
+/* By the node's policy, or by cgroup v1, which rejects a limit below what it can reclaim. */
+static bool was_refused(const struct step_run *run)
+{
+    const struct injection *injection = run->ramp->injection;
+
+    return injection->state == INJECTION_SKIPPED ||
+           (run->step->ramp.of->leaves_memory && injection->error.code == STATUS_FAILED);
+}
+
 static enum level_outcome evaluate(const struct step_run *run, const struct fault_level *level,
                                    struct event_step_level *event)
 {
@@ -85,7 +94,10 @@ static enum level_outcome evaluate(const struct step_run *run, const struct faul
     if (level->limited_by != NULL)
         return ends(event, LEVEL_NOT_REACHED, level->limited_by);
     if (self->injection->result == NULL)
-        return ends(event, LEVEL_NOT_REACHED, self->injection->error.message);
+        return ends(event, was_refused(run) ? LEVEL_NOT_REACHED : LEVEL_UNKNOWN,
+                    self->injection->error.message);
+    if (life_cycle_may_be_active(self->injection->state))
+        return ends(event, LEVEL_UNKNOWN, "the level was not undone");
     if (level->numbers == NULL || !event->rate.known || !event->p99_us.known)
         return ends(event, LEVEL_UNKNOWN, "the level was not observed to its end");
     if (!event->recovery_ms.known)
@@ -208,6 +220,9 @@ void ramp_inject(struct step_run *run, const struct topology_node *node,
         run->ramp = arena_alloc(engine->arena, sizeof *run->ramp);
     struct ramp_run *self = run->ramp;
     json_t *params = scenario_level(run->step, self->index);
+    if (self->injection != NULL)
+        node = self->injection->node;
+    run->open = run->asking = 1;
     *self = (struct ramp_run){.index = self->index,
                               .first = self->first,
                               .stalled_from_ms = workload_of(engine)->nodes[0].stalled_ms};

@@ -119,6 +119,9 @@ START_TEST(what_was_not_measured_is_no_pass)
     prepare(LOGINS);
     SIM_RULE(.method = "fault.inject", .status = STATUS_FAILED);
     ASSERT_RUN(EXIT_INCONCLUSIVE, "none held");
+    prepare(LOGINS);
+    SIM_RULE(.method = "fault.inject", .skip = 1, .status = STATUS_FAILED);
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "100/s held");
     in_second_level(sim_expire_leases);
     ASSERT_RUN(EXIT_INCONCLUSIVE, "was not observed");
     in_second_level(sim_interrupt);
