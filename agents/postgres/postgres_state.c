@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -101,6 +102,27 @@ static json_t *incarnation(const struct session *session)
     unsigned born_ns = info.stx_mask & STATX_BTIME ? info.stx_btime.tv_nsec : 0;
     return json_sprintf("%lld.%09u-%llu", (long long) born_s, born_ns,
                         (unsigned long long) info.stx_ino);
+}
+
+/* WAL and tablespaces may be on drives of their own. NULL unless all have a birth time. */
+static json_t *birth_times(const struct session *session)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *text = "";
+    struct statx info;
+    glob_t found;
+
+    if (glob(arena_printf(arena, "%s/{PG_VERSION,pg_wal,pg_tblspc/*}", session->database.data),
+             GLOB_BRACE, NULL, &found) != 0)
+        return NULL;
+    for (size_t i = 0; i < found.gl_pathc && text != NULL; i++)
+        text = statx(AT_FDCWD, found.gl_pathv[i], 0, STATX_BTIME, &info) == 0 &&
+                       (info.stx_mask & STATX_BTIME) != 0
+                   ? arena_printf(arena, "%s%s%lld.%09u", text, i > 0 ? " " : "",
+                                  (long long) info.stx_btime.tv_sec, info.stx_btime.tv_nsec)
+                   : NULL;
+    globfree(&found);
+    return text != NULL ? json_string(text) : NULL;
 }
 
 static bool in_frozen_group(struct process_id id)
@@ -358,6 +380,7 @@ enum status postgres_describe(const struct session *session, int64_t ask_ms, int
     set(state, "room_bytes", room(session));
     if (exists)
         set(state, "incarnation", incarnation(session));
+    set(state, "birth_times", birth_times(session));
     if (may_answer && ask(session, answer_ns, &answer, &why) == STATUS_OK) {
         take_answer(session, state, answer);
     } else {

@@ -108,7 +108,8 @@ static void *write_streams(void *argument)
 {
     struct worker *worker = argument;
     const struct stream *views = worker->views.stream;
-    int64_t synced_ns = 0;
+    const struct stream *nvme = &worker->streams[SAMPLER_NVME];
+    int64_t synced_ns = 0, nvme_synced_ns = 0;
 
     while (!atomic_load(&worker->ending)) {
         sleep_ms(WRITE_MS);
@@ -120,6 +121,8 @@ static void *write_streams(void *argument)
         /* The conditions at a power loss come from the last of these samples. */
         if (views->stored_ns != synced_ns && fdatasync(views->fd) == 0)
             synced_ns = views->stored_ns;
+        if (worker->order->nvme && nvme->stored_ns != nvme_synced_ns && fdatasync(nvme->fd) == 0)
+            nvme_synced_ns = nvme->stored_ns;
     }
     return NULL;
 }

@@ -53,46 +53,39 @@ struct counters {
     uint64_t sum;
 };
 
-/* Of the last sample in which every drive has one. */
-static struct counters read_counters(struct record_stream *stream, struct sample_range range)
+static struct counters counters_of(const struct nvme_sample *sample)
 {
-    struct counters last = {0};
+    struct counters all = {0};
 
-    for (struct sample_cursor at = samples_in(stream, range); samples_next(&at);) {
-        struct counters now = {0};
-
-        EACH (drive, at.nvme->drives) {
-            now.drives += drive->unsafe_shutdowns.known;
-            now.sum += (uint64_t) drive->unsafe_shutdowns.value;
-        }
-        if (now.drives == at.nvme->drives.count)
-            last = now;
+    EACH (drive, sample->drives) {
+        if (!drive->unsafe_shutdowns.known)
+            return (struct counters){0};
+        all.drives++;
+        all.sum += (uint64_t) drive->unsafe_shutdowns.value;
     }
-    return last;
+    return all;
 }
 
 enum evidence { CUT_CONFIRMED, CUT_NOT_COUNTED, CUT_UNKNOWN, CUT_EVIDENCES };
 
-/* Other faults on the node, such as the trial before it, may have raised the counters, too. */
+/*
+ * Each fault on the node, such as the trial, may have raised the counters. The first sample is
+ * compared with the last, since the uptimes of a node that boots twice overlap.
+ */
 static enum evidence evidence_of(const struct result *result, const struct injected *cut)
 {
     struct record_stream *stream = samples_stream(result->analysis, cut->node, "nvme");
-    struct sample_range earlier = {.from_ns = INT64_MIN, .to_ns = cut->f0_ns};
-    struct sample_range later = {.from_ns = cut->f1_ns, .to_ns = INT64_MAX};
+    struct sample_cursor at = samples_in(stream, (struct sample_range){INT64_MIN, INT64_MAX, 0});
+    struct counters first = {0}, last = {0};
+    size_t faults = 0;
 
-    EACH (other, result->faults) {
-        if (other == cut || strcmp(other->node, cut->node) != 0)
-            continue;
-        if (other->f0_ns < cut->f0_ns)
-            earlier.from_ns = MAX(earlier.from_ns, other->f1_ns);
-        else
-            later.to_ns = MIN(later.to_ns, other->f0_ns);
-    }
-    const struct counters before = read_counters(stream, earlier);
-    const struct counters after = read_counters(stream, later);
-    if (before.drives == 0 || before.drives != after.drives)
+    while (samples_next(&at))
+        *(first.drives == 0 ? &first : &last) = counters_of(at.nvme);
+    EACH (other, result->faults)
+        faults += strcmp(other->node, cut->node) == 0;
+    if (first.drives == 0 || first.drives != last.drives)
         return CUT_UNKNOWN;
-    return after.sum >= before.sum + before.drives ? CUT_CONFIRMED : CUT_NOT_COUNTED;
+    return last.sum >= first.sum + faults * first.drives ? CUT_CONFIRMED : CUT_NOT_COUNTED;
 }
 
 const char *flushes_note(struct arena *arena, const struct result *result)

@@ -187,6 +187,8 @@ static unsigned tested_by_fault(const struct result *result, const struct inject
         conditions |= CAUSES_SWAPPING;
     if (!result->figures.availability.interrupted) /* commits do not need that volume */
         conditions &= ~(unsigned) (CAUSES_DRIVE_FAILURE | CAUSES_BLOCKED_WRITES);
+    if (passed_by_undo(result, injected)) /* a drive that has failed does not come back */
+        conditions &= ~(unsigned) CAUSES_DRIVE_FAILURE;
     return hit_primary(result, injected) && has_decided(result, "failover-time")
                ? conditions | tested_stall(result, injected, conditions)
                : conditions & ~(unsigned) (TESTS_NODE_LOSS | TESTS_DRIVE);

@@ -66,6 +66,13 @@ static bool is_waived(const struct entries *entries, const struct certificate_pa
 
     EACH (entry, *entries)
         unasked &= ~entry->aims;
+    /* Profiles from before the storage parts may have optional drive scenarios, but no flushes. */
+    if ((unasked & TESTS_FLUSHES) != 0) {
+        unasked |= TESTS_DRIVE;
+        EACH (entry, *entries)
+            if (leaves_doubt(entry))
+                unasked &= ~entry->aims;
+    }
     return (entries->without & part->conditions) != 0 || (part->conditions & ~unasked) == 0;
 }
 

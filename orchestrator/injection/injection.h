@@ -50,6 +50,7 @@ struct injection {
     struct step_run *run;
     bool over;                /* its step no longer waits for it */
     bool reconnected;         /* its agent was away after it was sent */
+    bool refuted;             /* a witness has seen no effect */
     bool stalled_archiver;    /* a WAL segment waited while it was active */
     struct standby_lags lags; /* before it */
     struct {

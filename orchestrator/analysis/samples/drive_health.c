@@ -200,7 +200,9 @@ struct drive_findings drive_health_in_run(struct analysis *analysis, const char 
     struct record_stream *stream = samples_stream(analysis, node, "nvme");
 
     RECORD_EACH (analysis->record, samples_missing, missing)
-        if (strcmp(missing->node, node) == 0 && strstr(missing->file, "-nvme.") != NULL)
+        if (strcmp(missing->node, node) == 0 &&
+            (strstr(missing->file, "-nvme.") != NULL ||
+             (stream == NULL && strcmp(missing->file, "all") == 0)))
             add_unknown(&self, missing->text);
     if (stream == NULL)
         return self.findings;

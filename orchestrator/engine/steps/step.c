@@ -444,13 +444,19 @@ static const char *data_not_kept(const struct step_run *run, const struct ha_sta
     EACH_INJECTION (trial, engine)
         for (size_t i = 0; i < state->count; i++) {
             const struct ha_member *member = &state->members[i];
-            const char *before = ha_incarnation(&engine->method.at_start->members[i]);
+            const char *before = engine->method.at_start->members[i].server.birth_times;
+            const char *now = member->server.birth_times;
 
             if (trial->node != member->node || trial->fault != fault || trial->result == NULL ||
-                effect_from_name(trial->result->effect.state) != EFFECT_ACTIVE)
+                trial->refuted || effect_from_name(trial->result->effect.state) != EFFECT_ACTIVE)
                 continue;
-            if (!trial->over || !(member->primary || member->streaming) || before[0] == '\0' ||
-                strcmp(before, ha_incarnation(member)) != 0)
+            if (before == NULL)
+                return arena_printf(engine->arena,
+                                    "to show that it kept its data, %s needs an agent newer than "
+                                    "1.0 and file systems with birth times",
+                                    member->node->name);
+            if (!trial->over || !(member->primary || member->streaming) || now == NULL ||
+                strcmp(before, now) != 0)
                 return arena_printf(engine->arena,
                                     "%s has not returned from %s with its own data directory",
                                     member->node->name, fault->name);

@@ -128,6 +128,7 @@ static void add_testimony(struct injection *injection, const char *node, enum ef
 {
     struct arena *arena = injection->injector->arena;
 
+    injection->refuted |= state == STATE_ABSENT;
     if (injection->witnesses.items != NULL)
         LIST_ADD(arena, injection->witnesses, .node = node, .state = state,
                  .text = arena_strdup(arena, text));

@@ -247,6 +247,7 @@ static json_t *describe(const struct model_node *node)
         standbys_json(node), "slots", slots_json(node), "history", history_json(node), "awaits_wal",
         node->delay == NULL, "hung_writes", node->hung_writes, "refusal", node->refusal);
 
+    put(state, "birth_times", json_string(node->incarnation));
     put(state, "settings",
         json_pack("{s:s, s:s, s:s, s:s}", "primary_slot_name",
                   node->slot != NULL ? node->slot : node->name, "recovery_min_apply_delay",

@@ -58,6 +58,8 @@ static struct entry expect_entry(enum entry_state state, unsigned tested)
 
 START_TEST(only_the_primarys_drive_counts)
 {
+    plant("disk.shutdown", false, 6700);
+    expect_entry(ENTRY_PASSED, 0); /* only by its undo */
     plant("disk.shutdown", true, 7000);
     expect_entry(ENTRY_PASSED, CAUSES_DRIVE_FAILURE);
     json_object_set_new(run_find(run, "fault.injected"), "node", json_string("n3"));
@@ -150,7 +152,7 @@ START_TEST(the_counters_confirm_only_a_cut_that_every_drive_has_seen)
     add_cut("trial", "n1", 2000);
     run_absent(run, NULL, 1, 100);
     const char *text = note();
-    expect_words(text, "on n1, n3 are unknown");
+    expect_words(text, "on n1, n2 do NOT confirm");
     ck_assert_ptr_null(strstr(text, "kept its commits"));
 }
 END_TEST

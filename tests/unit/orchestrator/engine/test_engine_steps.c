@@ -398,6 +398,16 @@ START_TEST(all_data_is_risked_only_on_request_and_after_a_trial)
     SIM_RULE(.method = "fault.inject", .reply = "{'effect':{'state':'absent', 'text':''}}");
     ASSERT_RUN(EXIT_INCONCLUSIVE, "has not taken effect on a member in an earlier step");
     ASSERT_SENT(1, "fault.inject", NULL);
+
+    prepare_trial(true);
+    SIM_RULE(.method = "fault.witness", .reply = "{'state':'absent'}");
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "has not taken effect on a member in an earlier step");
+    ASSERT_SENT(1, "fault.inject", NULL);
+
+    prepare_trial(true);
+    SIM_RULE(.method = "postgres.state", .reply = "{'birth_times':null}");
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "needs an agent newer than 1.0");
+    ASSERT_SENT(1, "fault.inject", NULL);
 }
 END_TEST
 
