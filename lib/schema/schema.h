@@ -98,18 +98,18 @@ struct schema_field {
     const char *key, *help; /* a NULL key ends the table */
     enum schema_type type;
     enum schema_presence presence;
-    bool is_explicit; /* OPTIONAL: it is EXPLICIT */
-    bool tristate;    /* FLAG: it is TRISTATE */
     size_t offset;
     int64_t most;                     /* INT: the range is from -most - 1 to most */
     const struct schema *(*of)(void); /* A, LIST */
     const char *const *words;         /* ONE_OF, SET_OF: by value, from 1, ends with NULL */
+    bool is_explicit;                 /* OPTIONAL: it is EXPLICIT */
+    bool tristate;                    /* FLAG: it is TRISTATE */
 
     /* Only in the tables of schema_inline.h: */
     bool embedded;
     bool filled;                /* a text or an array must not be empty */
-    const char *prefix;         /* a text must begin with it */
     enum schema_damage if_lost; /* the object's state without this member; 0: SCHEMA_USABLE */
+    const char *prefix;         /* a text must begin with it */
 };
 
 struct schema {
