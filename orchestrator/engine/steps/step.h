@@ -122,6 +122,7 @@ void waits_poll(struct engine *engine, const struct ha_state *state); /* `state`
 /* ---- step_ramp.c ---- */
 
 bool ramp_has_measured(const struct step_run *run); /* then the hold of the level ends */
+void ramp_note_failure(struct step_run *run, const struct error *error); /* of fault.inject */
 /* Injects the next level. The step ends when commits have recovered from the last one. */
 void ramp_inject(struct step_run *run, const struct topology_node *node,
                  const struct ha_state *state);

@@ -322,6 +322,8 @@ static void on_changed(struct injection *injection, enum injection_event event)
         call_witnesses(injection);
         break;
     case ON_INJECT_ERROR:
+        if (run->ramp != NULL)
+            ramp_note_failure(run, &injection->error);
         journal_failed(injection);
         if (injection->state == INJECTION_UNCERTAIN)
             injection_undo(injection);

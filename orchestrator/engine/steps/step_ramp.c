@@ -28,6 +28,7 @@ struct ramp_run {
     int64_t ended_ns;                    /* of the hold; 0 before */
     bool stopped, unreported;            /* commits were, at some time */
     struct histogram p99_us;
+    struct error failure; /* of the injection, which its undo may overwrite there */
 };
 
 static int64_t p99_limit_us(const struct step_run *run)
@@ -66,10 +67,8 @@ static const char *slowdown(const struct step_run *run, const struct event_step_
 /* By the node's policy, or by cgroup v1, which rejects a limit below what it can reclaim. */
 static bool was_refused(const struct step_run *run)
 {
-    const struct injection *injection = run->ramp->injection;
-
-    return injection->state == INJECTION_SKIPPED ||
-           (run->step->ramp.of->leaves_memory && injection->error.code == STATUS_FAILED);
+    return run->ramp->injection->state == INJECTION_SKIPPED ||
+           (run->step->ramp.of->leaves_memory && run->ramp->failure.code == STATUS_FAILED);
 }
 
 static enum level_outcome evaluate(const struct step_run *run, const struct fault_level *level,
@@ -95,7 +94,8 @@ static enum level_outcome evaluate(const struct step_run *run, const struct faul
         return ends(event, LEVEL_NOT_REACHED, level->limited_by);
     if (self->injection->result == NULL)
         return ends(event, was_refused(run) ? LEVEL_NOT_REACHED : LEVEL_UNKNOWN,
-                    self->injection->error.message);
+                    self->failure.code != STATUS_OK ? self->failure.message
+                                                    : self->injection->error.message);
     if (life_cycle_may_be_active(self->injection->state))
         return ends(event, LEVEL_UNKNOWN, "the level was not undone");
     if (level->numbers == NULL || !event->rate.known || !event->p99_us.known)
@@ -165,6 +165,11 @@ static int64_t level_end_ns(const struct step_run *run)
     const struct injection *injection = run->ramp->injection;
 
     return injection->since_ns + (injection->hold_ms - SPARE_MS) * NS_PER_MS;
+}
+
+void ramp_note_failure(struct step_run *run, const struct error *error)
+{
+    run->ramp->failure = *error;
 }
 
 bool ramp_has_measured(const struct step_run *run)

@@ -211,6 +211,11 @@ struct loop *cluster_loop(struct cluster *cluster)
     return loop;
 }
 
+void cluster_explain_version(const struct cluster *cluster, const char *node, struct error *err)
+{
+    (void) cluster, (void) node, (void) err;
+}
+
 bool cluster_connected(const struct cluster *cluster, const char *node)
 {
     (void) cluster;

@@ -142,7 +142,7 @@ START_TEST(a_replay_has_the_same_levels)
 
     prepare(MEMORY);
     SIM_RULE(.method = "fault.inject", .skip = 1, .status = STATUS_FAILED);
-    ASSERT_RUN(EXIT_PASS, "at least 512 MiB held; limited by");
+    ASSERT_RUN(EXIT_PASS, "at least 512 MiB held; limited by n1: fault.inject");
     ck_assert_int_eq(record_load_journal(arena, "run", &record, &err), STATUS_OK);
     const struct replay replay = {.record = record, .topology = sim_run.topology};
     ck_assert_int_eq(replay_write(&replay, "replay.yaml", &err), STATUS_OK);
