@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Writes structs as JSON objects, by the tables with which schema.c reads them. */
+#include <assert.h>
 #include <string.h>
 
 #include "lib/data/json.h"
@@ -171,6 +172,7 @@ json_t *schema_write(const struct schema *schema, const void *in)
 {
     json_t *object = json_object();
 
+    assert(in != NULL);
     for (const struct schema_field *field = schema->fields; field->key != NULL; field++) {
         const void *member = (const char *) in + field->offset;
         const void *value = schema_may_be_absent(field) ? present_value(field, member) : member;
