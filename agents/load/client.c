@@ -124,9 +124,10 @@ static void count_outcome(struct client *client, enum ledger_class class, int64_
     }
     atomic_fetch_add_explicit(&counters->acked, 1, memory_order_relaxed);
     histogram_record(&counters->latency, latency_ns > 0 ? (uint64_t) latency_ns / 1000 : 0);
-    atomic_store_explicit(&counters->writer,
-                          (uint64_t) (client->node + 1U) << 32 | client->timeline,
-                          memory_order_relaxed);
+    uint64_t writer = (uint64_t) (client->node + 1U) << 32 | client->timeline;
+    atomic_store_explicit(&counters->writer, writer, memory_order_relaxed);
+    if (client->timeline > (uint32_t) atomic_load(&counters->newest_writer))
+        atomic_store(&counters->newest_writer, writer);
     atomic_store_explicit(&counters->last_ack_ns, now_ns, memory_order_relaxed);
 }
 

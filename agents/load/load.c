@@ -151,8 +151,16 @@ static json_t *status_params(struct load *load)
     double seconds = (double) (now->at_ns - before->at_ns) / (double) NS_PER_SECOND;
     double rate = seconds > 0 ? (double) (now->acked - before->acked) / seconds : 0;
     struct histogram window = now->latency;
-    const char *writer = writer_name(&load->plan, sums.writer);
 
+    /* While old sessions still write to a former primary, its successor rarely has the last write.
+     */
+    for (size_t i = 0; i < load->started; i++) {
+        uint64_t newest = atomic_exchange(&load->shared->workers[i].newest_writer, 0);
+
+        if ((uint32_t) newest > (uint32_t) sums.writer)
+            sums.writer = newest;
+    }
+    const char *writer = writer_name(&load->plan, sums.writer);
     histogram_subtract(&window, &before->latency);
     return json_pack("{s:I, s:I, s:f, s:I, s:I, s:I, s:s?, s:I, s:I, s:I, s:I, s:I, s:I, s:I}",
                      "now_ns", (json_int_t) now->at_ns, "acked", (json_int_t) now->acked, "rate",

@@ -65,7 +65,8 @@ holds "r['ledger']['lost'] > 50"
 # Old connections stay with the old primary, while new ones reach the other.
 new_standby 2 3
 as_user point 3
-url_run 1 in-turn failover --url "$url" --action 'failover=pg_ctl -D data2 promote; point 2'
+url_run 1 in-turn failover --url "$url" --wait-for-failover 5s --action 'failover=pg_ctl -D data2 promote; point 2'
+! grep -q 'no failover began' "$run/journal.ndjson" || fail "the run did not notice the second writer in time"
 says '^FAIL +single-writer: two writers .*server 1 .* while server 2'
 
 # The endpoint never leads to the second writer.
