@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/profile/baseline.h"
 
+#include <assert.h>
 #include <math.h>
 #include <string.h>
 
@@ -83,6 +84,7 @@ static void add_check(struct baseline *baseline, const char *scenario,
         now != NULL && (now->unit != NULL || before == NULL) ? now : before;
     struct compared_check *row = &baseline->items[baseline->count++];
 
+    assert(known != NULL);
     *row = (struct compared_check){.scenario = scenario,
                                    .check = known->name,
                                    .unit = known->unit,
