@@ -283,11 +283,11 @@ static void inject_all(struct step_run *run, const struct target_nodes *nodes, j
             (outlook_impact(run->step) & outlook_impact(other->run->step) & IMPACT_DCS) != 0)
             run->unused = NULL;
     announce(run, nodes, params, state);
-    run->open = run->asking = nodes->count;
     if (run->step->ramp.of != NULL) {
         ramp_inject(run, nodes->nodes[0], state);
         return;
     }
+    run->open = run->asking = nodes->count;
     for (size_t i = 0; i < nodes->count; i++)
         injection_start(run, nodes->nodes[i], target_without_self(params, nodes->nodes[i]),
                         run->step->hold_ms, state);
