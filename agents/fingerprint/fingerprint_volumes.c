@@ -49,7 +49,7 @@ static json_t *linear_text(const json_t *table)
 }
 
 /* The mapping itself is not compared: it changes with lvextend, and its numbers with a boot. */
-static void add_device(json_t *devices, const struct mapper_device *device)
+static void add_device(json_t *devices, const struct mapper_device *device, const char *point)
 {
     const char *target = mapper_uses(device->live, "delay")    ? "delay"
                          : mapper_uses(device->live, "flakey") ? "flakey"
@@ -58,10 +58,11 @@ static void add_device(json_t *devices, const struct mapper_device *device)
     const char *state = device->suspended ? "suspended" : inactive ? "inactive table" : "running";
 
     json_object_set_new(devices, device->name,
-                        json_pack("{s:o, s:b, s:o}", "value",
+                        json_pack("{s:o, s:b, s:s*, s:o}", "value",
                                   target == NULL ? json_string(state)
                                                  : json_sprintf("%s, target %s", state, target),
-                                  "_inactive", inactive, "_linear",
+                                  "_inactive", inactive, "_suspended_at",
+                                  device->suspended ? point : NULL, "_linear",
                                   target == NULL ? json_null() : linear_text(device->live)));
 }
 
@@ -78,7 +79,7 @@ static enum status add_volume(json_t *fingerprint, const char *name, const char 
 
     TRY(disk_find_mount(arena, path, &mount, err));
     if (mapper_read(arena, mapper_number(mount.device), &device, NULL) == STATUS_OK)
-        add_device(fingerprint_of(fingerprint, "device_mapper"), &device);
+        add_device(fingerprint_of(fingerprint, "device_mapper"), &device, mount.point);
     if (device.suspended) /* any access would block */
         return STATUS_OK;
     TRY(disk_look(mount.point, &state, err));

@@ -204,7 +204,12 @@ static const char *mapper_remedy(const struct residue_item *item)
                              quote_shell(item->arena, linear), name);
     else if (json_flag(item->after, "_inactive", false))
         first = arena_printf(item->arena, "dmsetup clear %s && ", name);
-    return arena_printf(item->arena, "%sdmsetup resume --nolockfs %s", first, name);
+    /* whether the file system is frozen too cannot be seen while its device is suspended */
+    const char *point = residue_member(item, "_suspended_at"), *thaw = "";
+    if (point[0] != '\0')
+        thaw = arena_printf(item->arena, " && { fsfreeze --unfreeze %s || true; }",
+                            quote_shell(item->arena, point));
+    return arena_printf(item->arena, "%sdmsetup resume --nolockfs %s%s", first, name, thaw);
 }
 
 /* ---- control groups ---- */

@@ -400,6 +400,10 @@ START_TEST(leftovers_are_found_and_their_remedies_work)
         {LOAD(DELAYED) RESUME, "running, target delay"},
         {LOAD(DELAYED), "inactive table"},
         {"dmsetup suspend --nolockfs $NAME", "suspended"},
+        {"fsfreeze --freeze $(findmnt -fno TARGET $(dmsetup info -c --noheadings -o major,minor "
+         "$NAME)) && dmsetup suspend --nolockfs "
+         "$NAME",
+         "suspended"},
     };
     const json_t *before = fingerprint();
 
