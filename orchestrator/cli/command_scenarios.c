@@ -67,7 +67,7 @@ static const char *needs_text(struct arena *arena, const struct scenario *scenar
     const char *text = NULL;
 
     for (size_t i = 0; i < scenario->step_count; i++)
-        if (!scenario->steps[i].needs_manager)
+        if (!scenario->steps[i].needs_manager && !scenario->steps[i].needs_recycled_wal)
             add_step(arena, needs, &scenario->steps[i]);
     if (check_needing(scenario->checks, CHECK_NEEDS_ARCHIVE) != NULL)
         add_fault_needs(needs, NEEDS_ARCHIVE);

@@ -3,6 +3,8 @@
  * Does the scenario fit this cluster? What the topology lacks is known before the preflight; the
  * limits, and what they ask of the nodes' policies, are known after it.
  */
+#include <string.h>
+
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
 #include "lib/data/json.h"
@@ -79,13 +81,21 @@ static struct scenario no_steps(const struct engine *engine)
         .steps = arena_array(engine->arena, engine->scenario->step_count + 1, sizeof(struct step))};
 }
 
-/* The preflight asked for the shortest holds that the manager's settings could lead to. */
-static void ask_longer_holds(struct engine *engine, const struct scenario *asked)
+static bool was_asked(const struct scenario *asked, const struct step *step)
+{
+    for (size_t i = 0; i < asked->step_count; i++)
+        if (strcmp(asked->steps[i].name, step->name) == 0)
+            return asked->steps[i].hold_ms >= step->hold_ms;
+    return false;
+}
+
+/* The preflight asked for the fewest steps and shortest holds that its findings could lead to. */
+static void ask_additions(struct engine *engine, const struct scenario *asked)
 {
     struct scenario longer = no_steps(engine);
 
-    for (size_t i = 0; i < asked->step_count; i++)
-        if (engine->scenario->steps[i].hold_ms > asked->steps[i].hold_ms)
+    for (size_t i = 0; i < engine->scenario->step_count; i++)
+        if (!was_asked(asked, &engine->scenario->steps[i]))
             longer.steps[longer.step_count++] = engine->scenario->steps[i];
     if (longer.step_count > 0)
         owners_ask(engine->arena, engine->cluster, engine->topology, &longer,
@@ -190,7 +200,7 @@ enum status fit_settings(struct engine *engine, struct error *err)
     TRY(record_limits(engine, before, err));
     refuse_lacks(engine);
     engine->preflight.refused_lack = engine->preflight.refusals > 0;
-    ask_longer_holds(engine, before);
+    ask_additions(engine, before);
     ask_resets(engine);
     refuse_missing_daemons(engine);
     return preflight_outcome(engine, err);

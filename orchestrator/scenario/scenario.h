@@ -69,6 +69,7 @@ struct step {
     const char *until;       /* the step with whose end the hold ends early, or NULL */
     int64_t settle_ms;       /* that its fault needs to take effect */
     bool needs_manager;      /* only-if: manager */
+    bool needs_recycled_wal; /* only-if: recycled-wal */
     bool risks_all_data;     /* only-if: data-kept */
     enum step_timing timing;
     size_t reference; /* index of the other step */
@@ -158,8 +159,6 @@ int64_t scenario_hold_ms(const struct step *step, const struct limits *limits);
 json_t *scenario_level(const struct step *step, size_t index);
 /* The planned time of all levels. */
 int64_t scenario_ramp_ms(const struct step *step);
-MUST_CHECK enum status scenario_resolve_ramp(struct step *step, const struct capacity *capacity,
-                                             struct error *err);
 /* The file of that name, or else the shipped one, or else NAME.yaml or NAME.yml. */
 const char *scenario_find(struct arena *arena, const char *name);
 /* The whole resolved scenario for the journal. */
@@ -191,9 +190,6 @@ const struct topology_node *scenario_load_node(const json_t *load, const struct 
 /* What a workload takes; its rate is a text in a file and a number when it is recorded. */
 extern const struct param scenario_workload_params[];
 
-/* The fault's own validation. Sets the step's settle_ms and hold_ms. */
-MUST_CHECK enum status scenario_validate_fault(struct step *step, const struct limits *limits,
-                                               struct error *err);
 /* Let the arena own a JSON value. */
 json_t *scenario_own(struct arena *arena, json_t *json);
 

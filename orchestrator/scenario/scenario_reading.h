@@ -26,4 +26,14 @@ void scenario_read_use(struct scenario_reading *reading, const struct yaml_node 
 json_t *scenario_read_rate(struct scenario_reading *reading, const struct yaml_node *at,
                            const char *text);
 
+/* The fault's own validation. Sets the step's settle_ms and hold_ms. */
+MUST_CHECK enum status scenario_validate_fault(struct step *step, const struct limits *limits,
+                                               struct error *err);
+MUST_CHECK enum status scenario_resolve_ramp(struct step *step, const struct capacity *capacity,
+                                             struct error *err);
+/* Gives the step's relative sizes their values, and validates it. */
+MUST_CHECK enum status scenario_resolve_sizes(struct arena *arena, const struct limits *limits,
+                                              const struct capacity *capacity, struct step *step,
+                                              struct error *err);
+
 #endif

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "orchestrator/base/hint.h"
-#include "orchestrator/scenario/scenario.h"
+#include "orchestrator/scenario/scenario_reading.h"
 
 enum { SETTLED_MS = 1000 }; /* room for the last observation of a fault that builds up */
 
@@ -20,15 +20,28 @@ static void *copy_of(struct arena *arena, const void *items, size_t count, size_
 
 /* ---- only-if ---- */
 
+enum { FEW_RECYCLED_BYTES = 64 << 20 }; /* a workload uses these up by itself */
+
+struct present {
+    bool manager, recycled_wal;
+};
+
+static bool is_left_out(const struct step *step, struct present present)
+{
+    return (step->needs_manager && !present.manager) ||
+           (step->needs_recycled_wal && !present.recycled_wal);
+}
+
 /* A step that waits for one that is left out counts from when that one would have begun. */
-static void bypass(const struct step *steps, size_t index, struct step *step)
+static void bypass(const struct step *steps, size_t index, struct present present,
+                   struct step *step)
 {
     for (;;) {
         size_t other = step->timing == STEP_IN_TURN ? index - 1 : step->reference;
 
         if (step->timing == STEP_AT_START || (step->timing == STEP_IN_TURN && index == 0))
             return;
-        if (!steps[other].needs_manager)
+        if (!is_left_out(&steps[other], present))
             return;
         step->offset_ms += steps[other].offset_ms;
         step->timing = steps[other].timing;
@@ -40,18 +53,18 @@ static void bypass(const struct step *steps, size_t index, struct step *step)
     }
 }
 
-static void leave_out(struct arena *arena, const struct scenario *written,
+static void leave_out(struct arena *arena, const struct scenario *written, struct present present,
                       struct scenario *scenario)
 {
     size_t *places = arena_array(arena, written->step_count + 1, sizeof *places);
 
     scenario->step_count = 0;
     for (size_t i = 0; i < written->step_count; i++) {
-        if (written->steps[i].needs_manager)
+        if (is_left_out(&written->steps[i], present))
             continue;
         places[i] = scenario->step_count++;
         scenario->steps[places[i]] = written->steps[i];
-        bypass(written->steps, i, &scenario->steps[places[i]]);
+        bypass(written->steps, i, present, &scenario->steps[places[i]]);
     }
     for (size_t i = 0; i < scenario->step_count; i++)
         scenario->steps[i].reference = places[scenario->steps[i].reference];
@@ -147,9 +160,9 @@ static void resolve_action(struct arena *arena, const struct topology *topology,
 
 /* ---- relative sizes ---- */
 
-static enum status resolve_sizes(struct arena *arena, const struct limits *limits,
-                                 const struct capacity *capacity, struct step *step,
-                                 struct error *err)
+enum status scenario_resolve_sizes(struct arena *arena, const struct limits *limits,
+                                   const struct capacity *capacity, struct step *step,
+                                   struct error *err)
 {
     const struct values shares = {step->shares};
 
@@ -185,8 +198,11 @@ struct scenario *scenario_resolve_for(struct arena *arena, const struct scenario
 
     scenario->steps = copy_of(arena, written->steps, written->step_count, sizeof *written->steps);
     scenario->stops = copy_of(arena, written->stops, written->stop_count, sizeof *written->stops);
-    if (ha_of(topology, written->manager_must)->process == NULL)
-        leave_out(arena, written, scenario);
+    const struct present present = {
+        .manager = ha_of(topology, written->manager_must)->process != NULL,
+        .recycled_wal =
+            capacity != NULL && capacity->of[SHARE_RECYCLED_WAL].value > FEW_RECYCLED_BYTES};
+    leave_out(arena, written, present, scenario);
     unroll(arena, topology, scenario);
     for (size_t i = 0; i < scenario->step_count; i++) {
         struct step *step = &scenario->steps[i];
@@ -198,7 +214,7 @@ struct scenario *scenario_resolve_for(struct arena *arena, const struct scenario
         else
             step->hold_ms = scenario_hold_ms(step, &limits);
         if (capacity != NULL && (step->shares != NULL || step->ramp.of != NULL) &&
-            resolve_sizes(arena, &limits, capacity, step, &why) != STATUS_OK)
+            scenario_resolve_sizes(arena, &limits, capacity, step, &why) != STATUS_OK)
             step->lack = error_with_hint(arena, &why);
     }
     for (size_t i = 0; i < scenario->stop_count; i++) {

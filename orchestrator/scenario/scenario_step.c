@@ -56,7 +56,7 @@ const struct yaml_field scenario_step_fields[] = {
     FIELD("or-at", YAML_CHOICE, or_at, .choices = "election|promotion"),
     FIELD("expect", YAML_NODE, expect, .fields = scenario_expect_fields),
     FIELD("optional", YAML_BOOLEAN, optional),
-    FIELD("only-if", YAML_CHOICE, only_if, .choices = "manager|data-kept"),
+    FIELD("only-if", YAML_CHOICE, only_if, .choices = "manager|recycled-wal|data-kept"),
     {.type = YAML_END},
 };
 
@@ -247,13 +247,33 @@ enum status scenario_validate_fault(struct step *step, const struct limits *limi
     return fault_check_settled(step->fault, params, step->hold_ms, err);
 }
 
+/* Whether a much smaller or larger server changes this error, so that the real one must decide. */
+static bool depends_on_size(struct arena *arena, const struct step *step,
+                            const struct limits *limits, const char *message)
+{
+    static const double factors[] = {0x1p-10, 0x1p10};
+
+    for (size_t i = 0; step->shares != NULL && i < sizeof factors / sizeof factors[0]; i++) {
+        struct capacity capacity = capacity_assumed;
+        struct step resized = *step;
+        struct error error = {0};
+
+        for (size_t base = 0; base < SHARE_BASES; base++)
+            capacity.of[base].value *= factors[i];
+        if (scenario_resolve_sizes(arena, limits, &capacity, &resized, &error) == STATUS_OK ||
+            strcmp(error.message, message) != 0)
+            return true;
+    }
+    return false;
+}
+
 static void validate_fault(struct scenario_reading *reading, struct step *step)
 {
     const struct limits limits = limits_of(reading->topology, NULL);
     struct error error = {0};
 
-    /* with relative sizes, only the real server decides */
-    if (scenario_validate_fault(step, &limits, &error) != STATUS_OK && step->shares == NULL)
+    if (scenario_validate_fault(step, &limits, &error) != STATUS_OK &&
+        !depends_on_size(reading->arena, step, &limits, error.message))
         yaml_complain(reading->errors, step->at, "%s%s%s", error.message,
                       error.hint[0] != '\0' ? "; " : "", error.hint);
 }
@@ -580,6 +600,7 @@ static void read_step(struct scenario_reading *reading, struct step *step,
         refuse_extra(reading, step, "without-swap");
     step->optional = fields->optional;
     step->needs_manager = choice_is(fields->only_if, "manager");
+    step->needs_recycled_wal = choice_is(fields->only_if, "recycled-wal");
     step->risks_all_data = choice_is(fields->only_if, "data-kept");
     if (step->risks_all_data && fields->fault == NULL)
         yaml_complain(reading->errors, step->at, "only-if: data-kept is only for a fault");

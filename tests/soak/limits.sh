@@ -79,7 +79,7 @@ case_recycled_wal() {
     lab_with '/wal_recycle/d; s/_wal_size: .*/_wal_size: 512MB/' node
     sql n1 "SELECT pg_logical_emit_message(false, '', ''), pg_switch_wal(), pg_sleep(0.3)
         FROM generate_series(1, 24); CHECKPOINT" >/dev/null
-    run_expecting 0 recycled disk-full-wal-recycled
+    run_expecting 0 recycled disk-full-wal
     journal_has '"skip":[0-9]{9}'
     grep -q 'PANIC.*No space left' "$run/logs/n1-postgresql.log" || fail "the primary had room"
 }

@@ -91,6 +91,23 @@ START_TEST(the_numbers_are_validated)
 }
 END_TEST
 
+START_TEST(recycled_wal_is_used_up_only_where_there_is_much)
+{
+    static const char scenario[] =
+        "method:\n"
+        "  - { fault: postgres.wal, target: client, with: { skip: 100% of recycled_wal },\n"
+        "      for: 4s, only-if: recycled-wal }\n"
+        "  - { pause: 1s }\n";
+
+    prepare("", scenario, "{'recycled_wal_bytes':1073741824}");
+    ASSERT_PASSES();
+    assert_injected("{'skip':1073741824}");
+    prepare("", scenario, "{'recycled_wal_bytes':16777216}");
+    ASSERT_PASSES();
+    ASSERT_SENT(0, "fault.inject", NULL);
+}
+END_TEST
+
 START_TEST(malformed_shares_are_refused)
 {
     static const char *const texts[] = {
@@ -110,4 +127,4 @@ END_TEST
 TEST_MAIN("sizes", 60, NULL, sim_remove, a_storm_fits_the_server_and_the_client,
           the_journal_has_the_share_and_the_number,
           a_connection_string_needs_a_minimum_for_what_it_hides, the_numbers_are_validated,
-          malformed_shares_are_refused)
+          recycled_wal_is_used_up_only_where_there_is_much, malformed_shares_are_refused)

@@ -148,6 +148,8 @@ START_TEST(mistakes_are_named_once)
         {"method: [{ switchover: { to: primary } }]", "needs exactly one standby"},
         {"method: [{ switchover: yes, target: n1 }]", "target is not allowed"},
         {"method: [{ pause: 1s, only-if: sunny }]", "only-if"},
+        {"method: [{ fault: postgres.wal, target: c1, with: { skip: 1% of memory }, for: 1s }]",
+         "needs"},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
