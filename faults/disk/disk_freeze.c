@@ -123,7 +123,7 @@ static enum status observe(const struct fault_context *context, const struct und
     int64_t read_ms = 0;
 
     (void) context;
-    TRY(disk_look(path, &state, err));
+    TRY(disk_look_frozen(path, &state, err));
     if (state.health == DISK_HANGS && record->layer != NULL)
         TRY(disk_try_read(record->layer->device, &read_ms, err));
     json_t *numbers = json_pack("{s:I, s:I}", "hung_ms", (json_int_t) state.hung_ms, "read_hung_ms",

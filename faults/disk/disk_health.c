@@ -16,7 +16,9 @@
 #include "lib/os/process.h"
 
 enum {
-    HANGS_MS = 200, /* in state D for so long without a break: no slow disk, a hung one */
+    /* an access hangs if it is in state D for so long without a break */
+    FROZEN_MS = 200, /* where a fault has just made it hang */
+    HANGS_MS = 3000, /* elsewhere, since a busy drive also makes it wait */
     PROBE_MS = 5000,
     LOOK_MS = 10
 };
@@ -52,9 +54,10 @@ static int read_block(void *argument)
 }
 
 /* Until it has ended or hung for long enough; the time that it hung, 0: it ended. */
-static enum status watch(const struct process *child, int64_t *ret_hung_ms, struct error *err)
+static enum status watch(const struct process *child, int64_t hangs_ms, int64_t *ret_hung_ms,
+                         struct error *err)
 {
-    int64_t deadline_ns = deadline_in_ms(PROBE_MS), since_ns = 0;
+    int64_t deadline_ns = deadline_in_ms(PROBE_MS + hangs_ms), since_ns = 0;
     struct pollfd ended = {.fd = child->pidfd, .events = POLLIN};
     struct process_id id;
 
@@ -67,7 +70,7 @@ static enum status watch(const struct process *child, int64_t *ret_hung_ms, stru
             since_ns = 0;
         else if (since_ns == 0)
             since_ns = now_ns;
-        else if (now_ns - since_ns >= HANGS_MS * NS_PER_MS) {
+        else if (now_ns - since_ns >= hangs_ms * NS_PER_MS) {
             *ret_hung_ms = (now_ns - since_ns) / NS_PER_MS;
             return STATUS_OK;
         }
@@ -79,14 +82,14 @@ static enum status watch(const struct process *child, int64_t *ret_hung_ms, stru
 }
 
 /* `ret_problem`: its errno, 0: it went through. A child that hangs is killed and not waited for. */
-static enum status try_access(int (*attempt)(void *argument), const char *place,
+static enum status try_access(int (*attempt)(void *argument), const char *place, int64_t hangs_ms,
                               int64_t *ret_hung_ms, int *ret_problem, struct error *err)
 {
     struct process child;
     int outcome = 0;
 
     TRY(process_fork(attempt, (void *) (uintptr_t) place, &child, err));
-    enum status status = watch(&child, ret_hung_ms, err);
+    enum status status = watch(&child, hangs_ms, ret_hung_ms, err);
     if (status != STATUS_OK || *ret_hung_ms > 0) {
         kill(child.pid, SIGKILL);
         close(child.pidfd);
@@ -101,7 +104,7 @@ enum status disk_try_read(const char *device, int64_t *ret_hung_ms, struct error
 {
     int problem = 0;
 
-    return try_access(read_block, device, ret_hung_ms, &problem, err);
+    return try_access(read_block, device, FROZEN_MS, ret_hung_ms, &problem, err);
 }
 
 /* ---- all of it ---- */
@@ -126,7 +129,8 @@ static enum disk_health health_after(int write_problem, const char *point)
     return write_problem == EROFS || sync_problem == EROFS ? DISK_READ_ONLY : DISK_ANSWERS;
 }
 
-enum status disk_look(const char *point, struct disk_state *ret_state, struct error *err)
+static enum status examine(const char *point, int64_t hangs_ms, struct disk_state *ret_state,
+                           struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct mount_entry mount;
@@ -139,7 +143,7 @@ enum status disk_look(const char *point, struct disk_state *ret_state, struct er
         return STATUS_OK;
     }
     if (status == STATUS_OK)
-        status = try_access(write_nothing, point, &hung_ms, &problem, err);
+        status = try_access(write_nothing, point, hangs_ms, &hung_ms, &problem, err);
     if (status != STATUS_OK)
         return error_context(err, "could not stat %s", point);
     if (problem != 0 && problem != EIO && problem != EROFS) {
@@ -149,4 +153,14 @@ enum status disk_look(const char *point, struct disk_state *ret_state, struct er
     ret_state->hung_ms = hung_ms;
     ret_state->health = hung_ms > 0 ? DISK_HANGS : health_after(problem, point);
     return STATUS_OK;
+}
+
+enum status disk_look(const char *point, struct disk_state *ret_state, struct error *err)
+{
+    return examine(point, HANGS_MS, ret_state, err);
+}
+
+enum status disk_look_frozen(const char *point, struct disk_state *ret_state, struct error *err)
+{
+    return examine(point, FROZEN_MS, ret_state, err);
 }

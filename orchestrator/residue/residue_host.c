@@ -174,6 +174,11 @@ static bool hangs(const struct residue_item *item)
     return strcmp(residue_member(item, "value"), "takes no writes") == 0;
 }
 
+static bool volume_works(const struct residue_item *item)
+{
+    return strcmp(residue_member(item, "value"), "answers") == 0;
+}
+
 static const char *volume_what(const struct residue_item *item)
 {
     return arena_printf(item->arena, "volume %s, %s", residue_member(item, "_volume"), item->key);
@@ -364,7 +369,7 @@ const struct residue_class residue_host_classes[] = {
      process_remedy},
     {"device_mapper", RESIDUE_CHANGED, false, NULL, NULL, NULL, mapper_what, mapper_remedy},
     {"mounts", RESIDUE_ANY, false, mount_natural, mount_ours, NULL, mount_what, mount_remedy},
-    {"volumes", RESIDUE_CHANGED, false, NULL, NULL, NULL, volume_what, volume_remedy},
+    {"volumes", RESIDUE_CHANGED, false, volume_works, NULL, NULL, volume_what, volume_remedy},
     {"loops", RESIDUE_ADDED | RESIDUE_REMOVED, false, NULL, mount_ours, NULL, loop_what,
      loop_remedy},
     {"swaps", RESIDUE_ANY, false, NULL, mount_ours, NULL, swap_what, swap_remedy},

@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "faults/disk/disk_health.h"
 #include "faults/fault.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -153,6 +154,22 @@ START_TEST(the_file_system_below_is_never_frozen)
 }
 END_TEST
 
+START_TEST(a_write_that_waits_for_a_second_is_no_hang)
+{
+    OWNED_FD int fd = open(volumes[0].path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct disk_state state;
+
+    ck_assert_int_eq(ioctl(fd, FIFREEZE, 0), 0);
+    pid_t thaw = fork();
+    if (thaw == 0)
+        _exit(poll(NULL, 0, 1000) + ioctl(fd, FITHAW, 0));
+    enum status status = disk_look(volumes[0].path, &state, NULL);
+    ck_assert_int_eq(waitpid(thaw, NULL, 0), thaw);
+    ck_assert_int_eq(status, STATUS_OK);
+    ck_assert_int_eq(state.health, DISK_ANSWERS);
+}
+END_TEST
+
 START_TEST(only_what_can_be_frozen_and_never_the_root)
 {
     drive_expect_unsupported(fault, &context, "{'volume': 'home'}", "no volume");
@@ -169,6 +186,7 @@ int main(void)
                                   looks_end_with_the_freeze,
                                   what_hangs_is_doomed_and_left,
                                   what_somebody_else_froze_is_left_alone,
+                                  a_write_that_waits_for_a_second_is_no_hang,
                                   only_what_can_be_frozen_and_never_the_root};
 
     if (why == NULL) {

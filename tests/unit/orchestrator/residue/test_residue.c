@@ -192,6 +192,9 @@ START_TEST(a_volume_that_hangs_or_is_dead_is_told)
     put(after, "volumes", "/pg data", "{\"value\": \"fails every access\", \"_volume\": \"data\"}");
     expect_one("volume data, /pg data: changed from answers to fails every access",
                "umount '/pg data' && mount '/pg data'");
+    put(before, "volumes", "/pg data", "{\"value\": \"takes no writes\"}");
+    put(after, "volumes", "/pg data", "{\"value\": \"answers\"}");
+    expect_none();
 }
 END_TEST
 
