@@ -78,7 +78,9 @@ static enum status load(struct state *state, struct error *err)
     if (strcmp(saved->topology, state->topology_sha256) != 0)
         return error_set(err, STATUS_REFUSED, "the topology file has changed");
     if (strcmp(saved->profile, state->profile_sha256) != 0)
-        return error_set(err, STATUS_REFUSED, "the profile or one of its scenarios has changed");
+        return error_set(err, STATUS_REFUSED,
+                         "the profile or one of its scenarios has changed since Ordeal %s began it",
+                         saved->ordeal);
     state->started = (time_t) saved->started_s;
     state->runs = json_own(state->arena, values_json(saved->runs));
     state->unfinished = json_own(state->arena, values_json(saved->unfinished));
