@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 200 s
 # Calibration on a living cluster: a known defect is planted into a real run, and the verdict must find exactly
 # it, or say that it cannot tell. The neighbour without a defect must pass. Ends with the table
 # "planted | found as | expected".
+# EXTENT=full: all cases.
 #
 # usage: tests/calibration/live.sh BUILD [all|CASE...]   CASE: a function of tests/calibration/live/*.sh
-#        without: one of each kind; EXTENT=full: all
+#        without: one of each kind
 . tests/support/lab.sh "$1" "calib-$$"
 . tests/support/calibration.sh
 for file in tests/calibration/live/*.sh; do

@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: MIT
 # shellcheck shell=bash disable=SC2154,SC2034
-# For tests beside an application, sourced:  . tests/support/url_cases.sh "$1" CASE... -- "${@:2}"
+# For tests beside an application, sourced:  . tests/support/url_cases.sh "$1" CASE... + CASE... -- "${@:2}"
 # Each of the cases, or of those after --, runs the script anew, which ends with "$case".
+# The cases after + need EXTENT=full.
 if [ $$ -ne 1 ] && [ "$(id -u)" -eq 0 ]; then
     cases="${*:2}"
     [ -z "${cases##*--}" ] || cases=${cases##*--}
+    [ "${EXTENT-}" = full ] || cases=${cases%+*}
+    cases=${cases/+/}
     failed=0
     for case in ${cases%--}; do
         since=$SECONDS

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 200 s
+# takes: 100 s
 # A login that can create a schema can run Ordeal, beside a backup; what stops it is named.
-. tests/support/url_cases.sh "$1" dump refusals event-trigger rejected-writes assumed-role \
-    hardened missing-setting -- "${@:2}"
+# EXTENT=full: also event triggers, an assumed role and a missing setting.
+. tests/support/url_cases.sh "$1" dump refusals hardened \
+    + event-trigger rejected-writes assumed-role missing-setting -- "${@:2}"
 
 dump() { "$pg_bin/pg_dump" -h "$work/socket1" -U backup app; }
 

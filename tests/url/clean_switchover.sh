@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 75 s
 # alone: it limits the time of a login
-# limit: 3600 s
-# A clean switchover passes behind each kind of endpoint, ROUNDS times (default 2), and harms nobody.
+# A clean switchover passes behind each kind of endpoint, ROUNDS times (default 1), and harms nobody.
+# EXTENT=full: also a host list and a session pool, and two rounds of each.
 [ $$ -eq 1 ] || make --silent pgpool || exit
-. tests/support/url_cases.sh "$1" direct haproxy session transaction pgpool -- "${@:2}"
+. tests/support/url_cases.sh "$1" haproxy transaction pgpool + direct session -- "${@:2}"
 
 # The numbers of free connections vary.
 diagnosis() { # URL
@@ -16,7 +17,7 @@ diagnosis() { # URL
 rounds() { # URL ACTION [AFTERWARDS], which get $old and $new
     local round old=1 new=2
     diagnosis "$1" >first-diagnosis
-    for round in $(seq "${ROUNDS-2}"); do
+    for round in $(seq "${ROUNDS-$(in_full && echo 2 || echo 1)}"); do
         start_application "$1"
         url_run 0 "round-$round" failover --url "$1" \
             --action "failover=set -e; old=$old new=$new; date +%s.%N >began; $2; date +%s.%N >ended"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 150 s
 # The ways in which libpq finds a server and logs in, tokens that expire, and a pooler.
 . tests/support/url.sh "$1"
 

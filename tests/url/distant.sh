@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
+# takes: 410 s
 # alone: it compares measured times
 # The profile `endpoint` passes at a round trip of 80 ms.
 . tests/support/url.sh "$1"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 50 s
 # What protects a server that has no policy: the question, the refusals, the undo, and the schemas.
 # EXTENT=full: also the limit on connections in a long stall, and actions that fail or do nothing.
 . tests/support/url.sh "$1"

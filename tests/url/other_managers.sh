@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
+# takes: 180 s
 # alone: it compares measured times
 # Failovers by Debian's repmgr and pg_auto_failover, with their default timing. Ordeal knows neither.
 [ $$ -eq 1 ] || make --silent managers || exit

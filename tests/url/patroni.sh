@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 110 s
 # alone: it compares measured times
 # Patroni behind HAProxy, as an ordinary user with an ordinary role; then actions beside agents.
+# EXTENT=full: also the loss of commits without synchronous replication.
 . tests/support/lab.sh "$1" "t-url-$$"
 . tests/support/patroni.sh
 . tests/support/unprivileged.sh
@@ -40,6 +42,7 @@ expect 0 "$ordeal" run switchover -t "$labs/$lab/observe.yaml" -o "$run" --watch
         switchover --force --leader \$ORDEAL_PRIMARY"
 holds "f['happened']"
 grep -q 'Successfully switched over' "$run/actions/switchover.log" || fail "the action's output is lost"
+in_full || exit 0
 
 expect 0 patronictl edit-config --force -s synchronous_mode=false
 until_ok 60 has_standbys Replica

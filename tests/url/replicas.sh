@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 200 s
 # Streaming replication behind a connection string: several hosts, members, lost commits, two
 # writers; and `watch`, `gameday` and `compare-servers`.
+# EXTENT=full: also the write rate of `watch`, `compare-servers`, and former primaries that stay reachable.
 . tests/support/url.sh "$1"
 
 new_server 2
@@ -24,34 +26,6 @@ says 'connected standbys: 1 at the start, 0 at the end'
 new_standby 2 3
 url_run 2 restart failover -t topology.yaml --action 'failover=stop 3; start 3'
 says '^INCONCLUSIVE .*the primary only restarted'
-
-# The first host stays up as a former primary that is read-only.
-cat >bin/fence <<'END'
-#!/bin/sh -e
-admin 3 'ALTER SYSTEM SET default_transaction_read_only = on'
-stop 3 fast
-pg_ctl -D data2 promote
-start 3
-END
-chmod a+rx bin/fence
-url_run 0 fenced failover --url "$both" --action failover=fence
-[ "$(schemas 2)" = 0 ] || fail "the schema is left on the primary"
-as_user stop 3
-
-# After the switchover, every other connection reaches a standby.
-cat >haproxy.cfg <<END
-listen alternating
-  bind 127.0.0.4:5432
-  server new 127.0.0.3:5432
-  server old 127.0.0.2:5432
-END
-as_user /usr/sbin/haproxy -q -D -f haproxy.cfg
-new_standby 3 2
-as_user point 2
-url_run 1 alternating failover --url "$url" \
-    --action 'failover=stop 2 fast; pg_ctl -D data3 promote; touch data2/standby.signal; start 2; point 4'
-says "of writes on new connections .* still failed"
-nothing_lost "$run"
 as_user stop 2
 
 lose() { echo "failover=stop $2; sleep 1; stop $1; start $2; pg_ctl -D data$2 promote"; } # FROM TO
@@ -103,6 +77,12 @@ grep -oP '^  outage +writes unavailable for \K.* s(?= at)' watch.out | paste - d
     fail "not the three outages: $(cat downtimes watch.out)"
 nothing_lost watched
 
+expect 0 as_user ordeal gameday failover --watch-for 0s --url "$url" --action 'failover=stop 2; start 2' < <(printf 'y\ngo\ngo\n')
+says '^PASS'
+expect 0 as_user ordeal report hosts --baseline hosts --format markdown
+! grep -r "$password" runs hosts out err || fail "the password is shown"
+in_full || exit 0
+
 admin 2 'ALTER SYSTEM SET log_statement = mod' 'SELECT FROM pg_reload_conf()'
 for members in '' '--member 127.0.0.2'; do
     : >log2
@@ -113,10 +93,39 @@ for members in '' '--member 127.0.0.2'; do
 done
 admin 2 'ALTER SYSTEM RESET log_statement' 'SELECT FROM pg_reload_conf()'
 
-expect 0 as_user ordeal gameday failover --watch-for 0s --url "$url" --action 'failover=stop 2; start 2' < <(printf 'y\ngo\ngo\n')
-says '^PASS'
-expect 0 as_user ordeal report hosts --baseline hosts --format markdown
 expect 2 as_user ordeal compare-servers "$url" "host=127.0.0.3 user=app password=$password" \
     --with connect-latency --rounds 1 --yes
 says 'round-1.p50'
 ! grep -r "$password" runs hosts out err || fail "the password is shown"
+
+as_user sh -c 'stop 2; stop 3; rm -r data3'
+new_server 3
+new_standby 2 3
+
+# The first host stays up as a former primary that is read-only.
+cat >bin/fence <<'END'
+#!/bin/sh -e
+admin 3 'ALTER SYSTEM SET default_transaction_read_only = on'
+stop 3 fast
+pg_ctl -D data2 promote
+start 3
+END
+chmod a+rx bin/fence
+url_run 0 fenced failover --url "$both" --action failover=fence
+[ "$(schemas 2)" = 0 ] || fail "the schema is left on the primary"
+as_user stop 3
+
+# After the switchover, every other connection reaches a standby.
+cat >haproxy.cfg <<END
+listen alternating
+  bind 127.0.0.4:5432
+  server new 127.0.0.3:5432
+  server old 127.0.0.2:5432
+END
+as_user /usr/sbin/haproxy -q -D -f haproxy.cfg
+new_standby 3 2
+as_user point 2
+url_run 1 alternating failover --url "$url" \
+    --action 'failover=stop 2 fast; pg_ctl -D data3 promote; touch data2/standby.signal; start 2; point 4'
+says "of writes on new connections .* still failed"
+nothing_lost "$run"

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 330 s
+# takes: 220 s
 # What a service may do instead of one prompt promotion: restart, move its disk, switch by logical
 # replication, begin late, or switch back.    usage: services.sh BUILD [CASE]
-. tests/support/url_cases.sh "$1" restart logical empty late twice unsettled -- "${@:2}"
+# EXTENT=full: also the logical switch, the late start, and a service that does not settle.
+. tests/support/url_cases.sh "$1" restart empty twice + logical late unsettled -- "${@:2}"
 
 cat >bin/move <<'END'
 #!/bin/sh -e

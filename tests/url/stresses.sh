@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: it compares measured times
+# takes: 80 s
 # Storms and SQL stresses with an ordinary role: across a DNS failover, in a stall, with a killed
-# orchestrator and behind a pooler; then the profile `endpoint`. The WAL functions are refused.
+# orchestrator and behind a pooler. The WAL functions are refused.
 . tests/support/url.sh "$1"
 
 new_server 2
@@ -55,18 +55,8 @@ scenario connect-storm 'rate: 50/s' 2s
 url_run 0 pooled-storm one.yaml --url "$pooler"
 grep -q '"slru": {' "$run/samples/endpoint-postgres.ndjson" || fail "no samples through the pooler"
 [ "$(pooled_settings)" = "$before" ] || fail "a session of the pooler was changed"
-kill "$pgbouncer"
+! grep -rl "$password" moved killed || fail "the password was stored"
 
-: >log3
-while sleep 0.2; do sessions 3 true; done >counts &
-expect 0 as_user ordeal run endpoint --url "$url" --yes -o profile
-kill $!
-grep -rq 'blocks read per second' profile || fail "the check slru was not evaluated"
-most=$(sort -n counts | tail -n 1)
-[ "$most" -le 48 ] || fail "$most of 97 free connections were used"
-# Each run asks for the WAL position a few times; a sampler or a fault would do so every second.
-! grep ERROR log3 | grep -v pg_current_wal_lsn || fail "errors in the server's log"
-[ "$(grep -c ERROR log3)" -le 60 ] || fail "a refused function is called again and again"
-! grep -rl "$password" profile moved killed || fail "the password was stored"
+# The next run drops the schema of the killed one.
+expect 0 as_user ordeal watch "$url" --yes --for 1ms
 [ "$(schemas 3)" = 0 ] || fail "a schema stays"
-echo "table: the profile endpoint used at most $most of 97 free connections"

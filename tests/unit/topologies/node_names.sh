@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: its agents would report the loop devices of a lab as leftovers
+# takes: 60 s
 # A whole run on real servers and agents that have host names, long node names with capitals, an
 # application name of their own and no data checksums.
 long=$(printf 'x%.0s' {1..56})

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: its agents would report the loop devices of a lab as leftovers
+# takes: 30 s
 # A certificate states the conditions of real servers, and `verify -t` notices what changes their recovery time.
 . tests/support/loopback_cluster.sh "$@"
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: its agents would report the loop devices of a lab as leftovers
+# takes: 100 s
 # Runs are broken in several ways, and the command that Ordeal then names is run as it was printed.
 # tests/lab/remedies.sh has the commands that need a lab, and test_fingerprint_* those for leftovers.
 # shellcheck disable=SC2016 # the backquotes are those of the messages

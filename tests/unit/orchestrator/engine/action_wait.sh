@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: MIT
 # tier: full
 # takes: 120 s
-# alone: its agents would report the loop devices of a lab as leftovers
 # With agents, an action that only makes a request. This script acts as the service.
 scenario=$(<scenarios/failover.yaml)
 . tests/support/loopback_cluster.sh "$@"

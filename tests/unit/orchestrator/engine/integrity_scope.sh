@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: MIT
 # tier: full
 # takes: 40 s
-# alone: its agents would report the loop devices of a lab as leftovers
 # What the check `integrity` reads and what it says it left out, on servers that Ordeal may not stop.
 checksums=yes
 . tests/support/loopback_cluster.sh "$@"

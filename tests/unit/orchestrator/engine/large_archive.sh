@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: MIT
 # tier: full
 # takes: 90 s
-# alone: its agents would report the loop devices of a lab as leftovers
 # With pgBackRest: runs share a base backup, a late archiver is waited for, and a restore that cannot fit is refused.
 s3=$PWD/tests/doubles/s3
 . tests/support/loopback_cluster.sh "$@"

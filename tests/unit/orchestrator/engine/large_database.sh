@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: its agents would report the loop devices of a lab as leftovers
+# takes: 30 s
 # The time limits of work that reads all data follow its size, unless they are given. A sparse file makes the size.
 . tests/support/loopback_cluster.sh "$@"
 

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 240 s
-# alone: its agents would report the loop devices of a lab as leftovers
+# takes: 150 s
 # The topology's load, waits for a backlog, and the guard, on real servers. $CASES chooses among the cases.
+# EXTENT=full: also the waits for redo and replay, programs, and a load that is not stated.
 . tests/support/loopback_cluster.sh "$@"
 
 set_both() { # SETTING
@@ -89,7 +89,9 @@ case_remote_apply() {
 }
 
 set_both "max_wal_size = '64MB'"
-for name in ${CASES:-redo segment_switches programs_and_replay guard no_stated_load remote_apply}; do
+cases='segment_switches guard remote_apply'
+[ "${EXTENT-}" != full ] || cases='redo segment_switches programs_and_replay guard no_stated_load remote_apply'
+for name in ${CASES:-$cases}; do
     "case_$name"
     echo "ok $name"
 done

@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: MIT
 # tier: full
 # takes: 90 s
-# alone: its agents would report the loop devices of a lab as leftovers
 # The phases of outages of real servers. This script acts as their HA manager.
 verify=$(<tests/support/time_spent.py)
 . tests/support/loopback_cluster.sh "$@"

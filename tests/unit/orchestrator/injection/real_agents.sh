@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: its agents would report the loop devices of a lab as leftovers
+# takes: 35 s
 # Each user of the life cycle takes a fault from its injection to its undo, against real agents.
 . tests/support/loopback_cluster.sh "$@"
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 90 s
 # How commands reach agents through SSH: the choice of the way, failed logins, and lost connections.
 # One sshd and two agents run in namespaces of this script; there is no database.
 [ "$$" -eq 1 ] || exec unshare --net --mount --pid --fork --kill-child --mount-proc "$0" "$@"

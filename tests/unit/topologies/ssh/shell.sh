@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 60 s
 # sudo, login shells, large transfers and lost connections.
 # shellcheck disable=SC2016,SC2317 # scripts are expanded remotely; cases are called through check
 # shellcheck source=tests/support/sshd.sh
