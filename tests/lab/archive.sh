@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 165 s
 # An archive is followed through a failover and restored from: with a stand-in for WAL-G, whose primary dies with segments that it
 # has not archived; with pgBackRest, to the moment right after it; and, where it is installed, with WAL-G itself, to a time. A
 # segment that the stand-in or WAL-G wrote is read by the other.
-# EXTENT=full: an archive_command that lies is found out, and the example on the page of archive.command is run.
-# It has the host to itself: its runs must pass, and a primary that other labs starve is deposed.
+# An archive_command that lies is found out.
+# EXTENT=full: the example on the page of archive.command is run.
 . tests/support/lab.sh "$1" "t-archive-$$"
 
 . tests/support/archive.sh
@@ -30,14 +31,13 @@ first=
 reported "$work/double" '^  fault +process.kill [^:]*: active'
 
 # ---- it says that all is well, and stores nothing ----
-if in_full; then
-    scenario "name: lie, fault: archive.command, target: { role: primary }, with: { kind: lie }, for: 8s"
-    sed 's/^archive: {/& restore-within: 20s,/' "$labs/$lab/topology.yaml" >"$work/topology.yaml" # half of it goes by for what never comes
-    run 1 lie "$work/topology.yaml"
-    reported "$work/lie" '^  archive +fail'
-    reported "$work/lie" 'recovery ended early without an error'
-    reported "$work/lie" 'is missing.*; wal-g reports: WAL segments .* are missing'
-fi
+scenario "name: lie, fault: archive.command, target: { role: primary }, with: { kind: lie }, for: 8s"
+sed 's/^archive: {/& restore-within: 20s,/' "$labs/$lab/topology.yaml" >"$work/topology.yaml" # half of it goes by for what never comes
+run 1 lie "$work/topology.yaml"
+reported "$work/lie" '^  archive +fail'
+reported "$work/lie" 'recovery ended early without an error'
+reported "$work/lie" 'is missing.*; wal-g reports: WAL segments .* are missing'
+
 kept=$work/kept.lz4
 cp "$(find "$labs/$lab/archive/wal_005" -name '0000000?0000000000000002.lz4')" "$kept"
 expect 0 "$ordeal" lab down --name "$lab"

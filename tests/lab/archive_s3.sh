@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 70 s
 # Two archivers fill a bucket on a node of its own, by TLS. No other node sees it as a folder: it is followed through a failover by
 # the reader for S3.
-# It has the host to itself: its runs must pass, and a primary that other labs starve is deposed.
 . tests/support/lab.sh "$1" "t-s3-$$"
 [ -x /var/cache/ordeal/bin/versitygw ] || command -v versitygw >/dev/null || skip "versitygw is not installed: make s3 builds it"
 . tests/support/archive.sh

@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: it compares measured times
+# takes: 45 s
 # Two servers in turn: which runs there are and in which order, what counts, what is refused. A single round says nothing, and
 # the command says so; what many rounds say is tested without servers (test_paired, test_comparison).
 # EXTENT=full: with two settings in place of one.
-# It has the host to itself: a pause is measured only with a hundred commits in it.
 . tests/support/lab.sh "$1" "t-compare-$$"
 
 cat >"$work/quick.yaml" <<END
@@ -14,7 +13,7 @@ title: Clients write
 workload: { clients: 4, rate: 500/s, drain: 1s }
 baseline: { for: 1s }
 method:
-  - { name: calm, pause: 1s }
+  - { name: calm, pause: 3s } # it is measured only with a hundred commits in it
 recovery: { settle: 0s }
 checks: { recovery: { max: 60s } }
 END

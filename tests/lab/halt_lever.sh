@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 35 s
 # alone: it compares measured times
 # The lever while faults are held: by a file on one node, and by command in the middle of a run whose primary is dead.
 # And what the owner of a node forbids is refused before anything is changed.

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 30 s
+# alone: three power cuts must fall within 5 ms
 # off, cut and on: a dead host sends nothing, what was committed survives, what nobody synced survives an `off`
 # but not a `cut`, and a boot is a boot.
 . tests/support/lab.sh "$1" "t-power-$$"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 70 s
 # alone: it looks for leftovers on the whole host
 # A lab comes up, is seen, goes down and leaves nothing; also when `up` was killed at any moment; a second
 # `up` changes nothing; labs live side by side; what a host lacks is refused before anything is changed.

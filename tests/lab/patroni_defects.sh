@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 260 s
 # limit: 1800 s
 # Defects of a Patroni cluster and its proxy are found and named; beside each, what must pass.
+# EXTENT=full: every case, not only three.
 . tests/support/lab.sh "$1" "t-defects-$$"
 . tests/support/patroni.sh
 
@@ -131,6 +133,7 @@ not_strict() {
 }
 
 asynchronous() {
+    configure synchronous_mode_strict=false
     configure synchronous_mode=false
     until_ok 20 sync_set_is ''
     run_expecting 4 async-refused baseline
@@ -179,5 +182,7 @@ keepalives_lost() {
 }
 
 lab_up -t topologies/lab-patroni.yaml
-for case in ${2-state_unknown proxy_down proxy_stale proxy_rotates proxy_keeps_sessions unlisted_dcs
-    standby_follows_late not_strict asynchronous watchdog keepalives_lost}; do "$case"; done
+cases='state_unknown proxy_rotates asynchronous'
+! in_full || cases='state_unknown proxy_down proxy_stale proxy_rotates proxy_keeps_sessions unlisted_dcs
+    standby_follows_late not_strict asynchronous watchdog keepalives_lost'
+for case in ${2-$cases}; do "$case"; done

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
+# takes: 750 s
 # alone: it compares measured times
 # limit: 1800 s
 # Losses of the leader, spread over loop_wait, fall inside the predicted window, which follows ttl.

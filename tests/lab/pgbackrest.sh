@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 70 s
 # pgBackRest with its settings in conf.d; its errors reach the report, and its output the run directory.
 . tests/support/lab.sh "$1" "t-pgbackrest-$$"
 . tests/support/archive.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 70 s
 # A cluster with a tablespace and its WAL on another volume gets its erased member back, links included.
 # What could not be rebuilt is refused before the first fault.
 . tests/support/lab.sh "$1" "t-space-$$"

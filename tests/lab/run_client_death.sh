@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 40 s
 # The agent of the client node is killed, and its load workers with it: what was acknowledged before is in the ledgers, the
 # run goes on to its end and cleans up, and what it did not see is never a pass.
 . tests/support/lab.sh "$1" "t-client-$$"

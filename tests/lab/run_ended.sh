@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 60 s
 # A run that is asked to end in any of its phases undoes everything, leaves nothing behind and never passes: SIGINT,
 # SIGTERM, two of them.
 #
-# Every other phase, with one signal; EXTENT=full: every signal in every phase.
+# Every other phase, with one signal.
+# EXTENT=full: every signal in every phase.
 . tests/support/phases.sh "$1" "t-ended-$$"
 
 asked() { # PHASE SIGNAL...: it ends itself

@@ -1,11 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 120 s
 # The example of each fault takes effect and is undone. test_fault_docs checks that the fault's page shows the same
 # command. The server is under load, because a CPU limit or a torn page has no effect on an idle one.
 #
 # usage: tests/lab/run_examples.sh BUILD [--list]   --list: print the commands in order, without a lab
-# Runs the examples that last less than 5 s; EXTENT=full: all.
+# Runs the examples that last less than 5 s.
+# EXTENT=full: all.
 . tests/support/faults/examples.sh
 
 examples=$(tests/support/faults/list_examples "$1/ordeal" command) || exit

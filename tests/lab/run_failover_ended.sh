@@ -1,11 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 60 s
 # A run that ends in the middle of a failover brings the cluster back: asked to by a signal, it does so itself; killed, its
 # work is done by `ordeal recover RUN`. Without the run's directory, `ordeal recover` lets standbys follow again that the
 # runbook had switched off, or says that it cannot.
 #
-# Some moments; EXTENT=full: every signal at every moment of the failover.
+# Some moments.
+# EXTENT=full: every signal at every moment of the failover.
 . tests/support/phases.sh "$1" "t-failover-$$"
 
 scenario=$work/failover.yaml

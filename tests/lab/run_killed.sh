@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 80 s
 # An orchestrator that is killed in any phase of a run leaves nothing behind: the nodes are clean by themselves, the report
 # judges what there is and never passes, and `ordeal recover RUN` ends the run.
 #
-# The phases that run_ended.sh leaves out, and a fault that holds; EXTENT=full: every phase.
+# The phases that run_ended.sh leaves out, and a fault that holds.
+# EXTENT=full: every phase.
 . tests/support/phases.sh "$1" "t-killed-$$"
 
 killed() { # PHASE: others end it

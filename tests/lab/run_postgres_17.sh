@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 25 s
 # The shipped lab for PostgreSQL 17: a client begins with TLS, the primary is killed, a standby is promoted, and the old
 # primary comes back by pg_rewind of that version.
 . tests/support/lab.sh "$1" "t-17-$$"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 50 s
 # What is left on a node is named at the end of a run, with the command that removes it; those commands, run as they
 # are printed, make the nodes clean. After a run to its end, after an interrupted one, and after the orchestrator's death.
 . tests/support/lab.sh "$1" "t-residue-$$"

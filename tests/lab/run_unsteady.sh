@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 20 s
 # No fault comes to a cluster that is not whole any more: a standby dies during the baseline, and the primary lives.
 # The same run shows that a node to which the endpoint does not lead is written to directly.
 . tests/support/lab.sh "$1" "t-unsteady-$$"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 100 s
 # The user's pgbench scripts and commands on a real cluster: across a failover, replayed, refused,
 # broken, and with the orchestrator or the agent killed.
 . tests/support/lab.sh "$1" "t-loads-$$"

@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 130 s
 # A cluster with asynchronous replication loses commits and fails, whatever its topology promises.
+# EXTENT=full: also under Patroni.
 #
 # usage: tests/lab/certificate/asynchronous.sh BUILD [MANAGER]
 . tests/support/lab.sh "$1" "t-certify-async-$$"
@@ -46,7 +48,9 @@ patroni() {
     loses_under local
 }
 
-for manager in ${2-manual patroni}; do
+managers=manual
+! in_full || managers='manual patroni'
+for manager in ${2-$managers}; do
     "$manager"
     expect 0 "$ordeal" lab down --name "$lab"
 done

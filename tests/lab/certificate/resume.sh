@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 130 s
 # A certification resumes after SIGINT and SIGKILL, and only on the same cluster with the same runs.
 # A later release may resume it.
 # What the cluster cannot do, or its policy forbids, leaves the certificate incomplete.

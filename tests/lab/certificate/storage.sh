@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 200 s
 # limit: 1800 s
-# takes: 700 s
-# The storage parts of a certificate. Patroni fails only the hung drive, and passes it with the documented probe.
+# The storage parts of a certificate pass with the built-in failover.
+# EXTENT=full: also under Patroni, which fails only the hung drive, and passes it with the documented probe.
 #
 # usage: tests/lab/certificate/storage.sh BUILD [CASES]
 . tests/support/lab.sh "$1" "t-storage-$$"
@@ -47,7 +48,9 @@ manual() {
     says 'longest RTO .* in disk-'
 }
 
-for case in ${2-patroni remedy manual}; do
+cases=manual
+! in_full || cases='patroni remedy manual'
+for case in ${2-$cases}; do
     certificate=$work/$case
     "$case"
     expect 0 "$ordeal" lab down --name "$lab"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 170 s
 # limit: 1200 s
 # Clusters on which change-stream and reads must fail.
 . tests/support/lab.sh "$1" "t-findings-$$"

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 250 s
 # limit: 1800 s
-# The profile `consumers` passes with failover slots and with Patroni's permanent slots.
+# The profile `consumers` passes with failover slots.
+# EXTENT=full: also with Patroni's permanent slots.
 . tests/support/lab.sh "$1" "t-consumers-$$"
 . tests/support/consumers.sh
 installed postgresql-18
@@ -23,4 +25,6 @@ case_patroni() {
     ! patronictl show-config | grep 'ordeal_\|^slots' || fail "Patroni's entry is left"
 }
 
-run_cases native patroni -- "${@:2}"
+cases=(native)
+! in_full || cases+=(patroni)
+run_cases "${cases[@]}" -- "${@:2}"

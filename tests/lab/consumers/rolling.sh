@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 120 s
 # limit: 1200 s
 # rolling-upgrade from 17.9 to 17.10, and rolling-restart.
+# EXTENT=full: also under Patroni.
 . tests/support/lab.sh "$1" "t-rolling-$$"
 . tests/support/consumers.sh
 installed postgresql-17.9 postgresql-17.10
@@ -28,4 +30,6 @@ case_manual() {
 
 case_patroni() { upgrades patroni; }
 
-run_cases manual patroni -- "${@:2}"
+cases=(manual)
+! in_full || cases+=(patroni)
+run_cases "${cases[@]}" -- "${@:2}"

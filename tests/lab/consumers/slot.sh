@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 110 s
 # limit: 1200 s
 # The consumer's slot lasts as long as its run, and no longer.
+# EXTENT=full: also at the highest write rate, and through a reboot of all members.
 . tests/support/lab.sh "$1" "t-slot-$$"
 . tests/support/consumers.sh
 installed postgresql-18
@@ -49,4 +51,6 @@ case_copy_stays() {
     until_ok 30 no_logical_slots
 }
 
-run_cases full-rate-and-reboot orchestrator-killed copy-stays -- "${@:2}"
+cases=(orchestrator-killed copy-stays)
+! in_full || cases+=(full-rate-and-reboot)
+run_cases "${cases[@]}" -- "${@:2}"

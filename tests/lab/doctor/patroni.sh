@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 90 s
 # `ordeal doctor` on the Patroni lab: as it is, then with real defects.
 . tests/support/lab.sh "$1" "t-doctor-patroni-$$"
 . tests/support/patroni.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
+# takes: 2860 s
 # alone: it compares measured times
 # limit: 3600 s
 # On correct clusters the profile `degraded` passes, and `ordeal explore` finds nothing and leaves nothing.

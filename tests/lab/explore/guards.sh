@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 200 s
 # `ordeal explore` obeys the nodes' policies, stops on a signal, and stops when the cluster does not come back.
 # A step with `or-at` starts at the election.
 . tests/support/lab.sh "$1" "t-guards-$$"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
+# takes: 980 s
 # alone: it compares measured times
 # limit: 3600 s
 # `ordeal explore` finds a planted weakness within 12 minutes, and shrinks it to at most three faults

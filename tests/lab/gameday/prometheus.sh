@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 50 s
 # A real Prometheus, with TLS and a password, ends a game day with an alert, and a run with its
 # silence. A query that is wrong or fires already is refused before anything is changed.
 . tests/support/lab.sh "$1" "t-prometheus-$$"

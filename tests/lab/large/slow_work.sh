@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
+# takes: 600 s
 # alone: its bursts of WAL must not stall commits for as long as a failover takes to begin
 # limit: 1800 s
 # Work that grows with the data is awaited, and nothing is destroyed because it is slow.

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
+# takes: 180 s
 # alone: it measures a WAL rate, and then saturates the host
 # A stated WAL rate is met within 15%, also after a failover. One that is out of reach gives exit code 2.
 #

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 160 s
 # limit: 1800 s
-# The phases of a restart, a failover and a failover with a replay backlog, under both HA managers.
+# The phases of a restart, a failover and a failover with a replay backlog.
+# EXTENT=full: also under Patroni.
 #
 # usage: tests/lab/large/time_spent.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-spent-$$"
@@ -35,4 +37,6 @@ case_patroni() {
     spent manager
 }
 
-run_cases manual patroni -- "${@:2}"
+cases=(manual)
+! in_full || cases+=(patroni)
+run_cases "${cases[@]}" -- "${@:2}"

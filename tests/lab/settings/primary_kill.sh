@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 80 s
 # A failover with its integrity checks and a restore pass on a cluster whose settings differ from the defaults in
 # everything that reaches Ordeal's sessions.
 . tests/support/lab.sh "$1" "t-settings-$$"

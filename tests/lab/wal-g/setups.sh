@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 180 s
 # limit: 1800 s
 # The checks archive and restore on ways to run the real WAL-G, in a lab whose pg_wal is a symbolic link.
-# It has the host to itself: its runs must pass, and a primary that other labs starve is deposed.
+# EXTENT=full: also each compression method, libsodium, delta backups, a slow share and a failover storage.
 #
 # usage: [STORAGE=s3] tests/lab/wal-g/setups.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-walg-$$"
@@ -120,13 +121,15 @@ case_missing() {
     fails missing 'is missing'
 }
 
-cases=(lz4 zstd lzma brotli mixed twice pgp brotli_pgp libsodium delta tablespace prefix)
+cases=(pgp tablespace prefix)
+! in_full || cases=(lz4 zstd lzma brotli mixed twice pgp brotli_pgp libsodium delta tablespace prefix)
 sed "s#TOOL#wal-g#; s#PROGRAM#$walg#; s#data: 1GiB#data: 512MiB, wal: 768MiB#" "$work/lab.yaml" >"$work/now.yaml"
 if [ "${STORAGE-}" = s3 ]; then
     sed -i 's/^\(archive: .*\) }/\1, storage: s3 }/; s/^  - { name: p1/  - { name: a1, zone: d, roles: [archive], volumes: { system: 1GiB } }\n&/' "$work/now.yaml"
     all+=' a1'
 else
-    cases+=(slow_share failover_storage damaged missing)
+    ! in_full || cases+=(slow_share failover_storage)
+    cases+=(damaged missing)
 fi
 [ $# -le 1 ] || cases=("${@:2}")
 lab_up -t "$work/now.yaml"

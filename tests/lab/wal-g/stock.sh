@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 50 s
 # limit: 3600 s
-# With PostgreSQL's default settings and the real WAL-G, only `disaster` fails. The reported RPO is
-# that of a restore by hand.
+# With PostgreSQL's default settings and the real WAL-G, the reported RPO is that of a restore by hand.
+# EXTENT=full: of the profiles `standard` and `archive`, only `disaster` fails.
 #
 # usage: tests/lab/wal-g/stock.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-stock-$$"
@@ -48,6 +49,7 @@ rpo() {
 }
 
 lab_up -t topologies/lab-stock.yaml
-cases=("${@:2}")
-[ $# -gt 1 ] || cases=(rpo standard archive)
+cases=(rpo)
+! in_full || cases+=(standard archive)
+[ $# -le 1 ] || cases=("${@:2}")
 for case in "${cases[@]}"; do "$case"; done

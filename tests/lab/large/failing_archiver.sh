@@ -1,0 +1,6 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# tier: full
+# takes: 150 s
+# An archiver that keeps failing fails the run, and a former primary's WAL is kept.
+exec tests/lab/large/slow_work.sh "$1" failing-archiver stuck-archiver
