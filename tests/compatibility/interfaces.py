@@ -4,14 +4,14 @@
 Commands, flags, exit codes, faults, checks, their parameters, make targets and shipped files must
 still be there, and the release's own files and certificates must be accepted.
 
-usage: interfaces.py BUILT-RELEASE-TREE ORDEAL
+usage: interfaces.py BUILT-RELEASE-TREE ORDEAL NEW-PKI-DIRECTORY
 """
 import re
 import subprocess
 import sys
 from pathlib import Path
 
-tree, new = Path(sys.argv[1]), sys.argv[2]
+tree, new, pki = Path(sys.argv[1]), sys.argv[2], Path(sys.argv[3])
 old = tree / "build/ordeal"
 
 
@@ -75,9 +75,9 @@ for what, then, now in [
 
 output(new, "validate", *(tree / name for name in shipped(tree)))
 
-output(old, "pki", "init", tree / "pki")
-output(old, "pki", "issue", tree / "pki", "n1", "--role", "agent")
-output(new, "pki", "issue", tree / "pki", "n2", "--role", "agent")
+output(old, "pki", "init", pki)
+output(old, "pki", "issue", pki, "n1", "--role", "agent")
+output(new, "pki", "issue", pki, "n2", "--role", "agent")
 for node in "n1", "n2":
-    assert node in output(new, "pki", "show", tree / f"pki/{node}.crt")
-    output("openssl", "verify", "-CAfile", tree / "pki/ca.crt", tree / f"pki/{node}.crt")
+    assert node in output(new, "pki", "show", pki / f"{node}.crt")
+    output("openssl", "verify", "-CAfile", pki / "ca.crt", pki / f"{node}.crt")

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: it compiles on all CPUs, and a busy host takes more OOM victims than one
+# takes: 100 s
+# alone: a busy host takes more OOM victims than one
 # Release 1.0 prepares and injects each of its faults, and today's code observes and undoes it. The release's faults are
 # built as a library, which the existing tests load; see tests/support/faults/fault_drive.h.
 #
@@ -12,21 +13,8 @@ export TMPDIR=/var/tmp # the test programs mount their own /tmp
 commit=1db0f6c6
 [ "$(id -u)" -eq 0 ] || skip "it needs root"
 git cat-file -e "$commit" 2>/dev/null || skip "this clone does not have the commit $commit"
-git archive "$commit" faults lib | tar -xC "$work"
-cp faults/{context,cluster,database}.h "$work/faults" # the tests pass today's context
-cat >"$work/faults/bridge.c" <<'END'
-#include "faults/fault.h"
-void *release_prepare(const char *name) { return fault_find(name) ? fault_find(name)->prepare : NULL; }
-void *release_inject(const char *name) { return fault_find(name) ? fault_find(name)->inject : NULL; }
-END
-(
-    cd "$work"
-    read -ra flags < <(pkg-config --cflags --libs libpq jansson openssl liblz4 libzstd libbrotlidec zlib)
-    find faults lib -name '*.c' ! -path '*/queue/*' ! -name 'yaml*' ! -name version.c -print0 |
-        xargs -0 -P "$(nproc)" -I{} cc -c -w -fPIC -D_GNU_SOURCE -I. "${flags[@]}" {} -o {}.o
-    find . -name '*.o' -exec ar qc release.a {} +
-    cc -shared -Wl,-Bsymbolic,-z,defs faults/bridge.c.o release.a "${flags[@]}" -lm -o release.so
-)
+expect 0 tests/support/prebuild "$1" released-faults
+cp "$1/released-faults.so" "$work/release.so"
 
 export RELEASE_FAULTS=$work/release.so SAVE_RECORDS=${SAVE_RECORDS:-$work/records}
 export ONLY_TESTS="it_is_taken_off_the_bus_and_found_again a_store_that_refuses an_object_in_a_bucket

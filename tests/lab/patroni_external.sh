@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: its agents would report the loop devices of a lab as leftovers
+# takes: 160 s
 # limit: 2400 s
-# The profile smoke passes on a Patroni cluster that the lab's code did not build.
+# A failover and a switchover pass on a Patroni cluster that the lab's code did not build.
+#
+# EXTENT=full: the profile smoke instead of primary-kill.
 . tests/support/lab.sh "$1" unused
 root=$(mktemp -d -p /var/tmp)
 cluster=$PWD/tests/support/external/patroni.sh
@@ -21,13 +23,13 @@ done
 "$cluster" "$root" up >"$work/out" 2>&1 || { tail -n 20 "$work/out" "$root"/*/*.log; fail "no cluster"; }
 "$cluster" "$root" topology >"$root/topology.yaml"
 
-expect 0 here run "$PWD/scenarios/smoke.yaml" -t "$root/topology.yaml" -o "$work/smoke"
+expect 0 here run "$PWD/scenarios/$(in_full && echo smoke || echo primary-kill).yaml" -t "$root/topology.yaml" -o "$work/run"
 sed 's/^/table: /' "$work/out"
-junit_agrees "$work/smoke" 0
-[ "$(grep -lE '^PASS' "$work"/smoke/*/summary.txt | wc -l)" -eq 10 ] || fail "only the archive may be skipped"
-grep -q '"event":"ha.settings".*"ttl":30,.*"synchronous_mode":"on"' "$work"/smoke/*-baseline/journal.ndjson ||
+junit_agrees "$work/run" 0
+! in_full || [ "$(grep -lE '^PASS' "$work"/run/*/summary.txt | wc -l)" -eq 10 ] || fail "only the archive may be skipped"
+grep -rq --include=journal.ndjson '"event":"ha.settings".*"ttl":30,.*"synchronous_mode":"on"' "$work/run" ||
     fail "Patroni's default timings were not read"
 
 # a changing request needs the password of the REST API, which must not reach the run directory
 expect 0 here run "$PWD/scenarios/switchover.yaml" -t "$root/topology.yaml" -o "$work/switchover"
-! grep -rlE '(api|super|shop|copy)-secret' "$work/smoke" "$work/switchover" || fail "a password was recorded"
+! grep -rlE '(api|super|shop|copy)-secret' "$work/run" "$work/switchover" || fail "a password was recorded"

@@ -1,16 +1,19 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: it compiles on all CPUs
+# takes: 120 s
 # limit: 2400 s
 # Today's orchestrator with the agents of each release, which are built from the history.
+#
+# EXTENT=full: the profile smoke instead of one failover with a restore.
 . tests/support/lab.sh "$1" "t-released-$$"
 . tests/support/releases.sh
 
-lab_of() { # COMMIT OPTION...
+lab_of() { # COMMIT LAB
     build_release "$1"
     ordeal=$released
-    lab_up "${@:2}"
+    sed "s/version: 15/version: $pg_version/" "$release_tree/topologies/lab-$2.yaml" >"$work/lab.yaml"
+    lab_up -t "$work/lab.yaml"
 }
 current=$ordeal
 run() { "$current" run "$1" -t "$labs/$lab/topology.yaml" -o "$work/run-$1"; }
@@ -20,15 +23,15 @@ says_to_upgrade() {
     ! grep -q '"fault.inject"' "$work/run-$1/journal.ndjson" || fail "$1 injected a fault"
 }
 
-for commit in ${2-a5febb8 6f6187e4 1db0f6c6}; do
+for commit in ${2-${releases[*]}}; do
     if [ "$commit" = a5febb8 ]; then
-        lab_of "$commit"
+        lab_of "$commit" quorum
         expect 4 run primary-kill
         says_to_upgrade primary-kill
     else
-        lab_of "$commit" -t "$work/$commit/topologies/lab-archive.yaml"
+        lab_of "$commit" archive
         [ "$commit" != 6f6187e4 ] || { expect 4 run torn-write && says_to_upgrade torn-write; }
-        expect 0 run smoke
+        expect 0 run "$(in_full && echo smoke || echo archive-and-primary-kill)"
         sed 's/^/table: /' "$work/out"
     fi
     expect 0 "$ordeal" lab down --name "$lab"

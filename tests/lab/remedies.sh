@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: its agents would report the loop devices of a lab as leftovers
+# takes: 150 s
 # limit: 1800 s
 # The commands in hints that need Patroni, a lab or deployed agents, each run as it was printed.
 # tests/unit/orchestrator/cli/remedies.sh has the others.

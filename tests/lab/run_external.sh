@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: it compares measured times
+# takes: 170 s
 # A cluster that Ordeal did not make: built by plain scripts (tests/support/external), described by a topology file
 # of kind external, with two client nodes, agents that somebody else started and the service's own commands.
 #
@@ -10,7 +10,6 @@
 # passed, until there is one; and nothing is left behind on the nodes.
 #
 # EXTENT=full: with `manual` the shipped profile smoke, too, and under `observe` a manager that does half of its work.
-# It has the host to itself: its runs must pass, and a busy host leaves gaps in the probe data.
 . tests/support/lab.sh "$1" unused
 root=$(mktemp -d -p /var/tmp)
 cluster=$PWD/tests/support/external/cluster.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: it compiles on all CPUs
+# takes: 170 s
 # limit: 1800 s
 # The packages pass lintian, install into a bare Debian root, run the main job there, and go away.
 #
@@ -9,9 +9,7 @@
 . tests/support/lab.sh "$1" "t-deb-$$"
 . tests/support/bare_host.sh
 
-before=$(git status --porcelain)
-expect 0 env -u MAKEFLAGS make lintian SAN=
-[ "$(git status --porcelain)" = "$before" ] || fail "make deb changed the tree: $(git status --porcelain)"
+expect 0 tests/support/prebuild "$1" deb
 
 host_up
 cp build/ordeal_*.deb "$host/root/ordeal.deb"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
+# takes: 900 s
 # limit: 1800 s
 # alone: it compiles on all CPUs
 # `make demo` passes in a minimal Debian 13 root that has only make and git, with that release's

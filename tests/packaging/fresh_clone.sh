@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: it compiles on all CPUs
+# takes: 290 s
 # limit: 1800 s
 # On a bare Debian root with only make, `make install` is enough to run the main job without the
 # source tree.
@@ -20,7 +20,7 @@ says 'cannot be built without .* libpq'
 expect 2 in_clone install DEPS=no
 [ ! -e "$host/usr/bin/gcc" ] || fail "packages were installed"
 
-expect 0 in_clone install "OPTIMISE=$(in_full && echo -O2 || echo -O0)"
+expect 0 in_clone install "OPTIMISE=$(in_full && echo -O2 || echo -O0 -g0)"
 rm -r "$host/root/clone"
 main_job
 

@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: it compiles on all CPUs
+# takes: 170 s
 # limit: 1800 s
 # In a minimal Debian root that has only the tarball, an ordinary user measures a switchover through
-# a connection string, deploys to a cluster of Debian 13 hosts, and runs the README's command for CI.
+# a connection string, deploys to a cluster of Debian 13 hosts, and tests a failover there.
+#
+# EXTENT=full: the README's command for CI as it is, with its whole profile.
 . tests/support/staging.sh "$1"
 bare=$root/bare
 unpacked='/home/runner/my tools'
@@ -19,8 +21,8 @@ in_bare() { # COMMAND...: as the user runner, in the runner's network
 }
 user() { in_bare ordeal "$@"; }
 
-expect 0 env -u MAKEFLAGS make -s dist BUILD="$1"
-tarball=$(tail -n 1 "$work/out")
+expect 0 tests/support/prebuild "$1" dist
+tarball=$(echo "$1"/dist/*.tar.gz)
 version=$("$ordeal" --version | sed 's/.* //; s/+.*//')
 STAGING_SHAPE=debian-13 staging_up
 snapshot before
@@ -49,6 +51,7 @@ expect 0 user scenarios smoke
 init_site
 expect 0 site deploy --yes
 read -ra recipe < <(sed -n 's/^| \[Gate staging in CI\].*`ordeal \(.*\)`.*/\1/p' README.md)
+in_full || recipe[1]=primary-kill
 expect 0 site "${recipe[@]}"
 sed '/^$/Q; s/^/table: /' "$work/out"
 expect 0 site undeploy --yes

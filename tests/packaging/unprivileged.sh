@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: its agents would report the loop devices of a lab as leftovers
+# takes: 50 s
 # The installed orchestrator tests a remote cluster as the user nobody, without a home directory,
 # unable to lock memory or raise its priority, and with nothing writable but its working directory.
 . tests/support/lab.sh "$1" unused
@@ -41,8 +41,8 @@ promise: { durability: quorum, failover: 30s }
 ha: { manager: manual, fence: control, management-network: yes }
 control: { ca: ca.crt, certificate: control.crt, key: control.key }
 database:
-  version: 15
-  data: /var/lib/postgresql/15/main
+  version: $pg_version
+  data: $pg_data
   service: { start: [${cluster%/*}/service, start], stop: [${cluster%/*}/service, stop] }
   superuser: { user: admin, password-file: /var/lib/postgresql/admin.pass }
   workload: { user: load, password-file: $root/load.pass, database: app }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: it compiles on all CPUs
+# takes: 100 s
 # limit: 1800 s
 # With a compiler and libraries no newer than those of Ubuntu 22.04 and RHEL 9, everything builds
 # without a warning, and the tests of what uses these libraries pass, as does the main job.
@@ -11,7 +11,7 @@
 command -v micromamba >/dev/null || skip "micromamba is not installed"
 [ "$(uname -m)" = x86_64 ] || skip "the old compiler is for x86-64"
 
-build_for oldest "${format_tests[@]}" "${library_tests[@]}" tests/support/tools/fake_bmc
+build_for oldest
 for program in "$work"/usr/lib/ordeal/ordeal*; do
     "$(readelf -l "$program" | sed -n 's/.*interpreter: \(.*\)]/\1/p')" --list "$program" |
         grep ' => ' | grep -v ' => /var/cache/ordeal/' && fail "$program uses libraries of this host"
@@ -21,8 +21,8 @@ for test in topologies/archive/s3 topologies/power/redfish agents/http/http; do 
 same_results "$work/usr/bin/ordeal"
 
 # The tarball's own libraries load with that glibc.
-expect 0 env -u MAKEFLAGS make -s dist BUILD="$1"
-tar -xf "$(tail -n 1 "$work/out")" -C "$work"
+expect 0 tests/support/prebuild "$1" dist
+tar -xf "$1"/dist/*.tar.gz -C "$work"
 loader=$(readelf -l "$work/usr/bin/ordeal" | sed -n 's/.*interpreter: \(.*\)]/\1/p')
 for program in "$work"/ordeal-*/lib/ordeal/{ordeal*,lib/nft}; do
     expect 0 "$loader" --library-path "${loader%/*}:$(echo "$work"/ordeal-*/lib/ordeal/lib)" --list "$program"

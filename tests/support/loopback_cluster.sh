@@ -21,11 +21,12 @@ if [ "${2:-}" != inside ]; then
     trap 'rm -rf "$work"' EXIT
     mkdir "$work/bin"
     cp "$programs"/ordeal{,d,-*} scenarios/baseline.yaml "$work/bin"
-    unshare --mount --net --pid --fork --kill-child --mount-proc bash "$0" "$programs" inside "$work"
+    unshare --mount --ipc --net --pid --fork --kill-child --mount-proc bash "$0" "$programs" inside "$work"
     exit
 fi
 
-# What other tests create in /tmp meanwhile would count as residue.
+tests/support/hide-neighbors "$3" "$PWD"
+unset TMPDIR
 mount --bind "$3" /tmp
 work=/tmp programs=/tmp/bin
 primary=${primary:-db1} standby=${standby:-db2} client=${client:-app}

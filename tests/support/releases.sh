@@ -1,14 +1,30 @@
 # SPDX-License-Identifier: MIT
-# shellcheck shell=bash disable=SC2154
+# shellcheck shell=bash disable=SC2154,SC2034
 # For tests against earlier releases, which are built from the history; sourced after lab.sh.
+releases=(a5febb8 6f6187e4 1db0f6c6)
+release_cache=${RELEASE_CACHE:-/var/cache/ordeal/releases}
 
-build_release() { # COMMIT: into $work/COMMIT; sets $released, its orchestrator
+# Sets $release_tree, which tests share and must not change, and $released, its orchestrator.
+build_release() { # COMMIT
     git cat-file -e "$1" 2>/dev/null || skip "this clone does not have the commit $1"
-    chmod a+x "$work"
-    mkdir "$work/$1"
-    git archive "$1" | tar -xC "$work/$1"
-    sed -i "s/version: 15/version: $pg_version/" "$work/$1"/topologies/lab-*.yaml
-    expect 0 env -u CI -u MAKEFLAGS make -sC "$work/$1" -j"$(nproc)" OPTIMISE=-O0 HARDENING=-fPIE
-    # shellcheck disable=SC2034 # for the tests
-    released=$work/$1/build/ordeal
+    expect 0 tests/support/prebuild "${ordeal%/*}" "$1"
+    release_tree=$release_cache/$1
+    released=$release_tree/build/ordeal
+}
+
+# Today's evaluation of a run that passed has the recorded commits, and the recorded verdict of each
+# check that counts.
+evaluates_as_recorded() { # RUN CHECK...: these must be among them
+    cp "$1/result.json" "$work/recorded.json"
+    expect 0 "$ordeal" report "$1" --json
+    python3 - "$work/recorded.json" "$work/out" "${@:2}" <<'PYTHON' || fail "$1 has another result today"
+import json, sys
+then, now = (json.load(open(path)) for path in sys.argv[1:3])
+old, new = ({c["name"]: c["verdict"] for c in r["checks"] if c["counts"]} for r in (then, now))
+assert old == new and all(new[name] == "pass" for name in sys.argv[3:]), (old, new)
+assert then.keys() <= now.keys(), then.keys() - now.keys()
+assert now["defects"] == [], now["defects"]
+assert then["ledger"]["acked"] == now["ledger"]["acked"] > 0
+assert then["failover"]["happened"] == now["failover"]["happened"]
+PYTHON
 }

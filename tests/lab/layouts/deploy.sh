@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: its agents would report the loop devices of a lab as leftovers
+# takes: 70 s
 # deploy does not wait for a delayed standby, and says when Ordeal's roles will reach it.
 . tests/support/staging.sh "$1"
 

@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: its agents would report the loop devices of a lab as leftovers
+# takes: 130 s
 # limit: 2400 s
 # From init to undeploy, with a spare HAProxy, a long archive_timeout and WALG_PREFETCH_DIR.
+#
+# EXTENT=full: ten seeds for the choice of the proxy, a hanging archive, and the profile smoke.
 . tests/support/staging.sh "$1"
 . tests/support/shapes.sh
 
@@ -11,7 +13,7 @@ find_proxies() { if has_endpoint pg-02; then used=pg-02 spare=pg-03; else used=p
 
 deploy_shape autobase
 says '^0 errors, .* 0 not checked'
-for seed in {1..10}; do
+for seed in $(in_full && seq 10 || echo 1); do
     find_proxies
     expect 0 site run proxy-restart --seed "$seed"
     says "process.kill on $used "
@@ -22,10 +24,12 @@ sed "s/role: proxy/node: $spare/" scenarios/proxy-restart.yaml >"$root/runner/sp
 expect 2 site run spare.yaml
 says 'no connection of the clients led through it'
 
-if command -v wal-g >/dev/null; then
+if in_full && command -v wal-g >/dev/null; then
     expect 0 site run archive-hang
     says 'archive_timeout is 30m'
 fi
-expect 0 site doctor
-smoke
+if in_full; then
+    expect 0 site doctor
+    smoke
+fi
 leaves_nothing

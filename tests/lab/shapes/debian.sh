@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
-# alone: its agents would report the loop devices of a lab as leftovers
+# tier: soak
+# takes: 900 s
 # limit: 3600 s
 # With Debian's template a former primary cannot rejoin. doctor, the headline and undeploy say so,
 # the repair that is named works, and with doctor's change the cluster passes.

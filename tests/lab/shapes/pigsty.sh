@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: its agents would report the loop devices of a lab as leftovers
+# takes: 160 s
 # limit: 1800 s
 # From init to undeploy, through poolers with their own lists that use the server's socket.
+#
+# EXTENT=full: the profile smoke instead of primary-kill, and two failovers with synchronous_mode.
 . tests/support/staging.sh "$1"
 . tests/support/shapes.sh
 
@@ -12,6 +14,11 @@ says '^0 errors, .* 0 not checked'
 sed 's/process: haproxy/process: pgbouncer/' scenarios/proxy-restart.yaml >"$root/runner/pooler.yaml"
 expect 0 site run pooler.yaml
 says "process.kill on $(staging primary) "
+if ! in_full; then
+    expect 0 site run primary-kill
+    leaves_nothing
+    exit
+fi
 expect 0 site doctor
 smoke
 

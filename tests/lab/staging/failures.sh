@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: its agents would report the loop devices of a lab as leftovers
+# takes: 200 s
 # What can go wrong in deploy and undeploy gives a clear error, and the next attempt succeeds. Also RSA keys, a jump
 # host, existing policies, upgrades and the renewal of certificates.
 . tests/support/staging.sh "$1"

@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: it compares measured times
+# takes: 110 s
 # limit: 1800 s
 # From an SSH login to a verdict: init, deploy, doctor, run and undeploy on a Patroni cluster that has nothing of
 # Ordeal, by a user without root. Afterward the hosts are as before, and no secret was written anywhere.
-# Runs primary-kill; EXTENT=full: the profile smoke.
+#
+# EXTENT=full: the profile smoke instead of primary-kill.
 . tests/support/staging.sh "$1"
 
 STAGING_SUDO=password STAGING_API=password staging_up

@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: its agents would report the loop devices of a lab as leftovers
+# takes: 110 s
 # limit: 1800 s
 # What deploy does to PostgreSQL and undeploy reverses: roles, password files, and pg_hba rules in the DCS, in
 # patroni.yml and in pg_hba.conf. A second argument (dcs, yml or file) runs only that cluster.
+#
+# EXTENT=full: dcs and yml, too, whose main paths tests/unit/orchestrator/deploy/patroni.sh has.
 . tests/support/staging.sh "$1"
 data=/var/lib/postgresql/$pg_version/staging
 yml=/etc/patroni/patroni.yml
@@ -165,7 +167,7 @@ in_the_file() {
     is_as before
 }
 
-for place in ${2:-dcs yml file}; do
+for place in ${2:-$(in_full && echo dcs yml file || echo file)}; do
     echo "rules in: $place"
     STAGING_HBA=$place STAGING_API=$([ "$place" = dcs ] && echo password || echo open) staging_up
     init_site

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: its agents would report the loop devices of a lab as leftovers
+# takes: 90 s
 # ordeal init describes a Patroni cluster, and a plain one beside it, and changes nothing on the hosts.
 . tests/support/staging.sh "$1"
 bin=$pg_bin

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
+# takes: 1500 s
 # alone: it keeps all CPUs busy
 # limit: 3600 s
 # Boots and drives of a Patroni cluster whose primary is an emulated Debian machine with NVMe drives

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
+# takes: 1400 s
 # alone: it keeps all CPUs busy
 # limit: 3600 s
 # Kills, memory and limits of a Patroni cluster whose primary is an emulated Debian machine with

@@ -67,10 +67,7 @@ name_hosts() { # LINE...
 # shellcheck disable=SC2016
 node_mounts='
 mount --bind "$1/data" /var/lib/postgresql
-mount -t tmpfs none /sys/fs/cgroup # what others of this host make there
-cd "$5"
-mount -t tmpfs none /tmp
-[ -d "$5" ] || mount --mkdir --no-canonicalize --bind . "$5" # the tree may lie there
+"$5/tests/support/hide-neighbors" "${1%/*}" "$5" "$(cat "$1/../programs")" || exit
 mount --bind "$1/boot-id" /proc/sys/kernel/random/boot_id
 '
 # shellcheck disable=SC2016

@@ -108,6 +108,10 @@ mount --mkdir -t devpts -o newinstance,ptmxmode=666,mode=620,gid=5 devpts dev/pt
 ln -s pts/ptmx /proc/self/fd dev
 ln -s fd/0 dev/stdin; ln -s fd/1 dev/stdout; ln -s fd/2 dev/stderr
 mount -t sysfs -o ro sysfs sys
+# The images of labs are below /var/lib/ordeal, so a deployed agent would take their loop devices for its own.
+mount -t tmpfs -o mode=755 tmpfs sys/block
+find /sys/block -type l ! -name "loop*" -exec cp -Pt sys/block {} +
+[ ! -e "$1/device" ] || cp -P "/sys/block/$(basename "$(cat "$1/device")")" sys/block
 mount -t proc proc proc
 mount --bind -o ro proc/sys proc/sys
 mount --bind /proc/sys/net proc/sys/net

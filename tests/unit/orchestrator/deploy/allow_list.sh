@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: its agents would report the loop devices of a lab as leftovers
+# takes: 50 s
 # The list that deploy writes is enough for a run with each archiver. For an entry that is missing,
 # deploy, doctor and run print the same lines, and those lines are the remedy.
 # The hosts are mount and PID namespaces: a server, a client and a power node.
@@ -13,8 +13,8 @@ bin=$(pg_config --bindir)
 policy=/var/lib/ordeal/policy.yaml
 cp "$build"/ordeal{,d,-*} "$double" bin
 chmod 755 . bin
-mount -t tmpfs none /tmp # what other tests create there would count as leftovers
-mount -t tmpfs none /var/tmp
+"$support/hide-neighbors" "$support"
+unset TMPDIR
 
 start_host() { # NUMBER
     mkdir "etc$1" "overlay$1"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: its agents would report the loop devices of a lab as leftovers
+# takes: 30 s
 # undeploy names what a delayed, stopped or diverged member still has, until it is repaired.
 # shellcheck disable=SC2317 # cases are called through check
 # shellcheck source=tests/support/deploy_hosts.sh

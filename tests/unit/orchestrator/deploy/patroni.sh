@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: its agents would report the loop devices of a lab as leftovers
+# takes: 50 s
 # init, deploy and undeploy with Patroni's pg_hba rules in the DCS (db1) and in its file (db2).
 # shellcheck disable=SC2317 # cases are called through check
 patroni=/var/cache/ordeal/patroni/bin/patroni

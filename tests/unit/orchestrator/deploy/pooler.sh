@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: its agents would report the loop devices of a lab as leftovers
+# takes: 20 s
 # HAProxy leads to PgBouncer on the primary, which has its own lists and uses the server's socket.
 # shellcheck disable=SC2317 # cases are called through check
 # shellcheck source=tests/support/deploy_hosts.sh

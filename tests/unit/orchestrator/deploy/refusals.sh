@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# alone: its agents would report the loop devices of a lab as leftovers
+# takes: 20 s
 # Hosts that share /opt, servers that admit only certificates, and an API that the agent cannot use.
 # shellcheck disable=SC2317 # cases are called through check
 # shellcheck source=tests/support/deploy_hosts.sh

@@ -1,0 +1,32 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# tier: full
+# takes: 30 s
+# A run of release 1.0 through a connection string still passes. Today's program keeps the schema of
+# such a run while it lives, and drops it once it is dead.
+tree=$PWD
+. tests/support/url.sh "$1"
+cd "$tree" || exit
+. tests/support/releases.sh
+build_release 1db0f6c6
+ordeal=$work/bin/ordeal
+cd "$work" || exit
+
+new_server 1
+new_standby 2 1
+as_user point 1
+expect 0 as_user "$released" run failover --url "$url" --yes -o recorded \
+    --action 'failover=stop 1 fast && pg_ctl -D data2 -sw promote && point 2'
+evaluates_as_recorded "$work/recorded" durability failover-time
+
+"${user[@]}" "$released" watch "$url" --yes -o killed >killed.log 2>&1 &
+watcher=$!
+until_ok 30 grep -qs '"phase":"method"' killed/journal.ndjson
+as_user ordeal watch "$url" --yes --for 1ms >beside.log 2>&1 || true # it may refuse
+[ "$(schemas 2)" = 1 ] || fail "the schema of a living run was dropped: $(<beside.log)"
+kill -KILL "$watcher"
+wait "$watcher" 2>/dev/null || true
+until_ok 20 eval '! pgrep -a ordeal'
+expect 0 as_user ordeal watch "$url" --yes --for 1ms
+says 'dropped schema ordeal_run_'
+[ "$(schemas 2)" = 0 ] || fail "the schema of a dead run stays"
