@@ -67,6 +67,7 @@ name_hosts() { # LINE...
 # shellcheck disable=SC2016
 node_mounts='
 mount --bind "$1/data" /var/lib/postgresql
+mount -t tmpfs none /sys/fs/cgroup # what others of this host make there
 "$5/tests/support/hide-neighbors" "${1%/*}" "$5" "$(cat "$1/../programs")" || exit
 mount --bind "$1/boot-id" /proc/sys/kernel/random/boot_id
 '

@@ -130,12 +130,11 @@ exec unshare --cgroup sh -ec "
     exec '"${confined[*]}"' container=other /sbin/init 3<&-"
 '
 
-# Below the caller's cgroup, whose limits thus apply.
+# Placed and named like that of a lab, into which the agents of other tests do not look.
 make_cgroup() {
-    local mounted own
+    local mounted
     mounted=$(findmnt -fno TARGET -t cgroup2) || die "cgroup2 is not mounted"
-    own=$(sed -n 's/^0:://p' /proc/self/cgroup)
-    mktemp -d "$mounted${own%/}/staging-XXXXXX" >"$root/cgroup"
+    mktemp -d "$mounted/ordeal-staging-XXXXXX" >"$root/cgroup"
 }
 
 remove_cgroup() { [ ! -d "$1" ] || find "$1" -depth -type d -exec rmdir {} +; }
