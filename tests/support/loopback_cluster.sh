@@ -18,10 +18,21 @@ if [ "${2:-}" != inside ]; then
         exit 0
     fi
     work=$(mktemp -d /tmp/ordeal-loopback-XXXXXX)
-    trap 'rm -rf "$work"' EXIT
+    # A fault makes its cgroups beside the agent's. Other agents would report them, except at the top
+    # of a hierarchy or in a group that is named like a lab's.
+    groups=()
+    trap 'rm -rf "$work"; for group in "${groups[@]}"; do find "$group" -depth -type d -delete || true; done' EXIT
+    while IFS=: read -r _ controllers own; do
+        [[ $own != / && $controllers != cpuset && -e /sys/fs/cgroup/$controllers/cgroup.procs ]] || continue
+        groups+=("/sys/fs/cgroup/$controllers/${work##*/}")
+        mkdir -p "${groups[-1]}/nodes"
+    done </proc/self/cgroup
     mkdir "$work/bin"
     cp "$programs"/ordeal{,d,-*} scenarios/baseline.yaml "$work/bin"
-    unshare --mount --ipc --net --pid --fork --kill-child --mount-proc bash "$0" "$programs" inside "$work"
+    (
+        for group in "${groups[@]}"; do echo 0 >"$group/nodes/cgroup.procs"; done
+        exec unshare --mount --ipc --net --pid --fork --kill-child --mount-proc bash "$0" "$programs" inside "$work"
+    )
     exit
 fi
 
