@@ -196,14 +196,14 @@ static double median(double *values, size_t count)
     return values[count / 2];
 }
 
-static void compare(void)
+static bool storm_is_cheap(void)
 {
     static const struct {
         const char *name;
         double (*cost)(void);
     } clients[] = {
         {"storm", cost_of_storm}, {"libpq", cost_of_libpq}, {"pgbench -C", cost_of_pgbench}};
-    enum { COUNT = 3 };
+    enum { COUNT = 3, LEAST_RATIO = 5 };
     double costs[COUNT][ROUNDS_MAX], medians[COUNT];
 
     for (int round = 0; round < rounds; round++)
@@ -215,9 +215,10 @@ static void compare(void)
                "%.2f)\n",
                clients[i].name, medians[i], costs[i][0], costs[i][rounds - 1]);
     }
-    printf("connect  the storm's client needs 1/%.1f of pgbench's time, 1/%.1f of libpq's (goal "
-           "1/5)\n",
-           medians[2] / medians[0], medians[1] / medians[0]);
+    printf("connect  the storm's client needs 1/%.1f of pgbench's time, 1/%.1f of libpq's (limit "
+           "1/%d of pgbench's)\n",
+           medians[2] / medians[0], medians[1] / medians[0], LEAST_RATIO);
+    return medians[2] >= LEAST_RATIO * medians[0];
 }
 
 static void storm(void)
@@ -248,9 +249,10 @@ START_TEST(bench)
     *to = (struct sockaddr_in){.sin_family = AF_INET, .sin_port = htons((uint16_t) fixture->port)};
     inet_pton(AF_INET, fixture->servers[0].address, &to->sin_addr);
     pin_both();
-    compare();
+    bool cheap = storm_is_cheap();
     storm();
     postgres_fixture_free(fixture);
+    ck_assert_msg(cheap, "the storm's client exceeds its limit");
 }
 END_TEST
 

@@ -28,6 +28,8 @@
 
 enum { RECORDS = 1000000, PAYLOAD = 64, OUTCOMES_MAX = 10000, OUTCOME_GOAL_MS = 10 };
 
+static double outcome_median_ms;
+
 static struct throwaway server;
 static char folder[64];
 static int rounds = 10, seconds = 5, clients = 16;
@@ -132,8 +134,9 @@ static void bench_outcomes(int64_t until_ns)
     }
     must(ledger_writer_close(writer, deadline_in_ms(60000), &err), &err);
     qsort(ms, count, sizeof *ms, compare);
+    outcome_median_ms = ms[count / 2];
     printf("outcomes %zu beside that load, until they are on the disk: p50 %.1f ms, p99 %.1f ms, "
-           "longest %.1f ms; %.1f %% within %d ms (goal)\n",
+           "longest %.1f ms; %.1f %% within %d ms (the limit of p50)\n",
            count, ms[count / 2], ms[count * 99 / 100], ms[count - 1],
            100.0 * (double) within / (double) count, OUTCOME_GOAL_MS);
 }
@@ -343,6 +346,7 @@ START_TEST(bench_all)
     bench_load();
     throwaway_stop(&server);
     rmdir(folder);
+    ck_assert_double_le(outcome_median_ms, OUTCOME_GOAL_MS);
 }
 END_TEST
 
@@ -364,7 +368,7 @@ int main(int argc, char **argv)
     suite_add_tcase(suite, cases);
     SRunner *runner = srunner_create(suite);
     srunner_set_fork_status(runner, CK_NOFORK);
-    srunner_run_all(runner, CK_SILENT);
+    srunner_run_all(runner, CK_NORMAL);
     int failed = srunner_ntests_failed(runner);
     srunner_free(runner);
     return failed == 0 ? 0 : 1;

@@ -39,6 +39,7 @@ static const struct set_point set_points[] = {
 
 static char *ordeal;
 static const char *lab;
+static int missed; /* set points */
 
 static enum status run(const char *const *argv, struct error *err)
 {
@@ -119,8 +120,9 @@ static enum status measure(const struct set_point *point, const struct pressure_
         printf(" %.1f", mean / point->unit);
         before = now;
     }
-    printf(", error of all %+.1f %%, of the worst %+.1f %% (goal %d)\n",
+    printf(", error of all %+.1f %%, of the worst %+.1f %% (limit %d)\n",
            100 * (sum / point->target - 1), worst, GOAL_PERCENT);
+    missed += worst > GOAL_PERCENT || worst < -GOAL_PERCENT;
     fflush(stdout);
     return status;
 }
@@ -165,5 +167,5 @@ int main(int argc, char **argv)
     free(ordeal);
     if (status != STATUS_OK)
         fprintf(stderr, "%s\n%s\n", err.message, err.detail);
-    return status == STATUS_OK ? 0 : 1;
+    return status == STATUS_OK && missed == 0 ? 0 : 1;
 }

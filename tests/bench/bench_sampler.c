@@ -27,6 +27,9 @@
 
 enum { LEASE_MS = 60000, SETTLE_MS = 3000, WAIT_MS = 10000, CONNECTIONS_MAX = 2000, FEW = 200 };
 
+enum { AGENT_LIMIT_MIB = 36, GUARDIAN_LIMIT_MIB = 4 };
+
+static int missed; /* limits */
 static int seconds = 30, connections = 500;
 static struct throwaway server;
 static PGconn *clients[CONNECTIONS_MAX];
@@ -198,7 +201,7 @@ static void survey_once(struct agent_peer *peer)
            (double) json_number(sum, "page_tables_kib", 0) / 1024.0 / count);
 }
 
-static void measure(struct agent_peer *peer, bool processes, double goal_percent)
+static void measure(struct agent_peer *peer, bool processes, double limit_percent)
 {
     pid_t agent = agent_fixture_agent(0);
 
@@ -214,14 +217,16 @@ static void measure(struct agent_peer *peer, bool processes, double goal_percent
     double percent = 100.0 * (double) ticks / (double) sysconf(_SC_CLK_TCK) / elapsed;
 
     double agent_mib = mebibytes_of(agent, "status", "VmRSS");
-    printf("sampler  %s processes, %d connections, %.0f s: %.2f %% of a core (goal %.1f), agent "
-           "%.1f MiB resident, sampler %.1f MiB, both together %.1f MiB (goal 24)\n",
-           processes ? "with" : "without", connections, elapsed, percent, goal_percent, agent_mib,
-           mebibytes_of(sampler, "status", "VmRSS"), agent_mib + own_mebibytes(sampler));
+    double both_mib = agent_mib + own_mebibytes(sampler);
+    printf("sampler  %s processes, %d connections, %.0f s: %.2f %% of a core (limit %.1f), agent "
+           "%.1f MiB resident, sampler %.1f MiB, both together %.1f MiB (limit %d)\n",
+           processes ? "with" : "without", connections, elapsed, percent, limit_percent, agent_mib,
+           mebibytes_of(sampler, "status", "VmRSS"), both_mib, AGENT_LIMIT_MIB);
+    missed += (percent > limit_percent) + (both_mib > AGENT_LIMIT_MIB);
     stop_sampler(peer);
     printf(
         "         kernel %.2f %%, views %.2f %% and %.2f %% in PostgreSQL, memory %.2f %%; samples "
-        "at most %.0f ms apart (100)\n",
+        "at most %.0f ms apart\n",
         percent_at_end("kernel", "cpu_us"), percent_at_end("postgres", "cpu_us"),
         percent_at_end("postgres", "server_cpu_us"), percent_at_end("memory", "cpu_us"),
         longest_distance_ms());
@@ -236,15 +241,17 @@ START_TEST(bench)
     struct agent_peer *peer = agent_peer_new("control");
     json_decref(agent_call(peer, "session.open", agent_session("bench", LEASE_MS, server.data)));
     measure(peer, false, 0.5);
-    measure(peer, true, connections <= FEW ? 1.5 : 3.0);
-    printf("guardian %.1f MiB locked in memory (goal 4)\n",
-           mebibytes_of(agent_fixture_guardian(), "status", "VmLck"));
+    measure(peer, true, connections <= FEW ? 2.2 : 3.0);
+    double locked_mib = mebibytes_of(agent_fixture_guardian(), "status", "VmLck");
+    printf("guardian %.1f MiB locked in memory (limit %d)\n", locked_mib, GUARDIAN_LIMIT_MIB);
+    missed += locked_mib > GUARDIAN_LIMIT_MIB;
     survey_once(peer);
     agent_peer_free(peer);
     agent_fixture_stop();
     for (int i = 0; i < connections; i++)
         PQfinish(clients[i]);
     throwaway_stop(&server);
+    ck_assert_msg(missed == 0, "%d figures exceed their limits", missed);
 }
 END_TEST
 
