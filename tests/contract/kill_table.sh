@@ -1,18 +1,23 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
+# takes: 200 s
+# EXTENT=full: every death of every fault at every moment
 # alone: it measures the time from a death to the undo
 # Every registered fault, held at every moment of its life, and somebody dies there: agent, guardian, both, the
 # orchestrator, the network to the agent, the node by a power cut. Each time the node looks as before within the lease
 # and a second, seen from outside and by the agent. What is not synced when the power goes is really gone.
 #
 # usage: tests/contract/kill_table.sh BUILD [PATTERN]   PATTERN: only cells whose "fault, moment, victim" contains it
-#        EXTENT=full: every death of every fault at every moment
+#        without one: each fault while it is active, and inside its injection and its undo
 #        TIER=fast: only process.freeze
 . tests/support/lab.sh "$1/variants/kill" "t-kill-$$"
 
 pattern=${2-}
 [ -n "$pattern" ] || [ "${TIER-}" != fast ] || pattern=process.freeze
+if [ -z "$pattern" ] && ! in_full; then
+    pattern=$(printf '%s|' {holding,'inside inject','inside undo'}', '{agent,power} 'holding, both' 'after inject, agent')'inside mkfs'
+fi
 
 lab_up -t tests/kill/lab.yaml
 write_everywhere n1 n2 n3 n4

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 240 s
 # The proof that a fault bites, turned off on purpose: injections do nothing and report that all is well. Then every
 # registered fault is inconclusive, and so is a run; with nothing turned off the same commands say that it bit.
 . tests/support/lab.sh "$1/variants/kill" "t-noeffect-$$"

@@ -10,12 +10,14 @@ FUZZ_PROGRAMS := $(FUZZ_SELECTED:%=$(BUILD)/tests/fuzz/fuzz_%)
 FUZZ_SETTINGS := BUILD=build-fuzz CC=$(FUZZ_CLANG) SAN=fuzzer-no-link,address,undefined OPTIMISE=-O0 \
 	CFLAGS='-w -fno-sanitize-recover=all'
 
-.PHONY: fuzz fuzz-programs
+.PHONY: fuzz fuzz-build fuzz-programs
 
-fuzz:
+fuzz-build:
 	$(if $(FUZZ_SELECTED),,$(error T=$(T) matches none of the fuzz targets: $(FUZZ_TARGETS)))
 	@PACKAGES="$(PACKAGES_BUILD) $(PACKAGES_FUZZ)" tests/install-packages
 	@$(MAKE) $(JOBS) --no-print-directory fuzz-programs $(FUZZ_SETTINGS)
+
+fuzz: fuzz-build
 	@tests/fuzz/run build-fuzz $(FUZZ_SECONDS) $(FUZZ_SELECTED)
 
 fuzz-programs: $(FUZZ_PROGRAMS)
