@@ -7,16 +7,22 @@
 #include <stdio.h>
 
 #include "faults/postgres/stress.h"
+#include "lib/base/buffer.h"
+#include "lib/base/owned.h"
+#include "lib/base/quote.h"
 
 enum { SETTLE_MS = 2000, RELATIONS_MAX = 1000000, BATCH = 100 };
+enum { VACUUMED_MAX = 25000 }; /* their names fit in one query of lib/pgwire */
 
 PARAMS(DEFAULT(INTEGER, relations, "10000", .minimum = BATCH, .maximum = RELATIONS_MAX,
                .help = "number of tables; about 2000 are created or dropped per second"),
        DEFAULT(INTEGER, clients, "4", .minimum = 1, .maximum = STORM_CLIENTS_MAX / 2,
                .help = "sessions that access all tables repeatedly"),
+       OPTIONAL(BOOLEAN, vacuum,
+                .help = "vacuum all tables in one statement instead of reading them"),
        STORM_TARGET_PARAMS);
 
-enum figure { OWN, THROUGH, TOTAL, USED, CACHE, FIGURES };
+enum figure { OWN, THROUGH, TOTAL, USED, CACHE, RETAINED, FIGURES };
 
 /* --- the work -------------------------------------------------------------------------------- */
 
@@ -25,9 +31,32 @@ enum figure { OWN, THROUGH, TOTAL, USED, CACHE, FIGURES };
     "CREATE FUNCTION note() RETURNS void LANGUAGE sql SECURITY DEFINER"                            \
     " SET search_path FROM CURRENT AS $$"                                                          \
     " INSERT INTO contexts SELECT pg_backend_pid(), sum(total_bytes), sum(used_bytes),"            \
-    " sum(total_bytes) FILTER (WHERE name = 'CacheMemoryContext')"                                 \
+    " sum(total_bytes) FILTER (WHERE name = 'CacheMemoryContext'),"                                \
+    " sum(free_bytes) FILTER (WHERE name = 'PgStat Pending' AND free_bytes > used_bytes)"          \
     " FROM pg_backend_memory_contexts ON CONFLICT (pid) DO UPDATE"                                 \
-    " SET total = excluded.total, used = excluded.used, cache = excluded.cache $$"
+    " SET total = excluded.total, used = excluded.used, cache = excluded.cache,"                   \
+    " retained = excluded.retained $$"
+
+/* VACUUM names its tables, since the workload's user may own others. */
+static struct storm_work work_of(struct arena *arena, const struct fault_params *params)
+{
+    struct storm_work work = {.clients = (size_t) params->clients};
+    OWNED_BUFFER struct buffer tables = BUFFER(RELATIONS_MAX * sizeof ",one1000000");
+
+    if (!params->vacuum) {
+        work.sql = arena_printf(arena,
+                                "DO $$ BEGIN FOR i IN 1..%" PRId64 " LOOP"
+                                " EXECUTE 'SELECT FROM one' || i; IF i %% %d = 0 THEN COMMIT;"
+                                " END IF; END LOOP; PERFORM note(); END $$",
+                                params->relations, BATCH);
+        return work;
+    }
+    for (int64_t i = 2; i <= params->relations; i++)
+        buffer_printf(&tables, ",one%" PRId64, i);
+    work.sql = arena_printf(arena, "VACUUM one1%s", buffer_text(&tables));
+    work.then = "SELECT note()";
+    return work;
+}
 
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
                              const struct fault_params *params)
@@ -37,37 +66,41 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
     const char **texts = arena_array(arena, 5, sizeof *texts);
 
     texts[0] = "CREATE TABLE contexts (pid int PRIMARY KEY, total bigint, used bigint, cache "
-               "bigint)";
+               "bigint, retained bigint)";
     texts[1] = told ? NOTE_FUNCTION
                     : "CREATE FUNCTION note() RETURNS void LANGUAGE sql AS"
                       " 'INSERT INTO contexts VALUES (pg_backend_pid()) ON CONFLICT DO NOTHING'";
-    texts[3] = arena_printf(arena,
-                            "DO $$ BEGIN FOR i IN 1..%" PRId64 " LOOP"
-                            " EXECUTE 'CREATE TABLE one' || i || ' (id int)';"
-                            " IF i %% %d = 0 THEN COMMIT; END IF; END LOOP; END $$",
-                            relations, BATCH);
+    /* VACUUM skips the tables of other owners */
+    const char *own =
+        arena_printf(arena, " EXECUTE format('ALTER TABLE one%%s OWNER TO %%I', i, %s);",
+                     quote_literal(arena, context->database->workload.user));
+    const char *create = arena_printf(arena,
+                                      "BEGIN FOR i IN 1..%" PRId64 " LOOP"
+                                      " EXECUTE 'CREATE TABLE one' || i || ' (id int)';%s"
+                                      " IF i %% %d = 0 THEN COMMIT; END IF; END LOOP; END",
+                                      relations, params->vacuum ? own : "", BATCH);
+    texts[3] = arena_printf(arena, "DO %s", quote_literal(arena, create));
     return (struct stress){
         .title = "postgres.catalog",
         .setup = texts,    /* until the third, */
         .fill = texts + 3, /* and until the fifth */
         .session = "SET synchronous_commit = local",
         .work_count = 1,
-        .works = {{arena_printf(arena,
-                                "DO $$ BEGIN FOR i IN 1..%" PRId64 " LOOP"
-                                " EXECUTE 'SELECT FROM one' || i; IF i %% %d = 0 THEN COMMIT;"
-                                " END IF; END LOOP; PERFORM note(); END $$",
-                                relations, BATCH),
-                   (size_t) params->clients}},
+        .works = {work_of(arena, params)},
         .sample_sql = arena_printf(
             arena,
             "SELECT max(1024 * substring(pg_read_file('/proc/' || pid || '/smaps_rollup', 0, 8192,"
             " true) FROM 'Pss_Anon: +(\\d+)')::bigint), (SELECT count(*) FROM contexts),"
             " (SELECT max(total) FROM contexts),"
-            " (SELECT max(used) FROM contexts), (SELECT max(cache) FROM contexts)"
+            " (SELECT max(used) FROM contexts), (SELECT max(cache) FROM contexts),"
+            " (SELECT max(retained) FROM contexts)"
             " FROM pg_stat_activity WHERE application_name = 'ordeal %s'"
             " AND pid <> pg_backend_pid()",
             context->uid),
         .figure_count = FIGURES,
+        .unsupported = params->vacuum && relations > VACUUMED_MAX
+                           ? arena_printf(arena, "vacuum takes at most %d relations", VACUUMED_MAX)
+                           : NULL,
     };
 }
 
@@ -90,6 +123,9 @@ static void describe(const struct fault_params *params, const int64_t *numbers, 
                                      "context_bytes", (json_int_t) total, "context_used_bytes",
                                      (json_int_t) used, "cache_bytes", (json_int_t) cache,
                                      "passes_per_second", stress_worked(numbers, 0)));
+    if (params->vacuum)
+        json_object_set_new(json, "retained_bytes",
+                            json_integer(stress_figure(numbers, RETAINED).most));
     observation_set(ret_observation,
                     stress_figure(numbers, THROUGH).most > 0 && own > 1024 * relations
                         ? EFFECT_ACTIVE
@@ -101,12 +137,15 @@ static void describe(const struct fault_params *params, const int64_t *numbers, 
 STRESS_FUNCTIONS(plan_of, describe)
 
 static const struct fault_metric totals[] = {
-    {"session_bytes", "memory per session", "MiB", METRIC_MIB, .decimals = 1},
+    {"session_bytes", "memory per session", "MiB", METRIC_MIB, .decimals = 1,
+     .compared_as = "memory"},
     {"context_bytes", "memory contexts allocated", "MiB", METRIC_MIB, .decimals = 1,
      .zero_is_unknown = true},
     {"context_used_bytes", "memory contexts used", "MiB", METRIC_MIB, .decimals = 1,
      .zero_is_unknown = true},
     {"cache_bytes", "catalog cache", "MiB", METRIC_MIB, .decimals = 1, .zero_is_unknown = true},
+    {"retained_bytes", "freed but retained for statistics", "MiB", METRIC_MIB, .decimals = 1,
+     .zero_is_unknown = true, .compared_as = "retained"},
     {0},
 };
 

@@ -18,7 +18,7 @@ PARAMS(DEFAULT(DURATION, every, "2s", .minimum = 100, .maximum = EVERY_MAX_MS,
                .help = "sessions that update the table continuously"),
        STORM_TARGET_PARAMS);
 
-enum figure { CHECKPOINTS, PAGES, WRITE_MS, FULL_PAGES, FIGURES };
+enum figure { CHECKPOINTS, PAGES, WRITE_MS, SYNC_MS, FULL_PAGES, FIGURES };
 
 /* --- the work -------------------------------------------------------------------------------- */
 
@@ -30,11 +30,12 @@ static const char *sample_sql_of(struct arena *arena, int version)
     if (version >= 17)
         return arena_printf(arena,
                             "SELECT num_timed + num_requested, buffers_written,"
-                            " write_time::bigint, %s FROM pg_stat_checkpointer",
+                            " write_time::bigint, sync_time::bigint, %s FROM pg_stat_checkpointer",
                             full);
     return arena_printf(arena,
                         "SELECT checkpoints_timed + checkpoints_req, buffers_checkpoint,"
-                        " checkpoint_write_time::bigint, %s FROM pg_stat_bgwriter",
+                        " checkpoint_write_time::bigint, checkpoint_sync_time::bigint,"
+                        " %s FROM pg_stat_bgwriter",
                         full);
 }
 
@@ -90,6 +91,7 @@ static void describe(const struct fault_params *params, const int64_t *numbers, 
     double each = done > 0 ? (double) done : 1;
     double pages = (double) stress_figure(numbers, PAGES).grown / each;
     double write_ms = (double) stress_figure(numbers, WRITE_MS).grown / each;
+    double sync_ms = (double) stress_figure(numbers, SYNC_MS).grown / each;
     double full = stress_rate(numbers, FULL_PAGES);
     char images[64] = "";
 
@@ -101,11 +103,12 @@ static void describe(const struct fault_params *params, const int64_t *numbers, 
                                            write_ms, "full_pages_per_second", full,
                                            "changes_per_second", stress_worked(numbers, 0),
                                            "p99_us", (json_int_t) numbers[STRESS_P99_US]));
+    json_object_set_new(json, "ms_each", json_real(write_ms + sync_ms));
     observation_set(
         ret_observation,
         done > 0 && pages > 0 && numbers[STRESS_WORKED + 1] > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL,
         json, "%" PRId64 " checkpoints, each of %.0f pages in %.0f ms; %.0f updates/s%s", done,
-        pages, write_ms, stress_worked(numbers, 0), images);
+        pages, write_ms + sync_ms, stress_worked(numbers, 0), images);
 }
 
 STRESS_FUNCTIONS(plan_of, describe)
@@ -114,6 +117,8 @@ static const struct fault_metric totals[] = {
     {"checkpoints", "checkpoints", "", 1, .decimals = 0},
     {"pages_each", "pages per checkpoint", "", 1, .decimals = 0},
     {"write_ms_each", "write time per checkpoint", "ms", 1, .decimals = 0},
+    {"ms_each", "time per checkpoint", "ms", 1, .decimals = 0, .zero_is_unknown = true,
+     .compared_as = "time"},
     {"full_pages_per_second", "full-page images", "1/s", 1, .decimals = 0, .zero_is_unknown = true},
     {"changes_per_second", "updates", "1/s", 1, .decimals = 0, .compared_as = "changes",
      .higher_is_better = true},

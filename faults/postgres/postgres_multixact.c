@@ -280,8 +280,11 @@ static void describe(const struct fault_params *params, const int64_t *numbers, 
                      struct observation *ret_observation)
 {
     const char *reach = params->reach, *worst = worst_of(numbers);
+    double updates = stress_worked(numbers, 1);
 
     add_numbers(json, numbers);
+    if (updates > 0) /* by Little's law: most updates are still queued when a short fault ends */
+        json_object_set_new(json, "update_seconds", json_real((double) params->updaters / updates));
     stress_drop_unknown(json, "replay_lag_bytes", numbers, REPLAY_LAG);
     observation_set(ret_observation, effect_of(reach, numbers), json,
                     "%.0f multixacts/s of up to %" PRId64
@@ -310,6 +313,8 @@ static const struct fault_metric totals[] = {
     {"p50_us", "p50 latency", "ms", 1e-3, .decimals = 2, .zero_is_unknown = true},
     {"p99_us", "p99 latency", "ms", 1e-3, .decimals = 2, .zero_is_unknown = true},
     {"updates_per_second", "updates", "1/s", 1, .decimals = 2, .higher_is_better = true},
+    {"update_seconds", "estimated update latency", "s", 1, .decimals = 1,
+     .compared_as = "update-latency"},
     {"waiting_offset_slru", "mean sessions waiting for MultiXactOffsetSLRU", "", 1, .decimals = 1},
     {"waiting_member_slru", "mean sessions waiting for MultiXactMemberSLRU", "", 1, .decimals = 1},
     {"waiting_offset_buffer", "mean sessions waiting for MultiXactOffsetBuffer", "", 1,

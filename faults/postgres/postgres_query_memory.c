@@ -21,9 +21,11 @@ PARAMS(DEFAULT(INTEGER, rows, "1000000", .minimum = KNOWN_PART, .maximum = ROWS_
                .help = "sessions that run the query continuously"),
        DEFAULT(CHOICE, statistics, "stale", .choices = "stale|fresh",
                .help = "stale: the table is not analyzed after loading; fresh: it is"),
+       OPTIONAL(INTEGER, workers, .minimum = 1, .maximum = 1024,
+                .help = "parallel workers for each query; by default the queries are serial"),
        STORM_TARGET_PARAMS);
 
-enum figure { LARGEST, ALL, PEAK, SHARED, ALLOWED, TEMPORARY, FIGURES };
+enum figure { LARGEST, ALL, PEAK, SHARED, ALLOWED, TEMPORARY, WORKERS, FIGURES };
 
 /* --- the work -------------------------------------------------------------------------------- */
 
@@ -55,7 +57,8 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         .title = "postgres.query-memory",
         .setup = setup,
         .fill = copy,
-        .session = "SET max_parallel_workers_per_gather = 0",
+        .session = arena_printf(arena, "SET max_parallel_workers_per_gather = %" PRId64,
+                                params->workers.value),
         .work_count = 1,
         .works = {{"SELECT count(*) FROM accounts JOIN orders ON account = id",
                    (size_t) params->clients}},
@@ -64,8 +67,9 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
             "SELECT max(own)::bigint, sum(own)::bigint, max(peak)::bigint, max(shared)::bigint,"
             " (pg_size_bytes(current_setting('work_mem')) *"
             " current_setting('hash_mem_multiplier')::float8)::bigint,"
-            " (SELECT temp_bytes FROM pg_stat_database WHERE datname = current_database()) FROM"
-            " (SELECT 1024 * substring(pg_read_file('/proc/' || pid || '/smaps_rollup', 0, 8192,"
+            " (SELECT temp_bytes FROM pg_stat_database WHERE datname = current_database()),"
+            " count(*) FILTER (WHERE backend_type = 'parallel worker') FROM (SELECT backend_type,"
+            " 1024 * substring(pg_read_file('/proc/' || pid || '/smaps_rollup', 0, 8192,"
             " true) FROM 'Pss_Anon: +(\\d+)')::bigint AS own,"
             " 1024 * substring(status FROM 'VmHWM:\\s+(\\d+)')::bigint AS peak,"
             " 1024 * (substring(status FROM 'RssFile:\\s+(\\d+)')::bigint +"
@@ -102,6 +106,7 @@ static void describe(const struct fault_params *params, const int64_t *numbers, 
     int64_t allowed = stress_figure(numbers, ALLOWED).last;
     bool beyond = allowed > 0 && largest > 2 * allowed;
     bool bites = fresh ? numbers[STRESS_WORKED] > 0 && !beyond : beyond;
+    bool lacks_workers = params->workers.known && stress_figure(numbers, WORKERS).most == 0;
 
     json_object_update_new(
         json, json_pack("{s:I, s:I, s:I, s:f, s:f, s:I}", "session_bytes", (json_int_t) largest,
@@ -109,11 +114,12 @@ static void describe(const struct fault_params *params, const int64_t *numbers, 
                         "temporary_bytes_per_second", stress_rate(numbers, TEMPORARY),
                         "answers_per_second", stress_worked(numbers, 0), "p50_us",
                         (json_int_t) numbers[STRESS_P50_US]));
-    observation_set(ret_observation, bites ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
+    observation_set(ret_observation, bites && !lacks_workers ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
                     "a session used up to %.0f MiB where work_mem allows %.0f MiB, all sessions "
-                    "%.0f MiB; %.2f queries/s, %.1f MiB/s of temporary files",
+                    "%.0f MiB; %.2f queries/s, %.1f MiB/s of temporary files%s",
                     (double) largest / 0x1p20, (double) allowed / 0x1p20, (double) all / 0x1p20,
-                    stress_worked(numbers, 0), stress_rate(numbers, TEMPORARY) / 0x1p20);
+                    stress_worked(numbers, 0), stress_rate(numbers, TEMPORARY) / 0x1p20,
+                    lacks_workers ? "; no parallel worker ran" : "");
 }
 
 STRESS_FUNCTIONS(plan_of, describe)
@@ -122,7 +128,8 @@ static const struct fault_metric totals[] = {
     {"session_bytes", "memory per session", "MiB", METRIC_MIB, .decimals = 1,
      .compared_as = "memory"},
     {"allowed_bytes", "memory allowed per session", "MiB", METRIC_MIB, .decimals = 1},
-    {"all_bytes", "memory of all sessions", "MiB", METRIC_MIB, .decimals = 1},
+    {"all_bytes", "memory of all sessions", "MiB", METRIC_MIB, .decimals = 1,
+     .compared_as = "memory-all"},
     {"answers_per_second", "queries completed", "1/s", 1, .decimals = 2, .compared_as = "answers",
      .higher_is_better = true},
     {"temporary_bytes_per_second", "temporary file writes", "MiB/s", METRIC_MIB, .decimals = 1},

@@ -33,7 +33,7 @@ PARAMS(FIELD(OPTIONAL, INTEGER, preset, "case", .minimum = 1, .maximum = SHAPES,
                .help = "maintenance_work_mem"),
        STORM_TARGET_PARAMS);
 
-enum figure { OWN, DONE, SPENT_US, WAL, FIGURES };
+enum figure { OWN, DONE, SPENT_US, WAL, INDEX_PASSES, FIGURES };
 
 /* --- the work -------------------------------------------------------------------------------- */
 
@@ -94,12 +94,15 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         .sample_sql = arena_printf(
             arena,
             "SELECT 1024 * substring(%s::text"
-            " FROM 'RssAnon:\\s+(\\d+)')::bigint, done, spent, wal FROM (SELECT count(*) AS done,"
+            " FROM 'RssAnon:\\s+(\\d+)')::bigint, done, spent, wal, %s"
+            " FROM (SELECT count(*) AS done,"
             " (sum(extract(epoch FROM ended - begun)) * 1000000)::bigint AS spent,"
             " sum(wal)::bigint AS wal FROM passes WHERE ended IS NOT NULL) AS all_passes"
             " LEFT JOIN pg_stat_activity ON application_name = 'ordeal %s' AND query ~ '^VACUUM'"
             " AND state = 'active' LIMIT 1",
             stress_privileged("pg_read_file('/proc/' || pid || '/status', 0, 8192, true)"),
+            stress_privileged("(SELECT max(index_vacuum_count + (phase = 'vacuuming indexes')::int)"
+                              " FROM pg_stat_progress_vacuum WHERE pid = pg_stat_activity.pid)"),
             context->uid),
         .figure_count = FIGURES,
         .sample_ms = SAMPLE_MS,
@@ -123,6 +126,7 @@ static void describe(const struct fault_params *params, const int64_t *numbers, 
     double seconds = (double) stress_figure(numbers, SPENT_US).last / each / 1e6;
     double wal = (double) stress_figure(numbers, WAL).last / each;
     int64_t own = stress_figure(numbers, OWN).most;
+    int64_t passes = stress_figure(numbers, INDEX_PASSES).most;
     char cost[96] = "";
     const struct shape shape = shape_of(params);
 
@@ -131,6 +135,8 @@ static void describe(const struct fault_params *params, const int64_t *numbers, 
                         (json_int_t) params->rows * shape.sizes, "updated", shape.update, "indexes",
                         shape.index ? 1 : 0, "vacuums", (json_int_t) done, "seconds_each", seconds,
                         "wal_bytes_each", wal, "session_bytes", (json_int_t) own));
+    if (passes > 0)
+        json_object_set_new(json, "index_passes", json_integer(passes));
     stress_drop_unknown(json, "session_bytes", numbers, OWN);
     if (!stress_drop_unknown(json, "wal_bytes_each", numbers, WAL))
         snprintf(cost, sizeof cost, " and %.2f MiB of WAL; the session used up to %.1f MiB",
@@ -152,6 +158,7 @@ static const struct fault_metric totals[] = {
      .compared_as = "wal"},
     {"session_bytes", "session memory", "MiB", METRIC_MIB, .decimals = 1, .zero_is_unknown = true,
      .compared_as = "memory"},
+    {"index_passes", "index passes", "", 1, .decimals = 0, .compared_as = "index-passes"},
     {0},
 };
 

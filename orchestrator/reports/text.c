@@ -206,7 +206,8 @@ static const char *headline_metrics(const struct text *text, const struct inject
 
         if (metric->compared_as != NULL && value.known)
             list = arena_printf(text->arena, "%s%s%s %.*f%s%s", list, list[0] == '\0' ? step : ", ",
-                                metric->label, metric->decimals, value.value, rate ? "" : " ",
+                                metric->label, metric->decimals, value.value,
+                                rate || metric->unit[0] == '\0' ? "" : " ",
                                 rate ? "/s" : metric->unit);
     }
     return list;
