@@ -70,10 +70,11 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
     texts[1] = told ? NOTE_FUNCTION
                     : "CREATE FUNCTION note() RETURNS void LANGUAGE sql AS"
                       " 'INSERT INTO contexts VALUES (pg_backend_pid()) ON CONFLICT DO NOTHING'";
-    /* VACUUM skips the tables of other owners */
-    const char *own =
-        arena_printf(arena, " EXECUTE format('ALTER TABLE one%%s OWNER TO %%I', i, %s);",
-                     quote_literal(arena, context->database->workload.user));
+    /* VACUUM skips the tables of other owners, and has no pending statistics for empty ones */
+    const char *own = arena_printf(arena,
+                                   " EXECUTE format('ALTER TABLE one%%s OWNER TO %%I', i, %s);"
+                                   " EXECUTE format('INSERT INTO one%%s VALUES (1)', i);",
+                                   quote_literal(arena, context->database->workload.user));
     const char *create = arena_printf(arena,
                                       "BEGIN FOR i IN 1..%" PRId64 " LOOP"
                                       " EXECUTE 'CREATE TABLE one' || i || ' (id int)';%s"

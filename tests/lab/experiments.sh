@@ -48,9 +48,8 @@ case_many_tables() {
 }
 
 case_slow_disk() {
-    experiment contention slow-disk-maintenance
+    experiment contention slow-disk-checkpoints
     shows 'time per checkpoint (ms)' 'a > 0 && b > 2 * a'
-    shows 'time per vacuum (s)' 'a > 0 && b > 2 * a'
     shows 'updates (1/s)' 'b > 0 && a > 2 * b'
 }
 

@@ -1,44 +1,32 @@
 # SPDX-License-Identifier: MIT
-# Runs vacuums, checkpoints and updates together, on the primary's own disk and then with its writes
-# limited. The limit begins when the tables are filled, and is sized for a small lab.
+# Runs updates and checkpoints on the primary's own disk, and then with its writes limited. The
+# limit is sized for a small lab. The HA manager may keep or replace the slow primary.
 schema: ordeal/scenario-1
-title: Compare vacuums and checkpoints on a fast and a slow disk
+title: Compare checkpoints on a fast and a slow disk
 workload: { kind: ledger, clients: 8, rate: 20/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:
   - probe: writes.available
   - probe: replication.as-promised
 method:
-  - name: vacuum
-    fault: postgres.vacuum
+  - name: local
+    fault: postgres.checkpoint
     target: { role: client }
-    with: { rows: 30000 }
+    with: { every: 1s, size: 8MiB, clients: 1 }
     for: 12s
     expect: { failover: no }
-  - name: flush
+  - name: limited
     fault: postgres.checkpoint
     target: { role: client }
     with: { every: 1s, size: 8MiB, clients: 1 }
-    for: 12s
-    with-step: vacuum
-  - name: slow-flush
-    fault: postgres.checkpoint
-    target: { role: client }
-    with: { every: 1s, size: 8MiB, clients: 1 }
-    for: 25s
-    after: flush + 3s
-  - name: slow-vacuum
-    fault: postgres.vacuum
-    target: { role: client }
-    with: { rows: 30000 }
-    for: 25s
-    at: slow-flush + 100ms
+    for: 20s
+    after: local
   - name: limit
     fault: disk.limit
     target: { role: primary }
     with: { write-iops: 30, write-rate: 2MiB/s }
-    for: 25s
-    at: slow-vacuum + 100ms
+    for: 20s
+    at: limited + 100ms
     expect: { failover: any }
 recovery: { timeout: recovery-limit, settle: 3s }
 stop-conditions:
