@@ -8,7 +8,7 @@
 # make unit           build, and run the tests that need no root; installs nothing
 # make check          install missing packages, build, run the fast tests, lint the changed files
 # make check-full     run every test with all of its cases, lint all files
-# make release-check  run every suite, in parts that can be resumed; see tests/release/README.md
+# make release-check  test a commit for a release, in parts that can be resumed; see tests/release/README.md
 # make check-versions test failover, restore and MultiXacts on PostgreSQL 13 to 18, smoke on 13 and 18
 # make defects        show known defects of PostgreSQL and Patroni on labs; accepts CASES=
 # make coverage       run the fast tests, and print the share of executed lines by directory
@@ -19,7 +19,7 @@
 # make mutate         run the mutation tests: every mutant must fail a test; accepts T=
 # make fuzz           run each fuzz target for FUZZ_SECONDS=180, with sanitizers; accepts T=
 # make vm             test in a virtual machine with cgroup v2, device-mapper and NVMe; accepts CASES=
-# make soak N=20      test healthy clusters N times, and run every calibration on a live cluster
+# make soak N=20      run the long suites, and test healthy clusters N times; can be resumed
 # make arm64          cross-compile into build-arm64/
 # make oldest         build into build-oldest/ with the oldest supported compiler and libraries
 # make deps           install the packages listed below and, if Go is installed, the S3 server
@@ -352,6 +352,14 @@ actionlint:
 	@tests/portability/install-tools $(ACTIONLINT_FOLDER) $(ACTIONLINT)
 	$(ACTIONLINT_FOLDER)/bin/actionlint .github/workflows/*.yml
 
+# The parts of release-check and soak run side by side, so none of them may have to install or link.
+.PHONY: suite-setup
+suite-setup: patroni pgpool lint-tools s3 $(addprefix postgresql-,$(POSTGRES_VERSIONS) 17.9 17.10)
+	@PACKAGES="$(PACKAGES_TEST) $(PACKAGES_VM) $(PACKAGES_DEB) $(PACKAGES_LINTIAN) $(PACKAGES_ARM64) $(PACKAGES_FUZZ)" \
+		tests/install-packages
+	@tests/support/prebuild $(BUILD) roots
+	@$(MAKE) $(JOBS) --no-print-directory all test-programs bench-programs
+
 release-check:
 	@tests/release/run tests/release/parts
 
@@ -364,9 +372,8 @@ vm: deps
 	@$(MAKE) $(JOBS) --no-print-directory all test-programs
 	@tests/vm/run $(BUILD) $(CASES)
 
-soak: patroni
-	@$(MAKE) $(JOBS) --no-print-directory all test-programs
-	@tests/soak/run $(BUILD) $(N)
+soak:
+	@PART_LIMIT_S=10800 tests/release/run tests/soak/parts soak
 
 patroni: deps
 	@PACKAGES="$(PACKAGES_PATRONI)" tests/install-packages

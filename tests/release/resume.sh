@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# takes: 15 s
 # tests/release/run in a repository of its own: results, resuming, shards and later commits.
 set -euo pipefail
 source=$PWD
@@ -18,7 +19,7 @@ fail() {
 commit() { git -c user.name=test -c user.email=test@example.org commit -q --allow-empty -m "$1"; }
 runs() { # CODE PARTS-THAT-RUN [VARIABLE=VALUE]...
     local code=0
-    env "${@:3}" "$source/tests/release/run" "$work/parts" >"$work/out" 2>&1 || code=$?
+    env "${@:3}" "$source/tests/release/run" "$work/parts" "${kind-release}" >"$work/out" 2>&1 || code=$?
     [ "$code" = "$1" ] || fail "exit $code, not $1"
     [ "$(sed -n 's/^running //p' "$work/out" | xargs)" = "$2" ] || fail "it did not run just: $2"
 }
@@ -29,12 +30,12 @@ printf 'scenario  verdict \na  pass\nb  inconclusive\n    the reason\nc  skipped
 echo 'PASS  all 7 checks passed' >"$work/single"
 cat >"$work/parts" <<END
 #!/bin/sh
-echo 'good . $source/tests/support/reports.sh; for _ in \$(seq 99); do count_healthy $work/single busy; done'
-echo 'profile . $source/tests/support/reports.sh; count_healthy $work/profile'
-echo 'bad test -e $work/fixed || exit 77'
-echo 'slow test -z "\$PART_LIMIT_S" || sh -c "$work/slow; :"'
-echo 'lab/some echo 3 passed, 0 failed, 2 skipped'
-echo 'optional echo 0 passed, 0 failed, 1 skipped; false'
+echo '1 alone good . $source/tests/support/reports.sh; for _ in \$(seq 99); do count_healthy $work/single busy; done'
+echo '1 alone profile . $source/tests/support/reports.sh; count_healthy $work/profile'
+echo '1 alone bad test -e $work/fixed || exit 77'
+echo '1 alone slow test -z "\$PART_LIMIT_S" || sh -c "$work/slow; :"'
+echo '1 alone lab/some echo 3 passed, 0 failed, 2 skipped'
+echo '1 alone optional echo 0 passed, 0 failed, 1 skipped; false'
 END
 printf '#!/bin/bash\ntrap "sleep 1; touch %s/cleaned" EXIT\nsleep 60\n' "$work" >"$work/slow"
 chmod +x "$work/parts" "$work/slow"
@@ -54,7 +55,7 @@ runs 1 'good bad lab/some optional'
 says '^\| bad .* fail '
 says '^\| lab/some .* pass \| 2 \|'
 says '^4 passed, 1 failed, 1 skipped$'
-says 'healthy clusters: 101, of which 99 on a busy host; 0 failed, 1 were inconclusive'
+says 'first attempts: 101, of which 99 on a busy host; 0 failed, 1 were inconclusive'
 
 touch "$work/fixed" uncommitted
 runs 2 ''
@@ -74,6 +75,39 @@ runs 0 profile ONLY=profile
 runs 1 optional
 says '; 1 failed, 2 were inconclusive'
 
+# A fix clears the failure for the release, but the first attempts stay as they were.
+second=$(git rev-parse HEAD)
+echo 'FAIL  durability' >"$work/single"
+commit third
+third=$(git rev-parse HEAD)
+runs 0 good ONLY=good
+echo 'PASS  all' >"$work/single"
+commit fourth
+runs 0 good ONLY=good SINCE="$third"
+says 'first attempts: 99, .*; 99 failed'
+says 'after the fixes: 99, .*; 0 failed'
+runs 0 good ONLY=good SINCE="$second"
+says 'first attempts: 101, .*; 0 failed'
+
+# Parts of one stage that wait for each other end only if they run at once.
+mkfifo "$work/pipe" "$work/priority"
+cat >"$work/parts" <<END
+#!/bin/sh
+echo '3 alone after grep 19 $work/read'
+echo '1 setup build test ! -e $work/broken'
+echo '2 shared first cat $work/priority >$work/pipe'
+echo '2 shared second cat $work/pipe >$work/read'
+echo '2 background low nice >$work/priority'
+END
+kind=soak
+runs 0 'build first second low after' PART_LIMIT_S=60
+runs 0 build
+touch "$work/broken"
+runs 2 build ONLY=after
+
+# No test is lost. The part `check` has the tiers unit and fast, and `sanitizers` every program.
 cd "$source"
-tests/release/parts | sed -n 's/.* T=//p' >"$work/patterns"
-! tests/run --list | grep -vFf "$work/patterns" || fail "these tests are in no part"
+{ tests/release/parts && tests/soak/parts && TIER=fast tests/run --list; } >"$work/out"
+for script in $(TIER='' tests/run --list .sh) tests/soak/*.sh; do
+    grep -qF "$script" "$work/out" || fail "$script is in no part"
+done

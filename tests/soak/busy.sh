@@ -1,15 +1,16 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # alone: it keeps all CPUs busy
 # limit: 3600 s
+# takes: 240 s
 # A healthy cluster on a busy host: six busy loops, and the load workers stopped for 0.7 s at three
 # random times of each run. No run may fail, and at most one in ten may be inconclusive. An outage
 # of 10 s must still fail a limit of 5 s.
 #
 # usage: [SEED=N] [RUNS=DIRECTORY TO KEEP] tests/soak/busy.sh BUILD [PROFILE [OPTION OF lab up]...]
 . tests/support/lab.sh "$1" "busy-$$"
-RANDOM=${SEED-1}
+RANDOM=${SEED-2}
 runs=${RUNS-$(mktemp -d -p "${RESULTS-$work}" busy-XXXX)/runs}
 
 stall_workers() {

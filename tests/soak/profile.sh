@@ -2,11 +2,11 @@
 # SPDX-License-Identifier: MIT
 # A shipped profile on the shipped lab that is made for it: all of it must pass.
 #
-# usage: tests/soak/profile.sh BUILD PROFILE FOLDER [ARCHIVER]
+# usage: tests/soak/profile.sh BUILD PROFILE [FOLDER [ARCHIVER]]
 #        ARCHIVER, for profile archive: wal-g (on S3), its double, or pgbackrest; else what the lab finds
 # environment: MANAGER   the lab's HA manager instead of the lab file's, such as patroni
 . tests/support/lab.sh "$1" "t-profile-$$"
-profile=$2 run=$3 archiver=${4-}
+profile=$2 run=${3:-$work/run} archiver=${4-}
 declare -A made_for=([node]=node [connections]=pooler [contention]=contention [archive]=archive [store]=archive-s3)
 file=topologies/lab-${made_for[$profile]}.yaml
 tool=auto
