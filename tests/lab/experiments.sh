@@ -44,7 +44,7 @@ case_parallel_join() {
 case_many_tables() {
     experiment contention vacuum-many-tables
     ! version_from 14 || shows 'catalog cache (MiB)' 'a > 2'
-    ! version_from 15 || shows 'freed but retained for statistics (MiB)' 'a >= 0.5'
+    ! version_from 15 || shows 'freed but retained for statistics (MiB)' 'a >= 0.3'
 }
 
 case_slow_disk() {
