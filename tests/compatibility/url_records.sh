@@ -15,7 +15,7 @@ cd "$work" || exit
 new_server 1
 new_standby 2 1
 as_user point 1
-expect 0 as_user "$released" run failover --url "$url" --yes -o recorded \
+HEALTHY_RUNS='' expect 0 as_user "$released" run failover --url "$url" --yes -o recorded \
     --action 'failover=stop 1 fast && pg_ctl -D data2 -sw promote && point 2'
 evaluates_as_recorded "$work/recorded" durability failover-time
 

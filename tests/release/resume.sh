@@ -9,6 +9,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 git init -q "$work/tree"
 cd "$work/tree"
+unset LABS PART_LIMIT_S
 export RESULTS=$work/results
 
 fail() {

@@ -43,7 +43,7 @@ expect() {
     local wanted=$1 got=0
     shift
     "$@" >"$work/out" 2>"$work/err" || got=$?
-    [ "$wanted" -ne 0 ] || [[ " $* " != *" run "* ]] || count_healthy "$work/out"
+    [ "$wanted" -ne 0 ] || [[ " $* " != *" run "* ]] || count_healthy "$work/out" quiet "$got"
     ! malformed_events "$work/err" || fail "a malformed event: $*"
     [ "$got" -eq "$wanted" ] && return
     cat "$work/err" "$work/out"

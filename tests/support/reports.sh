@@ -46,13 +46,14 @@ sys.exit(not cases or bad != (sys.argv[2] != "0"))' "$1/junit.xml" "$2" && retur
 }
 
 # For make release-check: adds the verdict of each run in the output of `ordeal run` to the file
-# $HEALTHY_RUNS. These are runs that should pass.
-count_healthy() { # FILE [busy]
-    [ -z "${HEALTHY_RUNS-}" ] || awk -v host="${2-quiet}" '
-        NR == 1 && /^(PASS|FAIL|INCONCLUSIVE|ABORTED|REFUSED|NOT RECOVERED)  / { print tolower($1), host }
+# $HEALTHY_RUNS. These are runs that should pass, so a failure without a verdict counts too.
+count_healthy() { # FILE [quiet|busy [EXIT-CODE]]
+    [ -z "${HEALTHY_RUNS-}" ] || awk -v host="${2-quiet}" -v code="${3-0}" '
+        NR == 1 && /^(PASS|FAIL|INCONCLUSIVE|ABORTED|REFUSED|NOT RECOVERED)  / { print tolower($1), host; bad += $1 != "PASS" }
         table && /^$|^[^ ][^:]*: (min|none) / { exit }
-        table && /^[^ ]/ && $2 != "skipped" { print $2, host }
-        /^scenario +verdict / { table = 1 }' "$1" >>"$HEALTHY_RUNS"
+        table && /^[^ ]/ && $2 != "skipped" { print $2, host; bad += $2 != "pass" }
+        /^scenario +verdict / { table = 1 }
+        END { if (code != 0 && !bad) print "fail", host }' "$1" >>"$HEALTHY_RUNS"
 }
 
 # Prints the complaints of a run about events that do not match their declaration; fails without any.
