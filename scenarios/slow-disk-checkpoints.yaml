@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # Runs updates and checkpoints on the primary's own disk, and then with its writes limited. The
-# limit is sized for a small lab. The HA manager may keep or replace the slow primary.
+# limit is sized for a small lab. No failover may follow.
 schema: ordeal/scenario-1
 title: Compare checkpoints on a fast and a slow disk
 workload: { kind: ledger, clients: 8, rate: 20/s, rows: 2 }
@@ -12,22 +12,22 @@ method:
   - name: local
     fault: postgres.checkpoint
     target: { role: client }
-    with: { every: 1s, size: 8MiB, clients: 1 }
+    with: { every: 1s, size: 2MiB, clients: 1 }
     for: 12s
     expect: { failover: no }
   - name: limited
     fault: postgres.checkpoint
     target: { role: client }
-    with: { every: 1s, size: 8MiB, clients: 1 }
+    with: { every: 1s, size: 2MiB, clients: 1 }
     for: 20s
     after: local
   - name: limit
     fault: disk.limit
     target: { role: primary }
-    with: { write-iops: 30, write-rate: 2MiB/s }
+    with: { write-iops: 200 }
     for: 20s
     at: limited + 100ms
-    expect: { failover: any }
+    expect: { failover: no }
 recovery: { timeout: recovery-limit, settle: 3s }
 stop-conditions:
   - probe: writes.available
