@@ -54,11 +54,28 @@ static bool is_excused(const struct counting *c, int64_t begun_ns)
     return periods_skip(&c->excused, begun_ns) != begun_ns;
 }
 
+/* The probe itself holds a write back while earlier ones wait. That is a failure if they hang. */
+static bool server_caught_up(const struct outage *outage, const struct failed_attempt *held)
+{
+    size_t end = outage_ack_index(outage, held->done_ns + LAST_NS);
+
+    for (size_t i = outage_ack_index(outage, held->first_ns); i < end; i++) {
+        const struct ack *ack = &outage->acks[i];
+
+        if (ack->new_connection == held->new_connection && ack->node == held->node &&
+            (held->timeline == 0 || ack->timeline == held->timeline))
+            return true;
+    }
+    return false;
+}
+
 static bool failure_counts(const struct counting *c, const struct failed_attempt *at)
 {
     if (at->first_ns == 0 || at->new_connection != c->new_connections ||
         is_excused(c, at->first_ns))
         return false;
+    if (strcmp(at->sqlstate, LEDGER_BACKLOG) == 0)
+        return !server_caught_up(c->outage, at);
     if (at->sqlstate[0] != '\0')
         return !c->exhausts || strcmp(at->sqlstate, TOO_MANY_CONNECTIONS) != 0;
     /* a timeout may be the doing of a busy client host */

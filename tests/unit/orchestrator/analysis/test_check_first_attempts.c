@@ -124,6 +124,20 @@ START_TEST(a_share_of_new_connections_fails)
 }
 END_TEST
 
+/* Node 1 is the new primary; node 2 acknowledges nothing. */
+START_TEST(writes_that_are_held_back_fail_only_where_the_server_hangs)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct run_builder *run = watched_run();
+
+    for (int at_ms = 8000; at_ms < 9500; at_ms += 10)
+        run_fail(run, &(struct run_failure){at_ms, at_ms + 5, .only_new = true,
+                                            .sqlstate = LEDGER_BACKLOG, .node = (uint16_t) _i});
+    const struct result *result = evaluate(arena, run);
+    ck_assert_msg(result->verdict == (_i == 1 ? RUN_PASS : RUN_FAIL), "%s", result->reason);
+}
+END_TEST
+
 START_TEST(retries_and_skipped_standbys_do_not_count)
 {
     struct ledger_record outcome = {.class = LEDGER_UNSENT, .scheduled_ns = 1, .sent_ns = 2};
@@ -195,6 +209,7 @@ int main(void)
     tcase_set_timeout(cases, 60);
     tcase_add_loop_test(cases, a_share_of_new_connections_fails, 0,
                         sizeof shares / sizeof shares[0]);
+    tcase_add_loop_test(cases, writes_that_are_held_back_fail_only_where_the_server_hangs, 1, 3);
     tcase_add_test(cases, retries_and_skipped_standbys_do_not_count);
     tcase_add_loop_test(cases, a_session_hangs_while_others_write, 0, sizeof kept / sizeof kept[0]);
     tcase_add_test(cases, what_an_old_agent_cannot_see_is_named);
