@@ -87,7 +87,7 @@ unreachable() {
     shows 'fault("n3", "disk.fill").startswith("not-checked") and fault("n2", "disk.fill") == "works: "'
 }
 
-has_injected() { grep -q '"event":"fault.injected"' "$work/run/journal.ndjson" || ! cat "$work/run.out"; }
+has_injected() { grep -q '"event":"fault.injected"' "$work/run/journal.ndjson" || { cat "$work/run.out"; false; }; }
 has_fault() { grep -q 'active: ' <<<"$("$ordeal" status -t "$topology")"; }
 
 during_a_run() {
