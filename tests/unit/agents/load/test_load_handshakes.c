@@ -8,9 +8,15 @@
 #include "tests/support/commands.h"
 
 /* The password "slow" with 100000 iterations, where 4096 are usual. */
+#ifdef __SANITIZE_ADDRESS__ /* each iteration allocates, so a tenth of them are slow enough */
+#define SLOW_SECRET                                                                                \
+    "SCRAM-SHA-256$10000:c2FsdA==$3KHq5x2/RS1foDWsibJc825gmea293X95Pm/hTjQTZY=:"                   \
+    "TQyLa2zbIbZRp5yYvE+83HYUu90AkvBjf/KbKaPy4O8="
+#else
 #define SLOW_SECRET                                                                                \
     "SCRAM-SHA-256$100000:c2FsdA==$uSVajAhf66uNjtLoGlU+x/Le2ImeOHo5A7rpJGcZHeA=:"                  \
     "5BGmGhyQ95LFafrbuvmIZ2C+oVxm7SkvvkhhIEhZ6QU="
+#endif
 
 static void require_slow_logins(void)
 {
