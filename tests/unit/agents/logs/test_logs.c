@@ -404,6 +404,8 @@ int main(void)
     const char *why = throwaway_isolate();
     size_t count = sizeof tests / sizeof tests[0];
 
+    /* the sanitizer's strstr() measures the whole log at each of the agent's calls */
+    setenv("ASAN_OPTIONS", "intercept_strstr=0", 0);
     /* hides the host's journald */
     if (why == NULL && (mount("run", "/run", "tmpfs", 0, NULL) != 0 ||
                         mount("log", "/var/log", "tmpfs", 0, NULL) != 0))
