@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 45 s
 # Two servers in turn: which runs there are and in which order, what counts, what is refused. A single round says nothing, and
 # the command says so; what many rounds say is tested without servers (test_paired, test_comparison).

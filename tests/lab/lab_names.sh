@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 80 s
 # A failover on a lab whose names have capitals, dots and underscores, under each HA manager.
 . tests/support/lab.sh "$1" Names_1.test

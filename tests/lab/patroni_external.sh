@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 160 s
 # limit: 2400 s
 # A failover and a switchover pass on a Patroni cluster that the lab's code did not build.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 290 s
 # limit: 1800 s
 # On a bare Debian root with only make, `make install` is enough to run the main job without the

@@ -101,7 +101,7 @@ echo '2 shared second cat $work/pipe >$work/read'
 echo '2 background low nice >$work/priority'
 END
 kind=soak
-runs 0 'build first second low after' PART_LIMIT_S=60
+runs 0 'build first second low after' LABS=2 PART_LIMIT_S=60
 runs 0 build
 touch "$work/broken"
 runs 2 build ONLY=after

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 220 s
 # What a service may do instead of one prompt promotion: restart, move its disk, switch by logical
 # replication, begin late, or switch back.    usage: services.sh BUILD [CASE]

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 120 s
 # limit: 1200 s
 # rolling-upgrade from 17.9 to 17.10, and rolling-restart.

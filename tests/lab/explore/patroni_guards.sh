@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 130 s
 # Under Patroni, `or-at: election` waits for the leader lock to expire, and `ordeal explore` does not pass
 # or begin with a DCS member down.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 160 s
 # limit: 1800 s
 # The phases of a restart, a failover and a failover with a replay backlog.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 140 s
 # Under Patroni, failovers pass on a cluster with a delayed standby, a cascading standby and a backup tool's
 # permanent slot, and leave all three as they were.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 130 s
 # limit: 2400 s
 # From init to undeploy, with a spare HAProxy, a long archive_timeout and WALG_PREFETCH_DIR.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 160 s
 # limit: 1800 s
 # From init to undeploy, through poolers with their own lists that use the server's socket.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 110 s
 # limit: 1800 s
 # From an SSH login to a verdict: init, deploy, doctor, run and undeploy on a Patroni cluster that has nothing of

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 180 s
 # limit: 1800 s
 # The checks archive and restore on ways to run the real WAL-G, in a lab whose pg_wal is a symbolic link.

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 60 s
 # The ways in which PgBouncer authenticates users and reaches the server.
 # shellcheck disable=SC2317 # cases are called through check

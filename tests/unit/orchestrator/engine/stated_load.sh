@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 150 s
 # The topology's load, waits for a backlog, and the guard, on real servers. $CASES chooses among the cases.
 # EXTENT=full: also the waits for redo and replay, programs, and a load that is not stated.
