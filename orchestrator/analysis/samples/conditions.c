@@ -20,6 +20,7 @@
 #include "lib/schema/schema_tables.def"
 
 enum { RATE_SECONDS = 10, SAMPLE_AGE_SECONDS = 3, DEFAULT_SEGMENT_BYTES = 16 << 20 };
+enum { WAL_PAGE_BYTES = 8192 };
 enum { IDLE_SECONDS = 300 }; /* a pause after heavy writes does not make a server idle */
 
 static struct sample_cursor views_between(struct analysis *analysis, const char *node,
@@ -79,13 +80,27 @@ struct activity {
     double most_written; /* between two samples, for certain */
 };
 
+/* A switch fills the rest of its segment page by page, and a sample can fall into that. */
+static bool may_be_switching(struct opt_lsn then, struct opt_lsn now, uint64_t segment)
+{
+    return then.known && now.known && then.value / segment == now.value / segment &&
+           then.value % WAL_PAGE_BYTES != 0 && now.value % WAL_PAGE_BYTES == 0;
+}
+
 /* A rest of a segment above `switch_bytes` is taken for unused. */
 static struct activity add_up(struct sample_cursor at, uint64_t segment, double switch_bytes)
 {
     struct activity sum = {0};
+    bool skipped = false;
 
     for (struct counters then = {0}, now; samples_next(&at); then = now) {
         now = counters_of(&at);
+        /* only one in a row, since a long statement also writes whole pages */
+        skipped = !skipped && may_be_switching(then.lsn, now.lsn, segment);
+        if (skipped) {
+            now = then;
+            continue;
+        }
         double ns = (double) (now.ns - then.ns), commits = increase(then.commits, now.commits);
         struct opt_int advance = distance(then.lsn, now.lsn);
 

@@ -108,6 +108,29 @@ START_TEST(a_segment_switch_is_no_load)
 }
 END_TEST
 
+static enum load_level level_of(const unsigned lsns[5])
+{
+    teardown();
+    setup();
+    for (int second = 0; second < 5; second++)
+        sample("n1", second,
+               arena_printf(arena,
+                            "\"server\":{\"recovery\":false,\"lsn\":\"0/%X\"},"
+                            "\"databases\":{\"a\":{\"xact_commit\":7}}",
+                            lsns[second]));
+    return run_result(arena, run)->conditions.load;
+}
+
+START_TEST(a_sample_during_a_switch_is_no_load_but_a_long_statement_is)
+{
+    static const unsigned switching[] = {0xA08DE28, 0xA0B7510, 0xA0DFAA0, 0xAE02000, 0xB02DCF0};
+    static const unsigned statement[] = {0xA08DE28, 0xA280000, 0xA480000, 0xA680000, 0xA880000};
+
+    ck_assert_int_eq(level_of(switching), LEVEL_NEARLY_IDLE);
+    ck_assert_int_eq(level_of(statement), LEVEL_LOADED);
+}
+END_TEST
+
 START_TEST(commits_or_wal_are_load)
 {
     expect_load((struct writes){5000, 160 * KIB, 0, false}, LEVEL_LOADED);
@@ -157,4 +180,4 @@ END_TEST
 
 TEST_MAIN("conditions", 30, setup, teardown, a_short_redo_shows_that_a_checkpoint_came_first,
           a_segment_switch_is_no_load, commits_or_wal_are_load, the_reports_have_them,
-          unknown_is_not_idle)
+          unknown_is_not_idle, a_sample_during_a_switch_is_no_load_but_a_long_statement_is)
