@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: full */
+/* alone: it compares measured times */
 /*
  * The check `failover-time` on ledgers of the real load through a real HAProxy, compared with an
  * independent client that opens a connection every 50 ms.
