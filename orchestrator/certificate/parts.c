@@ -6,6 +6,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "orchestrator/analysis/expectations.h"
+#include "orchestrator/analysis/outage/outage.h"
 #include "orchestrator/certificate/flushes.h"
 
 enum { IO_TIMEOUT_MS = 30000 }; /* Linux's default timeout of an NVMe command */
@@ -154,11 +155,20 @@ static bool hit_primary(const struct result *result, const struct injected *faul
     return fault->placed && primary != NULL && strcmp(primary, fault->node) == 0;
 }
 
+/* That ends the fault, although new connections may need a moment longer. */
+static bool failed_over_during(const struct result *result, const struct injected *fault)
+{
+    const struct outage *outage = outage_of(result->analysis);
+    const struct ack *first = outage_first(outage, outage_timeline_at(outage, fault->f0_ns) + 1, 0);
+
+    return first != NULL && first->done_ns <= fault->held_ns;
+}
+
 static bool passed_by_undo(const struct result *result, const struct injected *fault)
 {
     EACH (outage, result->figures.availability.outages)
         if (!fault->reset && outage->begin_ns < fault->held_ns && fault->held_ns <= outage->end_ns)
-            return result->verdict == RUN_PASS;
+            return result->verdict == RUN_PASS && !failed_over_during(result, fault);
     return false;
 }
 

@@ -8,6 +8,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/certificate/entry.h"
 #include "orchestrator/certificate/flushes.h"
+#include "tests/support/runs/run_endpoint.h"
 #include "tests/support/runs/run_result.h"
 #include "tests/support/suite.h"
 
@@ -64,6 +65,16 @@ START_TEST(only_the_primarys_drive_counts)
     expect_entry(ENTRY_PASSED, CAUSES_DRIVE_FAILURE);
     json_object_set_new(run_find(run, "fault.injected"), "node", json_string("n3"));
     ck_assert_uint_eq(parts_tested_by(run_result(arena, run)), 0);
+}
+END_TEST
+
+START_TEST(new_connections_may_return_after_the_undo)
+{
+    plant("disk.shutdown", true, 7000);
+    run_fail(run, &(struct run_failure){6700, 7900, .only_new = true});
+    expect_entry(ENTRY_PASSED, CAUSES_DRIVE_FAILURE);
+    plant("disk.shutdown", true, 6700); /* no write came through the endpoint before it */
+    expect_entry(ENTRY_PASSED, 0);
 }
 END_TEST
 
@@ -158,5 +169,6 @@ START_TEST(the_counters_confirm_only_a_cut_that_every_drive_has_seen)
 END_TEST
 
 TEST_MAIN("storage parts", 120, setup, teardown, only_the_primarys_drive_counts,
-          a_stall_is_long_and_says_whether_reads_stalled, the_undo_does_not_pass_a_hung_drive,
+          new_connections_may_return_after_the_undo, a_stall_is_long_and_says_whether_reads_stalled,
+          the_undo_does_not_pass_a_hung_drive,
           the_counters_confirm_only_a_cut_that_every_drive_has_seen)
