@@ -8,7 +8,7 @@
 #include "orchestrator/doctor/doctor.h"
 #include "orchestrator/scenario/owners.h"
 
-enum { CONNECT_MS = 10000 /* as a run */, CLOSE_MS = 2000 };
+enum { CONNECT_MS = 10000 /* as a run */ };
 
 static const char no_agent[] = "the agent does not answer";
 
@@ -191,23 +191,6 @@ static void read_clocks(struct facts *facts)
     facts->facts[FACT_CLOCKS].state = FACT_KNOWN;
 }
 
-/* postgres.preflight leaves a file in the session's spool. */
-static void purge_sessions(const struct facts *facts)
-{
-    struct cluster *cluster = facts->ha->cluster;
-    size_t count = facts->topology->node_count;
-    struct cluster_request *requests = arena_array(facts->arena, count, sizeof *requests);
-
-    for (size_t i = 0; i < count; i++)
-        requests[i] = (struct cluster_request){
-            .node = facts->nodes[i].node->name,
-            REQUEST_OF(session_close, .run = cluster_run(cluster), .purge = true),
-            .timeout_ms = CLOSE_MS};
-    cluster_call_all(cluster, requests, count);
-    for (size_t i = 0; i < count; i++)
-        json_decref(requests[i].result);
-}
-
 static void ask_in_sessions(struct facts *facts, struct diagnosis *diagnosis)
 {
     await_each(facts, deadline_in_ms(CONNECT_MS), FACT_CONSENT, "the agent refused a session");
@@ -221,7 +204,6 @@ static void ask_in_sessions(struct facts *facts, struct diagnosis *diagnosis)
     facts_ask_scratch(facts);
     diagnosis_ask_faults(diagnosis);
     read_clocks(facts);
-    purge_sessions(facts);
     hang_up(facts);
 }
 
@@ -246,7 +228,7 @@ struct diagnosis *doctor_examine(struct arena *arena, const struct topology *top
         facts->facts[FACT_CERTIFICATE] = read_certificate(arena, topology->control.certificate);
     }
     if (look(facts, run) &&
-        dial(facts, &(struct cluster_options){.run = run, .production = production}))
+        dial(facts, &(struct cluster_options){.run = run, .production = production, .purge = true}))
         ask_in_sessions(facts, diagnosis);
     else
         diagnosis_ask_faults(diagnosis); /* asks nobody, and records why */

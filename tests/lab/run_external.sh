@@ -279,6 +279,7 @@ whole
 has '"event":"fault.injected".*"fault":"node.crash".*"state":"active"'
 has '"event":"step.start","step":"switch","fault":"power"'
 lacks '"event":"step.skipped"'
+expect 0 here inject process.freeze -t "$root/power.yaml" --target role=standby,process=everything --for 1s
 left_behind '( ordeal-n[123].pgpass)?( ordeal-n[123]-postgres.log)?'
 expect 0 here status -t "$root/power.yaml"
 says 'no fault is active'

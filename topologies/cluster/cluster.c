@@ -568,7 +568,8 @@ static void close_sessions(struct cluster *cluster)
 
         if (cluster->links[i].state != LINK_READY)
             continue;
-        params = JSON_OF(session_close_request, .run = cluster->options.run, .purge = false);
+        params = JSON_OF(session_close_request, .run = cluster->options.run,
+                         .purge = cluster->options.purge);
         link_request(&cluster->links[i], "session.close", params, CLOSE_MS, close_done,
                      &cluster->links[i]);
     }

@@ -53,6 +53,7 @@ struct cluster_options {
     const char *run;
     int64_t lease_ms, heartbeat_ms; /* 0: 5000 and 500 */
     bool production;                /* production nodes may be used */
+    bool purge; /* closing a session removes its files on the node: no run will collect them */
     /*
      * Only to look and to undo (fault.list, recover), beside whatever run holds the nodes: no
      * session is opened, nothing is renewed, other methods are refused by the agents.
