@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
+# alone: WAL-G needs two cores to fetch segments much faster than the lab archives them
 # takes: 300 s
 # limit: 3600 s
 # The profile `archive` passes with the real WAL-G or, if that is not installed, with pgBackRest.
