@@ -307,10 +307,10 @@ static const char *postgres_line(struct arena *arena, bool database, bool primar
         "\"sync_set\":\"ANY 1 (n1, n2, n3)\"},\"vacuum\":null,\"horizon\":{\"next\":7533,"
         "\"holders\":null,\"autovacuum\":\"on\",\"multixacts\":0},\"archiver\":{\"waiting\":0,"
         "\"failed_count\":0,\"archived_count\":0},\"receiver\":%s,\"standbys\":%s,"
-        "\"databases\":{\"ordeal\":{%s}}}",
+        "\"databases\":{\"ordeal\":{\"xact_commit\":7533,%s}}}",
         counters(arena, 30), counters(arena, 60), primary ? "false" : "true",
         primary ? "null" : "{\"status\":\"streaming\"}", primary ? standbys : "null",
-        counters(arena, 70));
+        counters(arena, 69));
 }
 
 static const char *memory_line(struct arena *arena, bool database, bool primary)

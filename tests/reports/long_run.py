@@ -15,8 +15,7 @@ START = datetime.datetime(2026, 12, 26, 12)
 
 def build(bench, work):
     """The benchmark's run has this length at 1.116 million commits."""
-    subprocess.run([bench, "--keep", "1.116"], env=os.environ | {"TMPDIR": str(work)}, check=True,
-                   stdout=subprocess.DEVNULL)
+    subprocess.run([bench, "--keep", "1.116"], env=os.environ | {"TMPDIR": str(work)}, check=True)
     run, = (journal.parent for journal in work.glob("*/journal.ndjson"))
     random.seed(1)
     make_all_databases(run)
