@@ -29,8 +29,11 @@
 #include "lib/pg/pg_memory.h"
 
 enum {
-    BASE_MS = 2000, /* the load's own pressure is measured so long before the fault */
-    LEVEL_MS = 1000 /* after the ramp, where memory in use is what counts */
+    BASE_MS = 2000,    /* the load's own pressure is measured so long before the fault */
+    WINDOW_MS = 10000, /* over so long it is measured while it holds */
+    NOTE_MS = 500,     /* notes are a second apart: so much more or less */
+    GLIMPSE_MS = 5000, /* what was measured for less is not known to be held */
+    LEVEL_MS = 1000    /* after the ramp, where memory in use is what counts */
 };
 
 #define HEADROOM_BYTES (INT64_C(256) << 20)
@@ -160,7 +163,7 @@ static int64_t settles_ms(const struct fault_params *params)
 {
     bool level = given_set_point(params)->law == PRESSURE_LEVEL;
 
-    return params->ramp + (level ? LEVEL_MS : PRESSURE_WINDOW_MS);
+    return params->ramp + (level ? LEVEL_MS : WINDOW_MS + NOTE_MS);
 }
 
 /* The cgroup as the fault will find it, or leave it. */
@@ -520,24 +523,54 @@ static enum status undo(const struct fault_context *context, const struct undo_r
 
 /* --- observe --------------------------------------------------------------------------------- */
 
+/* How fast a counter rises, by our own look at it and the oldest note that is young enough. */
+static enum status measure_since(const struct pressure *pressure, const int64_t *numbers,
+                                 double *ret_value, int64_t *ret_window_ms, struct error *err)
+{
+    struct pressure_reading note = {0};
+    int64_t now_ns = clock_boot_ns();
+    enum status status =
+        pressure_gauge_once(pressure->point->measure, &pressure->plan.group, ret_value, err);
+
+    *ret_window_ms = 0;
+    if (status != STATUS_OK || pressure->point->law == PRESSURE_LEVEL)
+        return status;
+    if (!pressure_recall(numbers, now_ns, (WINDOW_MS + NOTE_MS) * NS_PER_MS, &note)) {
+        *ret_value = 0;
+        return STATUS_OK;
+    }
+    *ret_value =
+        (*ret_value - note.count) * (double) NS_PER_SECOND / (double) (now_ns - note.at_ns);
+    *ret_window_ms = (now_ns - note.at_ns) / NS_PER_MS;
+    return STATUS_OK;
+}
+
+static enum effect judge(const struct pressure *pressure, double value, int64_t window_ms)
+{
+    const struct pressure_goal *goal = &pressure->plan.goal;
+    bool long_enough = goal->law == PRESSURE_LEVEL || window_ms >= GLIMPSE_MS;
+
+    return long_enough && pressure_holds(goal, pressure->point->tolerance, value) ? EFFECT_ACTIVE
+                                                                                  : EFFECT_PARTIAL;
+}
+
 static enum status observe_set_point(const struct pressure *pressure, const int64_t *numbers,
                                      struct observation *ret_observation, struct error *err)
 {
     const struct pressure_goal *goal = &pressure->plan.goal;
     char seen[32], wanted[32], over[32] = "";
-    int64_t held_bytes = numbers[PRESSURE_HELD_BYTES];
-    struct pressure_reading now = {.at_ns = clock_boot_ns()};
+    int64_t held_bytes = numbers[PRESSURE_HELD_BYTES], window_ms = 0;
+    double value = 0;
 
-    TRY(pressure_gauge_once(pressure->point->measure, &pressure->plan.group, &now.count, err));
-    struct pressure_result result = pressure_judge(goal, pressure->point->tolerance, numbers, &now);
+    TRY(measure_since(pressure, numbers, &value, &window_ms, err));
     if (goal->law != PRESSURE_LEVEL)
-        snprintf(over, sizeof over, " over %.1f s", (double) result.window_ms / 1000);
-    observation_set(ret_observation, result.holds ? EFFECT_ACTIVE : EFFECT_PARTIAL,
-                    json_pack("{s:f, s:f, s:f, s:I}", "value", fabs(result.value), "set_point",
+        snprintf(over, sizeof over, " over %.1f s", (double) window_ms / 1000);
+    observation_set(ret_observation, judge(pressure, value, window_ms),
+                    json_pack("{s:f, s:f, s:f, s:I}", "value", fabs(value), "set_point",
                               fabs(goal->target), "base", fabs(goal->base), "held_bytes",
                               (json_int_t) held_bytes),
                     "%s %s%s, set point %s; the fault has allocated %.0f MiB",
-                    pressure->point->name, words(pressure->point, result.value, seen), over,
+                    pressure->point->name, words(pressure->point, value, seen), over,
                     words(pressure->point, goal->target, wanted), (double) held_bytes / 0x1p20);
     return STATUS_OK;
 }

@@ -59,25 +59,20 @@ static void note(_Atomic int64_t *numbers, const struct pressure_reading *readin
     (*count)++;
 }
 
-struct pressure_result pressure_judge(const struct pressure_goal *goal, double tolerance,
-                                      const int64_t *numbers, const struct pressure_reading *now)
+bool pressure_recall(const int64_t *numbers, int64_t now_ns, int64_t longest_ns,
+                     struct pressure_reading *ret_note)
 {
-    enum { SHORTEST_MS = 5000 };
-    struct pressure_result best = {0}; /* the longest window that holds, or else the longest */
+    int64_t oldest_ns = now_ns;
 
-    if (goal->law == PRESSURE_LEVEL)
-        return (struct pressure_result){pressure_holds(goal, tolerance, now->count), now->count, 0};
     for (size_t i = 0; i < NOTES; i++) {
         const int64_t *slot = &numbers[PRESSURE_NOTES + 2 * i];
-        int64_t window_ms = (now->at_ns - slot[0]) / NS_PER_MS;
-        if (slot[0] == 0 || window_ms <= 0 || window_ms > PRESSURE_WINDOW_MS)
+        if (slot[0] == 0 || slot[0] < now_ns - longest_ns || slot[0] >= oldest_ns)
             continue;
-        double rate = (now->count - (double) slot[1] / MILLIONTHS) * 1000 / (double) window_ms;
-        bool holds = window_ms >= SHORTEST_MS && pressure_holds(goal, tolerance, rate);
-        if (holds == best.holds ? window_ms > best.window_ms : holds)
-            best = (struct pressure_result){holds, rate, window_ms};
+        oldest_ns = slot[0];
+        *ret_note =
+            (struct pressure_reading){.at_ns = slot[0], .count = (double) slot[1] / MILLIONTHS};
     }
-    return best;
+    return oldest_ns < now_ns;
 }
 
 /* --- a set point ----------------------------------------------------------------------------- */

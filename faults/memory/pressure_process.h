@@ -12,10 +12,7 @@
 #include "faults/memory/pressure_control.h"
 #include "faults/memory/pressure_gauge.h"
 
-enum {
-    PRESSURE_PERIOD_MS = 10,
-    PRESSURE_WINDOW_MS = 10500, /* the longest time over which a rate is measured */
-};
+enum { PRESSURE_PERIOD_MS = 10 };
 
 /*
  * With MEASURE_OOM_KILLS there is no set point: memory that is nobody's is taken, evenly over the
@@ -38,18 +35,9 @@ enum pressure_number {
     PRESSURE_NOTES, /* the first of many: instants and millionths, in turn */
 };
 
-struct pressure_result {
-    bool holds;
-    double value;
-    int64_t window_ms; /* over which a rate was measured */
-};
-
-/*
- * Compares the counter with the set point. A rate holds if it did for the last 5 s or longer, so
- * the time that a slow host needs to allocate the memory does not lower it.
- */
-struct pressure_result pressure_judge(const struct pressure_goal *goal, double tolerance,
-                                      const int64_t *numbers, const struct pressure_reading *now);
+/* The oldest note that is at most so old; false when there is none. */
+bool pressure_recall(const int64_t *numbers, int64_t now_ns, int64_t longest_ns,
+                     struct pressure_reading *ret_note);
 /* Goes on until it is killed; returns an exit code when it cannot begin or cannot read. */
 int pressure_press(const struct pressure_plan *plan, _Atomic int64_t *numbers);
 

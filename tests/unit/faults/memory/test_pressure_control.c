@@ -9,7 +9,6 @@
 #include <stdbool.h>
 
 #include "faults/memory/pressure_control.h"
-#include "faults/memory/pressure_process.h"
 #include "lib/base/clock.h"
 #include "tests/support/suite.h"
 
@@ -290,38 +289,6 @@ START_TEST(locked_memory_leaves_the_others_a_little)
 }
 END_TEST
 
-/* MiB swapped in after each of the last 11 seconds, with a set point of 10 MiB/s. */
-static const struct {
-    int mib[11];
-    bool holds;
-    double rate;
-    int64_t window_ms;
-} swapping[] = {
-    {{0, 10, 20, 30, 40, 50, 60, 70, 80, 90, 100}, true, 10, 10000},
-    {{0, 0, 0, 0, 16, 30, 40, 50, 60, 70, 77}, true, 8.56, 9000}, /* slow to allocate */
-    {{0, 0, 0, 0, 0, 0, 0, 0, 10, 20, 30}, false, 3, 10000},      /* too late */
-    {{0, 10, 20, 30, 40, 50, 60, 60, 60, 60, 60}, false, 6, 10000},
-    {{0, 7, 14, 21, 28, 35, 42, 49, 56, 63, 70}, false, 7, 10000},
-};
-
-START_TEST(a_rate_must_hold_for_the_last_five_seconds)
-{
-    const struct pressure_goal goal = {.law = PRESSURE_FLOW, .target = 10 * MIB};
-    const struct pressure_reading now = {.at_ns = 11 * NS_PER_SECOND,
-                                         .count = swapping[_i].mib[10] * MIB};
-    int64_t numbers[64] = {0};
-
-    for (int i = 0; i < 10; i++) {
-        numbers[PRESSURE_NOTES + 2 * i] = (i + 1) * NS_PER_SECOND;
-        numbers[PRESSURE_NOTES + 2 * i + 1] = (int64_t) (swapping[_i].mib[i] * MIB * 1e6);
-    }
-    struct pressure_result result = pressure_judge(&goal, 0.2, numbers, &now);
-    ck_assert_int_eq(result.holds, swapping[_i].holds);
-    ck_assert_double_eq_tol(result.value / MIB, swapping[_i].rate, 0.01);
-    ck_assert_int_eq(result.window_ms, swapping[_i].window_ms);
-}
-END_TEST
-
 static Suite *suite(void)
 {
     Suite *result = suite_create("pressure control");
@@ -336,8 +303,6 @@ static Suite *suite(void)
     tcase_add_test(cases, usage_is_held_whatever_the_server_takes);
     tcase_add_test(cases, too_little_and_far_too_much_are_not_what_was_asked_for);
     tcase_add_test(cases, locked_memory_leaves_the_others_a_little);
-    tcase_add_loop_test(cases, a_rate_must_hold_for_the_last_five_seconds, 0,
-                        sizeof swapping / sizeof swapping[0]);
     suite_add_tcase(result, cases);
     return result;
 }
