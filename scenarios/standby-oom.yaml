@@ -13,8 +13,8 @@ method:
   - name: squeeze
     fault: memory.pressure
     target: { role: standby }
-    with: { swap-in: 10MiB/s, ramp: 3s }
-    for: 14s
+    with: { swap-in: 10MiB/s, ramp: 8s }
+    for: 19s
     optional: yes # needs swap
     expect: { failover: no, writes: auto }
   - name: receiver
