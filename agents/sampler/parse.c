@@ -37,9 +37,11 @@ void parse_named(const char *text, const char *const *names, size_t count, int64
     for (size_t i = 0; i < count; i++)
         values[i] = -1;
     for (; *text != '\0'; text = next_line(text)) {
-        size_t length = strcspn(text, ": \t\n");
         for (size_t i = 0; i < count; i++) {
-            if (values[i] >= 0 || strncmp(names[i], text, length) != 0 || names[i][length] != '\0')
+            if (names[i][0] != *text || values[i] >= 0)
+                continue;
+            size_t length = strlen(names[i]);
+            if (strncmp(names[i], text, length) != 0 || strchr(": \t", text[length]) == NULL)
                 continue;
             const char *value = skip_blanks(text + length + (text[length] == ':'));
             values[i] = parse_number(&value);
