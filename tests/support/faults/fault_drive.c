@@ -117,7 +117,8 @@ void drive_expect_unsupported(const struct fault *fault, const struct fault_cont
     OWNED_JSON json_t *values = drive_params(fault, params);
     struct error err = {0};
 
-    ck_assert_int_eq(fault_call_supported(fault, context, values, &err), STATUS_UNSUPPORTED);
+    ck_assert_msg(fault_call_supported(fault, context, values, &err) == STATUS_UNSUPPORTED,
+                  "%s is not refused as unsupported: %s", params, err.message);
     ck_assert_msg(strstr(err.message, word) != NULL && err.hint[0] != '\0', "%s", err.message);
 }
 
