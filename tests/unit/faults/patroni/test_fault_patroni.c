@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: full */
+/* takes: 300 s */
 /*
  * The REST API, the faults that use it and residue, on a real Patroni cluster with TLS and basic
  * authentication (tests/support/patroni_pair). The cases share the cluster, and run in order.
@@ -286,6 +287,14 @@ START_TEST(the_configuration_is_applied_everywhere_and_restored_exactly)
     expect_original();
     undo(fault->name, N1, record);
     expect_original();
+}
+END_TEST
+
+/* Needs the host alone: this check waits only 2 s for Patroni, and then leaves it to `prepare`. */
+START_TEST(a_change_without_effect_is_refused_before_the_run)
+{
+    const struct fault *fault = fault_find("patroni.config");
+
     drive_expect_unsupported(fault, on(N1), "{'settings': 'retry_timeout=30'}", "override");
     drive_expect_unsupported(fault, on(N1),
                              "{'settings': 'postgresql.parameters.shared_buffers=1MB'}", "restart");
@@ -520,13 +529,31 @@ END_TEST
 
 static void start_cluster(void)
 {
+    static bool started;
     char self[PATH_MAX] = "";
 
+    if (started)
+        return;
+    started = true;
     ck_assert_int_gt(readlink("/proc/self/exe", self, sizeof self - 1), 0);
     must_shell("ln -sf ../../../../ordeal-http %s/ordeal-http", dirname(self));
     OWNED_MEMORY char *script = realpath("tests/support/patroni_pair", NULL);
     ck_assert_ptr_nonnull(script);
     must_shell("cp %s " PAIR "; PG_BIN=%s " PAIR "up", script, test_postgres_bin());
+}
+
+static TCase *add_cases(Suite *suite, const char *name, const TTest *const *tests, size_t count)
+{
+    TCase *cases = tcase_create(name);
+
+    tcase_set_timeout(cases, 180);
+    tcase_add_unchecked_fixture(cases, start_cluster, NULL);
+    tcase_add_checked_fixture(cases, setup, teardown);
+    for (size_t i = 0; i < count; i++)
+        if (is_selected(tests[i]))
+            tcase_add_test(cases, tests[i]);
+    suite_add_tcase(suite, cases);
+    return cases;
 }
 
 int main(void)
@@ -548,19 +575,14 @@ int main(void)
     const char *why = access(BIN "/patroni", X_OK) == 0 ? throwaway_isolate()
                                                         : "Patroni is not installed (make patroni)";
     Suite *suite = suite_create("faults under Patroni");
-    TCase *cases = tcase_create("on one cluster");
 
     if (why != NULL) {
         printf("not run: %s\n", why);
         return 0;
     }
-    tcase_set_timeout(cases, 180);
-    tcase_add_unchecked_fixture(cases, start_cluster, NULL);
-    tcase_add_checked_fixture(cases, setup, teardown);
-    for (size_t i = 0; i < sizeof tests / sizeof tests[0]; i++)
-        if (is_selected(tests[i]))
-            tcase_add_test(cases, tests[i]);
-    suite_add_tcase(suite, cases);
+    TCase *timed = add_cases(suite, "timed", &a_change_without_effect_is_refused_before_the_run, 1);
+    tcase_set_tags(timed, "alone");
+    add_cases(suite, "on one cluster", tests, sizeof tests / sizeof tests[0]);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_VERBOSE);
     int failed = srunner_ntests_failed(runner);
