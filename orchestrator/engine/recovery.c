@@ -370,6 +370,27 @@ static enum status await_recovery(struct engine *engine, int64_t began_ns, struc
     return engine_hurried(engine) ? confirm(engine, began_ns, NULL, err) : status;
 }
 
+/*
+ * A request to the DCS that began during a fault can still time out after the undo, and the manager
+ * then demotes a primary that looked healthy. An aborted run has skipped `settle` and the load
+ * after the recovery, during which this would show.
+ */
+static enum status await_late_reaction(struct engine *engine, int64_t until_ns, struct error *err)
+{
+    if (!engine_aborted(engine) || engine_hurried(engine) || method_faults_injected(engine) == 0 ||
+        deadline_passed(until_ns))
+        return STATUS_OK;
+    journal_note(engine->journal, "waiting %.1f s, because %s may still react to the fault",
+                 (double) deadline_left_ms(until_ns) / 1000, engine->ha.driver->whose);
+    engine->recovery->again = true;
+    engine_allow_interrupt(engine, true);
+    enum status status = cluster_pause(engine->cluster, deadline_left_ms(until_ns), err);
+    if (status == STATUS_OK)
+        status = recover_cluster(engine, clock_boot_ns(), err);
+    engine_allow_interrupt(engine, false);
+    return engine_hurried(engine) ? confirm(engine, clock_boot_ns(), NULL, err) : status;
+}
+
 enum status recovery_run(struct engine *engine, struct error *err)
 {
     assert(engine->stage == STAGE_CLEANUP);
@@ -381,6 +402,7 @@ enum status recovery_run(struct engine *engine, struct error *err)
     stated_load_method_ended(engine);
     actions_undo(engine); /* first: the undo of a fault may need the server */
     int64_t began_ns = undo_everything(engine);
+    int64_t reacted_ns = deadline_in_ms(engine->ha.settings.reaction_ms);
     if (engine_aborted(engine)) /* nothing more is measured, and they may slow the recovery */
         run_part_end(engine, &part_user_loads);
     enum status status = await_recovery(engine, began_ns, err);
@@ -392,5 +414,5 @@ enum status recovery_run(struct engine *engine, struct error *err)
     run_part_end(engine, &part_workload);
     run_part_end(engine, &part_stated_load);
     run_part_end(engine, &part_consumers);
-    return status;
+    return status == STATUS_OK ? await_late_reaction(engine, reacted_ns, err) : status;
 }

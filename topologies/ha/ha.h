@@ -17,6 +17,7 @@ struct ha_settings {
     int64_t failover_ms; /* by then writes are back after the primary's node was lost */
     int64_t cycle_ms;    /* between two checks of a member by its manager */
     int64_t rejoin_ms;   /* how long the manager may take to notice a member that has returned */
+    int64_t reaction_ms; /* how long after a fault's end it may still demote the primary */
     int64_t watchdog_ms; /* a primary whose manager hangs for so long is reset; 0: no watchdog */
     bool watchdog_known;
     /* Sentences that name the setting to change, or NULL: */

@@ -271,6 +271,7 @@ struct ha_settings patroni_settings(struct arena *arena, const struct patroni_co
     return (struct ha_settings){.failover_ms = worst_ms(config, topology),
                                 .cycle_ms = config->loop_wait * SECOND_MS,
                                 .rejoin_ms = rejoin_s * SECOND_MS,
+                                .reaction_ms = config->retry_timeout * SECOND_MS,
                                 .durability_advice = durability_advice(config, topology),
                                 .failover_advice = failover_advice(arena, config, topology),
                                 .restart_advice = restart_advice(arena, config, topology)};

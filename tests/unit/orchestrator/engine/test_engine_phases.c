@@ -123,6 +123,7 @@ static enum status inspect_lagging(struct ha *ha, struct arena *arena, struct er
 {
     (void) arena;
     ha->settings.cycle_ms = 400;
+    ha->settings.reaction_ms = 2000;
     return lagging.inspection == STATUS_OK ? STATUS_OK
                                            : error_set(err, lagging.inspection, "it is paused");
 }
@@ -138,7 +139,7 @@ static enum status ask_lagging(struct ha *ha, struct arena *arena, struct ha_sta
 
 static void prepare_lagging(int polls, enum status inspection)
 {
-    sim_prepare(OBSERVED, PAUSE);
+    sim_prepare(OBSERVED, SHORT_FAULT);
     lagging = (struct lagging){*ha_find("observe"), polls, inspection};
     lagging.driver.inspect = inspect_lagging;
     lagging.driver.state = ask_lagging;
@@ -304,6 +305,54 @@ START_TEST(an_aborted_run_must_leave_a_healthy_cluster)
 }
 END_TEST
 
+static void demote_primary(void *ms)
+{
+    SIM_RULE(.method = "postgres.state", .node = "n1", .reply = DOWN,
+             .until_ns = deadline_in_ms(*(int *) ms));
+}
+
+static int demoted_ms;
+
+static void demote_later(void *unused)
+{
+    (void) unused;
+    sim_after(1500, demote_primary, &demoted_ms);
+}
+
+static void prepare_late_demotion(int ms)
+{
+    demoted_ms = ms;
+    prepare_lagging(0, STATUS_OK);
+    SIM_RULE(.method = "fault.inject", .then = sim_interrupt);
+    SIM_RULE(.method = "fault.undo", .then = demote_later);
+}
+
+START_TEST(an_aborted_run_awaits_a_demotion_that_follows_the_undo)
+{
+    prepare_late_demotion(3600 * 1000);
+    ASSERT_RUN(EXIT_NOT_RECOVERED, "the cluster did not recover");
+    prepare_late_demotion(1500);
+    ASSERT_RUN(EXIT_ABORTED, "may still react to the fault");
+    ASSERT_EVENTS(1, "ha.restart", "{'node':'n1'}");
+    ASSERT_EVENTS(1, "recovered", NULL);
+    ck_assert_int_gt(ms_between("load.end", "ha.restart"), 2000);
+}
+END_TEST
+
+static void interrupt_later(void *unused)
+{
+    sim_after(500, sim_interrupt, unused);
+}
+
+START_TEST(a_second_signal_ends_the_wait_for_a_demotion)
+{
+    prepare_late_demotion(3600 * 1000);
+    SIM_RULE(.method = "load.stop", .then = interrupt_later);
+    ASSERT_RUN(EXIT_ABORTED, "may still react to the fault");
+    ck_assert_int_lt(ms_between("load.end", "run.end"), 1000);
+}
+END_TEST
+
 static void answer_soon(void *unused)
 {
     (void) unused;
@@ -388,6 +437,8 @@ TEST_MAIN("phases", 60, NULL, sim_remove, a_refused_run_changes_nothing,
           a_cluster_that_takes_no_writes_has_not_recovered,
           a_member_that_streams_on_an_old_timeline_is_named,
           an_aborted_run_must_leave_a_healthy_cluster,
+          an_aborted_run_awaits_a_demotion_that_follows_the_undo,
+          a_second_signal_ends_the_wait_for_a_demotion,
           the_load_stops_when_late_answers_hold_up_the_driver_or_the_recovery,
           logs_are_redacted_whatever_the_agent_sends, missing_evidence_is_no_pass,
           a_damaged_page_on_a_standby_fails_the_run, old_agents_get_no_new_requests)

@@ -192,6 +192,7 @@ START_TEST(a_lost_node_has_the_window_of_pigstys_model)
     ck_assert_int_le(llabs(window.max_ms - 29000), 1000);
     ck_assert_int_le(window.max_ms - window.min_ms, 15000);
     ck_assert_int_eq(settings_of("'ttl':20," LAB).failover_ms, window.max_ms);
+    ck_assert_int_eq(settings_of("'retry_timeout':7").reaction_ms, 7000);
 }
 END_TEST
 
