@@ -12,7 +12,8 @@
 
 enum { ALIGNMENT = 16 };
 
-#ifdef ORDEAL_EXACT_ARENA /* a block for each allocation, so that AddressSanitizer sees its end */
+/* A block for each allocation, so that AddressSanitizer sees its end. */
+#if defined(__SANITIZE_ADDRESS__) || defined(ORDEAL_EXACT_ARENA)
 enum { BLOCK_SIZE = 0, GRANULE = 1 };
 #else
 enum { BLOCK_SIZE = 16 * 1024, GRANULE = ALIGNMENT };

@@ -21,5 +21,6 @@ expect 0 sanitizer_reports
 [ ! -s "$work/out" ] || { cat "$sanitizer_log"; fail "reports, and nothing was planted"; }
 [[ $1 != *undefined* ]] || heard overflow 'signed integer overflow'
 [[ $1 != *address* ]] || heard freed 'heap-use-after-free'
+[[ $1 != *address* ]] || heard arena 'heap-buffer-overflow'
 [[ $1 != *address* ]] || heard leak 'detected memory leaks'
 : >"$sanitizer_log"
