@@ -141,7 +141,8 @@ struct topology {
         const char *scratch; /* where a restore has room; NULL: beside the agent's files */
         const char *const *restore_libraries; /* that a restored server preloads; NULL: none */
         int64_t backup_ms,
-            restore_ms; /* how long a run waits for a backup; for all that it reads */
+            restore_ms;           /* how long a run waits for a backup; for all that it reads */
+        const char *accept_until; /* a time, for files of unknown origin; or NULL */
     } archive;
     struct topology_url *url; /* NULL: the nodes have agents */
     struct {
