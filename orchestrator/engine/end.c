@@ -4,17 +4,46 @@
  * its way and for one whose orchestrator died (resume.c).
  */
 #include <assert.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/utf8.h"
 #include "lib/data/json.h"
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/reports/report.h"
 
 enum { CLOSE_MS = 5000 };
+
+/* ---- the causes of exit code 5 ---- */
+
+void engine_unclean(struct engine *engine, const char *node, const char *reason)
+{
+    struct arena *arena = engine->arena;
+
+    LIST_ADD(arena, engine->unclean, .node = node == NULL ? NULL : arena_strdup(arena, node),
+             .text = arena_strdup(arena, reason));
+}
+
+void engine_note_unclean(struct engine *engine, const char *node, const char *format, ...)
+{
+    char reason[1024];
+    va_list args;
+
+    va_start(args, format);
+    utf8_format(reason, sizeof reason, format, args);
+    va_end(args);
+    journal_note(engine->journal, "%s", reason);
+    engine_unclean(engine, node, reason);
+}
+
+bool engine_is_clean(const struct engine *engine)
+{
+    return engine->unclean.count == 0;
+}
 
 /* ---- putting back ---- */
 
@@ -25,9 +54,11 @@ static void recover(struct engine *engine)
 
     if (recovery_run(engine, &error) == STATUS_OK)
         return;
-    journal_note(engine->journal, "recovery: %s", error.message);
+    const char *text =
+        arena_printf(engine->arena, "the cluster did not recover: %s", error.message);
+    journal_note(engine->journal, "%s", text);
     if (engine->outcome == OUTCOME_ABORTED)
-        engine->clean = false;
+        engine_unclean(engine, NULL, text);
 }
 
 static void collect_evidence(struct engine *engine)
@@ -60,6 +91,7 @@ void engine_wind_up(struct engine *engine)
     run_part_end(engine, &part_tables);
     run_part_end(engine, &part_url);
     run_part_end(engine, &part_leftovers);
+    run_parts_check_ended(engine);
     engine_allow_interrupt(engine, true);
     /* on a full disk the room that the journal has freed is for its last event */
     if (!engine_hurried(engine) && journal_failure(engine->journal, &error) == STATUS_OK) {
@@ -99,7 +131,8 @@ static void journal_end(struct engine *engine)
     const struct preflight *preflight = &engine->preflight;
     const struct error *reason = &engine->reason;
 
-    JOURNAL(engine->journal, run_end, .outcome = engine->outcome, .clean = engine->clean,
+    JOURNAL(engine->journal, run_end, .outcome = engine->outcome, .clean = engine_is_clean(engine),
+            .unclean = {engine->unclean.count, engine->unclean.items},
             .changed = engine->stage != STAGE_UNTOUCHED,
             .unsupported =
                 preflight->refusals > 0 && preflight->refusals == preflight->refusals_of_scenario,
@@ -116,7 +149,7 @@ void engine_close(struct engine *engine)
         cluster_shield(engine->cluster);
         close_sessions(engine);
     }
-    if (engine->stage != STAGE_UNTOUCHED && engine->clean &&
+    if (engine->stage != STAGE_UNTOUCHED && engine_is_clean(engine) &&
         journal_failure(engine->journal, &error) != STATUS_OK)
         engine_outcome(engine, OUTCOME_ABORTED, &error);
     journal_end(engine);
@@ -130,7 +163,7 @@ void engine_close(struct engine *engine)
 
 static int code_of(const struct engine *engine)
 {
-    if (!engine->clean)
+    if (!engine_is_clean(engine))
         return EXIT_NOT_RECOVERED;
     if (engine->outcome == OUTCOME_REFUSED)
         return EXIT_REFUSED;
@@ -145,9 +178,8 @@ static enum status report(const struct engine *engine, struct result *result, st
                                          : options->verbose ? &report_full
                                                             : &report_summary;
 
-    if (!engine->clean && result->verdict != RUN_NOT_RECOVERED)
-        result_overrule(result, RUN_NOT_RECOVERED,
-                        "the run ended without every node confirmed clean");
+    if (!engine_is_clean(engine) && result->verdict != RUN_NOT_RECOVERED)
+        result_overrule(result, RUN_NOT_RECOVERED, engine->unclean.items[0].text);
     if (options->take_result != NULL)
         options->take_result(options->argument, result);
     return report_deliver(result, options->quiet ? NULL : format, err);

@@ -337,7 +337,6 @@ struct engine *engine_new(const struct engine_options *options)
     engine->members = json_object();
     engine->halted = json_object();
     engine->outcome = OUTCOME_COMPLETED;
-    engine->clean = true;
     engine->progress =
         progress_new(stderr, &(struct progress_options){.scenario = engine->scenario->name,
                                                         .directory = options->folder,

@@ -56,7 +56,7 @@ struct engine {
     struct preflight preflight;
     struct method_run method;
     const struct run_access *access;
-    void **part_states; /* see run_part_state() */
+    struct part_run *parts; /* one for each of access->parts */
     struct recovery_run *recovery;
     struct stop_probes *stops;
     struct query_watch *queries;
@@ -69,7 +69,10 @@ struct engine {
     int signals;         /* that asked for an end; after the second, only the undos go on */
     bool resumed;        /* `ordeal recover` finishes it, perhaps on another clock */
     bool recovered;      /* the recovery has found the cluster healthy */
-    bool clean;          /* nothing of the run is known or feared to remain on a node */
+    struct {
+        size_t count;
+        const struct run_unclean *items;
+    } unclean; /* see engine_unclean() */
     char final_primary[TOPOLOGY_NAME_MAX + 1];
 };
 
@@ -111,6 +114,15 @@ MUST_CHECK enum status engine_members(struct engine *engine, struct arena *arena
 void engine_journal_members(struct engine *engine, const struct ha_state *state, bool all);
 
 /* ---- end.c ---- */
+/*
+ * Something of the run remains or may remain: the exit code will be 5, and the verdict gives
+ * `reason`, which must make sense by itself. `node` is NULL if it concerns no single node.
+ */
+void engine_unclean(struct engine *engine, const char *node, const char *reason);
+/* The same with a note in the journal, for a cause that has no event of its own. */
+void engine_note_unclean(struct engine *engine, const char *node, const char *format, ...)
+    PRINTF_LIKE(3, 4);
+bool engine_is_clean(const struct engine *engine);
 void engine_wind_up(struct engine *engine);     /* all put back, evidence, audit */
 void engine_close(struct engine *engine);       /* the last event, connections closed */
 int engine_report(const struct engine *engine); /* exit code, from the files alone */

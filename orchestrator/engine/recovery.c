@@ -102,11 +102,9 @@ void recovery_undo_unknown(struct engine *engine)
                          error.message);
             continue;
         }
-        EACH (failed, reply->failed) {
-            engine->clean = false;
-            journal_note(engine->journal, "could not undo fault %s on %s: %s", failed->uid, name,
-                         failed->message);
-        }
+        EACH (failed, reply->failed)
+            engine_note_unclean(engine, name, "could not undo fault %s on %s: %s", failed->uid,
+                                name, failed->message);
     }
 }
 
@@ -260,7 +258,7 @@ static enum status confirm(struct engine *engine, int64_t began_ns, const struct
         if (lost_schema(&state, &why) || ha_wait_over(&engine->ha, engine->recovery->deadline_ns) ||
             engine_hurried(engine)) {
             journal_timeout(engine, &state, began_ns, &why);
-            return error_set(err, STATUS_TIMEOUT, "the cluster has not recovered: %s", why.message);
+            return error_set(err, STATUS_TIMEOUT, "%s", why.message);
         }
         TRY(cluster_pause(engine->cluster, POLL_MS, err));
     }
@@ -323,7 +321,8 @@ static int64_t undo_everything(struct engine *engine)
         began_ns = clock_boot_ns();
     run_part_end(engine, &part_settings);
     /* It would also undo the consumer's slots and the stated load. */
-    if (!consumers_have_slots(engine) && (!stated_load_is_measured(engine) || !engine->clean))
+    if (!consumers_have_slots(engine) &&
+        (!stated_load_is_measured(engine) || !engine_is_clean(engine)))
         recovery_undo_unknown(engine);
     return began_ns;
 }

@@ -94,9 +94,8 @@ static bool settle_fault(struct engine *engine, const struct record *record,
     const struct topology_node *node = topology_node(engine->topology, sent->node);
 
     if (node == NULL) {
-        journal_note(engine->journal, "could not undo %s: the topology has no node %s", sent->uid,
-                     sent->node);
-        engine->clean = false;
+        engine_note_unclean(engine, sent->node, "could not undo %s: the topology has no node %s",
+                            sent->uid, sent->node);
         return true;
     }
     struct injection *injection = injection_new(engine_injector(engine), fault_find(sent->fault),
@@ -141,7 +140,8 @@ static void settle(struct engine *engine, const struct record *record)
     if (engine_connect(engine, &error) != STATUS_OK) {
         journal_note(engine->journal, "%s", error.message);
         /* a node that the run took away comes back with the recovery, and is audited after it */
-        engine->clean = engine->cluster != NULL && engine->stage != STAGE_UNTOUCHED;
+        if (engine->cluster == NULL || engine->stage == STAGE_UNTOUCHED)
+            engine_unclean(engine, NULL, error.message);
     }
     if (engine->cluster == NULL)
         return;

@@ -3,6 +3,11 @@
 
 #include "orchestrator/engine/parts/parts.h"
 
+struct part_run {
+    void *state;
+    bool ended;
+};
+
 static const struct run_part *const agent_parts[] = {
     &part_units,
     &part_logs,
@@ -47,23 +52,42 @@ void run_parts_new(struct engine *engine)
     engine->access = engine->topology->url != NULL ? &through_url : &through_agents;
     while (engine->access->parts[count] != NULL)
         count++;
-    engine->part_states = arena_array(engine->arena, count, sizeof *engine->part_states);
+    engine->parts = arena_array(engine->arena, count, sizeof *engine->parts);
     for (size_t i = 0; i < count; i++)
-        engine->part_states[i] = arena_alloc(engine->arena, engine->access->parts[i]->size);
+        engine->parts[i].state = arena_alloc(engine->arena, engine->access->parts[i]->size);
+}
+
+static struct part_run *find(const struct engine *engine, const struct run_part *part)
+{
+    for (size_t i = 0; engine->access->parts[i] != NULL; i++)
+        if (engine->access->parts[i] == part)
+            return &engine->parts[i];
+    return NULL;
 }
 
 void *run_part_state(const struct engine *engine, const struct run_part *part)
 {
-    for (size_t i = 0; engine->access->parts[i] != NULL; i++)
-        if (engine->access->parts[i] == part)
-            return engine->part_states[i];
-    return NULL;
+    const struct part_run *run = find(engine, part);
+
+    return run == NULL ? NULL : run->state;
 }
 
 void run_part_end(struct engine *engine, const struct run_part *part)
 {
-    if (run_part_state(engine, part) != NULL)
-        part->end(engine);
+    struct part_run *run = find(engine, part);
+
+    if (run == NULL)
+        return;
+    run->ended = true;
+    part->end(engine);
+}
+
+void run_parts_check_ended(struct engine *engine)
+{
+    for (size_t i = 0; engine->access->parts[i] != NULL; i++)
+        if (engine->access->parts[i]->end != NULL && !engine->parts[i].ended)
+            engine_note_unclean(engine, NULL,
+                                "internal error: the cleanup omitted part %zu of the run", i + 1);
 }
 
 void run_part_collect(struct engine *engine, const struct run_part *part)

@@ -3,7 +3,7 @@
  * A run consists of parts, such as the samplers or the archive. Each part keeps its state to itself
  * and ends in one descriptor. The kind of access lists the parts of a run in the order in which
  * they are checked and begun. The order of the cleanup differs, so recovery.c and end.c name each
- * part.
+ * part, and run_parts_check_ended() finds one that they omit.
  */
 #ifndef ORDEAL_ORCHESTRATOR_ENGINE_RUN_PART_H
 #define ORDEAL_ORCHESTRATOR_ENGINE_RUN_PART_H
@@ -61,6 +61,8 @@ void *run_part_state(const struct engine *engine, const struct run_part *part);
 /* These two do nothing if the run does not have that part. */
 void run_part_end(struct engine *engine, const struct run_part *part);
 void run_part_collect(struct engine *engine, const struct run_part *part);
+/* After the cleanup: a part whose end() was never called makes the run unclean. */
+void run_parts_check_ended(struct engine *engine);
 
 /* Iterates over the run's parts that have this function. */
 #define EACH_PART_WITH(part, engine, function)                                                     \

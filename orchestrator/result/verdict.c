@@ -90,12 +90,33 @@ static void find_unconfirmed(const struct result *result, struct reasons *dirty)
                         sent->node);
 }
 
+static bool is_stated(const struct result *result, const char *text)
+{
+    const struct texts stated = result_reasons(result);
+
+    EACH (reason, stated) /* it may have been cut short, or have more detail */
+        if (strncmp(*reason, text, strnlen(text, strlen(*reason))) == 0)
+            return true;
+    return false;
+}
+
+/* The engine's causes that no other event has shown. Releases up to 1.1 recorded none. */
+static void add_unclean(struct result *result, const struct event_run_end *end)
+{
+    EACH (cause, end->unclean)
+        if (!is_stated(result, cause->text))
+            reasons_add(&result->reasons, "%s", cause->text);
+    if (result->reasons.count == 0)
+        reasons_add(&result->reasons, "the run ended without every node confirmed clean");
+}
+
 /* An aborted run has no check of the recovery, yet must leave a healthy cluster. */
 static bool not_recovered(struct result *result, const struct event_run_end *end)
 {
     const struct record *record = result->analysis->record;
     const struct event_recovery_timeout *timeout = RECORD_LAST(record, recovery_timeout);
     bool aborted = end != NULL && end->outcome == OUTCOME_ABORTED;
+    bool unclean = end != NULL && !end->clean;
     struct reasons *dirty = &result->reasons;
 
     if (!record->complete)
@@ -105,12 +126,12 @@ static bool not_recovered(struct result *result, const struct event_run_end *end
     /* In a damaged journal the confirmation may only be unreadable; the defects say so. */
     if (!record->events_lost || !record->complete)
         find_unconfirmed(result, dirty);
-    if (end != NULL && !end->clean && dirty->count == 0)
-        reasons_add(dirty, "the run ended without every node confirmed clean");
-    if (timeout != NULL && (aborted || dirty->count > 0))
+    if (timeout != NULL && (aborted || unclean || dirty->count > 0))
         reasons_add(dirty, "the cluster did not recover: %s%s%s%s", timeout->text,
                     timeout->whose[0] == '\0' ? "" : "; responsible for the repair: ",
                     timeout->whose, cause_of_missing(record, result->arena));
+    if (unclean)
+        add_unclean(result, end);
     return dirty->count > 0;
 }
 
@@ -405,6 +426,8 @@ static enum run_verdict ended_early(struct result *result, const struct event_ru
     const char *reason = end->reason == NULL ? "no reason was recorded" : end->reason;
     bool refused = end->outcome == OUTCOME_REFUSED;
 
+    if (!end->clean)
+        add_unclean(result, end);
     reasons_add(&result->reasons, "%s%s", reason,
                 refused || end->changed ? "" : ", before anything was changed");
     add_defects(result);

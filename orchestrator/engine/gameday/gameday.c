@@ -153,7 +153,7 @@ void gameday_close(struct gameday_run *gameday)
     dialog_resume(gameday->dialog);
     dialog_poll(gameday->dialog);
     gameday->writes = WRITES_NO_WORKLOAD;
-    if (engine->method.started_ns != 0 && engine->clean && engine->signals == 0)
+    if (engine->method.started_ns != 0 && engine_is_clean(engine) && engine->signals == 0)
         dialog_ask_closing_notes(gameday->dialog);
     while (!dialog_is_done(gameday->dialog) && !engine_take_signal(TICK_MS)) {
         dialog_poll(gameday->dialog);

@@ -155,7 +155,8 @@ static void await_removal(struct engine *engine, struct injection *slot)
             : arena_printf(engine->arena, "the guardian of %s removed the slot during the run (%s)",
                            node, slot->undo.by);
 
-    engine->clean = engine->clean && removed;
+    if (!removed)
+        engine_unclean(engine, node, text);
     JOURNAL(engine->journal, slot_end, .node = node, .held = held, .removed = removed,
             .text = text);
 }

@@ -141,10 +141,12 @@ static void find_leftovers(struct engine *engine)
     audit.argument = engine;
     residue_audit(&audit);
     for (size_t i = 0; i < nodes; i++) {
+        const char *node = engine->topology->nodes[i].name;
+
         dirty[i] = !audit.clean[i];
-        engine->clean = engine->clean && audit.clean[i];
-        json_t *event = JSON_OF(event_residue, .node = engine->topology->nodes[i].name,
-                                .clean = audit.clean[i]);
+        if (dirty[i])
+            engine_unclean(engine, node, arena_printf(engine->arena, "%s is not clean", node));
+        json_t *event = JSON_OF(event_residue, .node = node, .clean = audit.clean[i]);
         journal_event(engine->journal, EVENT_residue,
                       schema_with(event, "differences", audit.found[i]));
     }

@@ -378,8 +378,8 @@ static void stated_load_end(struct engine *engine)
     if (self->generator != NULL) {
         injection_undo(self->generator);
         if (injection_await_undo(self->generator, &error) != STATUS_OK) {
-            engine->clean = false;
-            journal_note(engine->journal, "could not remove the load: %s", error.message);
+            engine_note_unclean(engine, self->generator->node->name,
+                                "could not remove the load: %s", error.message);
         } else if (self->guard == NULL && !self->missed && !engine_aborted(engine) &&
                    self->generator->state == INJECTION_UNDONE &&
                    strcmp(self->generator->undo.by, "agent") != 0) {

@@ -63,8 +63,10 @@ static void end_tables(struct engine *engine)
 
     if (!state_of(engine)->may_exist || drop_tables(engine, &error) == STATUS_OK)
         return;
-    journal_warn(engine->journal, "could not drop the workload's tables: %s", error.message);
-    engine->clean = false;
+    const char *text =
+        arena_printf(engine->arena, "could not drop the workload's tables: %s", error.message);
+    journal_warn(engine->journal, "%s", text);
+    engine_unclean(engine, NULL, text);
 }
 
 const struct run_part part_tables = {

@@ -190,7 +190,8 @@ static void url_end(struct engine *engine)
         clean = !state_of(engine)->read && engine_completed(engine);
     }
     const struct run_difference leftover = leftover_schema(engine->arena, schema, error.message);
-    engine->clean = engine->clean && clean;
+    if (!clean)
+        engine_unclean(engine, TOPOLOGY_URL_NODE, TOPOLOGY_URL_NODE " is not clean");
     JOURNAL(engine->journal, residue, .node = TOPOLOGY_URL_NODE, .clean = clean,
             .differences = {clean ? 0 : 1, &leftover});
     if (state_of(engine)->lock.known)

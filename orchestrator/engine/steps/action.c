@@ -141,11 +141,13 @@ static void take_undone(struct action *action, const char *failure)
     if (action->command->undo == NULL)
         return;
     engine->method.action_wait.ended_ns = clock_boot_ns();
-    engine->clean = engine->clean && failure == NULL;
+    const char *text =
+        arena_printf(engine->arena, "the undo of action %s %s%s", action->command->name,
+                     failure == NULL ? "succeeded" : "failed: ", failure == NULL ? "" : failure);
+    if (failure != NULL)
+        engine_unclean(engine, NULL, text);
     JOURNAL(engine->journal, action_undone, .uid = action->uid, .ok = failure == NULL,
-            .text = arena_printf(
-                engine->arena, "the undo of action %s %s%s", action->command->name,
-                failure == NULL ? "succeeded" : "failed: ", failure == NULL ? "" : failure));
+            .text = text);
 }
 
 /* In a container, the file may be gone before anybody can read it. */
@@ -253,6 +255,7 @@ void actions_undo(struct engine *engine)
             keeper_dismiss(&action->keeper);
         /* the keeper has its own deadlines */
         if (cluster_wait(engine->cluster, is_undone, action, INT64_MAX, &error) != STATUS_OK)
-            engine->clean = false;
+            engine_note_unclean(engine, NULL, "could not wait for the undo of action %s: %s",
+                                action->command->name, error.message);
     }
 }

@@ -395,9 +395,8 @@ void engine_undo(struct engine *engine, struct injection *injection)
     injection_undo(injection);
     if (injection_await_undo(injection, &error) == STATUS_OK)
         return;
-    journal_note(engine->journal, "could not undo %s on %s: %s", injection->uid,
-                 injection->node->name, error.message);
-    engine->clean = false;
+    engine_note_unclean(engine, injection->node->name, "could not undo %s on %s: %s",
+                        injection->uid, injection->node->name, error.message);
 }
 
 void injections_undo_all(struct engine *engine)
@@ -431,6 +430,7 @@ void injections_end(struct engine *engine)
         journal_injected(injection);
         if (injection_await(injection, INJECTION_UNDOING, INT64_MAX, NULL) != STATUS_OK ||
             life_cycle_may_be_active(injection->state))
-            engine->clean = false;
+            engine_note_unclean(engine, injection->node->name, "%s may still be active on %s",
+                                injection->uid, injection->node->name);
     }
 }

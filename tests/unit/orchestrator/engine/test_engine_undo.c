@@ -58,6 +58,7 @@ START_TEST(a_fault_that_an_agent_cannot_undo_is_not_clean)
     SIM_RULE(.method = "recover", .node = "n2",
              .reply = "{'failed':[{'uid':'u', 'message':'busy'}]}");
     ASSERT_RUN(EXIT_NOT_RECOVERED, "could not undo fault u on n2: busy");
+    ck_assert_str_eq(sim_run.reason, "could not undo fault u on n2: busy");
 }
 END_TEST
 
