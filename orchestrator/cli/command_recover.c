@@ -14,28 +14,48 @@
 
 enum { RECOVER_MS = 120000 };
 
-static enum status undo_faults(struct arena *arena, struct cluster *cluster, const char *name,
+struct undoing {
+    struct arena *arena;
+    const struct topology *topology;
+    struct cluster *cluster;
+    bool if_idle;
+};
+
+static enum status spare_live_run(const struct undoing *self, struct error *err)
+{
+    const char *run = NULL;
+
+    if (self->if_idle)
+        TRY(files_find_run(self->cluster, self->topology, self->arena, &run, err));
+    if (run == NULL)
+        return STATUS_OK;
+    error_set(err, STATUS_REFUSED, "run %s is in progress", run);
+    error_hint(err, "It undoes its own faults, and checks its nodes when it ends.");
+    return STATUS_REFUSED;
+}
+
+static enum status undo_faults(const struct undoing *self, const char *name,
                                const struct recover_reply **ret_reply, struct error *err)
 {
     *ret_reply = NULL;
-    return CLUSTER_CALL(arena, cluster, name, recover, RECOVER_MS, ret_reply, err);
+    TRY(spare_live_run(self, err)); /* one may have begun during an earlier undo or a boot */
+    return CLUSTER_CALL(self->arena, self->cluster, name, recover, RECOVER_MS, ret_reply, err);
 }
 
 /*
  * `boots`: only for the power node. An undo there starts a boot, and succeeds only once the booting
  * kernel answers.
  */
-static bool recover_node(struct arena *arena, struct cluster *cluster, const char *name,
-                         struct boots *boots)
+static bool recover_node(const struct undoing *self, const char *name, struct boots *boots)
 {
     const struct recover_reply *reply;
     struct error error = {0};
-    enum status status = undo_faults(arena, cluster, name, &reply, &error);
+    enum status status = undo_faults(self, name, &reply, &error);
     bool open = status == STATUS_TIMEOUT || (reply != NULL && reply->failed.count > 0);
 
     if (boots != NULL && (open || (reply != NULL && reply->undone.count > 0)) &&
         boots_await(boots, NULL, &error) == STATUS_OK && open)
-        undo_faults(arena, cluster, name, &reply, &error);
+        undo_faults(self, name, &reply, &error);
     if (reply == NULL) {
         printf("%-12s NOT recovered: %s\n", name, error.message);
         return false;
@@ -47,28 +67,28 @@ static bool recover_node(struct arena *arena, struct cluster *cluster, const cha
 }
 
 /* The nodes that answer come first, so that no boot delays their undo. */
-static bool recover_each(struct arena *arena, struct cluster *cluster,
-                         const struct topology *topology)
+static bool recover_each(const struct undoing *self)
 {
+    const struct topology *topology = self->topology;
     const struct topology_node *power = topology_first(topology, ROLE_POWER);
-    const char **silent = arena_array(arena, topology->node_count, sizeof *silent);
+    const char **silent = arena_array(self->arena, topology->node_count, sizeof *silent);
     size_t count = 0;
     bool clean = true;
 
     for (size_t i = 0; i < topology->node_count; i++) {
         const struct topology_node *node = &topology->nodes[i];
 
-        if (node != power && cluster_connected(cluster, node->name))
-            clean = recover_node(arena, cluster, node->name, NULL) && clean;
+        if (node != power && cluster_connected(self->cluster, node->name))
+            clean = recover_node(self, node->name, NULL) && clean;
         else if (node != power)
             silent[count++] = node->name;
     }
     if (power != NULL)
-        clean = recover_node(arena, cluster, power->name,
-                             boots_new(arena, cluster, topology, NULL, NULL)) &&
+        clean = recover_node(self, power->name,
+                             boots_new(self->arena, self->cluster, topology, NULL, NULL)) &&
                 clean;
     for (size_t i = 0; i < count; i++)
-        clean = recover_node(arena, cluster, silent[i], NULL) && clean;
+        clean = recover_node(self, silent[i], NULL) && clean;
     return clean;
 }
 
@@ -82,8 +102,12 @@ static enum status recover_nodes(struct arena *arena, const struct invocation *i
     const char *run = NULL;
 
     TRY(files_look(arena, topology, "recover", &cluster, err));
-    bool clean = recover_each(arena, cluster, topology);
-    enum status status = files_find_run(cluster, topology, arena, &run, err);
+    const struct undoing undoing = {arena, topology, cluster,
+                                    invocation_flag(invocation, "if-idle")};
+    enum status status = spare_live_run(&undoing, err);
+    bool clean = status == STATUS_OK && recover_each(&undoing);
+    if (status == STATUS_OK)
+        status = files_find_run(cluster, topology, arena, &run, err);
     cluster_free(cluster);
     TRY(status);
     if (run != NULL)
@@ -178,6 +202,7 @@ static const struct command_option options[] = {
     OPTION_TOPOLOGY,
     {.name = "accept",
      .help = "accept the current state of the nodes and discard their saved earlier state"},
+    {.name = "if-idle", .help = "while a run is in progress, change nothing and exit with 4"},
     OPTION_VERBOSE,
     {.name = NULL},
 };
@@ -189,7 +214,8 @@ const struct command command_recover = {
     .maximum = 1,
     .summary = "undo all faults and report leftovers, or finish a run that died",
     .text = "Without RUN, every agent undoes all faults in its journal, including those of a run "
-            "in progress. If no run is in progress, Ordeal then reconnects the standbys whose "
+            "in progress unless --if-idle is given. If no run is in progress, Ordeal then "
+            "reconnects the standbys whose "
             "replication an unfinished failover had disabled, compares every node with its state "
             "before the last run that did not end clean, and prints the leftovers with the "
             "commands that remove them. The exit code is 5 if a node did not answer, a fault could "
