@@ -240,6 +240,7 @@ const struct method archive_methods[] = {
     {.name = "archive.backup", .timeout_ms = HOUR, .call = back_up},
     {.name = "archive.ask", .timeout_ms = HOUR, .call = ask_archiver},
     {.name = "archive.room", .timeout_ms = MINUTE, .call = room},
+    {.name = "archive.list", .timeout_ms = HOUR, .call = archive_list},
     {.name = "archive.switch", .timeout_ms = MINUTE, .call = switch_wal},
     {.name = "archive.backlog", .timeout_ms = MINUTE, .call = backlog},
     {.name = "archive.wal", .timeout_ms = HOUR, .call = sum_wal},

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "lib/base/timestamp.h"
 #include "lib/base/units.h"
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/costs.h"
@@ -15,6 +16,37 @@ enum { LAG_MAX_S = 60 }; /* PostgreSQL's archiver wakes up at least that often *
 static bool has_archive(const struct facts *facts)
 {
     return facts->topology->archive.tool != NULL;
+}
+
+/* ---- other clusters ---- */
+
+static void foreign(const struct audit *audit)
+{
+    struct arena *arena = audit->facts->arena;
+    const struct origin *origin = &audit->facts->archive.origin;
+
+    if (origin->kind == ORIGIN_FOREIGN)
+        audit_found(audit, "another cluster has written to the archive: %s", origin->text);
+    if (origin->kind == ORIGIN_UNDECIDED)
+        audit_found_with(
+            audit, NULL,
+            arena_printf(arena,
+                         "Give this cluster an archive of its own. If no other cluster uses this "
+                         "one, add `accept-until: %s` to the topology's archive section.",
+                         timestamp_text(arena, origin->written_s)),
+            "another cluster may have written to the archive: %s", origin->text);
+}
+
+static void origin_unchecked(const struct audit *audit)
+{
+    const char *text = NULL;
+
+    EACH (omission, audit->facts->archive.omissions)
+        text = text == NULL ? *omission
+                            : arena_printf(audit->facts->arena, "%s; its %s", text, *omission);
+    if (text != NULL)
+        audit_found_lines(audit, audit->facts->archive.allow_lines,
+                          "could not check which cluster wrote the archive's %s", text);
 }
 
 /* ---- base backups ---- */
@@ -96,6 +128,24 @@ static void no_timeout(const struct audit *audit)
 }
 
 const struct audit_rule archive_rules[] = {
+    {.id = "foreign-archive",
+     .source = FACT_ORIGIN,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .why = "A run adds timelines and base backups, which the other cluster's restores would use.",
+     .fix = "Give this cluster an archive of its own, in the archiver's configuration on all nodes "
+            "and in the topology.",
+     .check = foreign,
+     .applies = has_archive},
+    {.id = "archive-origin",
+     .source = FACT_ORIGIN,
+     .risk = RISK_DATA,
+     .preflight = true,
+     .why = "If this cluster is a copy that kept the original's archive, a run writes there.",
+     .fix = "Check that the archiver can list the archive, upgrade the agents with `ordeal "
+            "deploy`, and add any line shown here to `allow` in that node's policy.",
+     .check = origin_unchecked,
+     .applies = has_archive},
     {.id = "archiver",
      .source = FACT_SERVER,
      .risk = RISK_RESTORE,

@@ -3,6 +3,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_AUDIT_FACTS_H
 #define ORDEAL_ORCHESTRATOR_AUDIT_FACTS_H
 
+#include "orchestrator/audit/origin.h"
 #include "topologies/ha/ha.h"
 
 enum fact_source {
@@ -16,6 +17,7 @@ enum fact_source {
     FACT_MEMBERS,          /* facts.state */
     FACT_PAUSE,            /* number: 1 if the topology's paused-script says so */
     FACT_BACKUPS,          /* json: of backup_list_read(); number: when, in seconds since 1970 */
+    FACT_ORIGIN,           /* facts.archive */
     FACT_SCRATCH,          /* number: free bytes for a test restore */
     FACT_CLOCKS,           /* node_facts.clock */
     /* Of each node: */
@@ -53,6 +55,11 @@ struct facts {
     struct ha *ha;
     struct ha_state state;
     struct fact facts[FACT_SOURCES];
+    struct {
+        struct origin origin;
+        struct texts omissions;  /* what could not be checked, and why */
+        const char *allow_lines; /* that a policy lacks for it; or NULL */
+    } archive;
     struct node_facts *nodes; /* in the order of the topology */
 };
 

@@ -10,7 +10,9 @@
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
 #include "lib/data/json.h"
+#include "orchestrator/audit/origin_facts.h"
 #include "orchestrator/base/hint.h"
+#include "orchestrator/base/terminal.h"
 #include "orchestrator/cli/files.h"
 #include "orchestrator/cli/single_fault.h"
 #include "orchestrator/scenario/owners.h"
@@ -200,10 +202,23 @@ static enum status resolve(struct inject *inject, struct error *err)
     return read_params(inject, err);
 }
 
+static enum status check_archive(const struct inject *inject, struct error *err)
+{
+    const char *warning = NULL;
+
+    if ((inject->single.fault->needs & NEEDS_ARCHIVE) != 0)
+        TRY(origin_require_own(inject->single.topology, inject->single.cluster, &inject->state,
+                               &warning, err));
+    if (warning != NULL)
+        fprintf(stderr, "warning: %s\n", terminal_plain(arena_strdup(inject->arena, warning)));
+    return STATUS_OK;
+}
+
 static enum status carry_out(struct inject *inject, struct error *err)
 {
     TRY(prepare(inject, err));
     TRY(resolve(inject, err));
+    TRY(check_archive(inject, err));
     loop_on_signal(cluster_loop(inject->single.cluster), SIGINT, on_signal, inject);
     loop_on_signal(cluster_loop(inject->single.cluster), SIGTERM, on_signal, inject);
     return single_fault_carry_out(&inject->single, err);

@@ -5,6 +5,7 @@
  */
 #include "lib/base/clock.h"
 #include "lib/rpc/tls.h"
+#include "orchestrator/audit/origin_facts.h"
 #include "orchestrator/doctor/doctor.h"
 #include "orchestrator/scenario/owners.h"
 
@@ -200,7 +201,7 @@ static void ask_in_sessions(struct facts *facts, struct diagnosis *diagnosis)
         facts_ask_nodes(facts, FACT_HOST, "node.facts");
     if (facts_manager_rewinds(facts))
         facts_ask_nodes(facts, FACT_REWIND, "ha.rewind-logins");
-    facts_ask_backups(facts);
+    facts_ask_origin(facts);
     facts_ask_scratch(facts);
     diagnosis_ask_faults(diagnosis);
     read_clocks(facts);

@@ -31,6 +31,20 @@ static void write_service(const struct topology *topology, struct buffer *text)
     buffer_puts(text, "\n");
 }
 
+/* The arguments of a prefix may be secret. */
+static void write_archive(const struct topology *topology, struct buffer *text)
+{
+    const char *config = topology->archive.config;
+
+    buffer_printf(text, "  archive  %s", topology->archive.tool);
+    if (topology->archive.files != NULL)
+        buffer_printf(text, " in %s", topology->archive.files);
+    buffer_printf(text, ", configured by %s", config != NULL ? config : "its default file");
+    if (topology->archive.prefix != NULL)
+        buffer_printf(text, " and %s", topology->archive.prefix[0]);
+    buffer_puts(text, "\n");
+}
+
 void plan_cluster(const struct topology *topology, const struct ha_state *state,
                   struct buffer *text)
 {
@@ -49,6 +63,8 @@ void plan_cluster(const struct topology *topology, const struct ha_state *state,
     if (topology->endpoint.address != NULL)
         buffer_printf(text, "  endpoint %s port %d\n", topology->endpoint.address,
                       (int) topology->endpoint.port);
+    if (topology->archive.tool != NULL)
+        write_archive(topology, text);
     buffer_printf(text, "  power    %s\n\n",
                   topology_has_power(topology)
                       ? "by the topology's driver"

@@ -11,6 +11,7 @@
 
 #include <jansson.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "lib/base/arena.h"
 #include "lib/base/buffer.h"
@@ -71,6 +72,13 @@ struct archiver_asker {
     void *argument;
 };
 
+/* The cluster that a backup or a stanza belongs to. */
+struct archive_system {
+    uint64_t identifier; /* 0: the archive names none */
+    int64_t version;     /* major */
+    bool of_stanza;
+};
+
 struct archiver {
     const char *name, *program; /* as in the topology's `archive: { tool }`; on PATH */
     const char *config_name;    /* of its configuration file: one goes by the ending */
@@ -112,6 +120,10 @@ struct archiver {
     void (*read_list)(const json_t *answer, json_t *backups);
     /* An error if that answer is a report of one, and no list. NULL: its exit code says so. */
     enum status (*check_list)(const json_t *answer, struct error *err);
+    const char *const *list_wal; /* argv: the files in `wal_folder`, as archive.list reads them */
+    /* Of {stanza}, or else of {backup}, which may be NULL. Runs only `list` or `describe`. */
+    enum status (*identify)(const struct archive_use *use, const struct archiver_asker *asker,
+                            struct archive_system *system, struct error *err);
     /* argv, on the primary: its own verification; NULL if that reads the whole repository. */
     const char *const *verify;
     /*

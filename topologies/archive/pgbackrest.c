@@ -3,6 +3,7 @@
 #include "lib/os/program_output.h"
 #include "topologies/archive/archiver.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -114,6 +115,28 @@ static enum status check_list(const json_t *answer, struct error *err)
     return check_status(stanza, err);
 }
 
+static const char *const list_wal[] = {CALL_WORDS, "--output=json",    "--recurse",
+                                       "repo-ls",  "archive/{stanza}", NULL};
+
+/* Each stanza-upgrade appends an entry to "db". */
+static enum status identify(const struct archive_use *use, const struct archiver_asker *asker,
+                            struct archive_system *system, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *answer = NULL;
+    const char *text = NULL;
+
+    TRY(asker->ask(asker->argument, arena, archiver_argv(list, use), &text, err));
+    TRY(json_parse_text(text, strlen(text), &answer, err));
+    const json_t *all = json_object_get(json_array_get(answer, 0), "db");
+    const json_t *current = json_array_get(all, json_array_size(all) - 1);
+    *system =
+        (struct archive_system){.identifier = (uint64_t) json_number(current, "system-id", 0),
+                                .version = strtol(json_text(current, "version", ""), NULL, 10),
+                                .of_stanza = true};
+    return STATUS_OK;
+}
+
 static void write_bucket(const struct archive_bucket *bucket, struct buffer *text)
 {
     buffer_printf(text,
@@ -163,6 +186,8 @@ const struct archiver archiver_pgbackrest = {
     .list = list,
     .read_list = read_list,
     .check_list = check_list,
+    .list_wal = list_wal,
+    .identify = identify,
     .s3 = {.bucket = "repo1-s3-bucket",
            .path = "repo1-path",
            .usual_path = "/var/lib/pgbackrest",

@@ -44,6 +44,23 @@ struct archive_scan_request archiver_scan_files(struct arena *arena,
     return request;
 }
 
+struct archive_list_request archiver_list_files(struct arena *arena,
+                                                const struct topology *topology)
+{
+    const struct archive_scan_request scan = archiver_scan_files(arena, topology);
+
+    return (struct archive_list_request){.store = scan.store,
+                                         .folder = scan.store.count == 0 ? scan.folder : NULL};
+}
+
+struct archive_list_request archiver_list_wal(struct arena *arena, const struct topology *topology)
+{
+    const struct archive_use use = archiver_use(topology);
+
+    return (struct archive_list_request){
+        .argv = texts_of_json(arena, archiver_argv(use.archiver->list_wal, &use))};
+}
+
 /* A restore_command that leaves the working directories of the node's own server alone. */
 static const char *restore_command_in(struct arena *arena, const struct archive_use *use,
                                       const char *directory)

@@ -19,6 +19,10 @@ struct archive_use archiver_use_aside(struct arena *arena, const struct topology
 /* archive.scan of the files: in a directory that the node sees, or copied there from a bucket. */
 struct archive_scan_request archiver_scan_files(struct arena *arena,
                                                 const struct topology *topology);
+/* archive.list of the same files, and through the archiver. */
+struct archive_list_request archiver_list_files(struct arena *arena,
+                                                const struct topology *topology);
+struct archive_list_request archiver_list_wal(struct arena *arena, const struct topology *topology);
 /* archive.scan of what restore_command fetches. */
 struct archive_scan_request archiver_scan_fetched(struct arena *arena,
                                                   const struct topology *topology);

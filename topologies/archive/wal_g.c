@@ -2,11 +2,11 @@
 /* WAL-G 2 and 3, https://github.com/wal-g/wal-g. */
 #include "topologies/archive/archiver.h"
 
-#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/timestamp.h"
 #include "lib/data/json.h"
 #include "topologies/archive/backup_list.h"
 #include "topologies/archive/wal_g_settings.h"
@@ -122,19 +122,29 @@ static enum status find_places(const struct archive_use *use, const struct archi
 static const char *const list[] = {"{program}",   "--config", "{config}",
                                    "backup-list", "--json",   NULL};
 
-/* "2026-12-23T04:36:13.055306018+01:00": a folder's objects have the time of the host's zone. */
-static int64_t seconds_of(const char *text)
-{
-    struct tm at = {0};
-    int hours = 0, minutes = 0;
-    const char *rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &at);
+static const char *const list_wal[] = {"{program}", "--config", "{config}", "st",
+                                       "ls",        "wal_005/", NULL};
 
-    if (rest == NULL)
-        return 0;
-    rest += strspn(rest, ".0123456789");
-    sscanf(rest + (*rest != '\0'), "%2d:%2d", &hours, &minutes);
-    int64_t offset_s = *rest == '+' || *rest == '-' ? 60 * (60 * hours + minutes) : 0;
-    return (int64_t) timegm(&at) - (*rest == '-' ? -offset_s : offset_s);
+/* From the text, since a system identifier can exceed a JSON integer; 0 if it is absent. */
+static uint64_t number_after(const char *text, const char *key)
+{
+    const char *at = strstr(text, key);
+
+    return at != NULL ? strtoull(at + strlen(key), NULL, 10) : 0;
+}
+
+/* WAL-G does not encrypt the sentinel. */
+static enum status identify(const struct archive_use *use, const struct archiver_asker *asker,
+                            struct archive_system *system, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *text = "";
+
+    if (use->backup != NULL)
+        TRY(print_sentinel(arena, use, asker, &text, err));
+    system->identifier = number_after(text, "\"SystemIdentifier\":");
+    system->version = (int64_t) (number_after(text, "\"PgVersion\":") / 10000);
+    return STATUS_OK;
 }
 
 /* Only a backup that ended has the file by whose time it is listed. */
@@ -145,8 +155,8 @@ static void read_list(const json_t *answer, json_t *backups)
 
     json_array_foreach(answer, i, one)
     {
-        int64_t ended_s = seconds_of(json_text(one, "time", ""));
-        if (ended_s > 0)
+        int64_t ended_s = 0;
+        if (timestamp_parse(json_text(one, "time", ""), &ended_s) && ended_s > 0)
             json_array_append_new(backups, json_pack("{s:s, s:I, s:s}", "name",
                                                      json_text(one, "backup_name", "?"), "ended_s",
                                                      (json_int_t) ended_s, "first",
@@ -243,6 +253,8 @@ const struct archiver archiver_wal_g = {
     .latest = "LATEST",
     .list = list,
     .read_list = read_list,
+    .list_wal = list_wal,
+    .identify = identify,
     .verify = verify,
     .read_verify = read_verify,
     .s3 = {.bucket = "WALG_S3_PREFIX",

@@ -6,8 +6,10 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "lib/base/path.h"
+#include "lib/base/timestamp.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/file/topology_reading.h"
 
@@ -70,6 +72,7 @@ static const struct yaml_field archive_fields[] = {
     MEMBER("files", YAML_PATH, archive.files),
     MEMBER("zone", YAML_TEXT, archive.zone),
     MEMBER("scratch", YAML_PATH, archive.scratch),
+    MEMBER("accept-until", YAML_TEXT, archive.accept_until),
     MEMBER("backup-within", YAML_DURATION, archive.backup_ms, .minimum = 1000, .maximum = DAY_MS),
     MEMBER("restore-libraries", YAML_TEXTS, archive.restore_libraries),
     MEMBER("restore-within", YAML_DURATION, archive.restore_ms, .minimum = 1000, .maximum = DAY_MS),
@@ -409,12 +412,24 @@ static void check_libraries(struct loading *loading, const struct yaml_node *sec
 }
 
 /* Programs and their files are called by path: no shell looks for them. */
+/* A future time would accept files that the user has not seen. */
+static void check_accept_until(struct loading *loading, const struct yaml_node *section)
+{
+    const char *text = loading->topology->archive.accept_until;
+    int64_t until_s = 0;
+
+    if (text != NULL && (!timestamp_parse(text, &until_s) || until_s > time(NULL)))
+        yaml_complain(loading->errors, yaml_get(section, "accept-until"),
+                      "accept-until: %s is not a past time such as 2025-01-31T12:00:00Z", text);
+}
+
 static void read_archive(struct loading *loading, const struct yaml_node *section)
 {
     struct topology *topology = loading->topology;
 
     topology->archive.stanza = "main";
     yaml_read(section, archive_fields, topology, loading->errors);
+    check_accept_until(loading, section);
     check_libraries(loading, section);
     if (topology->archive.tool == NULL)
         return;

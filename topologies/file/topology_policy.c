@@ -65,12 +65,17 @@ const json_t *topology_unlisted(struct arena *arena, const struct topology *topo
                                 const struct topology_node *node, const json_t *allowed)
 {
     OWNED_JSON json_t *needed = json_array();
-    bool has_archive = archiver_use(topology).archiver != NULL;
+    const struct archive_use use = archiver_use(topology);
+    bool is_member = use.archiver != NULL && (node->roles & ROLE_DATABASE) != 0;
+    bool is_reader = use.archiver != NULL && node == archiver_reader(topology);
 
     add(needed, "session.open", topology_session(topology, node, "", 0));
-    if (has_archive && (node->roles & ROLE_DATABASE) != 0)
+    if (is_member)
         add_for_member(arena, needed, topology);
-    if (has_archive && node == archiver_reader(topology))
+    if (is_reader)
         add_for_reader(arena, needed, topology);
+    /* A new list gets this entry. Those of 1.1 lack it, and a run can do without. */
+    if ((is_member || is_reader) && json_array_size(allowed) == 0)
+        add_question(needed, use.archiver->list_wal, &use);
     return json_own(arena, allow_list_missing(allowed, needed));
 }

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* Refuses a run whose checks of the archive could not be done. */
+/* Refuses a run on another cluster's archive, or whose checks of the archive could not be done. */
 #include <string.h>
 
+#include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/costs.h"
+#include "orchestrator/audit/origin_facts.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/engine/parts/archive.h"
 
@@ -42,11 +44,43 @@ void archive_check_topology(struct engine *engine)
     check_restore(engine);
 }
 
+static bool writes_to_archive(const struct scenario *scenario)
+{
+    const struct values checks = {scenario->checks};
+
+    for (size_t i = 0; i < scenario->step_count; i++)
+        if (scenario->steps[i].kind == STEP_FAULT &&
+            (scenario->steps[i].fault->needs & NEEDS_ARCHIVE) != 0)
+            return true;
+    return values_has(checks, "archive") || values_has(checks, "restore");
+}
+
+/* For every scenario, since a failover adds a timeline to the archive. */
+static void check_origin(struct engine *engine, struct facts *facts)
+{
+    struct error off = {0};
+
+    if (engine->topology->archive.tool == NULL || engine->preflight.refusals > 0)
+        return;
+    facts_ask_origin(facts);
+    const struct audit_findings findings = audit_preflight(facts, FACT_ORIGIN);
+    EACH (found, findings) {
+        if (audit_refuses(found, false))
+            preflight_refuse(engine, found->rule->id, NULL, found->fix, "%s", found->text);
+        else
+            preflight_warn(engine, found->rule->id, NULL, found->text, NULL);
+    }
+    if (writes_to_archive(engine->scenario) &&
+        origin_require_archiving(&facts->state, &off) != STATUS_OK)
+        preflight_refuse(engine, "archive-mode", NULL, off.hint, "%s", off.message);
+}
+
 void archive_check_costs(struct engine *engine, struct facts *facts)
 {
     enum { NOTABLE_MIB = 1024 };
     const struct values checks = {engine->scenario->checks};
 
+    check_origin(engine, facts);
     if (values_has(checks, "restore"))
         facts_ask_scratch(facts);
     const char *text = costs_text(facts, checks);

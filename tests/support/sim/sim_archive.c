@@ -93,6 +93,7 @@ static void restore(struct sim_message *request)
 
 const struct sim_method sim_archive_methods[] = {
     {"archive.room", .reply = "{'free_bytes':1000000000000}"},
+    {"archive.list", .reply = "{'files':[]}"},
     {"archive.ask", .serve = ask_archiver},
     {"archive.backup", SIM_PRIMARY, .serve = back_up},
     {"archive.switch", SIM_PRIMARY, .serve = switch_segment},

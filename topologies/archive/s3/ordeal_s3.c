@@ -5,6 +5,7 @@
  * What TOOL (wal-g, pgbackrest) keeps in a bucket, as its own configuration FILE says it:
  *
  *     wal BELOW PATH FROM       names of WAL from segment FROM on, and of histories, into a file
+ *     ends BELOW                "obj BYTES TIME NAME", at least for both ends of each timeline
  *     newest BELOW KIND         name of the last segment, history or backup; or nothing
  *     list BEGIN                objects whose names begin so, a line each
  *     exists NAME               its name, or nothing
@@ -54,6 +55,7 @@ struct walk {
     struct newest_object *newest; /* gets each object; or else its name is printed: */
     FILE *file;
     size_t omitted; /* characters at the start of each name */
+    bool detailed;  /* with its size and time */
 };
 
 static bool is_wal(const char *name)
@@ -116,6 +118,9 @@ static void visit(const struct walk *walk, const struct s3_object *object)
         return;
     if (walk->newest != NULL)
         newest_object_consider(walk->newest, object->name, object->bytes);
+    else if (walk->detailed)
+        fprintf(walk->file, "obj %lld %s %s\n", (long long) object->bytes, object->modified,
+                object->name);
     else if (strlen(object->name) > walk->omitted)
         fprintf(walk->file, "%s\n", object->name + walk->omitted);
 }
@@ -158,6 +163,14 @@ static enum status list_wal(struct call *call, struct error *err)
 static enum status list(struct call *call, struct error *err)
 {
     return walk_store(call, &(struct walk){.begin = call->arguments[0], .file = stdout}, err);
+}
+
+static enum status list_ends(struct call *call, struct error *err)
+{
+    const char *begin = arena_printf(call->arena, "%s/", call->arguments[0]);
+
+    return walk_store(
+        call, &(struct walk){.begin = begin, .tails = true, .file = stdout, .detailed = true}, err);
 }
 
 static enum status newest(struct call *call, struct error *err)
@@ -254,6 +267,7 @@ static const struct command {
     {"wal", 3, list_wal},        {"newest", 2, newest},    {"list", 1, list},
     {"exists", 1, exists},       {"get", 2, get},          {"put", 2, put},
     {"duplicate", 2, duplicate}, {"remove", 1, take_away}, {"reach", 1, reach},
+    {"ends", 1, list_ends},
 };
 
 static const struct command *find(int argc, char **argv)
@@ -274,7 +288,7 @@ int main(int argc, char **argv)
     struct error err = {0};
 
     if (call.archiver == NULL) {
-        fputs("usage: ordeal-s3 wal|newest|list|exists|get|put|duplicate|remove|reach"
+        fputs("usage: ordeal-s3 wal|ends|newest|list|exists|get|put|duplicate|remove|reach"
               " wal-g|pgbackrest FILE ARGUMENT...\n",
               stderr);
         return EXIT_USAGE;

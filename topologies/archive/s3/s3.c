@@ -187,6 +187,7 @@ static void add(struct listing *listing, const struct xml_element *contents)
 {
     const char *key = xml_child_text(contents, "Key");
     const char *size = xml_child_text(contents, "Size");
+    const char *modified = xml_child_text(contents, "LastModified");
     size_t prefix = strlen(listing->place->prefix);
 
     if (key == NULL || strncmp(key, listing->place->prefix, prefix) != 0)
@@ -197,9 +198,10 @@ static void add(struct listing *listing, const struct xml_element *contents)
                                       sizeof *listing->objects);
         listing->room = room;
     }
-    listing->objects[listing->count++] =
-        (struct s3_object){.name = arena_strdup(listing->arena, key + prefix),
-                           .bytes = size != NULL ? strtoll(size, NULL, 10) : 0};
+    listing->objects[listing->count++] = (struct s3_object){
+        .name = arena_strdup(listing->arena, key + prefix),
+        .bytes = size != NULL ? strtoll(size, NULL, 10) : 0,
+        .modified = arena_strdup(listing->arena, modified != NULL ? modified : "?")};
 }
 
 /* One answer has a part of the keys, and a word by which the next part is asked for. */

@@ -41,6 +41,7 @@ MUST_CHECK enum status s3_require_key(const struct archiver *archiver, const cha
 struct s3_object {
     const char *name; /* its key without the repository's prefix */
     int64_t bytes;
+    const char *modified; /* LastModified, or "?" */
 };
 
 struct s3_page {

@@ -102,6 +102,10 @@ done
 at_most 2
 [ "$(object newest nested segment)" = "$name" ] || fail "not the newest segment"
 at_most 34
+touch -d 2026-01-02T03:04:05Z "$wal/../$name"
+object ends nested >"$work/out"
+says "obj 0 2026-01-02T03:04:05.000Z $name"
+at_most 34
 
 # ---- it misbehaves ----
 echo 503 >"$work/s3/fault"

@@ -1,0 +1,217 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * archive.list: reduces the names and times of all WAL files to three for each timeline. It reads
+ * no file, so it needs no key of an encrypted archive.
+ */
+#include <fcntl.h>
+#include <fts.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+
+#include "agents/archive/archive_methods.h"
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
+#include "lib/base/timestamp.h"
+#include "lib/data/array.h"
+#include "lib/os/own_process.h"
+#include "lib/os/program_output.h"
+#include "lib/pg/newest_object.h"
+#include "lib/pg/wal_segment.h"
+
+enum { TIMELINE_DIGITS = 8, STORE_WORDS = 3 };
+
+/* --- the summary ------------------------------------------------------------------------------ */
+
+struct wal_file {
+    char name[WAL_NAME_SIZE]; /* "": none */
+    int64_t written_s;
+};
+
+struct timeline {
+    struct wal_file oldest, newest, highest;
+};
+
+struct summary {
+    struct arena *arena;
+    int64_t since_s;
+    struct timeline *items;
+    size_t count;
+};
+
+/* Without the archiver's suffixes; 0 unless it is a complete segment or a history file. */
+static size_t name_length(const char *base)
+{
+    static const char history[] = ".history";
+    static const char *const others[] = {".partial", ".backup", ".json", ".tmp", "_", OBJECT_KEPT};
+    size_t digits = strspn(base, "0123456789ABCDEF");
+
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+        if (strstr(base + digits, others[i]) != NULL)
+            return 0;
+    if (digits == TIMELINE_DIGITS && strncmp(base + digits, history, strlen(history)) == 0)
+        return digits + strlen(history);
+    return digits == WAL_NAME_SIZE - 1 ? digits : 0;
+}
+
+static struct timeline *timeline_of(struct summary *summary, const struct wal_file *file)
+{
+    for (size_t i = summary->count; i-- > 0;)
+        if (memcmp(summary->items[i].oldest.name, file->name, TIMELINE_DIGITS) == 0)
+            return &summary->items[i];
+    const struct timeline added = {.oldest = *file, .newest = *file};
+    ARRAY_APPEND(summary->arena, summary->items, summary->count, added);
+    return &summary->items[summary->count - 1];
+}
+
+static void consider(struct summary *summary, const char *object, int64_t written_s)
+{
+    const char *base = path_base(object);
+    size_t length = name_length(base);
+    struct wal_file file = {.written_s = written_s};
+
+    if (length == 0)
+        return;
+    memcpy(file.name, base, length);
+    struct timeline *timeline = timeline_of(summary, &file);
+    if (written_s < timeline->oldest.written_s)
+        timeline->oldest = file;
+    if (written_s >= timeline->newest.written_s)
+        timeline->newest = file;
+    if (length == WAL_NAME_SIZE - 1 && written_s >= summary->since_s &&
+        strcmp(file.name, timeline->highest.name) > 0)
+        timeline->highest = file;
+}
+
+static void append(json_t *files, const struct wal_file *file)
+{
+    if (file->name[0] != '\0')
+        json_array_append_new(
+            files, JSON_OF(listed_wal, .name = file->name, .written_s = file->written_s));
+}
+
+/* --- a program's listing ---------------------------------------------------------------------- */
+
+/* Of WAL-G: obj 4096 2026-12-23 04:36:13.05 +0100 CET NAME. ordeal-s3 prints TIME in one word. */
+static bool read_row(struct summary *summary, char *row)
+{
+    int64_t written_s;
+    int start = 0;
+
+    sscanf(row, "obj %*s %n", &start);
+    if (start == 0)
+        return true;
+    if (!timestamp_parse(row + start, &written_s))
+        return false;
+    for (char *rest = row + start; rest != NULL;)
+        consider(summary, strsep(&rest, " \n"), written_s);
+    return true;
+}
+
+/* Of pgBackRest: ,"NAME":{"type":"file","size":4096,"time":1798000000} */
+static bool read_member(struct summary *summary, char *member)
+{
+    static const char key[] = "\"time\":";
+    const char *time = strstr(member, key);
+
+    if (time == NULL)
+        return strstr(member, "\"file\"") == NULL;
+    int64_t written_s = strtoll(time + strlen(key), NULL, 10);
+    strsep(&member, "\"");
+    consider(summary, strsep(&member, "\""), written_s);
+    return true;
+}
+
+static enum status read_listing(struct summary *summary, FILE *file, struct error *err)
+{
+    OWNED_MEMORY char *entry = NULL;
+    size_t size = 0;
+
+    rewind(file);
+    bool is_json = ungetc(getc(file), file) == '{';
+    while (getdelim(&entry, &size, is_json ? '}' : '\n', file) > 0)
+        if (!(is_json ? read_member : read_row)(summary, entry))
+            return error_set(err, STATUS_FAILED, "the listing has a file without a valid time");
+    return ferror(file) ? error_system(err, "could not read the listing") : STATUS_OK;
+}
+
+/* The listing of a large archive exceeds what process_run() keeps. */
+static enum status list_by(const struct method_call *call, const char *const *argv,
+                           struct summary *summary, struct error *err)
+{
+    const struct process_spec spec = {.argv = argv, .user = call->session->database.owner};
+    OWNED_FD int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    OWNED_FD int errors = memfd_create("errors", MFD_CLOEXEC);
+    OWNED_FILE FILE *output = fdopen(memfd_create("listing", MFD_CLOEXEC), "r");
+    struct process process;
+    int ending = 0;
+
+    if (null < 0 || errors < 0 || output == NULL)
+        return error_system(err, "could not create a file for the listing");
+    TRY(process_start_on(&spec, (const int[]){null, fileno(output), errors}, &process, err));
+    enum status status = process_reap(&process, call->deadline_ns, &ending, NULL);
+    process_kill(&process);
+    if (status == STATUS_OK && ending == 0)
+        return read_listing(summary, output, err);
+    status = status == STATUS_OK ? error_set(err, STATUS_FAILED, "%s failed", argv[0])
+                                 : error_set(err, status, "%s did not finish in time", argv[0]);
+    program_explain_file(errors, 0, err);
+    return status;
+}
+
+/* --- without the archiver --------------------------------------------------------------------- */
+
+static enum status list_store(const struct method_call *call, const char *const *store,
+                              struct summary *summary, struct error *err)
+{
+    char program[PATH_MAX];
+    const char *const argv[] = {program, "ends", store[0], store[1], store[2], NULL};
+
+    TRY(own_program_beside(program, sizeof program, "ordeal-s3", err));
+    return list_by(call, argv, summary, err);
+}
+
+static enum status list_directory(const char *path, struct summary *summary, struct error *err)
+{
+    char *const roots[] = {arena_strdup(summary->arena, path), NULL};
+    FTS *tree = fts_open(roots, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
+    enum status status = STATUS_OK;
+
+    if (tree == NULL)
+        return error_system(err, "could not read directory %s", path);
+    for (const FTSENT *entry; status == STATUS_OK && (entry = fts_read(tree)) != NULL;) {
+        if (entry->fts_info == FTS_F)
+            consider(summary, entry->fts_path, entry->fts_statp->st_mtime);
+        else if (entry->fts_info == FTS_DNR || (entry->fts_info == FTS_NS && entry->fts_level == 0))
+            status = error_set(err, STATUS_SYSTEM, "could not read directory %s: %s",
+                               entry->fts_path, strerror(entry->fts_errno));
+    }
+    fts_close(tree);
+    return status;
+}
+
+enum status archive_list(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    const struct archive_list_request *request = call->request;
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct summary summary = {.arena = arena, .since_s = request->since_s};
+
+    if (request->argv.count > 0)
+        TRY(list_by(call, request->argv.items, &summary, err));
+    else if (request->store.count == STORE_WORDS)
+        TRY(list_store(call, request->store.items, &summary, err));
+    else if (request->folder != NULL)
+        TRY(list_directory(request->folder, &summary, err));
+    else
+        return error_set(err, STATUS_INVALID, "archive.list: argv, store or folder is required");
+    json_t *files = json_array();
+    EACH (timeline, summary) {
+        append(files, &timeline->oldest);
+        append(files, &timeline->newest);
+        append(files, &timeline->highest);
+    }
+    *ret_result = json_pack("{s:o}", "files", files);
+    return STATUS_OK;
+}

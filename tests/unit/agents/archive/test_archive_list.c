@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: unit */
+/* archive.list gives the same summary of a directory and of each archiver's listing. */
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "tests/support/agents/direct_call.h"
+#include "tests/support/commands.h"
+#include "tests/support/suite.h"
+
+#define WAL "00000001000000000000"
+
+static char directory[] = "/tmp/ordeal-list-XXXXXX";
+static struct arena *arena;
+
+static void setup(void)
+{
+    arena = arena_new();
+    ck_assert_ptr_nonnull(mkdtemp(directory));
+}
+
+static void teardown(void)
+{
+    must_shell("rm -r %s", directory);
+    arena_free(arena);
+}
+
+/* "NAME@TIME " for each file, or the error. Takes `value`. */
+static const char *summary(const char *key, json_t *value)
+{
+    struct session session = {.run = "r", .node = "c1"};
+    OWNED_JSON json_t *params = json_pack("{s:s, s:i, s:o}", "run", "r", "since_s", 20, key, value);
+    OWNED_JSON json_t *result = NULL;
+    const struct method_call call = {
+        .session = &session, .params = params, .deadline_ns = deadline_in_ms(50000)};
+    struct error error = {0};
+    const char *text = "";
+
+    if (direct_call(method_find("archive.list"), call, &result, &error) != STATUS_OK)
+        return arena_strdup(arena, error.message);
+    const struct archive_list_reply *reply = REPLY_OF(arena, archive_list, result);
+    EACH (file, reply->files)
+        text = arena_printf(arena, "%s%s@%d ", text, file->name, (int) file->written_s);
+    return text;
+}
+
+static const char *summary_by(const char *script)
+{
+    return summary("argv", json_pack("[s, s, s, s]", "sh", "-c", script, directory));
+}
+
+START_TEST(all_ways_agree)
+{
+    static const char expected[] = WAL "0090@10 " WAL "0002@40 " WAL "0003@30 ";
+
+    must_shell("cd %s; mkdir wal; cd wal; w=" WAL "; touch -d @10 ${w}0090.lz4;"
+               "touch -d @40 ${w}0002; touch -d @30 ${w}0003-0a1b.gz; touch ${w}0004.partial.lz4"
+               " ${w}0005.00000028.backup.lz4 ${w}0006.json ${w}0010_delta.lz4"
+               " ${w}0007.lz4.ordeal-1 ${w}0008-0a1b.gz.pgbackrest.tmp archive.info",
+               directory);
+    ck_assert_str_eq(summary("folder", json_string(directory)), expected);
+    ck_assert_str_eq(
+        summary_by("pgbackrest --no-config --repo1-path=$0 --output=json --recurse repo-ls"),
+        expected);
+    if (*summary_by("command -v wal-g") == '\0')
+        ck_assert_str_eq(summary_by("TZ=Asia/Kolkata WALG_FILE_PREFIX=$0 wal-g st ls wal/"),
+                         expected);
+}
+END_TEST
+
+START_TEST(a_listing_may_be_large)
+{
+    ck_assert_str_eq(summary_by("seq -f 'obj 16777216 1970-01-01 05:31:00.123456789 +0530 IST "
+                                "00000001%016.0f.lz4' 300000"),
+                     WAL "0001@60 000000010000000000300000@60 000000010000000000300000@60 ");
+}
+END_TEST
+
+START_TEST(a_failure_is_not_an_empty_archive)
+{
+    ck_assert_str_eq(summary_by("true"), "");
+    ck_assert_ptr_nonnull(strstr(summary_by("echo ERROR: denied >&2; exit 1"), "denied"));
+    ck_assert_ptr_nonnull(strstr(summary_by("echo obj 1 never " WAL "0001"), "valid time"));
+    ck_assert_ptr_nonnull(strstr(summary("folder", json_sprintf("%s/none", directory)), "No such"));
+}
+END_TEST
+
+TEST_MAIN("archive_list", 60, setup, teardown, all_ways_agree, a_listing_may_be_large,
+          a_failure_is_not_an_empty_archive)
