@@ -17,13 +17,12 @@ archived() { [ "$("$@" "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE nam
 contents() { find "$labs/$lab/archive" -type f -printf '%p %s %T@\n' | sort; }
 
 copy_lab() {
-    on c1 rm -rf "$pg_data"
-    on c1 install -d -o postgres -m 700 "$pg_data"
-    on "$(primary)" "$bin/pg_basebackup" -U ordeal_admin -D - -F tar -X fetch -c fast | as_postgres tar -x -C "$pg_data"
-    echo 'local all all trust' | as_postgres tee "$pg_data/pg_hba.conf" >/dev/null
+    copy=$(as_postgres mktemp -d /var/tmp/production.XXXXXX)
+    on "$(primary)" "$bin/pg_basebackup" -U ordeal_admin -D - -F tar -X fetch -c fast | as_postgres tar -x -C "$copy"
+    echo 'local all all trust' | as_postgres tee "$copy/pg_hba.conf" >/dev/null
     # pgBackRest refuses the segments that the lab has archived since the copy.
-    as_postgres tee -a "$pg_data/postgresql.auto.conf" >/dev/null <<END
-archive_command = '$(sql n1 'SHOW archive_command' | sed "s/'/''/g") || true'
+    as_postgres tee -a "$copy/postgresql.auto.conf" >/dev/null <<END
+archive_command = 'PGBACKREST_PG1_PATH=$copy $(sql n1 'SHOW archive_command' | sed "s/'/''/g") || true'
 listen_addresses = ''
 unix_socket_directories = '/tmp'
 synchronous_standby_names = ''
@@ -34,10 +33,10 @@ END
 }
 
 production_writes() { # SEGMENTS
-    as_postgres "$bin/pg_ctl" -D "$pg_data" -s -w -l /tmp/production.log start || fail "$(on c1 cat /tmp/production.log)"
+    as_postgres "$bin/pg_ctl" -D "$copy" -s -w -l /tmp/production.log start || fail "$(on c1 cat /tmp/production.log)"
     seq -f 'SELECT txid_current(), %g; SELECT pg_switch_wal();' "$1" | production >/dev/null
     until_ok 120 archived production -c
-    as_postgres "$bin/pg_ctl" -D "$pg_data" -s -w -m immediate stop
+    as_postgres "$bin/pg_ctl" -D "$copy" -s -w -m immediate stop
 }
 
 refused() { # NAME PATTERN
