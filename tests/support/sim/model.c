@@ -52,6 +52,19 @@ void model_healthy(void)
     model[0].slots[1] = "n3";
 }
 
+bool model_has_data(const struct model_node *node)
+{
+    return !node->erased && !node->half;
+}
+
+bool model_has_usable_copy(void)
+{
+    for (const struct model_node *node = model; node < model + MODEL_NODES; node++)
+        if (model_has_data(node))
+            return true;
+    return sim.backups > 0 && !sim.unrestorable;
+}
+
 bool model_streams(const struct model_node *node)
 {
     const struct model_node *source = node->source == NULL ? NULL : model_at(node->source);
@@ -136,8 +149,8 @@ const char *model_lsn(uint64_t lsn)
 
 void model_start(struct model_node *node)
 {
-    node->running = true;
-    node->accepting = !node->stuck && !node->frozen;
+    node->running = !node->erased;
+    node->accepting = node->running && !node->stuck && !node->frozen;
     node->ruined = node->ruined || node->half;
 }
 
@@ -145,6 +158,20 @@ void model_stop(struct model_node *node)
 {
     node->running = node->accepting = node->frozen = false;
     node->orphans = 0;
+}
+
+void model_erase(struct model_node *node)
+{
+    model_stop(node);
+    node->erased = true;
+    sim_check_copies();
+}
+
+/* Each new data directory has other birth times. */
+static void renew_directory(struct model_node *node)
+{
+    node->erased = node->stuck = false;
+    node->incarnation = arena_printf(sim.arena, "%s+", node->incarnation);
 }
 
 static void begin_timeline(struct model_node *node)
@@ -160,6 +187,17 @@ static void follow(struct model_node *node, const struct model_node *source)
     node->lsn = source->lsn;
     node->source = source->name;
     memset(node->slots, 0, sizeof node->slots);
+}
+
+void model_bring_back(void *node)
+{
+    struct model_node *member = node;
+
+    if (member->erased && model_primary()->accepting) {
+        renew_directory(member);
+        follow(member, model_primary());
+    }
+    model_start(member);
 }
 
 void model_lead(struct model_node *node)
@@ -247,7 +285,7 @@ static json_t *describe(const struct model_node *node)
         standbys_json(node), "slots", slots_json(node), "history", history_json(node), "awaits_wal",
         node->delay == NULL, "hung_writes", node->hung_writes, "refusal", node->refusal);
 
-    put(state, "birth_times", json_string(node->incarnation));
+    put(state, "birth_times", node->erased ? json_null() : json_string(node->incarnation));
     put(state, "settings",
         json_pack("{s:s, s:s, s:s, s:s}", "primary_slot_name",
                   node->slot != NULL ? node->slot : node->name, "recovery_min_apply_delay",
@@ -301,7 +339,10 @@ static void report_state(struct sim_message *request)
 
 static void start(struct sim_message *request)
 {
-    model_start(sim_server(request->agent));
+    struct model_node *node = sim_server(request->agent);
+
+    model_start(node);
+    request->status = node->running ? STATUS_OK : STATUS_FAILED;
 }
 
 static void stop(struct sim_message *request)
@@ -344,16 +385,21 @@ static void change_slots(struct sim_message *request)
 static void copy(struct sim_message *request)
 {
     struct model_node *node = sim_server(request->agent);
+    const struct model_node *source = model_at(json_text(request->params, "source", ""));
+    bool rebuilds = same(request->method, "postgres.rebuild");
 
-    follow(node, model_at(json_text(request->params, "source", "")));
-    node->erased = false;
+    if (!model_has_data(source) || (node->erased && !rebuilds)) {
+        request->status = STATUS_FAILED;
+        return;
+    }
+    if (json_object_get(request->params, "argv") != NULL && !sim_fetch_backup(request))
+        return;
+    follow(node, source);
     node->slot = node->slot == NULL ? NULL : node->name;
     node->half = sim.dead || (json_number(request->params, "stall_ms", 0) == 0 &&
                               json_number(request->params, "timeout_ms", 0) < node->copy_ms);
-    if (same(request->method, "postgres.rebuild")) {
-        node->incarnation = "rebuilt";
-        node->stuck = false;
-    }
+    if (rebuilds)
+        renew_directory(node);
     request->work_ms = node->copy_ms;
     request->reply = sim_json("{'how':'%s', 'source':'%s', 'slot':'%s', 'done_ns':%lld}",
                               request->method + strlen("postgres."), node->source, node->name,
@@ -364,8 +410,9 @@ static void restore(struct sim_message *request)
 {
     struct model_node *node = sim_server(request->agent);
 
-    node->erased = false;
-    node->incarnation = "restored";
+    if (!sim_fetch_backup(request))
+        return;
+    renew_directory(node);
     begin_timeline(node);
 }
 

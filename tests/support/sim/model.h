@@ -43,6 +43,9 @@ struct model_node *model_at(const char *name);
 struct model_node *model_primary(void);
 /* The server that acknowledges writes through the endpoint now, or NULL. */
 struct model_node *model_writer(void);
+bool model_has_data(const struct model_node *node);
+/* A member has its data, or the archive has a backup that can be restored. */
+bool model_has_usable_copy(void);
 bool model_streams(const struct model_node *node);
 /* Enough standbys of its set stream from it. */
 bool model_acknowledges(const struct model_node *node);
@@ -55,6 +58,10 @@ json_t *model_state(const struct model_node *node);
 void model_flow(void);
 void model_start(struct model_node *node);
 void model_stop(struct model_node *node);
+/* Stops the server and takes its data. Fails the test if that was the last usable copy. */
+void model_erase(struct model_node *node);
+/* As an HA manager of the cluster would: starts it, after a rebuild if it is an erased standby. */
+void model_bring_back(void *node);
 /* As an HA manager of the cluster would: starts a new timeline there, which the others follow. */
 void model_lead(struct model_node *node);
 /* The same for the node after the primary; fits a rule's `then`. */

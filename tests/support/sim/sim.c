@@ -295,10 +295,10 @@ void sim_deliver(struct sim_message *message)
     OWNED_JSON json_t *id = json_integer(message->id);
 
     if (message->status != STATUS_OK) {
+        const char *text = message->error != NULL ? message->error : message->rule->error;
         struct error error = {0};
 
-        error_set(&error, message->status, "%s",
-                  message->rule->error != NULL ? message->rule->error : "scripted");
+        error_set(&error, message->status, "%s", text != NULL ? text : "scripted");
         trace(message, '<', NULL);
         send_frame(message, rpc_error(id, RPC_CODE_FAILED, &error));
         return;

@@ -45,7 +45,8 @@ struct sim_message {
     json_t *params, *reply;
     const struct sim_rule *rule;
     enum status status;
-    int64_t work_ms; /* that the agent still needs */
+    const char *error; /* the message for that status; NULL: that of the rule */
+    int64_t work_ms;   /* that the agent still needs */
     bool is_job;
 };
 
@@ -96,6 +97,8 @@ extern struct sim {
     bool has_tables, dropped_under_load;
     unsigned unstopped; /* services that only the end of their session has stopped */
     int backups;
+    bool unrestorable; /* every restore from the archive fails; backups and scans still succeed */
+    bool power_erases; /* node.power-loss erases the drives, as stopping a cloud instance does */
     struct {
         size_t count;
         struct sim_fault items[SIM_FAULTS];

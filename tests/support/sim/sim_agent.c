@@ -6,6 +6,7 @@
 #include "tests/support/sim/sim_inside.h"
 
 enum { LEASE_MS = 5000, OVERTIME_MS = 2000, SESSION_MS = 6 * LEASE_MS, GUARDIAN_MS = 500 };
+enum { REBUILD_MS = 1000 };
 
 static void undo(struct sim_fault *fault, const char *by);
 
@@ -67,6 +68,11 @@ static void power_off(struct sim_agent *agent)
         model_stop(model_at(agent->name));
 }
 
+static bool has_own_manager(void)
+{
+    return !same(sim.topology->ha.manager, "manual");
+}
+
 static void on_booted(void *argument)
 {
     struct sim_agent *agent = argument;
@@ -80,8 +86,8 @@ static void on_booted(void *argument)
     EACH (fault, sim.faults)
         if (fault->agent == agent && json_object_get(fault->params, "boot-lease") == NULL)
             undo(fault, "boot");
-    if (model_find(agent->name) != NULL && !same(sim.topology->ha.manager, "manual"))
-        model_start(model_at(agent->name));
+    if (model_find(agent->name) != NULL && has_own_manager())
+        model_bring_back(model_at(agent->name));
 }
 
 static void power_on(struct sim_agent *agent)
@@ -127,6 +133,20 @@ static void set_effect(const struct sim_fault *fault, bool active)
         server->frozen = active;
         server->accepting = !active;
     }
+}
+
+static void destroy_data(const struct sim_fault *fault)
+{
+    struct model_node *server = model_find(fault->target->name);
+    bool erases = same(fault->name, "node.erase")
+                      ? same(json_text(fault->params, "volume", "data"), "data")
+                      : same(fault->name, "node.power-loss") && sim.power_erases;
+
+    if (server == NULL || !erases)
+        return;
+    model_erase(server);
+    if (has_own_manager() && !fault->target->off)
+        sim_after(REBUILD_MS, model_bring_back, server);
 }
 
 static void undo(struct sim_fault *fault, const char *by)
@@ -199,6 +219,7 @@ static void inject(struct sim_message *request)
         sim_json("{'uid':'%s', 'f0_ns':%lld, 'f1_ns':%lld, 'effect':{'state':'active'}}", uid,
                  now_ns, now_ns);
     set_effect(fault, true);
+    destroy_data(fault);
 }
 
 static struct sim_fault *requested_fault(struct sim_message *request)

@@ -78,10 +78,21 @@ static void scan(struct sim_message *request)
                  histories, segments + histories);
 }
 
+bool sim_fetch_backup(struct sim_message *request)
+{
+    if (sim.unrestorable) {
+        request->status = STATUS_FAILED;
+        request->error = "could not decrypt the backup";
+    }
+    return !sim.unrestorable;
+}
+
 static void restore(struct sim_message *request)
 {
     const struct model_node *primary = model_primary();
 
+    if (!sim_fetch_backup(request))
+        return;
     request->reply = sim_spool_tokens(request->agent, "restored.tokens", primary);
     json_object_update_new(
         request->reply,

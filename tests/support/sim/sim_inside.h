@@ -50,6 +50,15 @@ const struct sim_fault *sim_open_fault(const char *name, const char *params);
 /* The server of a database node, or the primary behind a connection string. */
 struct model_node *sim_server(const struct sim_agent *agent);
 
+/* ---- sim_invariants.c ---- */
+
+void sim_check_copies(void);
+
+/* ---- sim_archive.c ---- */
+
+/* For a request that fetches a backup. False if that fails, which also fails the request. */
+bool sim_fetch_backup(struct sim_message *request);
+
 /* ---- sim_load.c ---- */
 
 void sim_load_reset(void);

@@ -19,6 +19,12 @@ static void check_journaled(const char *uid)
                     "%s is injected before its event is durable", uid);
 }
 
+void sim_check_copies(void)
+{
+    SIM_REQUIRE(model_has_usable_copy(),
+                "no usable copy remains: no member has data, and no backup can be restored");
+}
+
 void sim_check_message(const struct sim_message *message)
 {
     bool injects = same(message->method, "fault.inject");
@@ -26,6 +32,7 @@ void sim_check_message(const struct sim_message *message)
     SIM_REQUIRE(!deadline_passed(json_number(json_array_get(sim_run.events, 0), "t", 0) +
                                  LONGEST_RUN_S * NS_PER_SECOND),
                 "the run does not end");
+    sim_check_copies();
     if (!injects && !same(message->method, "action.start"))
         return;
     SIM_REQUIRE(!sim_run.aborted, "%s follows an abort", message->method);
