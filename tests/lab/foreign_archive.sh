@@ -21,13 +21,12 @@ copy_lab() {
     on "$(primary)" "$bin/pg_basebackup" -U ordeal_admin -D - -F tar -X fetch -c fast | as_postgres tar -x -C "$copy"
     echo 'local all all trust' | as_postgres tee "$copy/pg_hba.conf" >/dev/null
     # pgBackRest refuses the segments that the lab has archived since the copy.
-    as_postgres tee -a "$copy/postgresql.auto.conf" >/dev/null <<END
+    as_postgres tee "$copy"/postgresql{,.auto}.conf >/dev/null <<END
 archive_command = 'PGBACKREST_PG1_PATH=$copy $(sql n1 'SHOW archive_command' | sed "s/'/''/g") || true'
 listen_addresses = ''
 unix_socket_directories = '/tmp'
-synchronous_standby_names = ''
-logging_collector = off
-ssl = off
+archive_mode = on
+shared_buffers = 16MB
 fsync = off
 END
 }
@@ -70,7 +69,7 @@ for tool in "${tools[@]}"; do
         echo "not run: WAL-G itself: it is not installed"
         install -D -m 755 tests/doubles/wal-g "${program:=$work/double-bin/wal-g}"
     }
-    sed "s#TOOL#$tool#; s#PROGRAM#$program#; s/settings: {/& archive_timeout: 0,/; /name: c1/s/320MiB/1GiB/" "$work/lab.yaml" >"$work/now.yaml"
+    sed "s#TOOL#$tool#; s#PROGRAM#$program#; s/settings: {/& archive_timeout: 0,/; /name: c1/s/320MiB/2GiB/" "$work/lab.yaml" >"$work/now.yaml"
     lab_up -t "$work/now.yaml"
     cp "$labs/$lab/topology.yaml" "$topology"
     bin=$(sed -n 's/^  bin: //p' "$topology")
