@@ -24,22 +24,29 @@ static bool make_private(char *path)
            (info.st_mode & (S_IWGRP | S_IWOTH)) == 0;
 }
 
-/* "" if there is none. Hosts may share a home directory. */
-static const char *path_of(struct arena *arena, const char *run)
+const char *run_lock_directory(struct arena *arena)
 {
     const char *state = getenv("XDG_STATE_HOME"), *home = getenv("HOME");
     char *directories[] = {
         state != NULL && state[0] == '/' ? arena_printf(arena, "%s/ordeal", state) : NULL,
         home != NULL && home[0] == '/' ? arena_printf(arena, "%s/.local/state/ordeal", home) : NULL,
         arena_printf(arena, "/tmp/ordeal-state-%u", (unsigned) geteuid())};
-    struct utsname host;
 
-    if (strchr(run, '/') != NULL || uname(&host) != 0)
-        return "";
     for (size_t i = 0; i < sizeof directories / sizeof directories[0]; i++)
         if (directories[i] != NULL && make_private(directories[i]))
-            return arena_printf(arena, "%s/%s@%s", directories[i], run, host.nodename);
-    return "";
+            return directories[i];
+    return NULL;
+}
+
+/* "" if there is none. Hosts may share a home directory. */
+static const char *path_of(struct arena *arena, const char *run)
+{
+    const char *directory = run_lock_directory(arena);
+    struct utsname host;
+
+    if (directory == NULL || strchr(run, '/') != NULL || uname(&host) != 0)
+        return "";
+    return arena_printf(arena, "%s/%s@%s", directory, run, host.nodename);
 }
 
 int run_lock_take(const char *run)

@@ -6,8 +6,12 @@
 #ifndef ORDEAL_ORCHESTRATOR_BASE_RUN_LOCK_H
 #define ORDEAL_ORCHESTRATOR_BASE_RUN_LOCK_H
 
+#include "lib/base/arena.h"
+
 enum run_lock_state { RUN_LOCK_UNKNOWN, RUN_LOCK_ALIVE, RUN_LOCK_DEAD };
 
+/* The user's private state directory, which has these files; NULL if none can be created. */
+const char *run_lock_directory(struct arena *arena);
 /* The run is alive until this descriptor is closed. With -1 it stays unknown, which is harmless. */
 int run_lock_take(const char *run);
 /* `run` may be any text. */

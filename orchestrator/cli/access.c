@@ -27,8 +27,8 @@ static const char *const *shell_command(struct arena *arena, const char *text)
     return argv;
 }
 
-static enum status read_named(struct arena *arena, const char *option, const char *text,
-                              struct topology_action *ret_action, struct error *err)
+enum status access_named_command(struct arena *arena, const char *option, const char *text,
+                                 struct topology_action *ret_action, struct error *err)
 {
     size_t length = strcspn(text, "=");
     const char *name = arena_strndup(arena, text, length);
@@ -63,11 +63,11 @@ enum status access_actions(struct arena *arena, const struct invocation *invocat
     const char *text;
 
     for (size_t i = 0; (text = invocation_repeated(invocation, "action", i)) != NULL; i++) {
-        TRY(read_named(arena, "action", text, &given, err));
+        TRY(access_named_command(arena, "action", text, &given, err));
         topology_add_action(arena, topology, given);
     }
     for (size_t i = 0; (text = invocation_repeated(invocation, "undo", i)) != NULL; i++) {
-        TRY(read_named(arena, "undo", text, &given, err));
+        TRY(access_named_command(arena, "undo", text, &given, err));
         struct topology_action *action = topology_action(topology, given.name);
         if (action == NULL)
             return error_set(err, STATUS_USAGE, "--undo: there is no action %s", given.name);

@@ -45,6 +45,10 @@
 MUST_CHECK enum status access_topology(struct arena *arena, const struct invocation *invocation,
                                        const char *name, struct topology **ret_topology,
                                        struct error *err);
+/* Reads NAME=COMMAND, the value of that option. */
+MUST_CHECK enum status access_named_command(struct arena *arena, const char *option,
+                                            const char *text, struct topology_action *ret_action,
+                                            struct error *err);
 MUST_CHECK enum status access_actions(struct arena *arena, const struct invocation *invocation,
                                       struct topology *topology, struct error *err);
 /* Where no node policy protects the server: shows the load of these scenarios, and asks. */

@@ -5,7 +5,8 @@
 
 #include "lib/base/owned.h"
 #include "orchestrator/base/hint.h"
-#include "orchestrator/cli/files.h"
+#include "orchestrator/cli/access.h"
+#include "orchestrator/cli/recover_actions.h"
 #include "orchestrator/cli/recover_audit.h"
 #include "orchestrator/engine/engine.h"
 #include "orchestrator/profile/sequence.h"
@@ -92,11 +93,26 @@ static bool recover_each(const struct undoing *self)
     return clean;
 }
 
+static bool recover_undos(const struct recover_actions *actions)
+{
+    bool settled = recover_actions_settle(actions);
+
+    return recover_actions_report(actions) && settled;
+}
+
+/* Without agents there is nothing else to recover. */
+static enum status recover_url(const struct recover_actions *actions, int *ret_exit_code)
+{
+    *ret_exit_code = recover_undos(actions) ? EXIT_PASS : EXIT_NOT_RECOVERED;
+    if (*ret_exit_code == EXIT_PASS)
+        printf("this host has no record of an owed undo; the server was not contacted\n");
+    return STATUS_OK;
+}
+
 /* `finished`: a run whose tables are dropped too, or NULL. Its directory stays as it is. */
 static enum status recover_nodes(struct arena *arena, const struct invocation *invocation,
-                                 const struct topology *topology,
-                                 const struct event_run_start *finished, int *ret_exit_code,
-                                 struct error *err)
+                                 const struct topology *topology, const struct record *finished,
+                                 int *ret_exit_code, struct error *err)
 {
     struct cluster *cluster = NULL;
     const char *run = NULL;
@@ -110,10 +126,13 @@ static enum status recover_nodes(struct arena *arena, const struct invocation *i
         status = files_find_run(cluster, topology, arena, &run, err);
     cluster_free(cluster);
     TRY(status);
-    if (run != NULL)
+    if (run != NULL) {
         printf("run %s is in progress; it checks its nodes for leftovers when it ends\n", run);
-    else
-        clean &= recover_audit(arena, topology, finished, invocation_flag(invocation, "accept"));
+    } else {
+        clean &= recover_undos(&(struct recover_actions){arena, invocation, topology, finished});
+        clean &= recover_audit(arena, topology, finished != NULL ? finished->start : NULL,
+                               invocation_flag(invocation, "accept"));
+    }
     *ret_exit_code = clean ? EXIT_PASS : EXIT_NOT_RECOVERED;
     return STATUS_OK;
 }
@@ -121,9 +140,14 @@ static enum status recover_nodes(struct arena *arena, const struct invocation *i
 static enum status recover_topology(struct arena *arena, const struct invocation *invocation,
                                     int *ret_exit_code, struct error *err)
 {
-    struct topology *topology = NULL;
+    const char *url = invocation_option(invocation, "url");
+    struct topology *topology = arena_alloc(arena, sizeof *topology);
 
-    TRY(files_topology(arena, invocation, &topology, err));
+    TRY(url != NULL ? topology_set_url(arena, topology, url, err)
+                    : files_topology(arena, invocation, &topology, err));
+    if (url != NULL)
+        return recover_url(&(struct recover_actions){arena, invocation, topology, NULL},
+                           ret_exit_code);
     return recover_nodes(arena, invocation, topology, NULL, ret_exit_code, err);
 }
 
@@ -133,23 +157,27 @@ static enum status recover_finished(struct arena *arena, const struct invocation
 {
     TRY(engine_check_topology(topology, record, err));
     printf("run %s has finished; removing what it left\n", record->start->run);
-    return recover_nodes(arena, invocation, topology, record->start, ret_exit_code, err);
+    return recover_nodes(arena, invocation, topology, record, ret_exit_code, err);
 }
 
 static enum status recover_died(struct arena *arena, const struct invocation *invocation,
-                                const struct topology *topology, const char *directory,
+                                const struct topology *topology, const struct record *record,
                                 int *ret_exit_code, struct error *err)
 {
     const struct engine_options options = {.topology = topology,
-                                           .folder = directory,
+                                           .folder = record->folder,
                                            .verbose = invocation_flag(invocation, "verbose")};
     const char *given = invocation_argument(invocation, 0);
     struct engine_result result = {0};
     struct sequence sequence;
+    const struct recover_actions actions = {arena, invocation, topology, record};
+    bool settled = record->complete || recover_actions_settle(&actions);
     enum status status = engine_resume(&options, &result, err);
 
     *ret_exit_code = result.exit_code;
-    if (status != STATUS_OK || strcmp(given, directory) == 0)
+    if (status == STATUS_OK && !(recover_actions_report(&actions) && settled))
+        *ret_exit_code = EXIT_NOT_RECOVERED;
+    if (status != STATUS_OK || strcmp(given, record->folder) == 0)
         return status;
     TRY(sequence_load(arena, given, false, &sequence, err));
     return sequence_write_reports(&sequence, err);
@@ -162,28 +190,49 @@ static bool ended_unclean(const struct record *record)
     return record->complete && end != NULL && !end->clean;
 }
 
-/* Of a profile or repeats, only the last run can be unfinished or have leftovers. */
-static enum status recover_directory(struct arena *arena, const struct invocation *invocation,
-                                     int *ret_exit_code, struct error *err)
+static enum status recover_recorded(struct arena *arena, const struct invocation *invocation,
+                                    const struct record *record, int *ret_exit_code,
+                                    struct error *err)
 {
-    const char *given = invocation_argument(invocation, 0), *last = sequence_last_run(arena, given);
-    const char *directory = last != NULL ? last : given;
-    struct record *record = NULL;
     struct topology *topology = NULL;
-    enum status status = record_load(arena, directory, &record, err);
 
-    if (status == STATUS_OK)
-        status = files_topology_of(arena, invocation, record->topology, &topology, err);
+    if (record->topology->connection != NULL && RECORD_FIRST(record, action_owed) != NULL)
+        return recover_url(&(struct recover_actions){arena, invocation, NULL, record},
+                           ret_exit_code);
+    enum status status = files_topology_of(arena, invocation, record->topology, &topology, err);
     if (status == STATUS_OK)
         status = files_require_idle(arena, topology, record->start->run, err);
     if (status == STATUS_OK)
         status = ended_unclean(record)
                      ? recover_finished(arena, invocation, topology, record, ret_exit_code, err)
-                     : recover_died(arena, invocation, topology, directory, ret_exit_code, err);
+                     : recover_died(arena, invocation, topology, record, ret_exit_code, err);
     if (status != STATUS_OK && topology != NULL)
         hint_add_topology(err, topology->file);
+    return status;
+}
+
+/* Of a profile or repeats, only the last run can be unfinished or have leftovers. */
+static enum status recover_directory(struct arena *arena, const struct invocation *invocation,
+                                     int *ret_exit_code, struct error *err)
+{
+    const char *given = invocation_argument(invocation, 0), *last = sequence_last_run(arena, given);
+    struct record *record = NULL;
+
+    TRY(record_load(arena, last != NULL ? last : given, &record, err));
+    enum status status = recover_recorded(arena, invocation, record, ret_exit_code, err);
     record_close(record);
     return status;
+}
+
+static enum status check_options(struct arena *arena, const struct invocation *invocation,
+                                 struct error *err)
+{
+    const char *const *unused = NULL;
+
+    if (invocation_option(invocation, "url") != NULL &&
+        (invocation_count(invocation) > 0 || invocation_option(invocation, "topology") != NULL))
+        return error_set(err, STATUS_USAGE, "--url cannot be combined with RUN or --topology");
+    return recover_actions_command(arena, invocation, "", &unused, err);
 }
 
 static int run_recover(const struct invocation *invocation)
@@ -191,6 +240,9 @@ static int run_recover(const struct invocation *invocation)
     OWNED_ARENA struct arena *arena = arena_new();
     struct error err = {0};
     int exit_code = EXIT_INTERNAL;
+
+    if (check_options(arena, invocation, &err) != STATUS_OK)
+        return command_fail(&err);
     enum status status = invocation_count(invocation) == 1
                              ? recover_directory(arena, invocation, &exit_code, &err)
                              : recover_topology(arena, invocation, &exit_code, &err);
@@ -200,9 +252,14 @@ static int run_recover(const struct invocation *invocation)
 
 static const struct command_option options[] = {
     OPTION_TOPOLOGY,
+    OPTION_URL,
+    {.name = "undo",
+     .value = "NAME=COMMAND",
+     .help = "shell command to run if the undo of that action is owed; may be repeated"},
     {.name = "accept",
-     .help = "accept the current state of the nodes and discard their saved earlier state"},
-    {.name = "if-idle", .help = "while a run is in progress, change nothing and exit with 4"},
+     .help = "accept the current state of the nodes; discard their saved earlier state and the "
+             "owed undos"},
+    {.name = "if-idle", .help = "while a run holds the agents, change nothing and exit with 4"},
     OPTION_VERBOSE,
     {.name = NULL},
 };
@@ -229,7 +286,9 @@ const struct command command_recover = {
             "5 otherwise.\n\n"
             "If that run has finished with exit code 5, its verdict and its directory stay as they "
             "are. "
-            "Ordeal drops its tables and otherwise acts as without RUN.",
+            "Ordeal drops its tables and otherwise acts as without RUN.\n\n"
+            "The exit code is also 5 while the undo of an action is owed, until --undo has run it "
+            "or --accept is given. For a connection string, Ordeal handles only these undos.",
     .options = options,
     .run = run_recover,
 };

@@ -437,6 +437,7 @@ static enum status begin(struct engine *engine, struct error *err)
     assert(engine->stage == STAGE_UNTOUCHED && engine->journal != NULL);
     expect_duration(engine);
     engine_phase(engine, PHASE_PREFLIGHT);
+    actions_warn_of_owed(engine);
     TRY(fit_topology(engine, err));
     enum status status = engine_connect(engine, err);
     if (status != STATUS_OK) {

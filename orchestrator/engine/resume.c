@@ -12,7 +12,7 @@
 #include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "orchestrator/engine/parts/parts.h"
-#include "orchestrator/record/record.h"
+#include "orchestrator/record/owed_undo.h"
 
 /* ---- what the run was ---- */
 
@@ -131,6 +131,36 @@ static void settle_faults(struct engine *engine, const struct record *record)
             settle_fault(engine, record, sent, true);
 }
 
+/* ---- its actions ---- */
+
+/* A keeper that has survived its orchestrator may still be running the undo. */
+static void await_keeper(struct engine *engine, const struct owed_undo *undo)
+{
+    enum { POLL_MS = 100 };
+    int64_t deadline_ns = deadline_in_ms(ACTION_MINUTES * INT64_C(60000));
+    struct error error = {0};
+
+    if (owed_undo_has_keeper(undo))
+        journal_note(engine->journal, "waiting for %s", owed_undo_name(engine->arena, undo));
+    while (owed_undo_has_keeper(undo) && !engine_hurried(engine) && clock_boot_ns() < deadline_ns)
+        if (cluster_pause(engine->cluster, POLL_MS, &error) != STATUS_OK)
+            return;
+}
+
+static void settle_action(struct engine *engine, const struct record *record,
+                          const struct owed_undo *undo)
+{
+    await_keeper(engine, undo);
+    bool open = owed_undo_is_open(undo, record);
+    const char *text = arena_printf(engine->arena, "%s %s", owed_undo_name(engine->arena, undo),
+                                    open ? "is still owed" : "has run or was accepted");
+
+    if (open)
+        engine_unclean(engine, NULL, text);
+    if (owed_undo_outcome(undo, record) == NULL)
+        JOURNAL(engine->journal, action_undone, .uid = undo->uid, .ok = !open, .text = text);
+}
+
 /* ---- all of it ---- */
 
 static void settle(struct engine *engine, const struct record *record)
@@ -152,6 +182,8 @@ static void settle(struct engine *engine, const struct record *record)
     engine->stage = STAGE_CLEANUP;
     cluster_shield(engine->cluster);
     settle_faults(engine, record);
+    RECORD_EACH (record, action_owed, owed)
+        settle_action(engine, record, &owed->undo);
     recovery_reach_nodes(engine);
     EACH_PART_WITH (part, engine, resume)
         part->resume(engine, record);

@@ -12,6 +12,7 @@
 #include "orchestrator/analysis/outage/first_attempts.h"
 #include "orchestrator/analysis/outage/phases.h"
 #include "orchestrator/base/exit_code.h"
+#include "orchestrator/record/owed_undo.h"
 #include "orchestrator/result/result_parts.h"
 
 static const struct {
@@ -78,13 +79,19 @@ static bool has_outcome(const struct result *result, const char *uid)
 
 static void find_unconfirmed(const struct result *result, struct reasons *dirty)
 {
+    const struct record *record = result->analysis->record;
+
+    RECORD_EACH (record, action_owed, owed)
+        if (owed_undo_outcome(&owed->undo, record) == NULL &&
+            owed_undo_is_open(&owed->undo, record))
+            reasons_add(dirty, "%s is still owed", owed_undo_name(result->arena, &owed->undo));
     EACH (node, result->nodes)
         if (!node->audited)
             reasons_add(dirty, "%s was not confirmed clean", node->node->name);
     EACH (fault, result->faults)
         if (fault->holds && fault->undo == NULL)
             reasons_add(dirty, "the undo of %s on %s was not confirmed", fault->fault, fault->node);
-    RECORD_EACH (result->analysis->record, fault_inject, sent)
+    RECORD_EACH (record, fault_inject, sent)
         if (!has_outcome(result, sent->uid))
             reasons_add(dirty, "it is unknown whether %s was injected on %s", sent->fault,
                         sent->node);

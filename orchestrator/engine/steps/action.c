@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * A step that runs a command of the user's on this host. A keeper runs it, and later its undo
- * command, so that the undo happens even if the orchestrator is killed.
+ * command, so that the undo happens even if the orchestrator is killed. In case the keeper dies
+ * too, the undo is recorded as owed before the command starts (owed_undo.h).
  */
 #include <fcntl.h>
 #include <poll.h>
@@ -17,6 +18,7 @@
 #include "lib/os/keeper.h"
 #include "lib/os/process.h"
 #include "orchestrator/engine/engine_state.h"
+#include "orchestrator/record/owed_undo.h"
 #include "orchestrator/scenario/step_outlook.h"
 
 enum { TERMINATE_MS = 5000, QUOTED_BYTES = 600 };
@@ -26,9 +28,9 @@ struct action {
     struct step_run *run;
     const struct topology_action *command;
     const char *uid, *node;
-    const char *log; /* in the run directory */
-    const char *env[4];
-    int64_t offset_ns; /* of the client node's clock */
+    const char *log;       /* in the run directory */
+    struct owed_undo owed; /* recorded only if it has an undo command */
+    int64_t offset_ns;     /* of the client node's clock */
     struct keeper keeper;
     loop_handle watch;
     enum { ACTION_RUNNING, ACTION_DONE, ACTION_UNDONE } state;
@@ -45,9 +47,10 @@ static void terminate(struct process *process)
 
 static enum status run_command(const struct action *action, bool undo, int log, struct error *err)
 {
-    const struct process_spec spec = {.argv = undo ? action->command->undo : action->command->run,
-                                      .env = action->env,
-                                      .directory = "."};
+    const struct process_spec spec = {
+        .argv = undo ? action->command->undo : action->command->run,
+        .env = owed_undo_environment(action->run->engine->arena, &action->owed),
+        .directory = "."};
     int64_t deadline_ns = deadline_in_ms(ACTION_MINUTES * 60000);
     struct process process = {.pidfd = -1};
     int ended = 0;
@@ -75,6 +78,8 @@ static void run_and_report(const struct action *action, bool undo, int log)
 
     dprintf(log, "ordeal: the %scommand %s%s\n", undo ? "undo " : "",
             status == STATUS_OK ? "succeeded" : "failed: ", error.message);
+    if (undo && status == STATUS_OK)
+        owed_undo_end(&action->owed, action->run->engine->options->folder);
     keeper_tell(status, &error);
 }
 
@@ -94,6 +99,9 @@ static void keep(void *argument)
 
     if (log < 0)
         return;
+    OWNED_FD int lock = action->command->undo == NULL
+                            ? -1
+                            : owed_undo_begin(&action->owed, action->run->engine->options->folder);
     run_and_report(action, false, log);
     while (!keeper_is_dismissed(-1, -1))
         continue;
@@ -194,19 +202,40 @@ static struct action *new_action(struct step_run *run, const char *node, const c
     const char *primary = state->primary != NULL ? state->primary->name : NULL;
     bool named = engine->access->names_members;
 
-    *action = (struct action){
-        .next = engine->method.actions,
-        .run = run,
-        .command = topology_action(engine->topology, run->step->action),
-        .uid = arena_printf(arena, "%s-s%zu-0", engine->prefix, run->index + 1),
-        .node = node != NULL      ? node
-                : primary != NULL ? primary
-                                  : engine->preflight.primary,
-        .log = arena_printf(arena, "actions/%s.log", run->step->name),
-        .env = {arena_printf(arena, "ORDEAL_PRIMARY=%s", primary != NULL && named ? primary : ""),
-                arena_printf(arena, "ORDEAL_CANDIDATE=%s", to != NULL ? to : "")}};
-    action->env[2] = arena_printf(arena, "ORDEAL_NODE=%s", named ? action->node : "");
+    *action =
+        (struct action){.next = engine->method.actions,
+                        .run = run,
+                        .command = topology_action(engine->topology, run->step->action),
+                        .uid = arena_printf(arena, "%s-s%zu-0", engine->prefix, run->index + 1),
+                        .node = node != NULL      ? node
+                                : primary != NULL ? primary
+                                                  : engine->preflight.primary,
+                        .log = arena_printf(arena, "actions/%s.log", run->step->name)};
+    action->owed = (struct owed_undo){.uid = action->uid,
+                                      .run = engine->run,
+                                      .step = run->step->name,
+                                      .action = action->command->name,
+                                      .cluster = owed_undo_cluster(engine->topology),
+                                      .wall_ns = clock_wall_ns(),
+                                      .node = named ? action->node : "",
+                                      .primary = primary != NULL && named ? primary : "",
+                                      .candidate = to != NULL ? to : ""};
     return action;
+}
+
+static enum status start_keeper(struct action *action, struct error *err)
+{
+    struct engine *engine = action->run->engine;
+
+    if (action->command->undo != NULL)
+        JOURNAL(engine->journal, action_owed, .undo = action->owed);
+    enum status status = journal_failure(engine->journal, err);
+    if (status == STATUS_OK)
+        status = keeper_start(keep, action, action->next != NULL ? &action->next->keeper : NULL,
+                              &action->keeper, err);
+    if (status != STATUS_OK && action->command->undo != NULL)
+        owed_undo_end(&action->owed, engine->options->folder);
+    return status;
 }
 
 enum status action_start(struct step_run *run, const char *node, const char *to,
@@ -231,8 +260,7 @@ enum status action_start(struct step_run *run, const char *node, const char *to,
             started != NULL ? arena_strdup(engine->arena, started) : NULL;
     }
     run->effective_ns = clock_boot_ns();
-    TRY(keeper_start(keep, action, action->next != NULL ? &action->next->keeper : NULL,
-                     &action->keeper, err));
+    TRY(start_keeper(action, err));
     action->watch =
         loop_watch(cluster_loop(engine->cluster), action->keeper.socket, POLLIN, on_report, action);
     engine->method.actions = action;
@@ -258,4 +286,20 @@ void actions_undo(struct engine *engine)
             engine_note_unclean(engine, NULL, "could not wait for the undo of action %s: %s",
                                 action->command->name, error.message);
     }
+}
+
+void actions_warn_of_owed(struct engine *engine)
+{
+    struct owed_undos undos = {0};
+    struct error error = {0};
+
+    if (owed_undos_list(engine->arena, owed_undo_cluster(engine->topology), &undos, &error) !=
+        STATUS_OK)
+        preflight_warn(engine, "owed-undo", NULL, error.message, error.hint);
+    EACH (undo, undos)
+        preflight_warn(
+            engine, "owed-undo", NULL,
+            arena_printf(engine->arena, "%s is still owed", owed_undo_name(engine->arena, undo)),
+            engine->topology->url != NULL ? "Run or accept it with `ordeal recover --url URL`."
+                                          : "Run or accept it with `ordeal recover`.");
 }

@@ -97,6 +97,8 @@ MUST_CHECK enum status action_start(struct step_run *run, const char *node, cons
                                     const struct ha_state *state, struct error *err);
 /* Blocks: ends the commands that still run, and runs the undo commands, newest first. */
 void actions_undo(struct engine *engine);
+/* In the preflight: names the undos that other runs on this cluster still owe. */
+void actions_warn_of_owed(struct engine *engine);
 
 /* ---- action_wait.c ---- */
 

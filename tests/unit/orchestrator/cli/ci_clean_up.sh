@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 30 s
+# takes: 40 s
 # The clean-up commands of docs/how-to/run-in-ci.md leave another run's fault alone, and clean up
-# after the job's own run. tests/lab/ci_cancelled.sh runs the whole recipes.
+# after the job's own run, its actions included.
+# tests/lab/ci_cancelled.sh runs the whole recipes.
 mapfile -t clean_ups < <(grep -o 'ordeal recover results.*' docs/how-to/run-in-ci.md)
 . tests/support/loopback_cluster.sh "$@"
 PATH=$programs:$bin:$PATH
+export XDG_STATE_HOME=$work/state
 mv topology.yaml staging.yaml
 
 fail() {
@@ -66,3 +68,41 @@ clean_up "${clean_ups[0]}"
 [ "$status" = 0 ] || fail "exit $status after the job's own run"
 ! fault_is_active || fail "the job's own fault stays"
 answers 0 "SELECT count(*) FROM pg_namespace WHERE nspname LIKE 'ordeal%'" || fail "the schema stays"
+
+scenario action '{ action: change }'
+scenario pause '{ pause: 100ms }'
+
+killed_in_action() { # UNDO [keeper]: the orchestrator, and on request its keeper
+    rm -rf results
+    # shellcheck disable=SC2016 # for the action's shell
+    ordeal run action.yaml -t staging.yaml -o results --undo "change=$1" \
+        --action 'change=echo $PPID >changed-$ORDEAL_NODE; exec sleep 600' >job.out 2>&1 &
+    job=$!
+    until_ok test -s changed-db1
+    kill -STOP "$job"
+    [ $# = 1 ] || kill -KILL "$(cat changed-db1)"
+    kill -KILL "$job"
+    wait "$job" || true
+}
+
+# A keeper that survives is waited for.
+killed_in_action 'until grep -q "waiting for the undo" results/journal.ndjson; do sleep 0.1; done; rm changed-db1'
+expect 3 'has run or was accepted' recover results
+expect 0 'not compared' recover -t staging.yaml
+
+# The clean-up runs in a new container, which has only the run directory.
+killed_in_action 'rm changed-db1' keeper
+rm -r state
+owed='the undo of action change on db1 (step step-1 of run'
+expect 5 "$owed" report results
+clean_up "${clean_ups[0]}"
+[ "$status" = 5 ] || fail "exit $status with an owed undo"
+says "$owed"
+expect 5 "$owed" report results
+expect 0 "$owed" run pause.yaml -t staging.yaml -o next
+cp -a results finished
+# shellcheck disable=SC2016
+expect 0 succeeded recover -t staging.yaml --undo 'change=rm changed-$ORDEAL_NODE'
+[ ! -e changed-db1 ] || fail "the undo has not run"
+expect 0 'has finished' recover results
+diff -r finished results || fail "the finished run was changed"

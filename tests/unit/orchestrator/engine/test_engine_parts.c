@@ -3,7 +3,9 @@
 /* Simulated runs with settings, loads, consumers, proxies, actions, a URL, or an operator. */
 #include <sys/socket.h>
 
+#include "lib/base/owned.h"
 #include "orchestrator/base/run_lock.h"
+#include "orchestrator/record/owed_undo.h"
 #include "tests/support/sim/sim_run.h"
 
 #define PAUSE "method: [{ pause: 1s }]\n"
@@ -208,6 +210,12 @@ START_TEST(a_failed_undo_of_an_action_is_not_clean)
                 "actions: [{ name: move, run: ['true'], undo: ['false'], watch-for: 0s }]\n",
                 "method: [{ action: move }]\n");
     ASSERT_RUN(EXIT_NOT_RECOVERED, "the undo of action move failed");
+    struct owed_undos owed = {0};
+    OWNED_ARENA struct arena *arena = arena_new();
+    ck_assert_int_eq(owed_undos_list(arena, sim_run.topology->name, &owed, &(struct error){0}),
+                     STATUS_OK);
+    ck_assert_uint_eq(owed.count, 1);
+    ck_assert_str_eq(owed.items[0].action, "move");
     ASSERT_EVENTS(1, "run.end", "{'clean':false}");
 }
 END_TEST
