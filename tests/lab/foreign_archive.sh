@@ -33,7 +33,7 @@ END
 
 production_writes() { # SEGMENTS
     as_postgres "$bin/pg_ctl" -D "$copy" -s -w -l /tmp/production.log start || fail "$(on c1 cat /tmp/production.log)"
-    seq -f 'SELECT txid_current(), %g; SELECT pg_switch_wal();' "$1" | production >/dev/null
+    seq -f 'SELECT txid_current(), %g; SELECT pg_switch_wal();' "$1" | production -f - >/dev/null
     until_ok 120 archived production -c
     as_postgres "$bin/pg_ctl" -D "$copy" -s -w -m immediate stop
 }

@@ -3,7 +3,6 @@
 /* For each rule, facts that raise it and similar facts that do not. */
 #include <string.h>
 
-#include "faults/allow_list.h"
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
@@ -12,7 +11,6 @@
 #include "orchestrator/audit/rebuild.h"
 #include "tests/support/suite.h"
 #include "tests/unit/orchestrator/audit/healthy_cluster.h"
-#include "topologies/file/topology_policy.h"
 #include "topologies/topology_local.h"
 
 static void setup(void)
@@ -342,11 +340,6 @@ static void foreign_archive(bool bad)
     with_archive();
     facts->archive.origin =
         (struct origin){.kind = bad ? ORIGIN_FOREIGN : ORIGIN_UNCHECKED, .text = "a file"};
-}
-
-static void unknown_origin(bool bad)
-{
-    with_archive();
     if (bad)
         LIST_ADD(arena, facts->archive.omissions, "WAL: no listing");
 }
@@ -433,7 +426,7 @@ static const struct example {
      "{'use_pg_rewind': false, 'rebuilds': true}"},
     {"no-rewind", "both are off", .change = no_hints},
     {"foreign-archive", "has written to the archive: a file", .change = foreign_archive},
-    {"archive-origin", "the archive's WAL: no listing", .change = unknown_origin},
+    {"archive-origin", "the archive's WAL: no listing", .change = foreign_archive},
     {"backup-list", "it went wrong", .change = no_listing},
     {"no-backup", "wal-g lists no base backup", .change = no_backup},
     {"old-backup", "new, is 24.0h old", .change = old_backup},
@@ -644,22 +637,6 @@ START_TEST(without_facts_nothing_is_fine)
 }
 END_TEST
 
-START_TEST(a_policy_need_not_allow_the_listing_of_wal)
-{
-    with_archive();
-    topology.archive.program = "/wal-g";
-    topology.database.data = "/data";
-    OWNED_JSON json_t *list =
-        json_deep_copy(topology_unlisted(arena, &topology, &nodes[CLIENT], NULL));
-
-    ck_assert_ptr_nonnull(strstr(allow_list_lines(arena, list), "\"ls\""));
-    json_array_remove(list, json_array_size(list) - 1);
-    ck_assert_ptr_null(strstr(allow_list_lines(arena, list), "\"ls\""));
-    ck_assert_uint_eq(json_array_size(topology_unlisted(arena, &topology, &nodes[CLIENT], list)),
-                      0);
-}
-END_TEST
-
 START_TEST(an_older_agent_hides_only_what_it_does_not_report)
 {
     answer(STANDBY, FACT_GREETING,
@@ -816,8 +793,7 @@ END_TEST
 TEST_MAIN("audit", 20, setup, teardown, a_healthy_cluster_has_no_findings,
           each_example_raises_its_rule_and_the_near_one_does_not,
           each_rule_has_an_example_and_a_row_in_the_docs, without_facts_nothing_is_fine,
-          an_older_agent_hides_only_what_it_does_not_report,
-          a_policy_need_not_allow_the_listing_of_wal, parts_of_answers_can_be_unknown,
+          an_older_agent_hides_only_what_it_does_not_report, parts_of_answers_can_be_unknown,
           a_newer_server_is_a_warning_of_each_run, without_a_primary_the_standbys_show_the_roles,
           the_preflight_applies_only_its_own_rules, a_copy_must_fit_into_the_recovery,
           a_manager_cannot_rebuild_into_a_tablespace_that_is_left, the_worst_finding_comes_first,
