@@ -289,7 +289,9 @@ deps:
 	@PACKAGES="$(PACKAGES_RUN) $(PACKAGES_BUILD)" tests/install-packages
 	@[ "$(MAKECMDGOALS)" != deps ] || ! command -v go >/dev/null || $(MAKE) --no-print-directory s3
 
-demo: deps
+demo:
+	@tests/check-host $@
+	@PACKAGES="$(PACKAGES_RUN) $(PACKAGES_BUILD)" tests/install-packages
 	@echo "building" >&2
 	@$(MAKE) $(JOBS) --silent --no-print-directory all
 	@tests/demo $(BUILD)
@@ -316,6 +318,7 @@ check: private SELECTION := $(if $(T),TIER= LINT=,TIER=fast LINT=$(if $(COVERAGE
 check-full: private SELECTION := TIER= EXTENT=full LINT=$(if $(T),,all)
 check-full: private ALSO := $(if $(T),,bench-programs)
 check check-full:
+	@$(if $(and $(T),$(filter no,$(DEPS))),,tests/check-host $@)
 	@PACKAGES="$(PACKAGES_RUN) $(PACKAGES_BUILD) $(PACKAGES_PATRONI) $(PACKAGES_TEST) $(if $(T),,$(PACKAGES_LINT))" \
 		tests/install-packages
 	@tests/install-venv $(PATRONI_FOLDER) '$(PATRONI)'
