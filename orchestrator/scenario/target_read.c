@@ -277,6 +277,8 @@ void target_read(const struct yaml_node *node, const struct topology *topology,
 
 /* ---- from a command line ---- */
 
+#define LIST_MARKS "[, ]"
+
 static const char *const *with_name(struct arena *arena, const char *const *names, const char *name)
 {
     size_t count = 0;
@@ -329,6 +331,19 @@ static enum status take_pairs(const struct reading *reading, char *text, struct 
     return STATUS_OK;
 }
 
+/* "n1,n2", or "[n1, n2]" as in a scenario. */
+static void take_names(const struct reading *reading, char *text)
+{
+    struct target *target = reading->target;
+
+    target->nodes = arena_array(reading->arena, 1, sizeof *target->nodes);
+    target->mode = TARGET_ALL;
+    for (const char *name; (name = strsep(&text, LIST_MARKS)) != NULL;)
+        if (name[0] != '\0')
+            target->nodes = with_name(reading->arena, target->nodes, name);
+    check_nodes(reading);
+}
+
 enum status target_parse(struct arena *arena, const char *text, const struct topology *topology,
                          struct target *ret_target, struct error *err)
 {
@@ -340,6 +355,8 @@ enum status target_parse(struct arena *arena, const char *text, const struct top
 
     if (strchr(text, '=') != NULL)
         status = take_pairs(&reading, arena_strdup(arena, text), err);
+    else if (strpbrk(text, LIST_MARKS) != NULL)
+        take_names(&reading, arena_strdup(arena, text));
     else
         take_word(&reading, arena_strdup(arena, text));
     if (status != STATUS_OK)

@@ -63,6 +63,10 @@ START_TEST(by_node_and_role)
     ck_assert_str_eq(resolved("role=any,mode=all"), "n1 n2 n3 n4");
     ck_assert_str_eq(resolved("client"), "c1");
     ck_assert_str_eq(resolved("node=n1,node=n3"), "n1 n3");
+    ck_assert_str_eq(resolved("n1,n3"), "n1 n3");
+    ck_assert_str_eq(resolved("[n1, n3]"), "n1 n3");
+    ck_assert_ptr_nonnull(strstr(resolved("n2,n9"), "unknown node"));
+    ck_assert_ptr_nonnull(strstr(resolved("[]"), "names no node"));
     ck_assert_str_eq(resolved("role=Primary"), "n1");
     ck_assert_ptr_nonnull(
         strstr(resolved("role=primary,role=client"), "only node may be repeated"));
