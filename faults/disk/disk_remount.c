@@ -13,17 +13,16 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-#include "faults/common/daemons.h"
 #include "faults/disk/disk_device.h"
+#include "faults/disk/disk_holders.h"
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/data/json.h"
-#include "lib/kernel/proc.h"
 #include "lib/pg/pg_processes.h"
 
-enum { RELEASE_MS = 5000, POLL_MS = 20, HOLDERS_MAX = 5, TEXT_MAX = 512 };
+enum { RELEASE_MS = 5000, POLL_MS = 20, TEXT_MAX = 512 };
 
 /* ---- the look ---- */
 
@@ -154,39 +153,6 @@ static enum status let_clear_itself(const char *source, bool clears, struct erro
     return STATUS_OK;
 }
 
-/* ---- who holds it ---- */
-
-/* By names, which the kernel knows without the dead file system. */
-static bool holds(pid_t pid, const char *point)
-{
-    static const char *const links[] = {"cwd", "root", "exe"};
-    char name[NAME_MAX + sizeof "fd/"], target[PATH_MAX];
-
-    for (size_t i = 0; i < sizeof links / sizeof links[0]; i++)
-        if (proc_link(pid, links[i], target) && path_is_within(target, point))
-            return true;
-    snprintf(name, sizeof name, "/proc/%d/fd", (int) pid);
-    OWNED_DIR DIR *files = opendir(name);
-    for (const struct dirent *entry; files != NULL && (entry = readdir(files)) != NULL;) {
-        snprintf(name, sizeof name, "fd/%s", entry->d_name);
-        if (proc_link(pid, name, target) && path_is_within(target, point))
-            return true;
-    }
-    return false;
-}
-
-static void name_holders(const char *point, struct buffer *text)
-{
-    OWNED_DIR DIR *proc = proc_open();
-    size_t count = 0;
-
-    for (pid_t pid; (pid = proc_next(proc)) != 0;)
-        if (holds(pid, point) && count++ < HOLDERS_MAX)
-            buffer_printf(text, "%s%d", text->length == 0 ? "" : ", ", (int) pid);
-    if (text->length == 0)
-        buffer_puts(text, "none visible in this namespace");
-}
-
 /* ---- the record ---- */
 
 static enum status refuse_mount(const struct fault_volume *volume, const char *why,
@@ -199,29 +165,18 @@ static enum status refuse_mount(const struct fault_volume *volume, const char *w
     return STATUS_UNSUPPORTED;
 }
 
-/* A daemon that outlives the fault would keep the dead volume busy, and the undo would fail. */
-static enum status check_daemon(const struct fault_volume *volume, const char *point,
-                                const char *name, struct error *err)
+static enum status check_holders(const struct fault_context *context,
+                                 const struct fault_volume *volume, const struct mount_entry *mount,
+                                 struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct daemon_processes found = {0};
+    const char *holders = disk_lasting_holders(context, mount);
 
-    if (name == NULL || daemon_find(arena, name, &found, NULL) != STATUS_OK)
+    if (holders == NULL)
         return STATUS_OK;
-    for (size_t i = 0; i < found.count; i++) {
-        if (!holds(found.items[i].pid, point))
-            continue;
-        error_set(err, STATUS_UNSUPPORTED,
-                  "volume %s (%s) could not be remounted after the fault: %s (pid %d) has its "
-                  "working directory or an open file on it",
-                  volume->name, volume->path, name, (int) found.items[i].pid);
-        error_hint(
-            err,
-            "Move the working directory, log and data of %s off this volume, or use disk.freeze.",
-            name);
-        return STATUS_UNSUPPORTED;
-    }
-    return STATUS_OK;
+    enum status status = refuse_mount(volume, "", holders, err);
+    error_hint(err, "Stop these processes, move their files and working directories off the "
+                    "volume, or use disk.freeze.");
+    return status;
 }
 
 enum status disk_remount_record(const struct fault_context *context,
@@ -236,14 +191,12 @@ enum status disk_remount_record(const struct fault_context *context,
     TRY(clock_boot_id(boot_id, err));
     TRY(disk_find_mount(arena, volume->path, &mount, err));
     TRY(disk_find_dependent(arena, &mount, &dependent, err));
-    const char *const daemons[] = {context->ha.process, "etcd", "consul", "haproxy", "pgbouncer"};
-    for (size_t i = 0; i < sizeof daemons / sizeof daemons[0]; i++)
-        TRY(check_daemon(volume, mount.point, daemons[i], err));
     if (strcmp(mount.root, "/") != 0)
         return refuse_mount(volume, "it mounts only a part of its file system, ", mount.root, err);
     if (dependent != NULL)
         return refuse_mount(volume, "another mount is nested in it or uses the same device, ",
                             dependent, err);
+    TRY(check_holders(context, volume, &mount, err));
     const char *sysfs = context->sysfs != NULL ? context->sysfs : "/sys";
     const json_t *links = json_own(arena, disk_device_links(mount.source));
     *record = (struct disk_mount){.boot_id = arena_strdup(arena, boot_id),
@@ -279,7 +232,7 @@ enum status disk_remount_check_mark(const struct disk_mount *record, struct erro
 static bool lives_on(const struct pg_processes *server, const char *point)
 {
     for (size_t i = 0; i < server->count; i++)
-        if (holds(server->items[i].id.pid, point))
+        if (disk_is_held_by(server->items[i].id.pid, point))
             return true;
     return false;
 }
@@ -336,17 +289,16 @@ enum status disk_remount_shut_down(const struct disk_mount *record, struct error
 
 static enum status unmount(const char *point, int64_t deadline_ns, struct error *err)
 {
-    OWNED_BUFFER struct buffer holders = BUFFER(TEXT_MAX);
+    OWNED_ARENA struct arena *arena = arena_new();
     int64_t release_ns = deadline_within_ms(deadline_ns, RELEASE_MS);
 
     while (umount2(point, UMOUNT_NOFOLLOW) != 0) {
         if (errno != EBUSY)
             return error_system(err, "could not unmount %s", point);
         if (!wait_more(release_ns, POLL_MS)) {
-            name_holders(point, &holders);
-            error_set(err, STATUS_CONFLICT,
-                      "could not unmount %s, which is in use by these processes: %s", point,
-                      buffer_text(&holders));
+            const char *holders = disk_holders(arena, point);
+            error_set(err, STATUS_CONFLICT, "could not unmount %s, which is in use: %s", point,
+                      holders != NULL ? holders : "no process in this namespace holds it");
             error_hint(err, "Stop these processes. Ordeal then remounts the volume.");
             return STATUS_CONFLICT;
         }

@@ -23,8 +23,8 @@ STRUCT(disk_mount, REQUIRED(TEXT, boot_id, .filled = true, UNDO_NEEDS), REQUIRED
        OPTIONAL(A(disk_mark), disk, UNDO_NEEDS), OPTIONAL(TEXT, link));
 
 /*
- * STATUS_UNSUPPORTED when the volume could not be brought back: other mounts depend on it, a daemon
- * such as Patroni holds it, or it is only a part of a file system.
+ * STATUS_UNSUPPORTED when the volume could not be brought back: other mounts depend on it, a
+ * process would keep it busy, or it is only a part of a file system.
  */
 MUST_CHECK enum status disk_remount_record(const struct fault_context *context,
                                            const struct fault_volume *volume,

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -134,12 +135,12 @@ START_TEST(who_holds_it_is_named)
     OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
     OWNED_FD int fd = open(xfs.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     struct error err = {0};
-    char pid[16];
+    char pid[24];
 
     drive_inject(fault, &context, record);
     context.deadline_ns = deadline_in_ms(100);
     ck_assert_int_eq(fault_call_undo(fault, &context, record, &err), STATUS_CONFLICT);
-    snprintf(pid, sizeof pid, ": %d", (int) getpid());
+    snprintf(pid, sizeof pid, "(pid %d)", (int) getpid());
     ck_assert_msg(strstr(err.message, pid) != NULL, "%s", err.message);
     close(take_fd(&fd));
     context.deadline_ns = deadline_in_ms(20000);
@@ -157,8 +158,13 @@ static void end_a_server(const char *params, const struct disk_volume *volume)
 
     throwaway_start_in(&server, volume->path);
     context.data_directory = server.data;
-    OWNED_JSON json_t *record = drive_prepare(fault, &context, params);
     PGconn *session = throwaway_connect(&server);
+    /* a command of the server, in the background, is no reason to refuse */
+    PGresult *started = PQexec(
+        session, "COPY (SELECT WHERE false) TO PROGRAM 'tail -f -s 0.05 --pid $PPID PG_VERSION &'");
+    ck_assert_int_eq(PQresultStatus(started), PGRES_COMMAND_OK);
+    PQclear(started);
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, params);
     PQclear(PQexec(session, "CREATE TABLE kept AS SELECT 1"));
     sync_all(volume); /* a throw-away server does not do it by itself */
     pid_t postmaster = pg_postmaster(server.data);
@@ -230,6 +236,79 @@ START_TEST(a_volume_that_the_manager_holds_is_refused)
 }
 END_TEST
 
+/* The script creates /tmp/ready when it holds what it is to hold. */
+static struct process start_holder(const char *script)
+{
+    const char *const argv[] = {"sh", "-ec", script, NULL};
+    struct process holder;
+
+    unlink("/tmp/ready");
+    ck_assert_int_eq(process_start(&(struct process_spec){.argv = argv}, &holder, NULL), STATUS_OK);
+    while (access("/tmp/ready", F_OK) != 0)
+        ck_assert_msg(wait_more(context.deadline_ns, 5), "not ready: %s", script);
+    return holder;
+}
+
+static void end_holder(struct process *holder)
+{
+    kill(-holder->pid, SIGKILL);
+    process_kill(holder);
+}
+
+#define STAY ": >/tmp/ready; exec sleep 60"
+
+static void expect_refused(const char *words)
+{
+    struct fault_context hurried = context;
+
+    hurried.deadline_ns = deadline_in_ms(300);
+    drive_expect_unsupported(fault, &hurried, "{}", words);
+}
+
+START_TEST(any_lasting_holder_is_refused)
+{
+    static const char *const cases[][2] = {
+        {"cd /tmp/volume-xfs; " STAY, "/tmp/volume-xfs"},
+        {"exec 3>/tmp/volume-xfs/log; rm /tmp/volume-xfs/log; " STAY, "/tmp/volume-xfs/log"},
+        {"exec unshare --mount sh -c '" STAY "'", "it in another mount namespace"}};
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct process holder = start_holder(cases[i][0]);
+
+        expect_refused(arena_printf(arena, "(pid %d) holds %s", (int) holder.pid, cases[i][1]));
+        end_holder(&holder);
+    }
+    int fd = open("/tmp/volume-xfs/mapped", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    void *mapped = mmap(NULL, 1, PROT_READ, MAP_SHARED, fd, 0);
+    close(fd);
+    expect_refused("holds /tmp/volume-xfs/mapped");
+    munmap(mapped, 1);
+}
+END_TEST
+
+START_TEST(harmless_holders_are_accepted)
+{
+    static const char *const scripts[] = {
+        "while :; do (cd /tmp/volume-xfs; : >/tmp/ready; sleep 0.1); done",
+        "cp /bin/sh /tmp/ordeald; cd /tmp/volume-xfs; exec /tmp/ordeald -c '(" STAY "); :'",
+        "cp /bin/sh /tmp/manager; exec /tmp/manager -c 'env -C /tmp/volume-xfs sh -c \"" STAY
+        "\"; :'",
+        "exec unshare --mount sh -ec 'v=/tmp/volume-xfs; umount $v; cd $v; " STAY "'",
+        "mount --make-rshared /tmp; exec unshare --mount --propagation slave sh -c '" STAY "'"};
+    struct fault_context managed = context;
+
+    managed.ha.process = "manager";
+    for (size_t i = 0; i < sizeof scripts / sizeof scripts[0]; i++) {
+        struct process holder = start_holder(scripts[i]);
+
+        json_decref(drive_prepare(fault, &managed, "{}"));
+        end_holder(&holder);
+    }
+    ck_assert_int_eq(mount(NULL, "/tmp", NULL, MS_REC | MS_PRIVATE, NULL), 0);
+}
+END_TEST
+
 int main(void)
 {
     const char *why = throwaway_isolate();
@@ -238,6 +317,8 @@ int main(void)
                                   a_data_folder_that_cannot_be_found_any_more,
                                   an_undo_that_died_half_way_is_finished,
                                   who_holds_it_is_named,
+                                  any_lasting_holder_is_refused,
+                                  harmless_holders_are_accepted,
                                   a_volume_that_the_manager_holds_is_refused,
                                   a_server_on_it_is_found_and_ended,
                                   only_what_can_be_mounted_again};
