@@ -79,6 +79,15 @@ enum status local_server_json_query(PGconn *connection, const char *sql, int cou
                            err);
 }
 
+bool local_server_runs(const char *data_directory)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct pg_processes all = {0};
+
+    return pg_postmaster(data_directory) != 0 ||
+           (pg_processes_list(arena, data_directory, &all, NULL) == STATUS_OK && all.count > 0);
+}
+
 enum status local_server_either_way(
     const char *data_directory,
     enum status (*by_server)(const void *argument, int64_t deadline_ns, struct error *err),
@@ -88,10 +97,10 @@ enum status local_server_either_way(
     int64_t limit_ns = deadline_within_ms(deadline_ns, EITHER_WAY_MS);
 
     for (;;) {
-        bool running = pg_postmaster(data_directory) != 0;
+        bool running = local_server_runs(data_directory);
         enum status status =
             running ? by_server(argument, deadline_ns, err) : on_disk(argument, limit_ns, err);
-        if (status == STATUS_OK && (pg_postmaster(data_directory) != 0) == running)
+        if (status == STATUS_OK && local_server_runs(data_directory) == running)
             return STATUS_OK;
         if (status == STATUS_INVALID || !wait_more(limit_ns, TURN_MS))
             return status == STATUS_OK

@@ -34,6 +34,11 @@ MUST_CHECK enum status local_server_json_query(PGconn *connection, const char *s
                                                const char *const *values, int64_t deadline_ns,
                                                json_t **ret_json, struct error *err);
 /*
+ * Does any server process run in the directory? postmaster.pid alone does not tell: it does not
+ * name orphaned backends, and its PID may belong to another PID namespace.
+ */
+bool local_server_runs(const char *data_directory);
+/*
  * What can be done by a server that runs, and on the disk of one that is down: done by whichever
  * way is open. A server that starts or ends meanwhile is asked again the other way, for five
  * seconds at most.

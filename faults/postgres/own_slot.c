@@ -12,7 +12,6 @@
 #include "faults/settings/auto_conf.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "lib/pg/pg_processes.h"
 
 /* --- made ------------------------------------------------------------------------------------ */
 
@@ -200,7 +199,7 @@ static enum status drop_on_disk(const void *argument, int64_t deadline_ns, struc
         error_clear(err);
         return STATUS_OK;
     }
-    if (status != STATUS_OK || pg_postmaster(data_directory) != 0)
+    if (status != STATUS_OK || local_server_runs(data_directory))
         return status;
     above = open(arena_printf(arena, "%s/pg_replslot", data_directory),
                  O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -243,7 +242,7 @@ enum status own_slot_observe(const struct slot_record *slot, int64_t deadline_ns
     OWNED_PG PGconn *connection = NULL;
     OWNED_JSON json_t *now = NULL, *spill = NULL;
 
-    *ret_slot = (struct own_slot){.down = pg_postmaster(slot->data_directory) == 0};
+    *ret_slot = (struct own_slot){.down = !local_server_runs(slot->data_directory)};
     if (ret_slot->down)
         return STATUS_OK;
     TRY(local_server_connect(&slot->server, deadline_ns, &connection, err));

@@ -143,7 +143,7 @@ static enum status observe(const struct fault_context *context, const struct und
     OWNED_PG_RESULT PGresult *state = NULL;
     struct error why = {0};
 
-    if (pg_postmaster(record->slot.data_directory) == 0) {
+    if (!local_server_runs(record->slot.data_directory)) {
         observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", true),
                         "PostgreSQL is down");
         return STATUS_OK;

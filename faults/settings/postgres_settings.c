@@ -24,7 +24,6 @@
 #include "lib/base/owned.h"
 #include "lib/data/array.h"
 #include "lib/data/json.h"
-#include "lib/pg/pg_processes.h"
 
 enum { TEXT_MAX = 200 };
 
@@ -238,7 +237,7 @@ static bool has_before(const struct changed_setting *change, const json_t *seen,
 
 static bool runs(const struct changes *changes)
 {
-    return pg_postmaster(changes->record->data_directory) != 0;
+    return local_server_runs(changes->record->data_directory);
 }
 
 /* --- by the server --------------------------------------------------------------------------- */
