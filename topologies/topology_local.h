@@ -33,6 +33,7 @@ struct topology_url {
     int64_t max_connections; /* the user's limit; 0: half of the free ones */
     int64_t connections;     /* what that comes to; 0 until the server was asked */
     bool moves_disk;         /* as declared: it fails over without a promotion */
+    const char *production;  /* a database of the server that is marked so, or NULL */
 };
 
 #define TOPOLOGY_URL_NODE "endpoint"

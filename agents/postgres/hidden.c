@@ -17,7 +17,7 @@ static const char list_query[] =
     "pg_available_extensions:pg_available_extensions() pg_database pg_db_role_setting"
     " pg_namespace:pg_description pg_prepared_xacts:pg_prepared_xact() pg_proc pg_publication"
     " pg_replication_slots:pg_get_replication_slots() pg_roles pg_settings:pg_show_all_settings()"
-    " pg_stat_activity:pg_stat_get_activity(int)"
+    " pg_shdescription pg_stat_activity:pg_stat_get_activity(int)"
     " pg_stat_replication:pg_stat_get_activity(int):pg_stat_get_wal_senders()"
     " inet_server_addr():inet_server_port() pg_advisory_xact_lock_shared(int,int)', ' ')) AS item,"
     " unnest(string_to_array(item, ':')) AS need WHERE NOT CASE WHEN need LIKE '%)'"

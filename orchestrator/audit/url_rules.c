@@ -65,6 +65,15 @@ static void hidden_catalogs(const struct audit *audit)
                     access->hidden);
 }
 
+static void marked_production(const struct audit *audit)
+{
+    const struct preflight_access *access = audit->server->access;
+
+    if (access != NULL && access->production != NULL)
+        audit_found(audit, "database %s is marked as production, so a run needs --production",
+                    access->production);
+}
+
 #define URL_RULE .source = FACT_SERVER, .access = WITH_URL, .preflight = true
 
 const struct audit_rule url_rules[] = {
@@ -74,6 +83,12 @@ const struct audit_rule url_rules[] = {
      .why = "Each run writes to a schema of its own.",
      .fix = "Grant it CREATE on the database.",
      .check = may_not_create},
+    {.id = "production-database",
+     .source = FACT_SERVER,
+     .access = WITH_URL,
+     .why = "Stresses and failovers affect every client of the server.",
+     .fix = "Test a copy, and remove \"ordeal: production\" from the database's comment there.",
+     .check = marked_production},
     {.id = "other-schema",
      URL_RULE,
      .why = "Ordeal removes only the schemas of runs that it knows to be dead.",

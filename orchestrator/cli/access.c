@@ -10,7 +10,9 @@
 
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
+#include "lib/pg/pg_production.h"
 #include "lib/pg/pg_version.h"
+#include "orchestrator/base/terminal.h"
 #include "orchestrator/deploy/consent.h"
 
 enum { ASK_MS = 60000 };
@@ -166,6 +168,10 @@ static enum status show_server(struct arena *arena, struct topology *topology, s
     fprintf(stderr, "server       %s: PostgreSQL %.*s, %" PRId64 " free connections%s\n",
             url->url.text, (int) strspn(server->version, "0123456789."), server->version,
             server->access->free_connections, server->access->pooler ? ", behind a pooler" : "");
+    url->production = server->access->production;
+    if (url->production != NULL)
+        fprintf(stderr, "production   marked in the comment on database %s\n",
+                terminal_plain(arena_strdup(arena, url->production)));
     if (topology->database.version < PG_OLDEST)
         return error_set(err, STATUS_REFUSED, "Ordeal needs PostgreSQL %d or later", PG_OLDEST);
     return STATUS_OK;
@@ -222,6 +228,8 @@ enum status access_confirm(const struct invocation *invocation, const struct top
 
     if (topology->url == NULL)
         return STATUS_OK;
+    if (topology->url->production != NULL && !invocation_flag(invocation, "production"))
+        return pg_refuse_production(topology->url->url.text, topology->url->production, err);
     for (size_t i = 0; i < count; i++) {
         const struct scenario *fitted = scenario_resolve(arena, scenarios[i], topology, NULL);
         double own = scenario_writes_per_second(fitted, topology->url);

@@ -51,7 +51,7 @@ MUST_CHECK enum status access_named_command(struct arena *arena, const char *opt
                                             struct error *err);
 MUST_CHECK enum status access_actions(struct arena *arena, const struct invocation *invocation,
                                       struct topology *topology, struct error *err);
-/* Where no node policy protects the server: shows the load of these scenarios, and asks. */
+/* Where no node policy protects the server: refuses production, shows the load, and asks. */
 MUST_CHECK enum status access_confirm(const struct invocation *invocation,
                                       const struct topology *topology,
                                       const struct scenario *const *scenarios, size_t count,

@@ -40,6 +40,7 @@ static int run_deploy(const struct invocation *invocation)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct deploy_options options = {.yes = invocation_flag(invocation, "yes"),
+                                           .production = invocation_flag(invocation, "production"),
                                            .renew = invocation_flag(invocation, "renew"),
                                            .allow_passwords =
                                                invocation_flag(invocation, "allow-passwords"),
@@ -77,6 +78,7 @@ static const struct command_option deploy_options[] = {
     {"yes", 'y', NULL, "do not ask; this is your consent to faults on the nodes"},
     {"renew", 0, NULL, "issue new certificates even if the old ones do not expire soon"},
     {"allow-passwords", 0, NULL, "add password rules to a cluster that admits only certificates"},
+    OPTION_PRODUCTION,
     {"agent", 0, "DIR", "directory of the agent to install (default: that of this program)"},
     {"save-agent", 0, "DIR", "only write the agent and its libraries to a new DIR, for --agent"},
     SSH_OPTIONS,

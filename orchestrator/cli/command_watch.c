@@ -30,6 +30,7 @@ static enum status watch(struct arena *arena, const struct invocation *invocatio
                          struct engine_result *ret_result, struct error *err)
 {
     struct engine_options options = {.watching = true,
+                                     .production = invocation_flag(invocation, "production"),
                                      .json = invocation_flag(invocation, "json"),
                                      .verbose = invocation_flag(invocation, "verbose")};
     struct topology *topology = NULL;
@@ -62,6 +63,7 @@ static const struct command_option options[] = {
     {.name = "for", .value = "DURATION", .help = "time limit (default: 1h)"},
     CONNECTION_OPTIONS,
     OPTION_MEMBER,
+    OPTION_PRODUCTION,
     OPTION_OUTPUT,
     {.name = "json", .help = "print one JSON object instead of the summary"},
     OPTION_VERBOSE,

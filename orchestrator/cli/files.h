@@ -29,7 +29,7 @@
     }
 #define OPTION_PRODUCTION                                                                          \
     {                                                                                              \
-        .name = "production", .help = "also use nodes whose policy marks them as production"       \
+        .name = "production", .help = "also use nodes and servers that are marked as production"   \
     }
 #define OPTION_RISK_ALL_DATA                                                                       \
     {                                                                                              \

@@ -10,14 +10,17 @@
 #define ORDEAL_ORCHESTRATOR_DEPLOY_DATABASE_H
 
 #include "lib/base/buffer.h"
+#include "orchestrator/deploy/deploy.h"
 #include "orchestrator/deploy/site.h"
 
 struct database_plan;
 
 /* Changes nothing. Appends one line to `text` for each change that database_deploy() will make. */
-MUST_CHECK enum status database_plan_deploy(struct site *site, bool allow_passwords,
+MUST_CHECK enum status database_plan_deploy(struct site *site, const struct deploy_options *options,
                                             struct database_plan **ret_plan, struct buffer *text,
                                             struct error *err);
+/* A database of the cluster that is marked as production, or NULL. */
+const char *database_production(const struct database_plan *plan);
 /*
  * Makes the changes and confirms them by logging in from each node. SITE_CONFIG, SITE_RECORDS and
  * SITE_PROGRAMS/ordeald exist on every host that has no error. Unless the user has `agreed`, it

@@ -215,6 +215,8 @@ static void plan_policy(const struct deployment *deployment, size_t index, struc
     if (is_target(node))
         changes_add(arena, changes, node->name,
                     "allow ALL FAULTS, including reboots and erasing volumes, in " POLICY);
+    if (database_production(deployment->database) != NULL)
+        changes_add(arena, changes, node->name, "mark the node as production in " POLICY);
     add_with_list(arena, changes, node->name,
                   list != NULL ? "let the agent run and read only this, as listed in " POLICY ":"
                                : "let the orchestrator's key run ANY COMMAND as root",
@@ -263,8 +265,8 @@ static enum status plan(struct deployment *deployment, struct changes *changes, 
     if (status == STATUS_OK)
         status = list_files(deployment, err);
     if (status == STATUS_OK)
-        status = database_plan_deploy(site, deployment->options->allow_passwords,
-                                      &deployment->database, &database, err);
+        status =
+            database_plan_deploy(site, deployment->options, &deployment->database, &database, err);
     TRY(site_report_unchanged(site, status, err));
     changes_add_lines(site->arena, changes, "This host", buffer_text(&local));
     for (size_t i = 0; i < site->count; i++)
@@ -306,6 +308,8 @@ static void record_consent(const struct deployment *deployment)
         const char *policy =
             consent_policy(site->arena, deployment->options->yes, is_target(site->hosts[i].node),
                            new_list(deployment, i));
+        if (database_production(deployment->database) != NULL)
+            policy = arena_printf(site->arena, "%sproduction: yes\n", policy);
         commands[i] = NODE_COMMAND(site->arena, "consent");
         commands[i].input = policy;
         commands[i].input_size = strlen(policy);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/deploy/database.h"
 
+#include "lib/data/json.h"
+#include "lib/pg/pg_production.h"
 #include "orchestrator/deploy/database/pooler.h"
 
 static bool has_database(const struct database_plan *plan)
@@ -8,17 +10,25 @@ static bool has_database(const struct database_plan *plan)
     return topology_first(plan->topology, ROLE_DATABASE) != NULL;
 }
 
-enum status database_plan_deploy(struct site *site, bool allow_passwords,
+const char *database_production(const struct database_plan *plan)
+{
+    return plan->primary != NULL ? json_text(plan->primary->server, "production", NULL) : NULL;
+}
+
+enum status database_plan_deploy(struct site *site, const struct deploy_options *options,
                                  struct database_plan **ret_plan, struct buffer *text,
                                  struct error *err)
 {
     struct database_plan *plan = survey_cluster(site, true);
 
     *ret_plan = plan;
-    plan->allow_passwords = allow_passwords;
+    plan->allow_passwords = options->allow_passwords;
     if (!has_database(plan))
         return STATUS_OK;
     TRY(survey_primary(plan, err));
+    const char *marked = database_production(plan);
+    if (marked != NULL && !options->production)
+        return pg_refuse_production(plan->primary->name, marked, err);
     TRY(roles_plan(plan, err));
     TRY(passwords_plan(plan, err));
     survey_addresses(plan);

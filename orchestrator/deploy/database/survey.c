@@ -4,6 +4,7 @@
 
 #include "lib/data/json.h"
 #include "lib/os/host_lookup.h"
+#include "lib/pg/pg_production.h"
 #include "orchestrator/deploy/database/plan.h"
 #include "orchestrator/discovery/node_access.h"
 
@@ -13,6 +14,7 @@ static const char server_query[] =
     "'in_recovery', pg_is_in_recovery(),"
     "'system', (SELECT system_identifier::text FROM pg_control_system()),"
     "'delay_ms', (SELECT setting::int FROM pg_settings WHERE name = 'recovery_min_apply_delay'),"
+    "'production', " PG_PRODUCTION_DATABASE ","
     "'tls', current_setting('ssl')::bool,"
     "'socket', trim(split_part(current_setting('unix_socket_directories'), ',', 1), ' \"'),"
     "'hba_file', current_setting('hba_file'),"

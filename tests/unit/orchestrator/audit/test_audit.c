@@ -277,6 +277,14 @@ static void use_url(bool used)
     topology.url = used ? &url : NULL;
 }
 
+static void marked_production(bool bad)
+{
+    use_url(bad);
+    answer(PRIMARY, FACT_SERVER,
+           "{'access': {'free_connections': 9, 'reads_statistics': false, 'schemas': [],"
+           " 'production': 'shop'}}");
+}
+
 static void hidden_catalogs(bool bad)
 {
     use_url(bad);
@@ -546,6 +554,7 @@ static const struct example {
     {"create-privilege", "role app may not create a schema", .change = no_create_privilege},
     {"other-schema", "DROP SCHEMA ordeal_x CASCADE;", .change = other_schema},
     {"unreplicated", "fsync is off", .change = unreplicated},
+    {"production-database", "shop is marked as production", .change = marked_production},
     {"hidden-catalogs", "may not use pg_roles", .change = hidden_catalogs},
     {"not-visible", "the hosts and their logs", .change = use_url},
 };

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 # tier: full
 # takes: 20 s
-# Hosts that share /opt, servers that admit only certificates, and an API that the agent cannot use.
+# Hosts that share /opt, production, servers that admit only certificates, and an API that the agent cannot use.
 # shellcheck disable=SC2317 # cases are called through check
 # shellcheck source=tests/support/deploy_hosts.sh
 . "$(dirname "$0")/../../../support/deploy_hosts.sh"
@@ -11,6 +11,14 @@ mkdir shared
 for number in 1 2; do on $number mount --bind $work/shared /opt; done
 check 'a shared /opt' gives 4 'db2: /opt/ordeal*shares with db1*nothing was changed' deploy --yes
 for number in 1 2; do on $number umount -l /opt; done
+
+sql 1 "COMMENT ON DATABASE postgres IS 'ordeal: production'"
+check 'production' gives 4 'postgres on db1 is marked as production*--production' deploy --yes
+check 'production is unchanged' is_clean
+check 'with --production' gives 0 'mark the node as production*db1: ready' deploy --yes --production
+check 'its agents ask for the flag' gives 4 'this is a production node' inject process.freeze --target db2 --for 1s
+check 'undeploy from production' gives 0 'db1: removed' undeploy --yes
+sql 1 'COMMENT ON DATABASE postgres IS NULL'
 
 for number in 1 2; do
     as_postgres $number openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=db \
