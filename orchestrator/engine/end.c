@@ -140,6 +140,16 @@ static void journal_end(struct engine *engine)
             .hint = reason->hint[0] != '\0' ? reason->hint : NULL);
 }
 
+/* An undo may have found no record, and the reply to fault.inject have come after the recovery. */
+static void check_no_fault_active(struct engine *engine)
+{
+    EACH_INJECTION (injection, engine)
+        if (engine_is_clean(engine) && life_cycle_may_be_active(injection->state))
+            engine_note_unclean(engine, injection->node->name,
+                                "%s may still be active on %s: it began after its undo",
+                                injection->uid, injection->node->name);
+}
+
 /* Writes the last event, and closes all connections. */
 void engine_close(struct engine *engine)
 {
@@ -149,6 +159,7 @@ void engine_close(struct engine *engine)
         cluster_shield(engine->cluster);
         close_sessions(engine);
     }
+    check_no_fault_active(engine);
     if (engine->stage != STAGE_UNTOUCHED && engine_is_clean(engine) &&
         journal_failure(engine->journal, &error) != STATUS_OK)
         engine_outcome(engine, OUTCOME_ABORTED, &error);

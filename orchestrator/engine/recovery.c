@@ -21,14 +21,18 @@ enum { LATE_BEFORE_STOP_MS = 5000, LATE_POLLS = 4 };
 
 struct recovery_run {
     int64_t polled_ns, deadline_ns;
-    int64_t late_ns; /* how long late answers have held it up */
-    bool booted;     /* it had to wait for a boot */
-    bool again;      /* after a further outage, which does not count as recovery time */
+    int64_t late_ns;    /* how long late answers have held it up */
+    json_t *powered_on; /* has a key for each such node */
+    bool booted;        /* it had to wait for a boot */
+    bool again;         /* after a further outage, which does not count as recovery time */
 };
 
 struct recovery_run *recovery_new(struct arena *arena)
 {
-    return arena_alloc(arena, sizeof(struct recovery_run));
+    struct recovery_run *recovery = arena_alloc(arena, sizeof *recovery);
+
+    recovery->powered_on = json_own(arena, json_object());
+    return recovery;
 }
 
 /* ---- nodes ---- */
@@ -38,10 +42,35 @@ static void say(void *argument, const char *line)
     progress_say(argument, line);
 }
 
-static void on_boot_awaited(void *argument, bool waiting)
+/*
+ * A node that this run took away is back with its fault's undo. One that is silent for another
+ * reason is powered on only if Ordeal manages the members: an HA manager may have fenced it,
+ * and it would come back as a second primary.
+ */
+static void power_on_if_silent(struct engine *engine, const struct topology_node *node)
+{
+    const struct topology *topology = engine->topology;
+    const struct topology_node *power = topology_first(topology, ROLE_POWER);
+    struct error error = {0};
+
+    if (!ha_may(engine->ha.driver, HA_POWER_ON) || power == NULL || topology->power.on == NULL ||
+        node == power || cluster_connected(engine->cluster, node->name))
+        return;
+    if (cluster_call(engine->cluster, power->name,
+                     REQUEST_OF(power, .run = engine->run, .node = node->name, .word = "on"),
+                     POWER_MS, NULL, &error) != STATUS_OK)
+        journal_note(engine->journal, "could not power on %s: %s", node->name, error.message);
+    json_object_set_new(engine->recovery->powered_on, node->name, json_true());
+    boots_begin(engine_injector(engine)->boots, node);
+}
+
+/* An undo waits for its node, which does not boot by itself if Ordeal has fenced it. */
+static void on_boot_awaited(void *argument, const struct topology_node *node, bool waiting)
 {
     struct engine *engine = argument;
 
+    if (waiting && json_object_get(engine->recovery->powered_on, node->name) == NULL)
+        power_on_if_silent(engine, node);
     engine->recovery->booted = true;
     engine_allow_interrupt(engine, waiting);
 }
@@ -59,32 +88,6 @@ const struct injector *engine_injector(struct engine *engine)
                               .awaits_boot = on_boot_awaited,
                               .argument = engine};
     return &engine->injector;
-}
-
-/*
- * A node that this run took away is back with its fault's undo. One that is silent for another
- * reason is powered on only if Ordeal manages the members: an HA manager may have fenced it,
- * and it would come back as a second primary.
- */
-static void power_on_silent(struct engine *engine)
-{
-    const struct topology *topology = engine->topology;
-    const struct topology_node *power = topology_first(topology, ROLE_POWER);
-
-    if (!ha_may(engine->ha.driver, HA_POWER_ON) || power == NULL || topology->power.on == NULL)
-        return;
-    for (size_t i = 0; i < topology->node_count; i++) {
-        const struct topology_node *node = &topology->nodes[i];
-        struct error error = {0};
-
-        if (node == power || cluster_connected(engine->cluster, node->name))
-            continue;
-        if (cluster_call(engine->cluster, power->name,
-                         REQUEST_OF(power, .run = engine->run, .node = node->name, .word = "on"),
-                         POWER_MS, NULL, &error) != STATUS_OK)
-            journal_note(engine->journal, "could not power on %s: %s", node->name, error.message);
-        boots_begin(engine_injector(engine)->boots, node);
-    }
 }
 
 void recovery_undo_unknown(struct engine *engine)
@@ -271,7 +274,8 @@ static enum status recover_cluster(struct engine *engine, int64_t began_ns, stru
     struct error error = {0};
     enum status status = STATUS_OK;
 
-    engine->recovery->deadline_ns = began_ns + engine->scenario->recovery_ms * NS_PER_MS;
+    /* Not from began_ns: a slow undo would leave the driver no time to start the members. */
+    engine->recovery->deadline_ns = deadline_in_ms(engine->scenario->recovery_ms);
     engine->recovery->polled_ns = clock_boot_ns();
     engine->ha.recovery_waits = relieve_late_members;
     /* once more if the deadline has moved */
@@ -291,7 +295,8 @@ void recovery_reach_nodes(struct engine *engine)
 {
     struct error error = {0};
 
-    power_on_silent(engine);
+    for (size_t i = 0; i < engine->topology->node_count; i++)
+        power_on_if_silent(engine, &engine->topology->nodes[i]);
     engine_allow_interrupt(engine, true);
     if (boots_await(engine_injector(engine)->boots, NULL, &error) != STATUS_OK)
         journal_note(engine->journal, "%s", error.message);

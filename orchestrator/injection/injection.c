@@ -312,10 +312,10 @@ static enum status retry_after_boot(struct injection *injection, struct error *e
     const struct injector *injector = injection->injector;
 
     if (injector->awaits_boot != NULL)
-        injector->awaits_boot(injector->argument, true);
+        injector->awaits_boot(injector->argument, injection->agent, true);
     enum status status = boots_await(injector->boots, injection->agent, err);
     if (injector->awaits_boot != NULL)
-        injector->awaits_boot(injector->argument, false);
+        injector->awaits_boot(injector->argument, injection->agent, false);
     if (injection->state == INJECTION_UNDO_FAILED) {
         TRY(status);
         move(injection, ON_RETRY);

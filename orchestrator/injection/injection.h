@@ -23,7 +23,7 @@ struct injector {
     struct boots *boots;
     bool hurried; /* an undo is not repeated while the node that it powered on boots */
     /* Called before and after injection_await_undo() waits for a boot; may be NULL. */
-    void (*awaits_boot)(void *argument, bool waiting);
+    void (*awaits_boot)(void *argument, const struct topology_node *node, bool waiting);
     void *argument;
 };
 

@@ -87,7 +87,7 @@ enum status boots_await(struct boots *boots, const struct topology_node *node, s
     }
     enum status status =
         cluster_wait_connected(boots->cluster, node != NULL ? node->name : NULL, deadline_ns, err);
-    if (status == STATUS_OK || status == STATUS_ABORTED)
+    if (status != STATUS_UNREACHABLE) /* an agent that refuses the session has booted */
         return status;
     error_context(err, "not back within the topology's boot-time of %s",
                   units_duration_text(boots->topology->boot_ms, limit, sizeof limit));

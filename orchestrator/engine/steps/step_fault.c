@@ -428,6 +428,16 @@ void injections_end(struct engine *engine)
     EACH_INJECTION (injection, engine) {
         injection_end_reboot(injection);
         journal_injected(injection);
+        if (injection->state == INJECTION_UNDONE && injection->result == NULL &&
+            injection->error.code == STATUS_OK) {
+            error_set(&injection->error, STATUS_TIMEOUT, "%s: fault.inject: no answer",
+                      injection->agent->name);
+            journal_failed(injection);
+        }
+        if (injection->state == INJECTION_UNDO_FAILED &&
+            injection->error.code == STATUS_UNREACHABLE &&
+            cluster_connected(engine->cluster, injection->agent->name))
+            injection_undo(injection); /* its agent came back late */
         if (injection_await(injection, INJECTION_UNDOING, INT64_MAX, NULL) != STATUS_OK ||
             life_cycle_may_be_active(injection->state))
             engine_note_unclean(engine, injection->node->name, "%s may still be active on %s",

@@ -42,6 +42,59 @@ START_TEST(an_undo_is_repeated_when_the_agent_is_back)
 }
 END_TEST
 
+START_TEST(a_fenced_node_is_powered_on_for_its_undo)
+{
+    sim_prepare("", "method: [" KILL_PRIMARY "]\n");
+    SIM_RULE(.method = "fault.inject", .lose = true);
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "was not injected");
+    ASSERT_SENT(1, "power", "{'params':{'node':'n1', 'word':'on'}}");
+    ASSERT_EVENTS(1, "fault.undone", NULL);
+    sim_check_orderly();
+}
+END_TEST
+
+START_TEST(a_slow_undo_does_not_use_up_the_recovery_timeout)
+{
+    sim_prepare("", "method: [" KILL_PRIMARY "]\n");
+    SIM_RULE(.method = "recover", .node = "n2", .delay_ms = 20000);
+    ASSERT_PASSES();
+    ck_assert_int_ge(json_number(sim_event("recovered", NULL), "ms", 0), 20000);
+    sim_check_orderly();
+}
+END_TEST
+
+START_TEST(an_injection_that_is_never_answered_has_failed)
+{
+    sim_prepare("", SHORT_FAULT);
+    SIM_RULE(.method = "fault.inject", .lose = true);
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "n3: fault.inject: no answer");
+    ck_assert(!sim_says("damaged evidence"));
+}
+END_TEST
+
+START_TEST(an_agent_that_is_back_late_still_gets_the_undo)
+{
+    sim_prepare("", LONG_FAULT);
+    SIM_RULE(.method = "heartbeat", .phase = "method", .node = "n3", .times = 1,
+             .reply = "{'boot_ns':'x'}");
+    ASSERT_RUN(EXIT_NOT_RECOVERED, "heartbeat: invalid reply");
+    ck_assert(!sim_says("boot-time"));
+    sim_check_orderly();
+}
+END_TEST
+
+START_TEST(a_fault_that_begins_after_its_undo_is_not_clean)
+{
+    sim_prepare("", LONG_FAULT);
+    SIM_RULE(.method = "fault.inject", .delay_ms = 16500, .then = sim_interrupt);
+    SIM_RULE(.method = "fault.undo", .status = STATUS_NOT_FOUND);
+    SIM_RULE(.method = "sample.stop", .node = "n1", .times = 1, .delay_ms = 2000);
+    ASSERT_RUN(EXIT_NOT_RECOVERED, "may still be active on n3: it began after its undo");
+    ASSERT_EVENTS(1, "run.end", "{'clean':false, 'unclean':[{'node':'n3'}]}");
+    ck_assert(!sim.has_tables);
+}
+END_TEST
+
 START_TEST(an_injected_fault_without_a_record_is_not_clean)
 {
     sim_prepare("", SHORT_FAULT);
@@ -301,19 +354,21 @@ START_TEST(only_an_unfinished_run_of_the_same_cluster_is_resumed)
 }
 END_TEST
 
-TEST_MAIN("undo", 60, NULL, sim_remove, a_failed_injection_is_undone,
-          a_failed_undo_is_repeated_at_the_end, an_undo_is_repeated_when_the_agent_is_back,
-          an_injected_fault_without_a_record_is_not_clean,
-          a_fault_that_an_agent_cannot_undo_is_not_clean,
-          a_node_with_leftovers_keeps_its_saved_state,
-          an_undo_by_the_guardian_may_overtake_the_reply, a_failed_last_observation_is_no_effect,
-          the_next_boot_reports_a_reboot, a_reboot_without_a_report_has_failed_and_is_undone,
-          an_agent_that_hangs_while_it_injects_is_reported,
-          a_node_that_does_not_answer_leaves_no_other_out,
-          an_abort_during_the_injection_undoes_the_fault,
-          an_abort_in_the_preflight_leaves_no_saved_state, no_action_starts_after_an_abort,
-          a_journal_that_cannot_be_synced_ends_the_run, an_emergency_stop_ends_the_run,
-          a_stop_condition_undoes_the_fault, a_query_that_fires_undoes_the_fault,
-          a_silent_prometheus_stops_the_run, a_query_must_work_and_be_quiet_before_the_run,
-          the_first_signal_only_ends_a_watch, only_a_driver_that_acts_powers_a_silent_node_on,
-          only_an_unfinished_run_of_the_same_cluster_is_resumed)
+TEST_MAIN(
+    "undo", 60, NULL, sim_remove, a_failed_injection_is_undone,
+    a_failed_undo_is_repeated_at_the_end, an_undo_is_repeated_when_the_agent_is_back,
+    a_fenced_node_is_powered_on_for_its_undo, a_slow_undo_does_not_use_up_the_recovery_timeout,
+    an_injection_that_is_never_answered_has_failed, an_agent_that_is_back_late_still_gets_the_undo,
+    a_fault_that_begins_after_its_undo_is_not_clean,
+    an_injected_fault_without_a_record_is_not_clean, a_fault_that_an_agent_cannot_undo_is_not_clean,
+    a_node_with_leftovers_keeps_its_saved_state, an_undo_by_the_guardian_may_overtake_the_reply,
+    a_failed_last_observation_is_no_effect, the_next_boot_reports_a_reboot,
+    a_reboot_without_a_report_has_failed_and_is_undone,
+    an_agent_that_hangs_while_it_injects_is_reported,
+    a_node_that_does_not_answer_leaves_no_other_out, an_abort_during_the_injection_undoes_the_fault,
+    an_abort_in_the_preflight_leaves_no_saved_state, no_action_starts_after_an_abort,
+    a_journal_that_cannot_be_synced_ends_the_run, an_emergency_stop_ends_the_run,
+    a_stop_condition_undoes_the_fault, a_query_that_fires_undoes_the_fault,
+    a_silent_prometheus_stops_the_run, a_query_must_work_and_be_quiet_before_the_run,
+    the_first_signal_only_ends_a_watch, only_a_driver_that_acts_powers_a_silent_node_on,
+    only_an_unfinished_run_of_the_same_cluster_is_resumed)
