@@ -482,5 +482,8 @@ const struct sim_method sim_postgres_methods[] = {
     {"postgres.backlog", SIM_SERVER, .serve = report_backlog},
     {"postgres.amcheck", SIM_PRIMARY, .reply = "{'relations':12, 'unchecked_databases':[]}"},
     {"postgres.verify", SIM_SERVER, .reply = "{'ok':true, 'files':4000}"},
+    {.name = "postgres.checkpoint"},
+    {.name = "postgres.checksums"},
+    {.name = "postgres.promoted"},
     {0},
 };

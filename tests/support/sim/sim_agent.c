@@ -300,6 +300,15 @@ static const struct sim_method methods[] = {
     {"node.fingerprint", .serve = fingerprint},
     {"node.forget", .serve = forget},
     {"ha.request", .reply = "{'status':503, 'body':''}"},
+    {.name = "ha.rewind-logins"},
+    {.name = "ha.watchdog"},
+    {.name = "fault.forecast"},
+    {.name = "fault.list"},
+    {.name = "node.connections"},
+    {.name = "node.facts"},
+    {.name = "node.permits"},
+    {.name = "units.start"},
+    {.name = "units.watch"},
     {0},
 };
 
@@ -316,7 +325,6 @@ static void serve_method(const struct sim_method *method, struct sim_message *re
         request->reply = sim_json("%s", method->reply);
 }
 
-/* A method that is in no table succeeds, and does nothing. */
 void sim_serve(struct sim_message *request)
 {
     static const struct sim_method *const tables[] = {methods, sim_postgres_methods,
@@ -328,4 +336,5 @@ void sim_serve(struct sim_message *request)
                 serve_method(method, request);
                 return;
             }
+    sim_fail("the simulation does not list the method %s", request->method);
 }

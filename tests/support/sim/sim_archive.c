@@ -110,5 +110,8 @@ const struct sim_method sim_archive_methods[] = {
     {"archive.switch", SIM_PRIMARY, .serve = switch_segment},
     {"archive.scan", .serve = scan},
     {"archive.restore", .serve = restore},
+    {.name = "archive.backlog"},
+    {.name = "archive.clean"},
+    {.name = "archive.wal"},
     {0},
 };

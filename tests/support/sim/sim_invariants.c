@@ -68,6 +68,21 @@ static void check_nothing_left(int code)
     }
 }
 
+/* Exit code 5 excuses only the leftovers that the run names. */
+static void check_leftovers_named(void)
+{
+    SIM_REQUIRE(!sim_says("without every node confirmed clean"), "exit code 5 names no cause");
+    EACH (fault, sim.faults)
+        SIM_REQUIRE(!fault->open ||
+                        sim_event("residue", arena_printf(sim.arena, "{'node':'%s', 'clean':false}",
+                                                          fault->agent->name)) != NULL,
+                    "%s is active, but %s is not reported", fault->name, fault->agent->name);
+    SIM_REQUIRE(access("moved", F_OK) != 0 || sim_says("undo of action"),
+                "the action is not undone, and that is not reported");
+    SIM_REQUIRE(!sim.has_tables || sim_says("could not drop") || sim_says("DROP SCHEMA"),
+                "the workload's tables are left, and that is not reported");
+}
+
 void sim_check_end(void)
 {
     int code = sim_run.result.exit_code;
@@ -84,6 +99,8 @@ void sim_check_end(void)
                 "the tables are dropped while the workload runs");
     if (code != EXIT_NOT_RECOVERED)
         check_nothing_left(code);
+    else
+        check_leftovers_named();
 }
 
 void sim_check_orderly(void)

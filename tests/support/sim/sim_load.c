@@ -367,5 +367,11 @@ const struct sim_method sim_load_methods[] = {
     {"consumers.poll", .serve = poll_consumers},
     {"user-load.start", .serve = start_user_load},
     {"user-load.stop", .serve = stop_user_load},
+    {.name = "load.pool"},
+    {.name = "load.yield"},
+    {.name = "logs.mark"},
+    {.name = "sample.keep"},
+    {.name = "sample.memory"},
+    {.name = "user-load.check"},
     {0},
 };
