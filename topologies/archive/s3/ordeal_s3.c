@@ -128,6 +128,7 @@ static void visit(const struct walk *walk, const struct s3_object *object)
 static enum status walk_store(const struct call *call, const struct walk *walk, struct error *err)
 {
     char after[KEY_SIZE] = "";
+    const char *jumped = ""; /* in this timeline; another jump would have the same target */
 
     for (;;) {
         OWNED_ARENA struct arena *arena = arena_new();
@@ -139,8 +140,10 @@ static enum status walk_store(const struct call *call, const struct walk *walk, 
         if (!page.more)
             return STATUS_OK;
         snprintf(after, sizeof after, "%s", page.items[page.count - 1].name);
-        if (is_wal(after))
-            TRY(jump(call, walk, after, err));
+        if (!is_wal(after) || strcmp(timeline_prefix(arena, after), jumped) == 0)
+            continue;
+        jumped = timeline_prefix(call->arena, after);
+        TRY(jump(call, walk, after, err));
     }
 }
 

@@ -122,6 +122,9 @@ lines_of db | on 11 tee -a $policy >/dev/null
 lines_of app | on 12 tee -a $policy >/dev/null
 lines_of bmc | on 13 tee -a $policy >/dev/null
 check 'a run with pgBackRest, after the lines are added' says 0 '' ordeal run scenario.yaml -o pgbackrest
+on 12 cat $policy >printed
+check 'like a list of 1.1, they allow no listing of WAL' lacks repo-ls printed
+check 'so the run has read the directory' lacks archive-origin pgbackrest
 
 on 12 sh -c "sed '/^allow:/,\$d' $policy >/tmp/policy && cat /tmp/policy >$policy"
 on 13 rm $policy

@@ -70,7 +70,7 @@ sed -i 's/=lz4/=none/' pgbackrest.conf
 sed "s#program: .*/repo,#program: $work/archiver, config: $work/bucket.conf,#" topology.yaml >bucket.yaml
 nsenter -t "$(pgrep -of -- '--node app')" -m mount -t tmpfs -o size=20m tmpfs "$work/volume/scratch"
 expect 0 '' run scan.yaml -t bucket.yaml -o bucket
-! grep '"through"' bucket/journal.ndjson || exit 1
+! grep '"through"\|archive-origin' bucket/journal.ndjson || exit 1
 
 # ---- that is no room for a restore ----
 lack='MiB of scratch space on app, which has 20 MiB free'

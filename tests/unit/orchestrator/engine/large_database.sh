@@ -19,6 +19,9 @@ YAML
     grep -qF "$2" run/journal.ndjson || { cat out; echo "the journal lacks: $2"; exit 1; }
 }
 
+on_node db1 "${as_postgres[@]}" "$bin/pg_ctl" -sw -D "$work/node/data" -l "$work/node/log" restart \
+    -o "-c listen_addresses=127.0.0.11 -c unix_socket_directories= -c archive_mode=on -c archive_command=true"
+sql 'CREATE TABLE wait_for_the_standby ()'
 "${as_postgres[@]}" truncate -s 360G volume/db1/data/base/1/999999
 limit_is 0 '"budget_ms":36120000' topology.yaml 'integrity: { verify: no, checksums: no }'
 limit_is 0 '"budget_ms":300000' topology.yaml 'integrity: { verify: no, checksums: no, budget: 5m }'

@@ -106,6 +106,10 @@ touch -d 2026-01-02T03:04:05Z "$wal/../$name"
 object ends nested >"$work/out"
 says "obj 0 2026-01-02T03:04:05.000Z $name"
 at_most 34
+touch "$wal/../flat/${last%0}"{1..8}
+object ends flat >"$work/out"
+says "flat/${last%0}8"
+at_most 38 # one bisection, however many pages follow
 
 # ---- it misbehaves ----
 echo 503 >"$work/s3/fault"
