@@ -93,7 +93,7 @@ case_hardened() {
             pg_advisory_xact_lock_shared(int, int), pg_stat_get_activity, pg_control_system, pg_current_wal_lsn,
             pg_database_size(oid), pg_sleep FROM public'
     passes run "$url" "postgresql+psycopg:${url#*:}"
-    says 'may not use .*pg_settings, pg_stat_activity'
+    says 'may not use .*pg_settings, pg_shdescription, pg_stat_activity'
     short_scenario "$stress_step"
     url_run 2 stress short.yaml --url "$url"
     says 'permission denied for view'
