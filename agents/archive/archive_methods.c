@@ -221,17 +221,27 @@ static enum status room(const struct method_call *call, json_t **ret_result, str
     return STATUS_OK;
 }
 
+static enum status remove_scratch(const struct method_call *call, const char *path,
+                                  struct error *err)
+{
+    while (scratch_remove(call->session, path, call->deadline_ns, err) != STATUS_OK)
+        if (!wait_more(call->deadline_ns, CLEAN_POLL_MS))
+            return err->code;
+    return STATUS_OK;
+}
+
 static enum status clean(const struct method_call *call, json_t **ret_result, struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     const struct archive_clean_request *request = call->request;
     const char *name = strrchr(request->folder, '/');
 
     if (name == NULL || strncmp(name, "/ordeal-", 8) != 0)
         return error_set(err, STATUS_INVALID,
                          "archive.clean: directory %s was not created by Ordeal", request->folder);
-    while (scratch_remove(call->session, request->folder, call->deadline_ns, err) != STATUS_OK)
-        if (!wait_more(call->deadline_ns, CLEAN_POLL_MS))
-            return err->code;
+    TRY(remove_scratch(call, request->folder, err));
+    if (call->session->is_database)
+        TRY(remove_scratch(call, archive_trial_beside_data(arena, call->session), err));
     *ret_result = json_object();
     return STATUS_OK;
 }
@@ -246,6 +256,7 @@ const struct method archive_methods[] = {
     {.name = "archive.wal", .timeout_ms = HOUR, .call = sum_wal},
     {.name = "archive.scan", .timeout_ms = HOUR, .call = archive_scan},
     {.name = "archive.restore", .timeout_ms = HOUR, .call = archive_restore},
+    {.name = "archive.trial", .timeout_ms = HOUR, .call = archive_trial},
     {.name = "archive.clean", .timeout_ms = MINUTE, .call = clean},
     {0},
 };

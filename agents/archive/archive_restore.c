@@ -15,11 +15,13 @@
 #include <unistd.h>
 
 #include "agents/archive/archive_methods.h"
+#include "agents/archive/mount_namespace.h"
 #include "agents/archive/private_places.h"
 #include "agents/archive/restored_server.h"
 #include "agents/archive/restored_tablespaces.h"
 #include "agents/archive/scratch.h"
 #include "agents/archive/slow_store.h"
+#include "agents/archive/trial_view.h"
 #include "agents/postgres/postgres_files.h"
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
@@ -40,6 +42,7 @@ struct restore {
     const struct session *session; /* that of the restored server */
     int64_t deadline_ns;
     json_t *reply;
+    const struct trial_view *view; /* or NULL */
 };
 
 /* The restored server as the other methods know one. */
@@ -195,7 +198,11 @@ static enum status fetch(const struct restore *restore, struct error *err)
     work_follow(getpid());
     TRY(scratch_create(restore->session, request->data, restore->deadline_ns, err));
     TRY(postgres_files_create(restore->session, scratch_annex(restore->arena, request->data), err));
-    return run_archiver(restore, err);
+    if (restore->view == NULL)
+        return run_archiver(restore, err);
+    TRY(trial_view_mount(restore->view, err));
+    TRY(run_archiver(restore, err));
+    return trial_view_relink(restore->view, err);
 }
 
 /* WAL-G leaves these out of a backup if they are symbolic links, and the server needs them. */
@@ -307,7 +314,9 @@ static enum status read_content(const struct restore *restore, struct error *err
 {
     OWNED_JSON json_t *tokens = NULL, *described = NULL;
     enum status status =
-        postgres_read_tokens(restore->session, false, restore->deadline_ns, &tokens, err);
+        restore->view != NULL
+            ? STATUS_OK
+            : postgres_read_tokens(restore->session, false, restore->deadline_ns, &tokens, err);
 
     if (status != STATUS_NOT_FOUND) /* the archive may end before this run's tables were made */
         TRY(status);
@@ -340,10 +349,11 @@ static void stop(struct process *server)
 }
 
 /* Its stderr is its log, which so has the errors of a server that cannot even start. */
-static enum status start(const struct session *session, struct process *ret_server,
+static enum status start(const struct restore *restore, struct process *ret_server,
                          struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
+    struct arena *arena = restore->arena;
+    const struct session *session = restore->session;
     const char *data = session->database.data, *path = arena_printf(arena, "%s/restore.log", data);
     const char *argv[] = {postgres_program(arena, session, "postgres"),
                           "-D",
@@ -362,7 +372,9 @@ static enum status start(const struct session *session, struct process *ret_serv
     if (input < 0 || log < 0 || fchown(log, uid, gid) != 0)
         return error_system(err, "could not create %s", path);
     return process_start_filtered(
-        &(struct process_spec){.argv = argv, .user = session->database.owner},
+        &(struct process_spec){.argv = argv,
+                               .env = restore->view != NULL ? restore->view->environment : NULL,
+                               .user = session->database.owner},
         (const int[]){input, log, log}, restored_tablespaces_filter(), ret_server, err);
 }
 
@@ -485,7 +497,7 @@ static enum status use_server(const struct restore *restore, struct process *ser
 {
     int64_t begun_ns = clock_boot_ns();
 
-    TRY(start(restore->session, server, err));
+    TRY(start(restore, server, err));
     TRY(await(restore->session, server, restore->deadline_ns, err));
     put_ms_since(restore, "recovery_ms", begun_ns);
     TRY(read_content(restore, err));
@@ -527,6 +539,17 @@ static enum status run_slowly(const struct restore *restore, struct error *err)
     return status;
 }
 
+static enum status run_in_view(const struct restore *restore, struct error *err)
+{
+    struct mount_namespace outer;
+
+    if (!mount_namespace_enter(&outer))
+        return error_system(err, "could not create a mount namespace");
+    enum status status = run(restore, err);
+    return mount_namespace_leave(&outer) ? status
+                                         : error_system(err, "could not leave the mount namespace");
+}
+
 /* After a stall the job's deadline has passed; what remains then is left to archive.clean. */
 static enum status remove_copy(const struct session *session, int64_t deadline_ns,
                                struct error *err)
@@ -539,17 +562,20 @@ static enum status remove_copy(const struct session *session, int64_t deadline_n
 }
 
 /* The copy of all data goes whatever happens, in what is left of the time after `within_ms`. */
-enum status archive_restore(const struct method_call *call, json_t **ret_result, struct error *err)
+enum status archive_restore_in(const struct method_call *call, const struct trial_view *view,
+                               json_t **ret_result, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct archive_restore_request *request = call->request;
     const struct session session = on_the_side(call, request->data);
     int64_t deadline_ns =
         request->stall_ms.value > 0 ? call->deadline_ns : deadline_in_ms(request->within_ms);
-    const struct restore restore = {arena, request, &session, deadline_ns,
-                                    json_own(arena, json_object())};
+    const struct restore restore = {
+        arena, request, &session, deadline_ns, json_own(arena, json_object()), view};
     struct error removal = {0};
-    enum status status = request->rate.value > 0 ? run_slowly(&restore, err) : run(&restore, err);
+    enum status status = view != NULL              ? run_in_view(&restore, err)
+                         : request->rate.value > 0 ? run_slowly(&restore, err)
+                                                   : run(&restore, err);
 
     if (status == STATUS_FAILED && volume_is_full(&session))
         status = refuse_full_volume(&session, err);
@@ -564,4 +590,9 @@ enum status archive_restore(const struct method_call *call, json_t **ret_result,
         return error_context(err, "could not restore the backup on %s", call->session->node);
     *ret_result = json_incref(restore.reply);
     return STATUS_OK;
+}
+
+enum status archive_restore(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    return archive_restore_in(call, NULL, ret_result, err);
 }

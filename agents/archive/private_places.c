@@ -6,13 +6,13 @@
 #include "agents/archive/private_places.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <sched.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agents/archive/mount_namespace.h"
+#include "agents/postgres/copy/backup_fetch.h"
 #include "agents/postgres/copy/tree.h"
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/owned.h"
@@ -98,8 +98,7 @@ static enum status enter(const struct view *view, struct error *err)
     const char *path;
     json_t *is_place;
 
-    if (mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0 ||
-        mount("tmpfs", view->root, "tmpfs", 0, "mode=755") != 0 ||
+    if (mount("tmpfs", view->root, "tmpfs", 0, "mode=755") != 0 ||
         mount(NULL, view->root, NULL, MS_UNBINDABLE, NULL) != 0)
         return error_system(err, "could not mount a tmpfs on %s", view->root);
     TRY(show_entries(view, "", false, err));
@@ -123,17 +122,14 @@ static enum status refuse(struct error *err)
 static enum status run_inside(const struct view *view, const struct session *session,
                               const char *const *argv, int64_t deadline_ns, struct error *err)
 {
-    OWNED_FD int mounts = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
-    OWNED_FD int root = open("/", O_PATH | O_CLOEXEC);
-    OWNED_FD int current = open(".", O_PATH | O_CLOEXEC);
+    struct mount_namespace outer;
 
-    if (mounts < 0 || root < 0 || current < 0 || unshare(CLONE_NEWNS) != 0)
+    if (!mount_namespace_enter(&outer))
         return refuse(err);
     enum status status = enter(view, err);
     if (status == STATUS_OK)
-        status = postgres_run(session, argv, NULL, deadline_ns, NULL, err);
-    if (setns(mounts, CLONE_NEWNS) != 0 || fchdir(root) != 0 || chroot(".") != 0 ||
-        fchdir(current) != 0)
+        status = backup_fetch(session, argv, FETCH_ONE_RETRY, deadline_ns, err);
+    if (!mount_namespace_leave(&outer))
         return error_system(err, "could not leave the archiver's mount namespace");
     return status;
 }
@@ -145,7 +141,7 @@ enum status private_places_run(const struct session *session, struct texts place
     struct view view = {.arena = arena, .directories = json_own(arena, json_object())};
 
     if (places.count == 0)
-        return postgres_run(session, argv, NULL, deadline_ns, NULL, err);
+        return backup_fetch(session, argv, FETCH_ONE_RETRY, deadline_ns, err);
     EACH (place, places) {
         if ((*place)[0] != '/')
             return error_set(err, STATUS_UNSUPPORTED,

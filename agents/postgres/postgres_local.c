@@ -79,6 +79,14 @@ enum status postgres_run(const struct session *session, const char *const *argv,
                          const char *passfile, int64_t deadline_ns,
                          struct process_result *ret_result, struct error *err)
 {
+    return postgres_run_spec(session, (struct process_spec){.argv = argv}, passfile, deadline_ns,
+                             ret_result, err);
+}
+
+enum status postgres_run_spec(const struct session *session, struct process_spec spec,
+                              const char *passfile, int64_t deadline_ns,
+                              struct process_result *ret_result, struct error *err)
+{
     char pass_variable[PATH_MAX + 16];
     OWNED_BUFFER struct buffer options = BUFFER(PG_SESSION_TEXT_MAX);
 
@@ -92,9 +100,10 @@ enum status postgres_run(const struct session *session, const char *const *argv,
         snprintf(pass_variable, sizeof pass_variable, "PGPASSFILE=%s", passfile);
     if (left_ms == 0)
         return error_set(err, STATUS_TIMEOUT, "the deadline passed before %s could be run",
-                         argv[0]);
-    struct process_spec spec = {
-        .argv = argv, .env = env, .user = session->database.owner, .timeout_ms = left_ms};
+                         spec.argv[0]);
+    spec.env = env;
+    spec.user = session->database.owner;
+    spec.timeout_ms = left_ms;
     return process_run(&spec, ret_result, err);
 }
 

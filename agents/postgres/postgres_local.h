@@ -39,6 +39,10 @@ const char *postgres_program(struct arena *arena, const struct session *session,
 MUST_CHECK enum status postgres_run(const struct session *session, const char *const *argv,
                                     const char *passfile, int64_t deadline_ns,
                                     struct process_result *ret_result, struct error *err);
+/* The same with more than an argv. */
+MUST_CHECK enum status postgres_run_spec(const struct session *session, struct process_spec spec,
+                                         const char *passfile, int64_t deadline_ns,
+                                         struct process_result *ret_result, struct error *err);
 /* archive_command or restore_command as PostgreSQL fills it: %p, %f and %%; in the arena. */
 const char *postgres_command(struct arena *arena, const char *command, const char *path,
                              const char *name);

@@ -69,6 +69,8 @@ static const char state_query[] =
     " '[]') FROM pg_stat_replication),"
     "'started', (SELECT extract(epoch FROM min(backend_start))::text FROM pg_stat_activity"
     " WHERE backend_type = 'checkpointer'),"
+    "'waiting_backup', (SELECT min(pid) FROM pg_stat_progress_basebackup"
+    " WHERE phase = 'waiting for checkpoint to finish'),"
     "'hung_writes', (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'"
     " AND lower(wait_event) IN ('datafileextend', 'datafilewrite', 'slruwrite')"
     " AND state_change < clock_timestamp() - interval '1 second'),"

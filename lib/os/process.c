@@ -273,6 +273,7 @@ enum status process_start_filtered(const struct process_spec *spec, const int fd
 /* --- process_run() --------------------------------------------------------------------------- */
 
 struct run {
+    const struct process_spec *spec;
     struct process process;
     struct process_result *result;
     int input, output, errors; /* our ends; -1 when closed */
@@ -325,6 +326,18 @@ static void make_room(struct buffer *errors)
     errors->length -= (size_t) (to - from);
 }
 
+static void drain_errors(struct run *run)
+{
+    struct buffer *errors = &run->result->errors;
+
+    make_room(errors);
+    size_t before = errors->length;
+    drain(&run->errors, errors);
+    if (run->spec->watch_errors != NULL &&
+        !run->spec->watch_errors(run->spec->argument, buffer_text(errors) + before))
+        run->deadline_ns = clock_boot_ns();
+}
+
 static void enforce_deadline(struct run *run)
 {
     int64_t now = clock_boot_ns();
@@ -357,9 +370,8 @@ static bool run_turn(struct run *run)
         feed(run);
     if (fds[2].revents != 0)
         drain(&run->output, &run->result->output);
-    make_room(&run->result->errors);
     if (fds[3].revents != 0)
-        drain(&run->errors, &run->result->errors);
+        drain_errors(run);
     /* a grandchild may keep the pipes open: what it still writes is not ours to wait for */
     if (was_ended && fds[2].revents == 0 && fds[3].revents == 0)
         return true;
@@ -417,7 +429,8 @@ static enum status run_captured(const struct process_spec *spec, struct process_
                               .input = input[0],
                               .output = spec->inherit_output ? -1 : output[1],
                               .errors = spec->inherit_output ? -1 : errors[1]};
-    struct run run = {.result = result,
+    struct run run = {.spec = spec,
+                      .result = result,
                       .input = input[1],
                       .output = output[0],
                       .errors = errors[0],

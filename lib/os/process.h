@@ -20,6 +20,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "lib/base/arena.h"
 #include "lib/base/buffer.h"
 #include "lib/base/error.h"
 
@@ -35,6 +36,9 @@ struct process_spec {
     bool service;            /* start what outlives us: no death with the parent, a session of its
                                 own, default oom_score_adj, stdout and stderr to /dev/null */
     bool inherit_output;     /* stdout and stderr are the parent's, nothing is captured */
+    /* Optional, process_run() only: gets each new piece of stderr. False counts as the deadline. */
+    bool (*watch_errors)(void *argument, const char *text);
+    void *argument;
 };
 
 struct process_result {
@@ -117,6 +121,8 @@ MUST_CHECK enum status process_signal(struct process_id id, int signal, struct e
 /* Wait until that very process has ended. */
 MUST_CHECK enum status process_wait_gone(struct process_id id, int64_t deadline_ns,
                                          struct error *err);
+/* The "NAME=value" with which it was started, up to NULL; none if they cannot be read. */
+const char **process_environment(struct arena *arena, pid_t pid);
 /*
  * Sends SIGKILL to each process that was started with `mark`, "NAME=value", in its environment.
  * That finds descendants that have left their process group or outlived their parent. Returns how

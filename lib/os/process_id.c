@@ -170,19 +170,33 @@ enum status process_wait_gone(struct process_id id, int64_t deadline_ns, struct 
     }
 }
 
-static bool is_marked(pid_t pid, const char *mark)
+const char **process_environment(struct arena *arena, pid_t pid)
 {
     enum { ENVIRONMENT_MAX = 256 * 1024 };
-    OWNED_ARENA struct arena *arena = arena_new();
     OWNED_FD int fd =
         open(arena_printf(arena, "/proc/%d/environ", (int) pid), O_RDONLY | O_CLOEXEC);
-    char *text = arena_alloc(arena, ENVIRONMENT_MAX);
+    char *text = arena_alloc(arena, ENVIRONMENT_MAX + 1);
+    size_t count = 0;
     ssize_t length = 0, got = 0;
 
     while (fd >= 0 && length < ENVIRONMENT_MAX &&
            (got = read(fd, text + length, (size_t) (ENVIRONMENT_MAX - length))) > 0)
         length += got;
-    return length > 0 && memmem(text, (size_t) length, mark, strlen(mark) + 1) != NULL;
+    const char **entries = arena_array(arena, (size_t) length / 2 + 2, sizeof *entries);
+    for (const char *entry = text; entry < text + length; entry += strlen(entry) + 1)
+        if (strchr(entry, '=') != NULL)
+            entries[count++] = entry;
+    return entries;
+}
+
+static bool is_marked(pid_t pid, const char *mark)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char **entry = process_environment(arena, pid);
+
+    while (*entry != NULL && strcmp(*entry, mark) != 0)
+        entry++;
+    return *entry != NULL;
 }
 
 size_t process_kill_marked(const char *mark)

@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
@@ -29,13 +30,18 @@ static struct stage {
 } stage;
 
 /* A single write, so that the lines of the job and of its monitor do not mix. */
+static void send_line(const char *line)
+{
+    if (output >= 0 && !file_write_all(output, line, strlen(line)))
+        output = -1;
+}
+
 static void report(const char *amount)
 {
     char line[WORK_TEXT_SIZE];
 
     snprintf(line, sizeof line, "%s%.90s\n", stage.what, amount);
-    if (output >= 0 && !file_write_all(output, line, strlen(line)))
-        output = -1;
+    send_line(line);
     stage.next_report_ns = deadline_in_ms(REPORT_INTERVAL_MS);
 }
 
@@ -51,6 +57,15 @@ void work_begin(const char *what, int64_t total, const char *unit)
     stage = (struct stage){.total = total, .unit = unit};
     snprintf(stage.what, sizeof stage.what, "%.*s", (int) strcspn(what, "\n"), what);
     report("");
+}
+
+void work_warn(const char *text)
+{
+    char line[WORK_TEXT_SIZE];
+    int length = (int) MIN(strcspn(text, "\n"), sizeof line - sizeof WORK_WARNING - 1);
+
+    snprintf(line, sizeof line, WORK_WARNING "%.*s\n", length, text);
+    send_line(line);
 }
 
 void work_reached(int64_t done)

@@ -14,7 +14,10 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-enum { WORK_TEXT_SIZE = 200 };
+enum { WORK_TEXT_SIZE = 400 };
+
+/* Begins a report that the user gets at once, on a line of its own. */
+#define WORK_WARNING "warning: "
 
 /* Each report becomes a line on `fd`; -1 ends the reports. */
 void work_report_to(int fd);
@@ -24,6 +27,8 @@ void work_report_to(int fd);
  * `total` is only shown, and 0 if it is unknown. `unit` is a constant such as "rows"; NULL: bytes.
  */
 void work_begin(const char *what, int64_t total, const char *unit);
+/* Also counts as progress. `text` must be redacted. */
+void work_warn(const char *text);
 /* Only the highest value of the stage so far is progress. Cheap enough for every row. */
 void work_reached(int64_t done);
 

@@ -7,6 +7,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/os/work.h"
 #include "orchestrator/base/terminal.h"
 
 enum {
@@ -205,6 +206,13 @@ void progress_say(struct progress *progress, const char *text)
 
 void progress_work(struct progress *progress, const char *node, const char *text)
 {
+    if (strncmp(text, WORK_WARNING, strlen(WORK_WARNING)) == 0) {
+        char line[2 * WORK_TEXT_SIZE];
+
+        snprintf(line, sizeof line, WORK_WARNING "%s: %s", node, text + strlen(WORK_WARNING));
+        progress_say(progress, terminal_plain(line));
+        return;
+    }
     snprintf(progress->work, sizeof progress->work, "%s: %s", node, text);
     terminal_plain(progress->work);
     progress->work_shown_until_ns = deadline_in_ms(WORK_SHOWN_MS);

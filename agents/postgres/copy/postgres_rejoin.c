@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agents/postgres/copy/backup_fetch.h"
 #include "agents/postgres/copy/clean_shutdown.h"
 #include "agents/postgres/copy/own_files.h"
 #include "agents/postgres/copy/pending_wal.h"
@@ -372,7 +373,8 @@ static enum status run_fetch(void *argument, struct error *err)
 {
     struct rejoin *rejoin = argument;
 
-    TRY(run(rejoin, replace_fetch_argv(&rejoin->layout, rejoin->fetch_argv), err));
+    TRY(backup_fetch(rejoin->session, replace_fetch_argv(&rejoin->layout, rejoin->fetch_argv),
+                     FETCH_ALL_RETRIES, rejoin->call->deadline_ns, err));
     return take_settings(rejoin, replace_staging(&rejoin->layout), err);
 }
 

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agents/postgres/copy/backup_fetch.h"
 #include "agents/postgres/copy/own_files.h"
 #include "agents/postgres/copy/replace.h"
 #include "agents/postgres/copy/tree.h"
@@ -92,7 +93,7 @@ static enum status run_archiver(void *argument, struct error *err)
     const struct postgres_restore_request *request = call->request;
     const char *const *argv = replace_fetch_argv(fetching->layout, request->argv);
 
-    return postgres_run(call->session, argv, NULL, call->deadline_ns, NULL, err);
+    return backup_fetch(call->session, argv, FETCH_ALL_RETRIES, call->deadline_ns, err);
 }
 
 static enum status fetch(const struct method_call *call, const struct data_layout *layout,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The part of the preflight that records what a rebuild of this member would need. */
 #include "agents/postgres/copy/own_files.h"
+#include "agents/postgres/copy/tree.h"
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
 #include "lib/base/owned.h"
@@ -20,6 +21,18 @@ static enum status ask_named(const struct method_call *call, json_t **ret_named,
                : status;
 }
 
+static json_t *main_links(const struct data_layout *layout)
+{
+    const char *data = layout->session->database.data;
+    const char *paths[] = {data, tree_path(layout->arena, data, "pg_wal")};
+    json_t *links = json_array();
+
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
+        if (tree_link(layout->arena, paths[i]) != NULL)
+            json_array_append_new(links, json_string(paths[i]));
+    return links;
+}
+
 enum status postgres_record_layout(const struct method_call *call, json_t **ret_result,
                                    struct error *err)
 {
@@ -33,7 +46,7 @@ enum status postgres_record_layout(const struct method_call *call, json_t **ret_
     if (status == STATUS_OK)
         status = own_files_save(&layout, err);
     if (status == STATUS_OK)
-        *ret_result =
-            json_pack("{s:O, s:O}", "obstacles", layout.obstacles, "outside", layout.outside);
+        *ret_result = json_pack("{s:O, s:O, s:o}", "obstacles", layout.obstacles, "outside",
+                                layout.outside, "links", main_links(&layout));
     return status;
 }

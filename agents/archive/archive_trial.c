@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * archive.trial: can this member come back from the archive? It is the restore of archive.restore,
+ * but with all that postgres.restore would use: its command, the server's own restore_command and
+ * environment, and only the files that an erase leaves (trial_view.c).
+ */
+#include <inttypes.h>
+#include <string.h>
+#include <sys/statvfs.h>
+
+#include "agents/archive/archive_methods.h"
+#include "agents/archive/trial_view.h"
+#include "agents/postgres/copy/tree.h"
+#include "agents/postgres/postgres_local.h"
+#include "agents/postgres/postgres_stopped.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
+#include "lib/base/quote.h"
+#include "lib/pg/pg_processes.h"
+
+enum { MIB = 1024 * 1024 };
+
+const char *archive_trial_beside_data(struct arena *arena, const struct session *session)
+{
+    return tree_path(arena, tree_parent(arena, tree_resolved(arena, session->database.data)),
+                     "ordeal-trial");
+}
+
+/* Only where a fifth of the free space stays: a running server may need that volume. */
+static enum status choose_place(const struct archive_trial_request *request,
+                                struct trial_view *view, struct error *err)
+{
+    struct arena *arena = view->layout.arena;
+    const char *places[] = {tree_resolved(arena, request->folder),
+                            archive_trial_beside_data(arena, view->layout.session)};
+    int64_t needed = request->bytes / 4 * 5;
+    struct statvfs volume;
+
+    for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
+        view->copy = places[i];
+        if (!path_is_within(view->copy, view->layout.data) &&
+            statvfs(tree_parent(arena, view->copy), &volume) == 0 &&
+            (int64_t) volume.f_bavail * (int64_t) volume.f_frsize >= needed)
+            return STATUS_OK;
+    }
+    error_set(err, STATUS_REFUSED, "neither %s nor %s has %" PRId64 " MiB free",
+              tree_parent(arena, places[0]), tree_parent(arena, places[1]), needed / MIB);
+    error_hint(err, "Set \"archive: scratch\" to a volume with room for all data.");
+    return STATUS_REFUSED;
+}
+
+/* pgBackRest insists on the data directory as its working directory. */
+static const char *restore_command(struct arena *arena, const struct method_call *call)
+{
+    const struct archive_trial_request *request = call->request;
+    const char *own =
+        postgres_stopped_setting(arena, call->session, "restore_command", call->deadline_ns);
+
+    return arena_printf(arena, "cd %s || exit; %s",
+                        quote_command_word(arena, call->session->database.data),
+                        own[0] != '\0' ? own : request->restore_command);
+}
+
+static struct texts preloaded(struct arena *arena, const struct method_call *call)
+{
+    char *rest = arena_strdup(arena, postgres_stopped_setting(arena, call->session,
+                                                              "shared_preload_libraries",
+                                                              call->deadline_ns));
+    struct texts names = {0};
+
+    for (const char *name; (name = strsep(&rest, ", \"")) != NULL;)
+        if (name[0] != '\0')
+            LIST_ADD(arena, names, name);
+    return names;
+}
+
+/* systemd must not hear from the copy. */
+static const char *const *server_environment(struct arena *arena, const char *data)
+{
+    static const char notify[] = "NOTIFY_SOCKET=";
+    const char **all = process_environment(arena, pg_postmaster(data)), **kept = all;
+
+    for (const char **entry = all; *entry != NULL; entry++)
+        if (strncmp(*entry, notify, strlen(notify)) != 0)
+            *kept++ = *entry;
+    *kept = NULL;
+    return all;
+}
+
+enum status archive_trial(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct archive_trial_request *request = call->request;
+    struct trial_view view = {.erased = request->erased};
+    struct method_call inner = *call;
+    OWNED_JSON json_t *restored = NULL;
+
+    if (!call->session->is_database)
+        return error_set(err, STATUS_UNSUPPORTED, "%s is not a database node", call->session->node);
+    TRY(data_layout_read(arena, call->session, &view.layout, err));
+    TRY(choose_place(request, &view, err));
+    view.environment = server_environment(arena, call->session->database.data);
+    inner.request = &(struct archive_restore_request){
+        .argv = request->argv,
+        .data = view.copy,
+        .restore_command = restore_command(arena, call),
+        .libraries = request->preload ? preloaded(arena, call) : (struct texts){0},
+        .last_segment = request->last_segment,
+        .stall_ms = request->stall_ms,
+        .within_ms = deadline_left_ms(call->deadline_ns)};
+    TRY(archive_restore_in(&inner, &view, &restored, err));
+    const struct archive_restore_reply *reply = REPLY_OF(arena, archive_restore, restored);
+    *ret_result =
+        JSON_OF(archive_trial_reply, .history = {reply->history.count, reply->history.items},
+                .archiver_error = reply->archiver_error);
+    return STATUS_OK;
+}
