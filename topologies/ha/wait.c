@@ -22,6 +22,8 @@ enum { MIB = 1024 * 1024, SEGMENT_BYTES = 16 * MIB, SEGMENT_NAME_LENGTH = 24, ME
 struct tracked_member {
     struct ha_marks server, repairs; /* progress of a repair resets the former */
     uint64_t target_lsn, lag;        /* 0: no target yet; the lag when it was set */
+    int64_t backup_pid, backups; /* that have waited for a checkpoint here: the last, how many */
+    int64_t checkpoint_bytes;
 };
 
 struct ha_wait {
@@ -257,6 +259,28 @@ static void observe_member(struct ha *ha, const struct ha_state *state,
     }
 }
 
+/*
+ * By default, pg_basebackup is idle until a spread checkpoint has ended on its source. Only the
+ * first few count: an HA manager may repeat a failing one forever.
+ */
+static void observe_checkpoint(struct ha *ha, const struct ha_member *member)
+{
+    enum { BACKUPS_MAX = 3 };
+    struct tracked_member *tracked = &ha->wait->nodes[member->node - ha->topology->nodes];
+    const struct postgres_state_reply *server = &member->server;
+
+    if (!server->waiting_backup.known || server->written_bytes.value == tracked->checkpoint_bytes)
+        return;
+    tracked->checkpoint_bytes = server->written_bytes.value;
+    tracked->backups += server->waiting_backup.value != tracked->backup_pid;
+    tracked->backup_pid = server->waiting_backup.value;
+    if (tracked->backups > BACKUPS_MAX)
+        return;
+    ha->wait->progress_ns = clock_boot_ns();
+    if (ha->progress != NULL)
+        ha->progress(ha->argument, member->node->name, "writing the checkpoint for a base backup");
+}
+
 void ha_wait_observe(struct ha *ha, const struct ha_state *state)
 {
     if (ha->wait == NULL)
@@ -264,6 +288,7 @@ void ha_wait_observe(struct ha *ha, const struct ha_state *state)
     ha->wait->conflict_ms = 0;
     for (size_t i = 0; i < state->count; i++) {
         observe_member(ha, state, &state->members[i]);
+        observe_checkpoint(ha, &state->members[i]);
         ha->wait->conflict_ms =
             MAX(ha->wait->conflict_ms, state->members[i].server.conflict_ms.value);
     }

@@ -143,6 +143,36 @@ static void setup(void)
     begin("manual");
 }
 
+static void write_checkpoint(struct ha_member *source, unsigned backup_pid, unsigned mib)
+{
+    source->running = source->primary = true;
+    source->server.waiting_backup = (struct opt_int){backup_pid, backup_pid != 0};
+    source->server.written_bytes.value = (int64_t) (mib * MIB);
+}
+
+static void hangs_after_270_s(struct ha_member *member, unsigned s)
+{
+    write_checkpoint(member, 7, MIN(s, 270));
+}
+
+static void gets_a_backup_every_100_s(struct ha_member *member, unsigned s)
+{
+    write_checkpoint(member, 1 + s / 100, s);
+}
+
+static void has_no_backup(struct ha_member *member, unsigned s)
+{
+    write_checkpoint(member, 0, s);
+}
+
+START_TEST(a_checkpoint_counts_while_a_base_backup_waits_for_it)
+{
+    ck_assert_uint_eq(waited_s(hangs_after_270_s, HA_STALL_MS), 270 + 30);
+    ck_assert_uint_eq(waited_s(gets_a_backup_every_100_s, HA_STALL_MS), 299 + 30);
+    ck_assert_uint_eq(waited_s(has_no_backup, HA_STALL_MS), 60);
+}
+END_TEST
+
 TEST_MAIN("ha wait", 30, setup, end_scene, replay_counts_up_to_a_fixed_position,
           a_start_counts_while_it_nears_its_end, a_repair_counts_until_it_repeats_itself,
-          a_step_counts_once)
+          a_step_counts_once, a_checkpoint_counts_while_a_base_backup_waits_for_it)
