@@ -152,6 +152,15 @@ unsigned fault_impact(const struct fault *fault, const json_t *params)
     return impact != 0 && fault->destroys == DESTROYS_DATA ? impact | IMPACT_DATA : impact;
 }
 
+enum fault_cost fault_cost(const struct fault *fault, const json_t *params)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    return fault->is_harmless != NULL && fault->is_harmless(read_params(arena, fault, params))
+               ? COST_NOTHING
+               : fault->cost;
+}
+
 /* --- calls on a node ------------------------------------------------------------------------- */
 
 static struct fault_context *with_arena(struct arena *arena, const struct fault_context *context)
@@ -209,7 +218,11 @@ enum status fault_call_touches(const struct fault *fault, const struct fault_con
                                const json_t *params, json_t *paths, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
+    enum fault_cost cost = fault_cost(fault, params);
 
+    fault_add_paths(fault->paths | (cost == COST_APPLICATION_DATA ? PATHS_DATA : 0) |
+                        (cost == COST_ARCHIVE ? PATHS_ARCHIVE : 0),
+                    context, paths);
     if (fault->touches == NULL)
         return STATUS_OK;
     return fault->touches(with_arena(arena, context), read_params(arena, fault, params), paths,

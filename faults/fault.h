@@ -88,8 +88,10 @@ struct fault {
     bool reversible;      /* false: undo cannot bring back what was lost */
     const char *restores; /* what restores service when it is irreversible: "restart, rejoin" */
     const char *loses;    /* what can be lost, for `ordeal plan` */
-    /* How it can erase or lock the application's data; NULL: it cannot. docs/safety.md has each. */
-    const char *application_data;
+    /* On one node. It decides which nodes must consent, and what a run must prove first. */
+    enum fault_cost cost;
+    unsigned paths; /* enum fault_paths; the application's data or the archive go with their cost */
+    const char *application_data; /* how it can come to that cost; docs/safety.md has each */
     /* Raise it when agents of earlier releases must not run the fault; a new fault starts at 1. */
     int revision;
     const char *excludes; /* group: two active faults of one group on one target are refused */
@@ -120,9 +122,9 @@ struct fault {
     enum status (*supported)(const struct fault_context *context, const struct fault_params *params,
                              struct error *err);
     /*
-     * Optional: append to `paths` (texts, absolute) what inject() writes to, fills, freezes or
-     * takes away on the node that it acts on; a whole file system by its mount point. No side
-     * effect. The owner of a node may protect paths: a fault that touches one is refused.
+     * Optional, for what the member `paths` cannot say: appends the absolute paths that inject()
+     * fills, slows, freezes or takes away; a whole file system by its mount point. No side effect.
+     * The owner of a node may protect paths: a fault that touches one is refused.
      */
     enum status (*touches)(const struct fault_context *context, const struct fault_params *params,
                            json_t *paths, struct error *err);
@@ -153,6 +155,8 @@ struct fault {
     int64_t (*settles_ms)(const struct fault_params *params);
     /* Optional and pure: what it is to an HA manager when it hits the primary's node. */
     enum fault_failure (*failure)(const struct fault_params *params);
+    /* Optional and pure: with these parameters it costs nothing. */
+    bool (*is_harmless)(const struct fault_params *params);
     /* Optional and pure: enum fault_impact, or-ed. See fault_impact(). */
     unsigned (*impact)(const struct fault_params *params);
     /*

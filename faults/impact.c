@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+#include <glob.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,6 +8,49 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/protocol/protocol.h"
+
+const char *fault_cost_text(enum fault_cost cost)
+{
+    static const char *const texts[] = {[COST_NOTHING] = "nothing",
+                                        [COST_MEMBER_COPY] = "a member's copy",
+                                        [COST_APPLICATION_DATA] = "application data",
+                                        [COST_ARCHIVE] = "the archive",
+                                        [COST_EVERY_COPY] = "every copy"};
+
+    return texts[cost];
+}
+
+/* The links may lead out of the data directory. */
+static void add_data_paths(const char *data, json_t *paths)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    glob_t links;
+
+    json_array_append_new(paths, json_string(data));
+    if (glob(arena_printf(arena, "%s/{pg_wal,pg_tblspc/*}", data), GLOB_BRACE, NULL, &links) != 0)
+        return;
+    for (size_t i = 0; i < links.gl_pathc; i++)
+        json_array_append_new(paths, json_string(links.gl_pathv[i]));
+    globfree(&links);
+}
+
+void fault_add_paths(unsigned which, const struct fault_context *context, json_t *paths)
+{
+    const char *data = context->data_directory;
+
+    if ((which & PATHS_ALL) != 0)
+        json_array_append_new(paths, json_string("/"));
+    if ((which & PATHS_ARCHIVE) != 0 && context->archive != NULL && context->archive->files != NULL)
+        json_array_append_new(paths, json_string(context->archive->files));
+    if (data == NULL)
+        return;
+    if ((which & PATHS_SETTINGS) != 0)
+        json_array_append_new(paths, json_sprintf("%s/postgresql.auto.conf", data));
+    if ((which & PATHS_SLOTS) != 0)
+        json_array_append_new(paths, json_sprintf("%s/pg_replslot", data));
+    if ((which & PATHS_DATA) != 0)
+        add_data_paths(data, paths);
+}
 
 void forecast_add(struct forecast *forecast, const char *format, ...)
 {

@@ -10,6 +10,7 @@
 #include "lib/base/error.h"
 
 struct fault;
+struct fault_context;
 
 /* What a fault takes away from its node. With none of these, it only slows the node down. */
 enum fault_impact {
@@ -24,6 +25,24 @@ enum fault_impact {
     IMPACT_BRIEF = 1 << 8,   /* with another: PostgreSQL itself restarts what has ended */
     IMPACT_LASTING = 1 << 9, /* with another: systemd does not restart what has ended */
     IMPACT_NODE = IMPACT_SERVER | IMPACT_MANAGER | IMPACT_DCS | IMPACT_PROXY
+};
+
+/* The worst that a fault can cost, in rising order. */
+enum fault_cost {
+    COST_NOTHING,
+    COST_MEMBER_COPY,
+    COST_APPLICATION_DATA,
+    COST_ARCHIVE,
+    COST_EVERY_COPY /* in no descriptor: it follows from the targets */
+};
+
+/* The files that a fault changes or endangers, where a node has them. */
+enum fault_paths {
+    PATHS_DATA = 1 << 0, /* with the WAL and the tablespaces */
+    PATHS_SETTINGS = 1 << 1,
+    PATHS_SLOTS = 1 << 2,
+    PATHS_ARCHIVE = 1 << 3,
+    PATHS_ALL = 1 << 4
 };
 
 /* What a fault would do on one particular host, beyond what its parameters say. */
@@ -49,5 +68,10 @@ struct fault_variant {
 
 /* The descriptor's `impact`; without one, what follows from its `failure` and `destroys`. */
 unsigned fault_impact(const struct fault *fault, const json_t *params);
+/* The descriptor's `cost`, unless these parameters are harmless. */
+enum fault_cost fault_cost(const struct fault *fault, const json_t *params);
+const char *fault_cost_text(enum fault_cost cost); /* "a member's copy" ... */
+/* Appends where the context's node has `which`: enum fault_paths, or-ed. */
+void fault_add_paths(unsigned which, const struct fault_context *context, json_t *paths);
 
 #endif

@@ -197,6 +197,7 @@ const struct fault fault_archive_backup = {
     .loses = "archive space for the partial backup, until the archiver removes it",
     .excludes = "base-backup",
     FAULT_TABLES,
+    .paths = PATHS_ARCHIVE,
     .example = {.target = "n1", .hold_ms = 5000},
     .needs = NEEDS_ARCHIVE,
     .supported = supported,

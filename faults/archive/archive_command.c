@@ -159,6 +159,11 @@ static enum status observe(const struct fault_context *context, const struct und
     return STATUS_OK;
 }
 
+static bool is_harmless(const struct fault_params *params)
+{
+    return params->kind != NULL && strcmp(params->kind, "lie") != 0 && !shortens(params->kind);
+}
+
 const struct fault fault_archive_command = {
     .abi = FAULT_ABI,
     .name = "archive.command",
@@ -168,6 +173,9 @@ const struct fault fault_archive_command = {
     .reversible = true,
     .loses = "with lie, empty and cut: the WAL segments completed during the fault; recovery past "
              "them is impossible until the next base backup",
+    .cost = COST_ARCHIVE,
+    .paths = PATHS_SETTINGS,
+    .is_harmless = is_harmless,
     .application_data =
         "with kind lie, empty or cut, WAL segments are lost to the archive for good",
     .excludes = "postgres-settings",

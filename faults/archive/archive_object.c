@@ -267,16 +267,6 @@ static enum status supported(const struct fault_context *context, const struct f
     return STATUS_OK;
 }
 
-static enum status touches(const struct fault_context *context, const struct fault_params *params,
-                           json_t *paths, struct error *err)
-{
-    (void) params;
-    (void) err;
-    if (context->archive != NULL && context->archive->files != NULL)
-        json_array_append_new(paths, json_string(context->archive->files));
-    return STATUS_OK;
-}
-
 static enum status choose(struct arena *arena, const struct fault_archive *archive,
                           const struct store *store, const char *kind, const char **ret_name,
                           struct error *err)
@@ -517,13 +507,13 @@ const struct fault fault_archive_object = {
     .reversible = true,
     .loses = "nothing, because the object is restored; a restore during the fault may fail or stop "
              "too early",
+    .cost = COST_ARCHIVE,
     .application_data = "removes or damages an object of the archive until the undo restores it",
     .excludes = "archive-object",
     FAULT_TABLES,
     .example = {.target = "c1", .with = "object=segment kind=missing", .hold_ms = 2000},
     .needs = NEEDS_ARCHIVE,
     .supported = supported,
-    .touches = touches,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,

@@ -214,6 +214,11 @@ static enum status observe(const struct fault_context *context, const struct und
     return STATUS_OK;
 }
 
+static bool is_harmless(const struct fault_params *params)
+{
+    return params->kind != NULL && strcmp(params->kind, "damage") != 0;
+}
+
 const struct fault fault_archive_store = {
     .abi = FAULT_ABI,
     .name = "archive.store",
@@ -223,6 +228,9 @@ const struct fault fault_archive_store = {
     .reversible = true,
     .loses = "nothing directly, because the server keeps WAL until it is archived; with damage: "
              "WAL segments, unless the archiver or the object storage verifies checksums",
+    .cost = COST_ARCHIVE,
+    .paths = PATHS_SETTINGS,
+    .is_harmless = is_harmless,
     .application_data = "with kind damage, the archive may keep damaged WAL segments and backups",
     .excludes = "postgres-settings",
     .secret = "settings", /* an archive_command may have the store's key in it */

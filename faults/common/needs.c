@@ -164,16 +164,6 @@ int context_ssh_port(const struct fault_context *context, const char *node)
     return 0;
 }
 
-enum status touches_every_disk(const struct fault_context *context,
-                               const struct fault_params *params, json_t *paths, struct error *err)
-{
-    (void) context;
-    (void) params;
-    (void) err;
-    json_array_append_new(paths, json_string("/"));
-    return STATUS_OK;
-}
-
 enum status undo_nothing(const struct fault_context *context, const struct undo_record *record,
                          struct error *err)
 {

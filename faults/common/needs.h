@@ -35,9 +35,6 @@ MUST_CHECK enum status needs_own_group(struct arena *arena, const struct fault_c
 MUST_CHECK enum status needs_group_of(struct arena *arena, pid_t pid, const char *what,
                                       const char *controller, const char **ret_group,
                                       struct error *err);
-/* fault.touches of one that ends a node before its disks are flushed: it may cost any of them. */
-enum status touches_every_disk(const struct fault_context *context,
-                               const struct fault_params *params, json_t *paths, struct error *err);
 
 /* fault.failure of one that takes its whole node away, whatever its parameters. */
 enum fault_failure failure_of_node(const struct fault_params *params);

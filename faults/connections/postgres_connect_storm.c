@@ -398,6 +398,11 @@ static unsigned causes(const struct fault_params *params, const json_t *numbers)
     return clients_of(params) >= STORM_CLIENTS ? CAUSES_CONNECTION_STORM : 0;
 }
 
+static bool is_harmless(const struct fault_params *params)
+{
+    return strcmp(params->query, "SELECT 1") == 0;
+}
+
 const struct fault fault_postgres_connect_storm = {
     .abi = FAULT_ABI,
     .name = "postgres.connect-storm",
@@ -408,6 +413,8 @@ const struct fault fault_postgres_connect_storm = {
     .reversible = true,
     .loses = "nothing directly; other clients may find no free connection, and an HA manager that "
              "cannot connect may promote another node",
+    .cost = COST_APPLICATION_DATA,
+    .is_harmless = is_harmless,
     .application_data = "with query, runs that SQL with all privileges of the workload's user",
     .excludes = "postgres-connect-storm",
     FAULT_TABLES,

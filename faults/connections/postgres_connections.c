@@ -399,6 +399,11 @@ static unsigned causes(const struct fault_params *params, const json_t *numbers)
     return choice_is(params->reach, "crash") ? CAUSES_OOM_KILL : 0;
 }
 
+static bool is_harmless(const struct fault_params *params)
+{
+    return strcmp(params->query, "SELECT 1") == 0 || strcmp(params->query, "catalog") == 0;
+}
+
 const struct fault fault_postgres_connections = {
     .abi = FAULT_ABI,
     .name = "postgres.connections",
@@ -408,6 +413,8 @@ const struct fault fault_postgres_connections = {
     .holds = true,
     .reversible = true,
     .loses = "whatever a server crash loses, if memory runs out before the last step",
+    .cost = COST_APPLICATION_DATA,
+    .is_harmless = is_harmless,
     .application_data = "with query, runs that SQL with all privileges of the workload's user",
     .excludes = "postgres-connections",
     FAULT_TABLES,

@@ -206,6 +206,7 @@ const struct fault fault_disk_error = {
     .reversible = false,
     .restores = "remount with log replay, then restart and rejoin through the HA manager",
     .loses = "unsynced writes to the volume, and all sessions of a server that uses it",
+    .cost = COST_MEMBER_COPY,
     .application_data = DISK_FAILURE_DATA,
     .excludes = "disk",
     FAULT_TABLES,

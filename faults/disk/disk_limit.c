@@ -167,6 +167,8 @@ static const struct fault_metric totals[] = {
 static const char *const shown_params[] = {"read-iops", "write-iops", NULL};
 static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
 
+DISK_TOUCHES
+
 const struct fault fault_disk_limit = {
     .abi = FAULT_ABI,
     .name = "disk.limit",
@@ -187,6 +189,7 @@ const struct fault fault_disk_limit = {
     .tests = {.quick = "write-iops=5", .minimal = "read-iops=1000"},
     .validate = validate,
     .supported = supported,
+    .touches = touches,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,

@@ -21,6 +21,9 @@ const struct fault fault_node_crash = {
     .reversible = false,
     .restores = "power on, then rejoin through the HA manager",
     .loses = "all sessions of the node and their transactions in flight",
+    .cost = COST_MEMBER_COPY,
+    .paths = PATHS_ALL,
+    .application_data = "a power driver that stops a cloud instance erases its local drives",
     .excludes = "power",
     FAULT_TABLES,
     .limitation =

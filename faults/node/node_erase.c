@@ -274,6 +274,7 @@ const struct fault fault_node_erase = {
     .reversible = false,
     .restores = "rebuild of the node through the HA manager",
     .loses = "all data on the volume, and all sessions of a server that uses it",
+    .cost = COST_MEMBER_COPY,
     .application_data =
         "erases the node's copy of all databases, and every other file on the volume",
     .excludes = "disk",

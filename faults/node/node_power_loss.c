@@ -30,6 +30,8 @@ const struct fault fault_node_power_loss = {
     .restores = "power on, then rejoin through the HA manager",
     .loses = "all sessions of the node, their transactions in flight, and all writes that were not "
              "flushed to disk",
+    .cost = COST_MEMBER_COPY,
+    .paths = PATHS_ALL,
     .application_data = "a power driver that stops a cloud instance erases its local drives",
     .excludes = "power",
     FAULT_TABLES,
@@ -40,7 +42,6 @@ const struct fault fault_node_power_loss = {
     .needs = NEEDS_POWER_DRIVER,
     .destroys = DESTROYS_NODE,
     .supported = power_cut_supported,
-    .touches = touches_every_disk,
     .prepare = prepare,
     .inject = power_off_inject,
     .observe = power_off_observe,

@@ -308,15 +308,6 @@ static enum status supported(const struct fault_context *context, const struct f
     return STATUS_OK;
 }
 
-static enum status touches(const struct fault_context *context, const struct fault_params *params,
-                           json_t *paths, struct error *err)
-{
-    (void) params;
-    TRY(needs_database(context, err));
-    json_array_append_new(paths, json_string(context->data_directory));
-    return STATUS_OK;
-}
-
 static enum status prepare(const struct fault_context *context, const struct fault_params *params,
                            struct undo_record *record, struct error *err)
 {
@@ -429,6 +420,11 @@ static void forecast(const struct fault_context *context, const struct fault_par
     forecast_add(ret_forecast, "the fault may first run a checkpoint on the primary");
 }
 
+static bool is_harmless(const struct fault_params *params)
+{
+    return !params->irreparable;
+}
+
 const struct fault fault_node_torn_write = {
     .abi = FAULT_ABI,
     .name = "node.torn-write",
@@ -439,6 +435,9 @@ const struct fault fault_node_torn_write = {
     .restores =
         "restart: recovery restores the page from the WAL; an irreparable page requires a rebuild",
     .loses = "sessions and transactions in flight; with irreparable: yes also the rows of one page",
+    .cost = COST_MEMBER_COPY,
+    .paths = PATHS_DATA,
+    .is_harmless = is_harmless,
     .application_data =
         "with irreparable: yes, the node's copy of all databases may have to be rebuilt",
     .revision = 1, /* before, it tore a page of any table */
@@ -450,7 +449,6 @@ const struct fault fault_node_torn_write = {
     .destroys = DESTROYS_SERVER,
     .supported = supported,
     .forecast = forecast,
-    .touches = touches,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,

@@ -215,6 +215,7 @@ const struct fault fault_patroni_config = {
     .reversible = true,
     .loses = "whatever the setting protects, such as commits in a failover with synchronous_mode = "
              "false",
+    .cost = COST_APPLICATION_DATA,
     .application_data =
         "with settings such as synchronous_mode = false, a failover can lose commits",
     .excludes = "patroni-config",

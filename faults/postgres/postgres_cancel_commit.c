@@ -87,6 +87,7 @@ const struct fault fault_postgres_cancel_commit = {
     .summary = "cancel or terminate sessions that wait for a standby to confirm their commit",
     .loses = "the durability promise for these commits: they exist only on the primary, and a "
              "failover at that time loses them",
+    .cost = COST_APPLICATION_DATA,
     .application_data =
         "also ends the waits of the application's commits, which a failover then loses",
     .excludes = "postgres-cancel-commit",

@@ -214,6 +214,7 @@ const struct fault fault_postgres_consumer_slot = {
     .loses = "nothing, as long as the volume has space for the WAL",
     .excludes = "postgres-consumer-slot",
     FAULT_TABLES,
+    .paths = PATHS_SLOTS,
     .example = {.target = "n1", .hold_ms = 3000},
     .needs = NEEDS_LOGICAL_SLOTS,
     .validate = validate,

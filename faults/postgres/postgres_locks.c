@@ -134,11 +134,18 @@ static const struct fault_metric totals[] = {
 static const char *const shown_params[] = {"mode", NULL};
 static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
 
+static bool is_harmless(const struct fault_params *params)
+{
+    return params->table == NULL;
+}
+
 const struct fault fault_postgres_locks = {
     STRESS_FAULT,
     .name = "postgres.locks",
     .summary = "lock a table repeatedly so that other sessions queue",
     .loses = "nothing; statements wait, and fail if their timeout expires",
+    .cost = COST_APPLICATION_DATA,
+    .is_harmless = is_harmless,
     .application_data =
         "with table, locks that table, so that the application's statements wait or fail",
     .excludes = "postgres-locks",

@@ -155,6 +155,7 @@ const struct fault fault_postgres_logical_lag = {
     .loses = "nothing, as long as the volume has space for the WAL",
     .excludes = "postgres-slot",
     FAULT_TABLES,
+    .paths = PATHS_SLOTS,
     .example = {.target = "n1", .with = "behind=1KiB", .hold_ms = 5000},
     .needs = NEEDS_LOGICAL_SLOTS | NEEDS_WRITE_LOAD,
     .tests = {.quick = "behind=0B"},

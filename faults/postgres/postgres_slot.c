@@ -77,6 +77,7 @@ const struct fault fault_postgres_slot = {
     .loses = "nothing, as long as the volume has space for the WAL",
     .excludes = "postgres-slot",
     FAULT_TABLES,
+    .paths = PATHS_SLOTS,
     .example = {.target = "n1", .hold_ms = 5000},
     .supported = supported,
     .prepare = prepare,

@@ -263,6 +263,11 @@ static enum status observe(const struct fault_context *context, const struct und
     return STATUS_OK;
 }
 
+static bool is_harmless(const struct fault_params *params)
+{
+    return strcmp(params->type, "client") != 0;
+}
+
 const struct fault fault_postgres_terminate = {
     .abi = FAULT_ABI,
     .name = "postgres.terminate",
@@ -273,6 +278,8 @@ const struct fault fault_postgres_terminate = {
     .restores = "clients reconnect or repeat their statement",
     .loses = "transactions in flight; a commit that was waiting for a standby persists, possibly "
              "only on the primary",
+    .cost = COST_APPLICATION_DATA,
+    .is_harmless = is_harmless,
     .application_data =
         "can end the waits of the application's commits, which a failover then loses",
     FAULT_TABLES,

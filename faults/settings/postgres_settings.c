@@ -132,17 +132,6 @@ static enum status supported(const struct fault_context *context, const struct f
     return list_supported(context, list, params->restart, err);
 }
 
-static enum status touches(const struct fault_context *context, const struct fault_params *params,
-                           json_t *paths, struct error *err)
-{
-    (void) params;
-    (void) err;
-    if (context->data_directory != NULL)
-        json_array_append_new(paths,
-                              json_sprintf("%s/postgresql.auto.conf", context->data_directory));
-    return STATUS_OK;
-}
-
 /* Records each setting with the values that the file and the server have now. */
 static enum status add_settings(struct arena *arena, json_t *list, const json_t *seen,
                                 struct settings_record *record, struct error *err)
@@ -488,6 +477,8 @@ const struct fault fault_postgres_settings = {
     .reversible = true,
     .loses = "whatever the setting protects: commits with synchronous_commit = off, all data with "
              "fsync = off if the node fails",
+    .cost = COST_APPLICATION_DATA,
+    .paths = PATHS_SETTINGS,
     .application_data =
         "with settings such as fsync = off, a crash can lose commits or corrupt any table",
     .excludes = "postgres-settings",
@@ -495,7 +486,6 @@ const struct fault fault_postgres_settings = {
     .example = {.target = "n1", .with = "settings=work_mem=64kB", .hold_ms = 3000},
     .validate = validate,
     .supported = supported,
-    .touches = touches,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,

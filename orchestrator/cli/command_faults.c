@@ -65,14 +65,15 @@ static json_t *to_json(const struct fault *fault)
 {
     return json_pack(
         "{s:s, s:s, s:s, s:b, s:b, s:s?, s:s?, s:s?, s:b, s:o, s:o, s:o, s:s, s:i, s:o, s:s?, "
-        "s:s?}",
+        "s:s?, s:s}",
         "name", fault->name, "summary", fault->summary, "executor", executor_name(fault->executor),
         "holds", fault->holds, "reversible", fault->reversible, "restores", fault->restores,
         "loses", fault->loses, "excludes", fault->excludes, "witness", fault->witness != NULL,
         "parameters", param_schema(fault->params), "example", example_json(fault), "needs",
         needs_json(fault), "destroys", fault_destroys_name(fault->destroys), "destroys_rank",
         (int) fault->destroys, "metrics", metrics_json(fault->metrics), "limitation",
-        fault->limitation, "application_data", fault->application_data);
+        fault->limitation, "application_data", fault->application_data, "cost",
+        fault_cost_text(fault->cost));
 }
 
 static enum status print_json(json_t *json, struct error *err)
@@ -147,6 +148,7 @@ static enum status describe(const struct fault *fault, struct error *err)
     print_line("reversible", fault->reversible ? "yes" : "no");
     print_line("recovery", fault->restores);
     print_line("can lose", fault->loses);
+    print_line("worst cost", fault_cost_text(fault->cost));
     print_line("application", fault->application_data);
     if (fault->excludes != NULL)
         printf("%-12s other faults of group \"%s\" on the same target\n", "excludes",
