@@ -11,9 +11,9 @@
 enum { MIB = 1024 * 1024, WAL_MIB_MIN = 64, WAL_MIB_MAX = 16384 };
 
 /* How much WAL a run will write is unknown, so a tenth of the data stands for it. */
-static int64_t needed_mib(const struct facts *facts)
+int64_t costs_restore_mib(int64_t data_mib)
 {
-    int64_t data_mib = rebuild_largest_mib(facts), wal_mib = MAX(data_mib / 10, WAL_MIB_MIN);
+    int64_t wal_mib = MAX(data_mib / 10, WAL_MIB_MIN);
 
     return data_mib + MIN(wal_mib, WAL_MIB_MAX);
 }
@@ -24,7 +24,8 @@ struct opt_int costs_spare_mib(const struct facts *facts)
 
     if (room->state != FACT_KNOWN || rebuild_largest_mib(facts) == 0)
         return (struct opt_int){0};
-    return (struct opt_int){room->number / MIB - needed_mib(facts), true};
+    return (struct opt_int){room->number / MIB - costs_restore_mib(rebuild_largest_mib(facts)),
+                            true};
 }
 
 const char *costs_scratch_text(const struct facts *facts)
@@ -32,7 +33,7 @@ const char *costs_scratch_text(const struct facts *facts)
     const struct fact *room = &facts->facts[FACT_SCRATCH];
     const char *need = arena_printf(
         facts->arena, "the restore needs at least %" PRId64 " MiB of scratch space on %s",
-        needed_mib(facts), archiver_reader(facts->topology)->name);
+        costs_restore_mib(rebuild_largest_mib(facts)), archiver_reader(facts->topology)->name);
 
     if (room->state != FACT_KNOWN)
         return arena_printf(facts->arena, "%s, whose free space is unknown", need);

@@ -5,7 +5,8 @@
 #include <string.h>
 
 #include "lib/base/units.h"
-#include "orchestrator/scenario/step_outlook.h"
+#include "orchestrator/scenario/data_risk.h"
+#include "orchestrator/scenario/plan.h"
 
 #define MIB INT64_C(1048576)
 
@@ -61,19 +62,30 @@ static struct rebuild_obstacle left_to_manager(const struct facts *facts, const 
         found.id = "no-rebuild";
         found.text =
             arena_printf(facts->arena,
-                         "step %s erases the data volume, but leaves %s, on which "
+                         "step %s can cost the data volume, but leaves %s, on which "
                          "pg_basebackup fails: %s could not rebuild this member",
                          step->name, server->layout.outside.items[0], facts->ha->driver->whose);
         found.hint = "Move it to the data volume, or leave this scenario out.";
     } else if (server->layout.obstacles.count > 0) {
         found.id = "not-copyable";
-        found.text = arena_printf(facts->arena,
-                                  "step %s erases a member, and none could be rebuilt from this "
-                                  "one: %s",
-                                  step->name, server->layout.obstacles.items[0]);
+        found.text =
+            arena_printf(facts->arena,
+                         "step %s can cost a member its copy, and none could be rebuilt from this "
+                         "one: %s",
+                         step->name, server->layout.obstacles.items[0]);
         found.hint = "Move it out of the data directory, or leave this scenario out.";
     }
     return found;
+}
+
+/* It may cost the copy of a member, and not by a loss of power. */
+static bool is_disk_fault(const struct facts *facts, const struct step *step)
+{
+    for (size_t i = 0; i < facts->topology->node_count; i++)
+        if ((facts->nodes[i].node->roles & ROLE_DATABASE) != 0 &&
+            target_may_be(&step->target, facts->nodes[i].node))
+            return risk_takes_copy(step) && !plan_needs_power(step);
+    return false;
 }
 
 /* The built-in failover may rebuild a member after any fault. */
@@ -83,11 +95,13 @@ static struct rebuild_obstacle of_step(const struct facts *facts, const struct s
     bool by_ordeal = ha_may(facts->ha->driver, HA_REPOINT);
     struct rebuild_obstacle found = {0};
 
-    if (step->kind == STEP_PAUSE || !(by_ordeal || outlook_erases(step)))
+    if (step->kind == STEP_PAUSE || !(by_ordeal || is_disk_fault(facts, step)))
         return found;
     for (size_t i = 0; !by_ordeal && found.text == NULL && i < facts->topology->node_count; i++)
         found = left_to_manager(facts, step, &facts->nodes[i]);
-    return found.text != NULL ? found : lack_of_time(facts, scenario->recovery_ms);
+    return found.text == NULL && (by_ordeal || risk_erases(step))
+               ? lack_of_time(facts, scenario->recovery_ms)
+               : found;
 }
 
 struct rebuild_obstacle rebuild_obstacle(const struct facts *facts, const struct scenario *scenario)
@@ -97,4 +111,36 @@ struct rebuild_obstacle rebuild_obstacle(const struct facts *facts, const struct
     for (size_t i = 0; found.text == NULL && i < scenario->step_count; i++)
         found = of_step(facts, scenario, &scenario->steps[i]);
     return found;
+}
+
+static void warn_of_links(const struct facts *facts, const struct topology_node *node,
+                          struct rebuild_warnings *warnings)
+{
+    const struct postgres_preflight_reply *server = facts_preflight(facts, node);
+
+    for (size_t i = 0; server != NULL && i < server->layout.links.count; i++)
+        LIST_ADD(facts->arena, *warnings, .id = "rebuild-layout", .node = node->name,
+                 .text = arena_printf(facts->arena,
+                                      "%s is a symbolic link, and may be a plain directory after "
+                                      "%s has rebuilt this member",
+                                      server->layout.links.items[i], facts->ha->driver->whose),
+                 .hint = "For pg_wal, give pg_basebackup the option waldir. Check the layout after "
+                         "the run.");
+}
+
+struct rebuild_warnings rebuild_warnings(const struct facts *facts, const struct scenario *scenario)
+{
+    const struct rebuild_obstacle slow = lack_of_time(facts, scenario->recovery_ms);
+    struct rebuild_warnings warnings = {0};
+    bool may_rebuild = false;
+
+    for (size_t i = 0; i < scenario->step_count; i++)
+        may_rebuild = may_rebuild || is_disk_fault(facts, &scenario->steps[i]);
+    if (!may_rebuild || ha_may(facts->ha->driver, HA_REPOINT))
+        return warnings;
+    if (slow.text != NULL)
+        LIST_ADD(facts->arena, warnings, .id = slow.id, .text = slow.text, .hint = slow.hint);
+    for (size_t i = 0; i < facts->topology->node_count; i++)
+        warn_of_links(facts, facts->nodes[i].node, &warnings);
+    return warnings;
 }

@@ -19,4 +19,13 @@ int64_t rebuild_largest_mib(const struct facts *facts);
 struct rebuild_obstacle rebuild_obstacle(const struct facts *facts,
                                          const struct scenario *scenario);
 
+struct rebuild_warnings {
+    size_t count;
+    const struct rebuild_obstacle *items;
+};
+
+/* Without an obstacle: why a rebuild by the HA manager may take long, or change the layout. */
+struct rebuild_warnings rebuild_warnings(const struct facts *facts,
+                                         const struct scenario *scenario);
+
 #endif

@@ -11,6 +11,7 @@
 #include "lib/base/units.h"
 #include "lib/data/json.h"
 #include "orchestrator/audit/origin_facts.h"
+#include "orchestrator/audit/risk_gate.h"
 #include "orchestrator/base/hint.h"
 #include "orchestrator/base/terminal.h"
 #include "orchestrator/cli/files.h"
@@ -214,11 +215,33 @@ static enum status check_archive(const struct inject *inject, struct error *err)
     return STATUS_OK;
 }
 
+static enum status check_risk(struct inject *inject, struct error *err)
+{
+    const struct single_fault *single = &inject->single;
+    struct ha ha = {.driver = ha_of(single->topology, false),
+                    .cluster = single->cluster,
+                    .topology = single->topology};
+    struct facts *facts = facts_new(inject->arena, &ha);
+    const struct step step = {.name = single->fault->name,
+                              .kind = STEP_FAULT,
+                              .fault = single->fault,
+                              .params = inject->params,
+                              .hold_ms = single->hold_ms};
+    OWNED_BUFFER struct buffer warnings = BUFFER(65536);
+
+    facts->state = inject->state;
+    TRY(risk_gate_single(facts, step, &single->nodes,
+                         invocation_flag(inject->invocation, "risk-all-data"), &warnings, err));
+    fputs(buffer_text(&warnings), stderr);
+    return STATUS_OK;
+}
+
 static enum status carry_out(struct inject *inject, struct error *err)
 {
     TRY(prepare(inject, err));
     TRY(resolve(inject, err));
     TRY(check_archive(inject, err));
+    TRY(check_risk(inject, err));
     loop_on_signal(cluster_loop(inject->single.cluster), SIGINT, on_signal, inject);
     loop_on_signal(cluster_loop(inject->single.cluster), SIGTERM, on_signal, inject);
     return single_fault_carry_out(&inject->single, err);
@@ -257,6 +280,7 @@ static const struct command_option options[] = {
      .value = "DURATION",
      .help = "duration of the fault; required except for one-shot faults"},
     OPTION_PRODUCTION,
+    {.name = "risk-all-data", .help = "allow a fault that can destroy every copy of the data"},
     {.name = "with", .value = "KEY=VALUE", .help = "a parameter of the fault; may be repeated"},
     {.name = NULL},
 };

@@ -5,6 +5,7 @@
 #include "lib/base/owned.h"
 #include "orchestrator/audit/capacity.h"
 #include "orchestrator/audit/costs.h"
+#include "orchestrator/audit/risk_gate.h"
 #include "orchestrator/cli/access.h"
 #include "orchestrator/scenario/plan.h"
 #include "orchestrator/scenario/step_outlook.h"
@@ -43,6 +44,10 @@ static enum status print_plan(struct arena *arena, const struct scenario *writte
     ha.driver = ha_of(ha.topology, scenario->manager_must);
     if (status == STATUS_OK)
         plan_outlook(arena, scenario, &ha, state, seed, &text);
+    struct facts under_driver = *facts;
+    under_driver.ha = &ha;
+    if (status == STATUS_OK && ha.topology->url == NULL)
+        risk_gate_text(&under_driver, scenario, &text);
     const char *costs =
         ha.topology->url != NULL ? NULL : costs_text(facts, (struct values){scenario->checks});
     if (status == STATUS_OK && costs != NULL)

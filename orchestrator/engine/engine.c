@@ -531,7 +531,7 @@ static bool all_skipped(const struct engine *engine)
     EACH_INJECTION (injection, engine)
         if (injection->state != INJECTION_SKIPPED)
             return false;
-    return engine->method.skipped && engine->method.switchovers == 0 &&
+    return engine->method.skipped && !engine->method.refused && engine->method.switchovers == 0 &&
            engine->method.actions == NULL && engine_completed(engine);
 }
 

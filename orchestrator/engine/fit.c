@@ -9,6 +9,7 @@
 #include "lib/base/units.h"
 #include "lib/data/json.h"
 #include "orchestrator/engine/engine_state.h"
+#include "orchestrator/scenario/data_risk.h"
 #include "orchestrator/scenario/step_outlook.h"
 
 /* ---- before the preflight ---- */
@@ -37,7 +38,7 @@ static void refuse_lacks(struct engine *engine)
 enum status fit_topology(struct engine *engine, struct error *err)
 {
     const char *loss =
-        outlook_unrecoverable(engine->arena, engine->scenario, engine->topology, engine->ha.driver);
+        risk_unrecoverable(engine->arena, engine->scenario, engine->topology, engine->ha.driver);
     const char *risk = engine->options->risk_all_data ? NULL : scenario_data_risk(engine->scenario);
 
     if (risk != NULL)

@@ -17,6 +17,7 @@
 #include "orchestrator/audit/rebuild.h"
 #include "orchestrator/base/hint.h"
 #include "orchestrator/engine/parts/parts.h"
+#include "orchestrator/scenario/data_risk.h"
 #include "orchestrator/scenario/plan.h"
 
 enum { LOCAL_MIB_MIN = 64 }; /* under the run directory */
@@ -172,13 +173,18 @@ void preflight_not_permitted(void *argument, const struct owner_refusal *refusal
 {
     struct engine *engine = argument;
     const struct step *step = refusal->step;
+    bool affected = step != NULL && risk_affects(step, engine->topology,
+                                                 topology_node(engine->topology, refusal->node));
     const char *text = step == NULL
                            ? refusal->text
-                           : arena_printf(engine->arena, "step %s may target this node: %s",
-                                          step->name, refusal->text);
+                           : arena_printf(engine->arena, "step %s %s this node: %s", step->name,
+                                          affected ? "affects" : "may target", refusal->text);
 
     if (step != NULL && step->optional) {
         preflight_warn(engine, "not-permitted", refusal->node, text, NULL);
+        if (affected)
+            LIST_ADD(engine->arena, engine->method.vetoes, .step = step->name,
+                     .reason = arena_printf(engine->arena, "%s: %s", refusal->node, refusal->text));
         return;
     }
     engine->preflight.refusals_of_scenario += step != NULL;
@@ -350,8 +356,13 @@ static void check_rebuild(struct inspection *inspection)
                                                        engine->topology, &engine->ha.settings);
     const struct rebuild_obstacle found = rebuild_obstacle(inspection->facts, scenario);
 
-    if (found.text != NULL)
+    if (found.text != NULL) {
         preflight_refuse(engine, found.id, found.node, found.hint, "%s", found.text);
+        return;
+    }
+    const struct rebuild_warnings warnings = rebuild_warnings(inspection->facts, scenario);
+    EACH (warning, warnings)
+        preflight_warn(engine, warning->id, warning->node, warning->text, warning->hint);
 }
 
 /* ---- checks that read all data ---- */

@@ -374,7 +374,8 @@ enum status replay_write(const struct replay *replay, const char *path, struct e
     json_t *method = json_array();
 
     EACH (step, start->scenario.method)
-        json_array_append_new(method, step_file(replay, step));
+        if (strncmp(step->name, POWER_TRIAL, strlen(POWER_TRIAL)) != 0) /* each run adds its own */
+            json_array_append_new(method, step_file(replay, step));
     json_object_set_new(file, "method", method);
     if (start->seed >= 0)
         json_object_set_new(file, "seed", json_integer(start->seed));

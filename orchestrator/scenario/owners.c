@@ -2,13 +2,14 @@
 #include "orchestrator/scenario/owners.h"
 
 #include "lib/base/owned.h"
+#include "orchestrator/scenario/data_risk.h"
 
 enum { ASK_MS = 15000 };
 
-/* `steps` gets those that may hit the node, in the order of the request. */
+/* `steps` gets those that may hit or affect the node, in the order of the request. */
 static json_t *permits_request(struct arena *arena, const char *run,
-                               const struct topology_node *node, const struct scenario *scenario,
-                               const struct step **steps)
+                               const struct topology *topology, const struct topology_node *node,
+                               const struct scenario *scenario, const struct step **steps)
 {
     struct node_permits_request request = {
         .run = run, .change = (node->roles & ROLE_DATABASE) != 0, .faults.items = schema_no_items};
@@ -16,7 +17,8 @@ static json_t *permits_request(struct arena *arena, const char *run,
     for (size_t i = 0; i < scenario->step_count; i++) {
         const struct step *step = &scenario->steps[i];
 
-        if (step->kind != STEP_FAULT || !target_may_be(&step->target, node))
+        if (step->kind != STEP_FAULT ||
+            !(target_may_be(&step->target, node) || risk_affects(step, topology, node)))
             continue;
         *steps++ = step;
         LIST_ADD(arena, request.faults, .fault = step->fault->name, .params = {step->params},
@@ -38,8 +40,8 @@ void owners_ask(struct arena *arena, struct cluster *cluster, const struct topol
         requests[i] = (struct cluster_request){
             .node = topology->nodes[i].name,
             .method = "node.permits",
-            .params = permits_request(arena, cluster_run(cluster), &topology->nodes[i], scenario,
-                                      &steps[i * most]),
+            .params = permits_request(arena, cluster_run(cluster), topology, &topology->nodes[i],
+                                      scenario, &steps[i * most]),
             .timeout_ms = ASK_MS};
     cluster_call_all(cluster, requests, count);
     for (size_t i = 0; i < count; i++) {

@@ -10,6 +10,7 @@
 #include "lib/data/json.h"
 #include "lib/data/wrap.h"
 #include "orchestrator/checks/check.h"
+#include "orchestrator/scenario/data_risk.h"
 #include "orchestrator/scenario/step_outlook.h"
 #include "topologies/ha/blast_radius.h"
 
@@ -295,6 +296,25 @@ static void write_ramp(struct buffer *text, const struct step *step)
     buffer_puts(text, ", until the server gives way; it may crash");
 }
 
+static void write_cost(struct writing *writing, const struct step *step)
+{
+    const char *condition =
+        risk_condition(writing->arena, step, writing->topology,
+                       ha_of(writing->topology, writing->scenario->manager_must));
+
+    if (step->cost != COST_NOTHING) {
+        buffer_puts(writing->text, "  caution  ");
+        wrap_text(writing->text,
+                  arena_printf(writing->arena, "can cost %s: %s", fault_cost_text(step->cost),
+                               step->fault->application_data),
+                  VALUE_COLUMN, LINE_WIDTH);
+    }
+    if (condition != NULL) {
+        buffer_puts(writing->text, "  needs    ");
+        wrap_text(writing->text, condition, VALUE_COLUMN, LINE_WIDTH);
+    }
+}
+
 static void write_fault(struct writing *writing, const struct step *step,
                         const struct target_nodes *nodes)
 {
@@ -325,19 +345,7 @@ static void write_fault(struct writing *writing, const struct step *step,
         : fault->restores != NULL ? fault->restores
                                   : "by the HA manager");
     buffer_printf(text, "  at risk  %s\n", fault->loses != NULL ? fault->loses : "nothing");
-    if (fault->application_data != NULL) {
-        buffer_puts(text, "  caution  ");
-        wrap_text(text,
-                  arena_printf(writing->arena, "application data: %s", fault->application_data),
-                  VALUE_COLUMN, LINE_WIDTH);
-        if (writing->topology->url == NULL)
-            buffer_printf(text, "  consent  each target's policy must allow %s\n", fault->name);
-    }
-    if (step->risks_all_data)
-        buffer_puts(
-            text,
-            "  danger   this can destroy every copy of the data; it needs --risk-all-data,\n"
-            "           and a node that has kept its data through this fault in an earlier step\n");
+    write_cost(writing, step);
 }
 
 static void write_switchover(struct writing *writing, const struct step *step,
@@ -646,7 +654,7 @@ void plan_outlook(struct arena *arena, const struct scenario *scenario, const st
                   const struct ha_state *state, uint64_t seed, struct buffer *text)
 {
     const struct target_scope scope = {.topology = ha->topology, .state = state, .random = &seed};
-    const char *loss = outlook_unrecoverable(arena, scenario, ha->topology, ha->driver);
+    const char *loss = risk_unrecoverable(arena, scenario, ha->topology, ha->driver);
 
     write_outlook(arena, scenario, 0, scenario->step_count, ha, &scope, text);
     if (loss != NULL)

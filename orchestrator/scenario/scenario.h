@@ -71,6 +71,8 @@ struct step {
     bool needs_manager;      /* only-if: manager */
     bool needs_recycled_wal; /* only-if: recycled-wal */
     bool risks_all_data;     /* only-if: data-kept */
+    enum fault_cost cost;    /* at worst, on this topology; set by scenario_resolve() */
+    bool of_trial;           /* scenario_resolve() has added it, before all members lose power */
     enum step_timing timing;
     size_t reference; /* index of the other step */
     int64_t offset_ms;
@@ -78,6 +80,9 @@ struct step {
     struct run_expect expect;
     bool optional;
 };
+
+/* The names of such steps begin so. */
+#define POWER_TRIAL "power-trial."
 
 /* The checks whose `max` may be a named duration. */
 enum { LIMITED_CHECKS = 2 };

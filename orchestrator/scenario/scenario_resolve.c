@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "orchestrator/base/hint.h"
+#include "orchestrator/scenario/data_risk.h"
 #include "orchestrator/scenario/scenario_reading.h"
 
 enum { SETTLED_MS = 1000 }; /* room for the last observation of a fault that builds up */
@@ -224,6 +225,7 @@ struct scenario *scenario_resolve_for(struct arena *arena, const struct scenario
     }
     scenario->recovery_ms = limit_ms(&limits, scenario->recovery, scenario->recovery_ms);
     resolve_checks(arena, &limits, scenario);
+    risk_resolve(arena, topology, scenario);
     if (topology->url != NULL)
         scenario_fit_url(arena, topology, scenario);
     return scenario;

@@ -5,7 +5,6 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/scenario/plan.h"
 #include "topologies/ha/quorum.h"
 
 /* ---- what the topology lacks ---- */
@@ -63,82 +62,6 @@ const char *outlook_state_lack(const struct step *step, const struct ha_state *s
                    !target_has_spare_standby(state)
                ? "commits need every standby"
                : NULL;
-}
-
-/* ---- loss of all data ---- */
-
-bool outlook_erases(const struct step *step)
-{
-    return step->kind == STEP_FAULT && strcmp(step->fault->name, "node.erase") == 0;
-}
-
-/* Whoever is primary: tried with the first database node in that role. */
-static struct ha_state healthy_state(struct arena *arena, const struct topology *topology)
-{
-    struct ha_state state = {.primary = topology_first(topology, ROLE_DATABASE),
-                             .primary_count = 1,
-                             .members =
-                                 arena_array(arena, topology->node_count, sizeof *state.members)};
-
-    for (size_t i = 0; i < topology->node_count; i++) {
-        const struct topology_node *node = &topology->nodes[i];
-
-        if ((node->roles & ROLE_DATABASE) != 0)
-            state.members[state.count++] =
-                (struct ha_member){.node = node, .running = true, .primary = node == state.primary};
-    }
-    return state;
-}
-
-/* Steps that begin together leave no time for a rebuild between them. */
-static bool erase_all(struct arena *arena, const struct scenario *scenario,
-                      const struct topology *topology, const struct plan_span *spans,
-                      int64_t start_ms)
-{
-    const struct ha_state state = healthy_state(arena, topology);
-    bool *erased = arena_array(arena, state.count + 1, sizeof *erased);
-    uint64_t random = 0;
-    const struct target_scope scope = {.topology = topology, .state = &state, .random = &random};
-
-    for (size_t i = 0; i < scenario->step_count; i++) {
-        struct target_nodes nodes;
-        struct error ignored;
-
-        if (!outlook_erases(&scenario->steps[i]) || spans[i].start_ms != start_ms ||
-            target_resolve(arena, &scenario->steps[i].target, &scope, &nodes, &ignored) !=
-                STATUS_OK)
-            continue;
-        for (size_t j = 0; j < state.count; j++)
-            erased[j] = erased[j] || target_includes(&nodes, state.members[j].node);
-    }
-    for (size_t j = 0; j < state.count; j++)
-        if (!erased[j])
-            return false;
-    return true;
-}
-
-const char *outlook_unrecoverable(struct arena *arena, const struct scenario *scenario,
-                                  const struct topology *topology, const struct ha_driver *driver)
-{
-    struct plan_span *spans;
-    struct error ignored;
-
-    if ((ha_may(driver, HA_RESTORE) && topology->archive.tool != NULL) ||
-        plan_spans(arena, scenario, &spans, &ignored) != STATUS_OK)
-        return NULL;
-    for (size_t i = 0; i < scenario->step_count; i++) {
-        if (!outlook_erases(&scenario->steps[i]) ||
-            !erase_all(arena, scenario, topology, spans, spans[i].start_ms))
-            continue;
-        return arena_printf(
-            arena, "step %s destroys the data of every database node, and %s",
-            scenario->steps[i].name,
-            ha_may(driver, HA_RESTORE)
-                ? "the topology has no archive to restore from"
-                : arena_printf(arena, "with HA manager %s Ordeal cannot restore it from an archive",
-                               driver->name));
-    }
-    return NULL;
 }
 
 /* ---- the kind of failure ---- */

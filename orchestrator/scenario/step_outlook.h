@@ -15,11 +15,6 @@ const char *outlook_lack(const struct step *step, const struct topology *topolog
                          const struct ha_driver *driver);
 /* Why an optional step is skipped in this state, or NULL. `state` may be NULL. */
 const char *outlook_state_lack(const struct step *step, const struct ha_state *state);
-/* Does the step replace a volume with an empty one? */
-bool outlook_erases(const struct step *step);
-/* Why the cluster could not recover from the scenario, or NULL. */
-const char *outlook_unrecoverable(struct arena *arena, const struct scenario *scenario,
-                                  const struct topology *topology, const struct ha_driver *driver);
 /* What the step takes away from its nodes: enum fault_impact, or-ed. */
 unsigned outlook_impact(const struct step *step);
 /*

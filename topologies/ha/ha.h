@@ -60,6 +60,8 @@ struct ha {
     /* Optional; how far a member is that a wait has seen to make progress. */
     void (*progress)(void *argument, const char *node, const char *text);
     struct ha_wait *wait; /* the innermost, or NULL */
+    /* Has restored the archive in a trial, and so gets the real restore; or NULL. */
+    const struct topology_node *restorer;
 };
 
 /* What Ordeal does itself under a driver. Everything else is the work of the cluster's manager. */

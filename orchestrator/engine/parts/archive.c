@@ -14,7 +14,7 @@
 #include "lib/pg/pg.h"
 #include "lib/pg/wal_segment.h"
 #include "orchestrator/engine/parts/archive.h"
-#include "orchestrator/scenario/step_outlook.h"
+#include "orchestrator/scenario/data_risk.h"
 #include "topologies/archive/backup_list.h"
 #include "topologies/archive/requests.h"
 
@@ -299,9 +299,8 @@ static bool is_recent(const struct engine *engine, const struct ha_member *prima
 /* It depends on a backup, or may damage the newest one. */
 static bool needs_own_backup(const struct step *step)
 {
-    return outlook_erases(step) ||
-           (step->kind == STEP_FAULT && step->fault->application_data != NULL &&
-            (step->fault->needs & NEEDS_ARCHIVE) != 0);
+    return risk_erases(step) || risk_needs_restore(step) ||
+           (step->kind == STEP_FAULT && step->fault->cost == COST_ARCHIVE);
 }
 
 /* A backup that makes a new one needless, or NULL. A timed restore must not replay other runs. */
@@ -373,7 +372,7 @@ static enum status back_up(struct engine *engine, const struct archiver *archive
 }
 
 /* The checks need a base backup, and without one a fault might erase the data for good. */
-static enum status archive_begin(struct engine *engine, struct error *err)
+static enum status ensure_backup(struct engine *engine, struct error *err)
 {
     const char *tool = engine->topology->archive.tool;
     OWNED_ARENA struct arena *arena = arena_new();
@@ -398,6 +397,12 @@ static enum status archive_begin(struct engine *engine, struct error *err)
         back_up(engine, archiver, primary, earlier, first, err) != STATUS_OK)
         return error_context(err, "no fault was injected");
     return STATUS_OK;
+}
+
+static enum status archive_begin(struct engine *engine, struct error *err)
+{
+    TRY(ensure_backup(engine, err));
+    return archive_try_restore(engine, err);
 }
 
 /* ---- during ---- */

@@ -40,6 +40,9 @@ struct archive_run {
 struct archive_run *archive_of(const struct engine *engine);
 /* Refuses a restore for which there is no room, and says what the checks will cost. */
 void archive_check_costs(struct engine *engine, struct facts *facts);
+/* If a step may need the archive: sets ha.restorer, or method.restore_failure. Fails on an abort.
+ */
+MUST_CHECK enum status archive_try_restore(struct engine *engine, struct error *err);
 /* These two take each survey of the method. `faults` had been injected when it began. */
 void archive_note_target(struct engine *engine, const struct ha_state *state, size_t faults);
 void archive_traffic_poll(struct engine *engine, const struct ha_state *state);

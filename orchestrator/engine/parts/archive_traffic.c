@@ -8,6 +8,7 @@
 
 #include "lib/base/owned.h"
 #include "orchestrator/engine/parts/archive.h"
+#include "orchestrator/scenario/data_risk.h"
 #include "orchestrator/scenario/step_outlook.h"
 
 enum { ASK_MS = 5000, SWITCH_EVERY_MS = 5000, STALL_MS = 1500 };
@@ -36,7 +37,7 @@ static bool needs_segments(const struct injection *injection)
 static bool may_restore(const struct engine *engine)
 {
     for (size_t i = 0; i < engine->scenario->step_count; i++)
-        if (outlook_erases(&engine->scenario->steps[i]))
+        if (risk_erases(&engine->scenario->steps[i]))
             return true;
     return false;
 }

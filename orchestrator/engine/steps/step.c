@@ -15,13 +15,27 @@
 enum { SURVEY_MS = 1500, SURVEY_AGAIN_MS = 4000 };
 enum { TARGET_MS = 30000, TARGET_PAUSE_MS = 100 }; /* for a target that is still to come */
 
-/* The step from whose start or end it counts, or NULL. */
+/* The step from whose start or end it counts, or NULL. A trial of the power driver is none. */
 static const struct step_run *predecessor(const struct step_run *run)
 {
-    if (run->step->timing == STEP_IN_TURN)
-        return run->index > 0 ? &run->engine->method.steps[run->index - 1] : NULL;
-    return run->step->timing == STEP_AT_START ? NULL
-                                              : &run->engine->method.steps[run->step->reference];
+    const struct step *step = run->step;
+
+    if (step->timing == STEP_AT_START || (step->timing == STEP_IN_TURN && run->index == 0))
+        return NULL;
+    const struct step_run *other =
+        &run->engine->method.steps[step->timing == STEP_IN_TURN ? run->index - 1 : step->reference];
+    return other->step->of_trial ? NULL : other;
+}
+
+/* The scenario's own steps are timed from the end of those trials. */
+static int64_t origin_ns(const struct step_run *run)
+{
+    int64_t origin = run->engine->method.started_ns;
+
+    for (const struct step_run *trial = run->engine->method.steps;
+         !run->step->of_trial && trial->step->of_trial; trial++)
+        origin = trial->ended_ns;
+    return origin;
 }
 
 /* It waits for a step whose length the HA manager decides: no replay can pin it to an instant. */
@@ -47,7 +61,7 @@ static int64_t offset_ms(const struct step_run *run)
     const struct step_run *other = predecessor(run);
 
     if (other == NULL || !is_relative(run))
-        return (run->due_ns - run->engine->method.started_ns) / NS_PER_MS;
+        return (run->due_ns - origin_ns(run)) / NS_PER_MS;
     int64_t length_ms =
         run->step->timing == STEP_AT_STEP ? 0 : other->step->hold_ms + other->step->pause_ms;
     return offset_ms(other) + length_ms + run->step->offset_ms;
@@ -65,6 +79,8 @@ static void schedule(const struct step_run *run, const char *node, const json_t 
     struct journal *journal = run->engine->journal;
     OWNED_JSON json_t *none = json_object();
 
+    if (step->of_trial)
+        return; /* a replay makes its own */
     journal_schedule(journal, offset_ms(run), step->name, actions[step->kind],
                      step->kind == STEP_FAULT   ? step->fault->name
                      : step->kind == STEP_POWER ? "on"
@@ -195,7 +211,8 @@ void step_ended(struct step_run *run)
 void step_skip(struct step_run *run, const char *node, const char *reason)
 {
     struct engine *engine = run->engine;
-    bool optional = run->step->optional && !engine->options->strict && !run->declined;
+    bool optional = run->step->optional && !engine->options->strict && !run->declined &&
+                    !engine->method.refused;
 
     engine->method.skipped = true;
     JOURNAL(engine->journal, step_skipped, .step = run->step->name, .node = node, .reason = reason,
@@ -383,6 +400,7 @@ bool step_may_wait(const struct ha_state *state, int64_t waited_ms)
 
 void step_survey(struct step_run *run)
 {
+    run->surveyed_ns = clock_boot_ns();
     survey_start(run->engine->cluster, run->engine->topology, SURVEY_MS, step_surveyed, run);
 }
 
@@ -431,41 +449,18 @@ static bool survey_again(struct step_run *run, const struct ha_state *state)
     return true;
 }
 
-/*
- * `only-if: data-kept`: why the step may not begin, or NULL. A healthy member proves nothing, since
- * its HA manager may have rebuilt it on an erased drive.
- */
-static const char *data_not_kept(const struct step_run *run, const struct ha_state *state)
+/* A member that is late, boots or starts may yet turn out to be healthy. */
+static void inject_if_safe(struct step_run *run, const struct target_nodes *nodes, json_t *params,
+                           const struct target_scope *scope)
 {
-    const struct engine *engine = run->engine;
-    const struct fault *fault = run->step->fault;
-    bool tried = false;
+    const struct gate_answer answer = data_gate_ask(run, nodes, scope->state);
 
-    EACH_INJECTION (trial, engine)
-        for (size_t i = 0; i < state->count; i++) {
-            const struct ha_member *member = &state->members[i];
-            const char *before = engine->method.at_start->members[i].server.birth_times;
-            const char *now = member->server.birth_times;
-
-            if (trial->node != member->node || trial->fault != fault || trial->result == NULL ||
-                trial->refuted || effect_from_name(trial->result->effect.state) != EFFECT_ACTIVE)
-                continue;
-            if (before == NULL)
-                return arena_printf(engine->arena,
-                                    "to show that it kept its data, %s needs an agent newer than "
-                                    "1.0 and file systems with birth times",
-                                    member->node->name);
-            if (!trial->over || !(member->primary || member->streaming) || now == NULL ||
-                strcmp(before, now) != 0)
-                return arena_printf(engine->arena,
-                                    "%s has not returned from %s with its own data directory",
-                                    member->node->name, fault->name);
-            tried = true;
-        }
-    return tried ? NULL
-                 : arena_printf(engine->arena,
-                                "%s has not taken effect on a member in an earlier step",
-                                fault->name);
+    if (answer.reason == NULL) {
+        inject_all(run, nodes, params, scope);
+    } else if (!answer.unproven || !survey_again(run, scope->state)) {
+        run->engine->method.refused |= answer.unproven;
+        skip_whole(run, answer.reason);
+    }
 }
 
 void step_surveyed(void *argument, const struct ha_state *state)
@@ -490,8 +485,6 @@ void step_surveyed(void *argument, const struct ha_state *state)
     if ((engine->method.injections == NULL || run->step->risks_all_data) &&
         ha_awaits_answer(state) && survey_again(run, state))
         return;
-    if (lack == NULL && run->step->risks_all_data)
-        lack = data_not_kept(run, state);
     if (run->ramp != NULL) { /* its later levels stay on the node of the first */
         ramp_inject(run, NULL, state);
     } else if (run->step->kind == STEP_ACTION && !outlook_has_own_target(run->step)) {
@@ -516,7 +509,7 @@ void step_surveyed(void *argument, const struct ha_state *state)
     } else if (run->step->kind == STEP_SWITCHOVER) {
         switch_over(run, &nodes, params, state);
     } else {
-        inject_all(run, &nodes, params, &scope);
+        inject_if_safe(run, &nodes, params, &scope);
     }
 }
 

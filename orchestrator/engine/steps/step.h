@@ -25,6 +25,7 @@ struct step_run {
     size_t index;
     enum step_state state;
     int64_t due_ns, started_ns, ended_ns;
+    int64_t surveyed_ns;  /* when its last survey of the members began */
     int64_t booted_ns;    /* when it last waited for a booting node, or 0 */
     int64_t effective_ns; /* its first fault was injected; 0: none was so far */
     loop_handle timer;
@@ -55,6 +56,11 @@ struct action_wait {
     bool cut_short;                     /* by that limit */
 };
 
+/* An optional step that a node has refused in the preflight, and would affect from any target. */
+struct veto {
+    const char *step, *reason;
+};
+
 /* The state of the method, which method.c and the steps own. */
 struct method_run {
     struct step_run *steps;
@@ -67,10 +73,16 @@ struct method_run {
     loop_handle poll_timer;
     json_t *connections; /* for target_scope; NULL if no step needs them */
     struct connections_poll *connections_polls;
-    size_t switchovers;   /* and actions: requested and not refused */
-    const char *given_up; /* why the remaining steps are skipped, or NULL */
-    struct error failed;  /* of a step; ends the method */
-    bool skipped;         /* a step was, because a node cannot do it */
+    size_t switchovers;          /* and actions: requested and not refused */
+    const char *given_up;        /* why the remaining steps are skipped, or NULL */
+    struct error failed;         /* of a step; ends the method */
+    bool skipped;                /* a step was, because a node cannot do it */
+    bool refused;                /* a step was, for lack of a proof */
+    const char *restore_failure; /* of the trial restore, or NULL */
+    struct {
+        size_t count;
+        const struct veto *items;
+    } vetoes;
 };
 
 void step_begin(void *argument);
@@ -88,6 +100,17 @@ MUST_CHECK enum status switchover_start(struct step_run *run, const struct topol
                                         const struct ha_state *state, struct error *err);
 /* Blocking, at the end: a switchover that is under way is waited for. */
 void switchovers_end(struct engine *engine);
+
+/* ---- data_gate.c ---- */
+
+struct gate_answer {
+    const char *reason; /* NULL: the fault may be injected */
+    bool unproven;      /* a proof is missing, so the run cannot pass; else an ordinary skip */
+};
+
+/* Before each fault of a step, with the state from which its targets were resolved. */
+struct gate_answer data_gate_ask(const struct step_run *run, const struct target_nodes *targets,
+                                 const struct ha_state *state);
 
 /* ---- action.c ---- */
 

@@ -102,6 +102,15 @@ static void restore(struct sim_message *request)
                  primary->timeline + 1, primary->timeline, model_lsn(primary->lsn)));
 }
 
+static void try_restore(struct sim_message *request)
+{
+    const struct model_node *primary = model_primary();
+
+    if (sim_fetch_backup(request))
+        request->reply = sim_json("{'history':[{'timeline':%u, 'lsn':'%s'}]}", primary->timeline,
+                                  model_lsn(primary->lsn));
+}
+
 const struct sim_method sim_archive_methods[] = {
     {"archive.room", .reply = "{'free_bytes':1000000000000}"},
     {"archive.list", .reply = "{'files':[]}"},
@@ -113,5 +122,6 @@ const struct sim_method sim_archive_methods[] = {
     {.name = "archive.backlog"},
     {.name = "archive.clean"},
     {.name = "archive.wal"},
+    {"archive.trial", .serve = try_restore},
     {0},
 };

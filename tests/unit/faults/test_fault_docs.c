@@ -211,7 +211,8 @@ START_TEST(the_safety_page_lists_the_faults_that_endanger_application_data)
             continue;
         expected++;
         buffer_reset(&rows);
-        buffer_printf(&rows, "\n| `%s` | %s |\n", (*fault)->name, (*fault)->application_data);
+        buffer_printf(&rows, "\n| `%s` | %s | %s |\n", (*fault)->name,
+                      fault_cost_text((*fault)->cost), (*fault)->application_data);
         ck_assert_msg(strstr(section, buffer_text(&rows)) != NULL, "docs/safety.md lacks:%s",
                       buffer_text(&rows));
     }

@@ -96,9 +96,11 @@ static enum status await_primary(struct runbook *runbook, const struct topology_
 
 enum status runbook_restore(struct runbook *runbook, int64_t deadline_ns, struct error *err)
 {
-    const struct topology_node *node = runbook->memory.primary;
+    const struct topology_node *node =
+        runbook->ha->restorer != NULL ? runbook->ha->restorer : runbook->memory.primary;
     struct error problem = {0};
 
+    runbook->memory.primary = node;
     runbook_report_once(
         runbook, HA_EVENT_OF(restore, node->name),
         "all database nodes have lost their data: restoring the latest backup from the archive");

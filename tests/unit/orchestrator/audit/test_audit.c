@@ -764,6 +764,27 @@ START_TEST(a_manager_cannot_rebuild_into_a_tablespace_that_is_left)
 }
 END_TEST
 
+START_TEST(a_disk_fault_needs_a_layout_that_the_manager_can_rebuild)
+{
+    struct step step = {.name = "it", .kind = STEP_FAULT, .fault = fault_find("disk.shutdown")};
+    const struct scenario scenario = {.step_count = 1, .steps = &step, .recovery_ms = 60000};
+
+    ck_assert_uint_eq(rebuild_warnings(facts, &scenario).count, 0);
+    answer(PRIMARY, FACT_SERVER,
+           "{'data_bytes': 377487360000, 'layout': {'links': ['/d/pg_wal']}}");
+    ck_assert_ptr_null(rebuild_obstacle(facts, &scenario).text);
+    const struct rebuild_warnings warnings = rebuild_warnings(facts, &scenario);
+    ck_assert_uint_eq(warnings.count, 2);
+    ck_assert_str_eq(warnings.items[0].id, "rebuild-time");
+    ck_assert_ptr_nonnull(strstr(warnings.items[1].text, "/d/pg_wal is a symbolic link"));
+    answer(STANDBY, FACT_SERVER, "{'layout': {'obstacles': ['/a is a link']}}");
+    ck_assert_str_eq(rebuild_obstacle(facts, &scenario).id, "not-copyable");
+    step.fault = fault_find("node.power-loss");
+    ck_assert_ptr_null(rebuild_obstacle(facts, &scenario).text);
+    ck_assert_uint_eq(rebuild_warnings(facts, &scenario).count, 0);
+}
+END_TEST
+
 /* ---- order and fixes ---- */
 
 START_TEST(the_worst_finding_comes_first)
@@ -805,5 +826,6 @@ TEST_MAIN("audit", 20, setup, teardown, a_healthy_cluster_has_no_findings,
           an_older_agent_hides_only_what_it_does_not_report, parts_of_answers_can_be_unknown,
           a_newer_server_is_a_warning_of_each_run, without_a_primary_the_standbys_show_the_roles,
           the_preflight_applies_only_its_own_rules, a_copy_must_fit_into_the_recovery,
-          a_manager_cannot_rebuild_into_a_tablespace_that_is_left, the_worst_finding_comes_first,
+          a_manager_cannot_rebuild_into_a_tablespace_that_is_left,
+          a_disk_fault_needs_a_layout_that_the_manager_can_rebuild, the_worst_finding_comes_first,
           the_fix_fits_the_refusal_of_a_possible_primary)

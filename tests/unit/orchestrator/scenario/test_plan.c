@@ -235,10 +235,13 @@ END_TEST
 START_TEST(danger_to_application_data_is_named)
 {
     OWNED_BUFFER struct buffer harmless = BUFFER(65536), text = BUFFER(65536);
-    const struct scenario *erase = load("  - { fault: node.erase, target: n2 }\n");
+    const struct scenario *erase =
+        scenario_resolve(arena, load("  - { fault: node.erase, target: n2 }\n"), &topology, NULL);
 
     ck_assert_int_eq(plan_text(arena, erase, &topology, &state, 1, &text, NULL), STATUS_OK);
-    ck_assert_ptr_nonnull(strstr(buffer_text(&text), "\n  caution  application data: erases the"));
+    ck_assert_ptr_nonnull(
+        strstr(buffer_text(&text), "\n  caution  can cost a member's copy: erases"));
+    ck_assert_ptr_nonnull(strstr(buffer_text(&text), "\n  needs    another healthy member"));
     ck_assert_int_eq(
         plan_text(arena, load("  - { " KILL " }\n"), &topology, &state, 1, &harmless, NULL),
         STATUS_OK);

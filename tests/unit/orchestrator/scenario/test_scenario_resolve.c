@@ -7,6 +7,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "orchestrator/scenario/data_risk.h"
 #include "orchestrator/scenario/plan.h"
 #include "orchestrator/scenario/step_outlook.h"
 #include "tests/support/suite.h"
@@ -288,8 +289,8 @@ static bool is_lost(unsigned may, const char *method)
 {
     const struct ha_driver driver = {.name = "x", .ordeal_may = may};
 
-    return outlook_unrecoverable(arena, load(arena_printf(arena, "method: [%s]", method)),
-                                 &topology, &driver) != NULL;
+    return risk_unrecoverable(arena, load(arena_printf(arena, "method: [%s]", method)), &topology,
+                              &driver) != NULL;
 }
 
 #define ERASE "{ fault: node.erase, target: "

@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The last check before each fault of a run. A fault that would leave no member to rely on needs a
+ * proof from this run: for a loss of power, a member that has kept its data through the same fault;
+ * for any other, a restore (parts/archive_trial.c) from an archive that nothing has harmed since.
+ */
+#include <string.h>
+#include <sys/param.h>
+
+#include "lib/base/owned.h"
+#include "orchestrator/engine/engine_state.h"
+#include "orchestrator/scenario/data_risk.h"
+#include "orchestrator/scenario/plan.h"
+
+static bool may_have_acted(const struct injection *injection)
+{
+    return !injection->over || life_cycle_was_sent(injection->state);
+}
+
+/* A survey that began before a fault had ended may show its member as it was before. */
+static bool ended_before_survey(const struct injection *injection, const struct step_run *run)
+{
+    return injection->run->state == STEP_ENDED && injection->run->ended_ns <= run->surveyed_ns;
+}
+
+/* A healthy member proves nothing, since its HA manager may have rebuilt it on an erased drive. */
+static bool has_own_directories(const struct engine *engine, const struct ha_member *member)
+{
+    const char *before = ha_member_of(engine->method.at_start, member->node)->server.birth_times;
+    const char *now = member->server.birth_times;
+
+    return before != NULL && now != NULL && strcmp(before, now) == 0;
+}
+
+static bool takes_last_copy(const struct step_run *run, const struct target_nodes *targets,
+                            const struct ha_state *state)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    enum copy_history *history = arena_array(arena, state->count + 1, sizeof *history);
+
+    EACH_INJECTION (other, run->engine) {
+        const struct ha_member *member = ha_member_of(state, other->node);
+
+        if (member == NULL || !may_have_acted(other) || !risk_takes_copy(other->run->step))
+            continue;
+        enum copy_history past = !ended_before_survey(other, run)           ? COPY_UNDER_FAULT
+                                 : has_own_directories(run->engine, member) ? COPY_UNTOUCHED
+                                                                            : COPY_WAS_HIT;
+        history[member - state->members] = MAX(history[member - state->members], past);
+    }
+    return risk_takes_last_copy(run->step, targets, state, history);
+}
+
+/* ---- the trial of a fault on one member ---- */
+
+static bool is_trial(const struct injection *trial, const struct step_run *run)
+{
+    return (trial->node->roles & ROLE_DATABASE) != 0 && ended_before_survey(trial, run) &&
+           trial->result != NULL && !trial->refuted &&
+           effect_from_name(trial->result->effect.state) == EFFECT_ACTIVE;
+}
+
+/* The member may be off again when the last one loses power. */
+static void note_kept_data(const struct step_run *run, const struct ha_state *state)
+{
+    EACH_INJECTION (trial, run->engine) {
+        const struct ha_member *member = ha_member_of(state, trial->node);
+
+        trial->kept_data |= member != NULL && is_trial(trial, run) &&
+                            (member->primary || member->streaming) &&
+                            has_own_directories(run->engine, member);
+    }
+}
+
+static const char *trial_failure(const struct step_run *run)
+{
+    const struct engine *engine = run->engine;
+    const struct fault *fault = run->step->fault;
+    bool tried = false;
+
+    EACH_INJECTION (trial, engine) {
+        if (trial->fault != fault || !is_trial(trial, run))
+            continue;
+        if (ha_member_of(engine->method.at_start, trial->node)->server.birth_times == NULL)
+            return arena_printf(engine->arena,
+                                "to show that it kept its data, %s needs an agent newer than "
+                                "1.0 and file systems with birth times",
+                                trial->node->name);
+        if (!trial->kept_data)
+            return arena_printf(engine->arena,
+                                "%s has not returned from %s with its own data directory",
+                                trial->node->name, fault->name);
+        tried = true;
+    }
+    return tried ? NULL
+                 : arena_printf(engine->arena,
+                                "%s has not taken effect on a member in an earlier step",
+                                fault->name);
+}
+
+/* ---- the restore ---- */
+
+static const char *restore_failure(const struct step_run *run, const struct target_nodes *targets)
+{
+    const struct engine *engine = run->engine;
+    const char *lack = risk_restore_lack(engine->arena, engine->topology, engine->ha.driver);
+
+    if (lack != NULL || engine->method.restore_failure != NULL)
+        return lack != NULL ? lack : engine->method.restore_failure;
+    if (engine->ha.restorer == NULL)
+        return "this run has not restored the archive";
+    for (size_t i = 0; i < targets->count; i++)
+        if (risk_cost_on(run->step, targets->nodes[i]) == COST_ARCHIVE)
+            return arena_printf(engine->arena, "%s also holds the archive",
+                                targets->nodes[i]->name);
+    for (size_t i = 0; i < engine->scenario->step_count; i++)
+        if (engine->scenario->steps[i].cost == COST_ARCHIVE)
+            return arena_printf(engine->arena,
+                                "step %s can damage the archive after the trial restore",
+                                engine->scenario->steps[i].name);
+    return NULL;
+}
+
+/* ---- the answer ---- */
+
+/* What rules the step out, whatever the proofs say. */
+static const char *reason_to_skip(const struct step_run *run)
+{
+    EACH (veto, run->engine->method.vetoes)
+        if (strcmp(veto->step, run->step->name) == 0)
+            return veto->reason;
+    EACH_INJECTION (trial, run->engine)
+        if (run->step->cost == COST_EVERY_COPY && trial->run->step->of_trial &&
+            trial->fault == run->step->fault && trial->state == INJECTION_SKIPPED)
+            return trial->error.message;
+    return run->step->risks_all_data ? trial_failure(run) : NULL;
+}
+
+struct gate_answer data_gate_ask(const struct step_run *run, const struct target_nodes *targets,
+                                 const struct ha_state *state)
+{
+    const struct engine *engine = run->engine;
+    bool by_power = plan_needs_power(run->step);
+
+    note_kept_data(run, state);
+    const char *reason = reason_to_skip(run);
+    /* Without a power driver, each of the step's injections is skipped. */
+    if (reason != NULL || (by_power && !topology_has_power(engine->topology)) ||
+        !takes_last_copy(run, targets, state))
+        return (struct gate_answer){reason, false};
+    reason = by_power ? trial_failure(run) : restore_failure(run, targets);
+    if (reason == NULL)
+        return (struct gate_answer){0};
+    return (struct gate_answer){
+        arena_printf(engine->arena, "it could cost the last usable copy of the data, and %s",
+                     reason),
+        true};
+}
