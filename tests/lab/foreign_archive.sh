@@ -74,8 +74,6 @@ for tool in "${tools[@]}"; do
     cp "$labs/$lab/topology.yaml" "$topology"
     bin=$(sed -n 's/^  bin: //p' "$topology")
     sql n1 'CREATE TABLE kept AS SELECT 42 AS n'
-    expect 0 "$ordeal" plan "$work/scenario.yaml" -t "$topology"
-    says "archive +$tool.* /mnt"
 
     copy_lab
     expect 0 "$ordeal" run "$work/failover.yaml" -t "$topology" -o "$work/$tool-own"
@@ -92,5 +90,7 @@ for tool in "${tools[@]}"; do
     accept_until "$(date -u +%FT%TZ)"
     refused ahead "lies beyond the primary's position"
     for node in n1 n2 n3; do [ "$(sql $node 'TABLE kept')" = 42 ] || fail "$node has lost its data"; done
+    expect 0 "$ordeal" plan "$work/scenario.yaml" -t "$topology"
+    says "archive +$tool.* /mnt"
     expect 0 "$ordeal" lab down --name "$lab"
 done
