@@ -135,13 +135,15 @@ static enum status configure(const struct restore *restore, struct error *err)
     return put_file(restore, "recovery.signal", "", err);
 }
 
-static bool volume_is_full(const struct session *session)
+static bool volume_is_full(const struct restore *restore)
 {
     OWNED_ARENA struct arena *arena = arena_new();
+    int64_t least = MAX(LEAST_ROOM, restore->view != NULL ? restore->view->reserve_bytes : 0);
     struct statvfs info;
 
-    return statvfs(postgres_parent(arena, session), &info) == 0 &&
-           ((info.f_blocks > 0 && (int64_t) info.f_bavail * (int64_t) info.f_frsize < LEAST_ROOM) ||
+    return (statvfs(restore->request->data, &info) == 0 ||
+            statvfs(postgres_parent(arena, restore->session), &info) == 0) &&
+           ((info.f_blocks > 0 && (int64_t) info.f_bavail * (int64_t) info.f_frsize < least) ||
             (info.f_files > 0 && info.f_favail == 0));
 }
 
@@ -166,7 +168,7 @@ static int watch_volume(void *argument)
 {
     const struct volume_watch *watch = argument;
 
-    while (!volume_is_full(watch->restore->session))
+    while (!volume_is_full(watch->restore))
         sleep_ms(POLL_MS);
     while (eventfd_write(watch->filled, 1) == 0) /* the archiver may not have started yet */
         scratch_kill_programs(watch->restore->request->data, deadline_in_ms(STOP_MS));
@@ -284,10 +286,11 @@ static int64_t newly_restored(FILE *log)
 }
 
 /* Until it has read the archive to its end and takes writes on a timeline of its own. */
-static enum status await(const struct session *session, struct process *server, int64_t deadline_ns,
-                         struct error *err)
+static enum status await(const struct restore *restore, struct process *server, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
+    struct arena *arena = restore->arena;
+    const struct session *session = restore->session;
+    int64_t deadline_ns = restore->deadline_ns;
     const char *path = arena_printf(arena, "%s/restore.log", session->database.data);
     OWNED_FILE FILE *log = fopen(path, "re");
 
@@ -299,7 +302,7 @@ static enum status await(const struct session *session, struct process *server, 
         int ended = 0;
 
         work_reached(restored);
-        if (volume_is_full(session))
+        if (volume_is_full(restore))
             return refuse_full_volume(session, err);
         if (is_ready(session)) /* a refusal now will last, such as for a locale that is missing */
             return postgres_connect(session, NULL, NULL, deadline_ns, &connection, err);
@@ -498,7 +501,7 @@ static enum status use_server(const struct restore *restore, struct process *ser
     int64_t begun_ns = clock_boot_ns();
 
     TRY(start(restore, server, err));
-    TRY(await(restore->session, server, restore->deadline_ns, err));
+    TRY(await(restore, server, err));
     put_ms_since(restore, "recovery_ms", begun_ns);
     TRY(read_content(restore, err));
     quote_archiver(restore->session, restore->reply);
@@ -577,7 +580,7 @@ enum status archive_restore_in(const struct method_call *call, const struct tria
                          : request->rate.value > 0 ? run_slowly(&restore, err)
                                                    : run(&restore, err);
 
-    if (status == STATUS_FAILED && volume_is_full(&session))
+    if (status == STATUS_FAILED && volume_is_full(&restore))
         status = refuse_full_volume(&session, err);
     if (remove_copy(&session, call->deadline_ns, &removal) != STATUS_OK) {
         log_error(&removal);

@@ -9,6 +9,7 @@
 #include <sys/statvfs.h>
 
 #include "agents/archive/archive_methods.h"
+#include "agents/archive/scratch.h"
 #include "agents/archive/trial_view.h"
 #include "agents/postgres/copy/tree.h"
 #include "agents/postgres/postgres_local.h"
@@ -27,7 +28,7 @@ const char *archive_trial_beside_data(struct arena *arena, const struct session 
                      "ordeal-trial");
 }
 
-/* Only where a fifth of the free space stays: a running server may need that volume. */
+/* With a reserve, since a running server may need that volume. */
 static enum status choose_place(const struct archive_trial_request *request,
                                 struct trial_view *view, struct error *err)
 {
@@ -41,8 +42,10 @@ static enum status choose_place(const struct archive_trial_request *request,
         view->copy = places[i];
         if (!path_is_within(view->copy, view->layout.data) &&
             statvfs(tree_parent(arena, view->copy), &volume) == 0 &&
-            (int64_t) volume.f_bavail * (int64_t) volume.f_frsize >= needed)
+            (int64_t) volume.f_bavail * (int64_t) volume.f_frsize >= needed) {
+            view->reserve_bytes = needed - request->bytes;
             return STATUS_OK;
+        }
     }
     error_set(err, STATUS_REFUSED, "neither %s nor %s has %" PRId64 " MiB free",
               tree_parent(arena, places[0]), tree_parent(arena, places[1]), needed / MIB);
@@ -75,17 +78,32 @@ static struct texts preloaded(struct arena *arena, const struct method_call *cal
     return names;
 }
 
-/* systemd must not hear from the copy. */
-static const char *const *server_environment(struct arena *arena, const char *data)
+/*
+ * The archivers' working directories must not be the server's: a restore empties the spool. WAL-G
+ * renames what it has prefetched into pg_wal. This process is the job's.
+ */
+static enum status set_environment(struct trial_view *view, struct error *err)
 {
-    static const char notify[] = "NOTIFY_SOCKET=";
-    const char **all = process_environment(arena, pg_postmaster(data)), **kept = all;
+    struct arena *arena = view->layout.arena;
+    const char *annex = scratch_annex(arena, view->copy);
+    const char *const own[][2] = {
+        {"PGBACKREST_SPOOL_PATH", annex},
+        {"PGBACKREST_LOCK_PATH", annex},
+        {"WALG_PREFETCH_DIR", tree_path(arena, view->layout.data, "pg_wal")},
+        {"NOTIFY_SOCKET", ""}}; /* systemd must not hear from the copy */
+    const char **all = process_environment(arena, pg_postmaster(view->layout.data));
 
-    for (const char **entry = all; *entry != NULL; entry++)
-        if (strncmp(*entry, notify, strlen(notify)) != 0)
-            *kept++ = *entry;
-    *kept = NULL;
-    return all;
+    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
+        const char *setting = arena_printf(arena, "%s=%s", own[i][0], own[i][1]);
+
+        if (setenv(own[i][0], own[i][1], 1) != 0)
+            return error_system(err, "could not set environment variable %s", own[i][0]);
+        for (const char **entry = all; *entry != NULL; entry++)
+            if (strncmp(*entry, setting, strlen(own[i][0]) + 1) == 0)
+                *entry = setting;
+    }
+    view->environment = all;
+    return STATUS_OK;
 }
 
 enum status archive_trial(const struct method_call *call, json_t **ret_result, struct error *err)
@@ -100,7 +118,7 @@ enum status archive_trial(const struct method_call *call, json_t **ret_result, s
         return error_set(err, STATUS_UNSUPPORTED, "%s is not a database node", call->session->node);
     TRY(data_layout_read(arena, call->session, &view.layout, err));
     TRY(choose_place(request, &view, err));
-    view.environment = server_environment(arena, call->session->database.data);
+    TRY(set_environment(&view, err));
     inner.request = &(struct archive_restore_request){
         .argv = request->argv,
         .data = view.copy,

@@ -6,6 +6,7 @@
  */
 #include "agents/archive/trial_view.h"
 
+#include <fcntl.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -48,23 +49,24 @@ static enum status replace_targets(const struct trial_view *view, const char *di
     return STATUS_OK;
 }
 
-static enum status hide(struct arena *arena, const char *path, struct texts visible,
+/* Covers the volume with a small tmpfs, and mounts the visible directories in it again. */
+static enum status hide(const struct data_layout *layout, const char *volume, struct texts visible,
                         struct error *err)
 {
-    bool is_ancestor = false;
+    struct arena *arena = layout->arena;
+    OWNED_FD int covered = open(volume, O_PATH | O_CLOEXEC);
 
-    EACH (kept, visible) {
-        if (path_is_within(path, *kept))
+    EACH (path, visible)
+        if (path_is_within(volume, *path))
             return STATUS_OK;
-        is_ancestor = is_ancestor || path_is_within(*kept, path);
-    }
-    if (is_ancestor) {
-        for (const char *const *name = tree_names(arena, path); *name != NULL; name++)
-            TRY(hide(arena, tree_path(arena, path, *name), visible, err));
-    } else if (tree_type(path) == S_IFREG) {
-        return mount_over("/dev/null", path, err);
-    } else if (tree_type(path) == S_IFDIR && mount("tmpfs", path, "tmpfs", 0, NULL) != 0) {
-        return error_system(err, "could not mount a tmpfs on %s", path);
+    if (covered < 0 || mount("tmpfs", volume, "tmpfs", 0, "size=64m") != 0)
+        return error_system(err, "could not mount a tmpfs on %s", volume);
+    EACH (path, visible) {
+        if (!path_is_within(*path, volume))
+            continue;
+        TRY(postgres_files_create_all(arena, layout->session, *path, err));
+        TRY(mount_over(arena_printf(arena, "/proc/self/fd/%d%s", covered, *path + strlen(volume)),
+                       *path, err));
     }
     return STATUS_OK;
 }
@@ -83,7 +85,7 @@ enum status trial_view_mount(const struct trial_view *view, struct error *err)
                         &visible, err));
     TRY(mount_over(view->copy, layout->data, err));
     EACH (volume, view->erased)
-        TRY(hide(arena, tree_resolved(arena, *volume), visible, err));
+        TRY(hide(layout, tree_resolved(arena, *volume), visible, err));
     return STATUS_OK;
 }
 

@@ -11,6 +11,7 @@ struct trial_view {
     const char *copy;               /* a scratch directory with its annex, without symbolic links */
     struct texts erased;            /* volumes */
     const char *const *environment; /* of the running server, for its restore_command */
+    int64_t reserve_bytes;          /* must stay free on the volume of the copy */
 };
 
 /* Only inside mount_namespace_enter(). */

@@ -87,6 +87,7 @@ void engine_wind_up(struct engine *engine)
     recover(engine);
     run_part_end(engine, &part_manager);
     run_part_end(engine, &part_samples);
+    run_part_end(engine, &part_archive);
     collect_evidence(engine);
     run_part_end(engine, &part_tables);
     run_part_end(engine, &part_url);

@@ -11,10 +11,12 @@ static bool are_tied(const struct scenario *scenario, const struct plan_span *sp
                      size_t later)
 {
     const struct step *before = &scenario->steps[earlier], *after = &scenario->steps[later];
+    bool from_start = after->timing == STEP_AT_START ||
+                      (after->timing == STEP_AFTER && scenario->steps[after->reference].of_trial);
 
     return spans[later].start_ms < spans[earlier].end_ms || refers_to(before, later) ||
            (after->timing == STEP_AT_STEP && refers_to(after, earlier)) ||
-           (after->timing == STEP_AT_START && spans[later].start_ms == spans[earlier].start_ms) ||
+           (from_start && spans[later].start_ms == spans[earlier].start_ms) ||
            after->kind == STEP_POWER;
 }
 

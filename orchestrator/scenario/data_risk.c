@@ -241,7 +241,7 @@ void risk_resolve(struct arena *arena, const struct topology *topology, struct s
 
 bool risk_needs_restore(const struct step *step)
 {
-    return step->cost == COST_EVERY_COPY && !plan_needs_power(step);
+    return step->cost == COST_EVERY_COPY && risk_erases(step);
 }
 
 const char *risk_restore_lack(struct arena *arena, const struct topology *topology,
@@ -308,7 +308,7 @@ const char *risk_condition(struct arena *arena, const struct step *step,
     if (!risk_takes_copy(step))
         return arena_printf(arena, "the consent of every database node: its policy must allow %s",
                             step->fault->name);
-    if (step->cost != COST_EVERY_COPY)
+    if (step->cost != COST_EVERY_COPY || !(plan_needs_power(step) || risk_erases(step)))
         return plan_needs_power(step) || step->cost == COST_ARCHIVE
                    ? NULL
                    : "another healthy member, and a layout that can be rebuilt";

@@ -6,7 +6,7 @@
 . tests/support/lab.sh "$1" "t-consent-$$"
 topology=$labs/$lab/topology.yaml
 
-policy() { printf 'schema: ordeal/policy-1\ntarget: yes\n%s\n' "$2" | on "$1" install -m 600 /dev/stdin /var/lib/ordeal/policy.yaml; } # NODE LINE
+policy() { printf 'schema: ordeal/policy-1\ntarget: yes\n%s\n' "$2" | on "$1" install -m 600 /dev/stdin /var/lib/ordeal/agent/policy.yaml; } # NODE LINE
 inject() { expect "$1" "$ordeal" inject "${@:2}" -t "$topology"; } # CODE ARGUMENT...
 
 lab_up -t topologies/lab-archive.yaml

@@ -70,10 +70,10 @@ for tool in "${tools[@]}"; do
     refused command 'the restored server exited during recovery'
     set_restore_command DEFAULT
 
-    # The configuration would be erased with the data.
+    # The link to the configuration would be erased with the data.
     erased=/var/lib/postgresql/${config##*/}
     on c1 mount -t tmpfs tmpfs /var/lib/postgresql
-    for node in $members c1; do on "$node" install -o postgres "$config" "$erased"; done
+    for node in $members c1; do on "$node" ln -s "$config" "$erased"; done
     sed "s#config: $config#config: $erased#" "$topology" >"$work/erased.yaml"
     refused config 'could not fetch the latest backup' "$work/erased.yaml"
 

@@ -49,7 +49,7 @@ static bool restore_has(const struct engine *engine, const char *param, const ch
 
 static bool is_asked(const struct engine *engine)
 {
-    return names(engine, "archive") || names(engine, "restore");
+    return names(engine, "archive") || names(engine, "restore") || archive_needs_trial(engine);
 }
 
 int64_t archive_restore_ms(const struct engine *engine)
@@ -125,15 +125,17 @@ enum status archive_query(struct engine *engine, struct arena *arena, const char
     return STATUS_OK;
 }
 
-void archive_clean(struct engine *engine, const char *node, const char *folder)
+bool archive_clean(struct engine *engine, const char *node, const char *folder)
 {
     struct error error = {0};
 
     if (cluster_call(engine->cluster, node,
                      REQUEST_OF(archive_clean, .run = engine->run, .folder = folder,
                                 .timeout_ms = KNOWN(removal_ms(engine))),
-                     removal_ms(engine) + ARCHIVE_ANSWER_MS, NULL, &error) != STATUS_OK)
-        journal_note(engine->journal, "could not remove %s on %s: %s", folder, node, error.message);
+                     removal_ms(engine) + ARCHIVE_ANSWER_MS, NULL, &error) == STATUS_OK)
+        return true;
+    journal_note(engine->journal, "could not remove %s on %s: %s", folder, node, error.message);
+    return false;
 }
 
 /* ---- before ---- */
@@ -299,8 +301,7 @@ static bool is_recent(const struct engine *engine, const struct ha_member *prima
 /* It depends on a backup, or may damage the newest one. */
 static bool needs_own_backup(const struct step *step)
 {
-    return risk_erases(step) || risk_needs_restore(step) ||
-           (step->kind == STEP_FAULT && step->fault->cost == COST_ARCHIVE);
+    return risk_erases(step) || (step->kind == STEP_FAULT && step->fault->cost == COST_ARCHIVE);
 }
 
 /* A backup that makes a new one needless, or NULL. A timed restore must not replay other runs. */
@@ -631,5 +632,7 @@ const struct run_part part_archive = {
     .size = sizeof(struct archive_run),
     .check = archive_check_costs,
     .begin = archive_begin,
+    .resume = archive_resume_trial,
+    .end = archive_end_trial,
     .collect = archive_collect,
 };

@@ -34,15 +34,19 @@ struct archive_run {
     uint64_t stalled_lsn; /* of the segment at which a wait for the archiver gave up; 0: none */
     uint64_t late_lsn;    /* from where the restore waited for WAL; 0: it did not */
     int64_t late_ms;
-    struct opt_int spare_mib; /* of the scratch space, after what a restore needs */
+    const struct topology_node *trial_node; /* was asked for a trial restore; or NULL */
+    struct opt_int spare_mib;               /* of the scratch space, after what a restore needs */
 };
 
 struct archive_run *archive_of(const struct engine *engine);
 /* Refuses a restore for which there is no room, and says what the checks will cost. */
 void archive_check_costs(struct engine *engine, struct facts *facts);
-/* If a step may need the archive: sets ha.restorer, or method.restore_failure. Fails on an abort.
- */
+/* May a step erase the last copy, so that the run relies on the archive? */
+bool archive_needs_trial(const struct engine *engine);
+/* Then it sets ha.restorer, or method.restore_failure. Fails only on an abort. */
 MUST_CHECK enum status archive_try_restore(struct engine *engine, struct error *err);
+void archive_resume_trial(struct engine *engine, const struct record *record);
+void archive_end_trial(struct engine *engine);
 /* These two take each survey of the method. `faults` had been injected when it began. */
 void archive_note_target(struct engine *engine, const struct ha_state *state, size_t faults);
 void archive_traffic_poll(struct engine *engine, const struct ha_state *state);
@@ -63,7 +67,7 @@ MUST_CHECK enum status archive_query(struct engine *engine, struct arena *arena,
                                      json_t *argv, int64_t stall_ms, int64_t user_limit_ms,
                                      const char **ret_text, struct error *err);
 /* A job that was killed at its deadline, or whose node was too slow, has left its folder there. */
-void archive_clean(struct engine *engine, const char *node, const char *folder);
+bool archive_clean(struct engine *engine, const char *node, const char *folder);
 /* Shows what is waited for, and for how long at most; 0: while it makes progress. */
 void archive_announce(struct engine *engine, const char *what, const char *node, int64_t within_ms);
 /* The reply with which a restore succeeded must have all that was asked for. */

@@ -70,7 +70,7 @@ static void check_origin(struct engine *engine, struct facts *facts)
         else
             preflight_warn(engine, found->rule->id, NULL, found->text, NULL);
     }
-    if (writes_to_archive(engine->scenario) &&
+    if ((writes_to_archive(engine->scenario) || archive_needs_trial(engine)) &&
         origin_require_archiving(&facts->state, &off) != STATUS_OK)
         preflight_refuse(engine, "archive-mode", NULL, off.hint, "%s", off.message);
 }

@@ -8,12 +8,13 @@
 #include "orchestrator/audit/costs.h"
 #include "orchestrator/base/hint.h"
 #include "orchestrator/engine/parts/archive.h"
+#include "orchestrator/record/record.h"
 #include "orchestrator/scenario/data_risk.h"
 #include "topologies/archive/requests.h"
 
 enum { MIB = 1024 * 1024 };
 
-static bool is_needed(const struct engine *engine)
+bool archive_needs_trial(const struct engine *engine)
 {
     for (size_t i = 0; i < engine->scenario->step_count; i++)
         if (risk_needs_restore(&engine->scenario->steps[i]))
@@ -36,6 +37,12 @@ static struct texts erased_volumes(const struct engine *engine, const struct top
     return paths;
 }
 
+/* That of a scan, which a member's policy lists already. */
+static const char *trial_folder(const struct engine *engine)
+{
+    return archiver_scan_fetched(engine->arena, engine->topology).folder;
+}
+
 static enum status ask_trial(struct engine *engine, const struct topology_node *node,
                              const char *last, const struct archive_trial_reply **ret_reply,
                              struct error *err)
@@ -45,21 +52,19 @@ static enum status ask_trial(struct engine *engine, const struct topology_node *
     const struct archive_use own = archiver_use(topology), use = archiver_latest(own.archiver, own);
     const struct job_limits limits =
         engine_job_limits(engine, ARCHIVE_STALL_MS, topology->archive.restore_ms);
-    const char *folder =
-        archiver_scan_fetched(arena, topology).folder; /* a member's policy has it */
-    enum status status = CLUSTER_CALL(
+
+    archive_of(engine)->trial_node = node;
+    JOURNAL(engine->journal, restore_trial, .node = node->name, .passed = false);
+    return CLUSTER_CALL(
         arena, engine->cluster, node->name, archive_trial, limits.call_ms, ret_reply, err,
         .run = engine->run, .timeout_ms = limits.timeout_ms, .stall_ms = limits.stall_ms,
         .argv = texts_of_json(arena, archiver_argv(use.archiver->fetch, &use)),
         .restore_command = archiver_command(arena, use.archiver->restore_command, &use),
-        .folder = folder, .bytes = costs_restore_mib(engine->preflight.data_mib) * MIB,
+        .folder = trial_folder(engine),
+        .bytes = costs_restore_mib(engine->preflight.data_mib) * MIB,
         .erased = erased_volumes(engine, node),
         .preload = texts_of_argv(topology->archive.restore_libraries).count > 0,
         .last_segment = last);
-
-    if (status != STATUS_OK)
-        archive_clean(engine, node->name, folder);
-    return status;
 }
 
 static enum status require_position(const struct archive_trial_reply *reply,
@@ -102,6 +107,7 @@ static enum status try_restore(struct engine *engine, struct error *err)
     TRY(require_position(reply, primary, err));
     journal_note(engine->journal, "%s has restored the latest backup and the WAL through %s",
                  primary->node->name, last);
+    JOURNAL(engine->journal, restore_trial, .node = primary->node->name, .passed = true);
     engine->ha.restorer = primary->node;
     return STATUS_OK;
 }
@@ -110,11 +116,29 @@ enum status archive_try_restore(struct engine *engine, struct error *err)
 {
     struct error failure = {0};
 
-    if (!is_needed(engine) || try_restore(engine, &failure) == STATUS_OK)
+    if (!archive_needs_trial(engine) || try_restore(engine, &failure) == STATUS_OK)
         return STATUS_OK;
     TRY(cluster_pause(engine->cluster, 0, err));
     error_context(&failure, "the trial restore failed");
     engine->method.restore_failure = error_with_hint(engine->arena, &failure);
     journal_note(engine->journal, "%s", engine->method.restore_failure);
     return STATUS_OK;
+}
+
+void archive_resume_trial(struct engine *engine, const struct record *record)
+{
+    RECORD_EACH (record, restore_trial, trial) {
+        archive_of(engine)->trial_node = topology_node(engine->topology, trial->node);
+        engine->ha.restorer = trial->passed ? archive_of(engine)->trial_node : NULL;
+    }
+}
+
+/* One that was interrupted or killed has left its copy, perhaps on the data volume. */
+void archive_end_trial(struct engine *engine)
+{
+    const struct topology_node *node = archive_of(engine)->trial_node;
+
+    if (node != NULL && engine->ha.restorer == NULL &&
+        !archive_clean(engine, node->name, trial_folder(engine)))
+        engine_unclean(engine, node->name, "the copy of the trial restore may be left");
 }

@@ -2,7 +2,7 @@
 /*
  * The last check before each fault of a run. A fault that would leave no member to rely on needs a
  * proof from this run: for a loss of power, a member that has kept its data through the same fault;
- * for any other, a restore (parts/archive_trial.c) from an archive that nothing has harmed since.
+ * for an erase, a restore (parts/archive_trial.c) from an archive that nothing has harmed since.
  */
 #include <string.h>
 #include <sys/param.h>
@@ -98,13 +98,54 @@ static const char *trial_failure(const struct step_run *run)
                                 fault->name);
 }
 
+/* No further member is given to a power driver that is known to erase. */
+static bool has_failed_trial(const struct step_run *run)
+{
+    EACH_INJECTION (trial, run->engine)
+        if (trial->run->step->of_trial && trial->fault == run->step->fault &&
+            is_trial(trial, run) && !trial->kept_data)
+            return true;
+    return false;
+}
+
 /* ---- the restore ---- */
 
-static const char *restore_failure(const struct step_run *run, const struct target_nodes *targets)
+static bool is_being_erased(const struct step_run *run, const struct topology_node *node)
+{
+    EACH_INJECTION (other, run->engine)
+        if (other->node == node && risk_erases(other->run->step) && may_have_acted(other) &&
+            !ended_before_survey(other, run))
+            return true;
+    return false;
+}
+
+/* The archive is restored only when no member has a data directory. */
+static bool leads_to_restore(const struct step_run *run, const struct target_nodes *targets,
+                             const struct ha_state *state)
+{
+    for (const struct ha_member *member = state->members; member < state->members + state->count;
+         member++)
+        if (!member->erased && !target_includes(targets, member->node) &&
+            !is_being_erased(run, member->node))
+            return false;
+    return risk_erases(run->step);
+}
+
+/* A new backup would be the latest, and so the one to restore. */
+static bool changes_archive(const struct step *step)
+{
+    return step->cost == COST_ARCHIVE ||
+           (step->kind == STEP_FAULT && (step->fault->paths & PATHS_ARCHIVE) != 0);
+}
+
+static const char *restore_failure(const struct step_run *run, const struct target_nodes *targets,
+                                   const struct ha_state *state)
 {
     const struct engine *engine = run->engine;
     const char *lack = risk_restore_lack(engine->arena, engine->topology, engine->ha.driver);
 
+    if (!leads_to_restore(run, targets, state))
+        return "no other member is healthy";
     if (lack != NULL || engine->method.restore_failure != NULL)
         return lack != NULL ? lack : engine->method.restore_failure;
     if (engine->ha.restorer == NULL)
@@ -114,9 +155,9 @@ static const char *restore_failure(const struct step_run *run, const struct targ
             return arena_printf(engine->arena, "%s also holds the archive",
                                 targets->nodes[i]->name);
     for (size_t i = 0; i < engine->scenario->step_count; i++)
-        if (engine->scenario->steps[i].cost == COST_ARCHIVE)
+        if (changes_archive(&engine->scenario->steps[i]))
             return arena_printf(engine->arena,
-                                "step %s can damage the archive after the trial restore",
+                                "step %s can change the archive after the trial restore",
                                 engine->scenario->steps[i].name);
     return NULL;
 }
@@ -146,9 +187,9 @@ struct gate_answer data_gate_ask(const struct step_run *run, const struct target
     const char *reason = reason_to_skip(run);
     /* Without a power driver, each of the step's injections is skipped. */
     if (reason != NULL || (by_power && !topology_has_power(engine->topology)) ||
-        !takes_last_copy(run, targets, state))
+        !(has_failed_trial(run) || takes_last_copy(run, targets, state)))
         return (struct gate_answer){reason, false};
-    reason = by_power ? trial_failure(run) : restore_failure(run, targets);
+    reason = by_power ? trial_failure(run) : restore_failure(run, targets, state);
     if (reason == NULL)
         return (struct gate_answer){0};
     return (struct gate_answer){

@@ -449,7 +449,18 @@ static bool survey_again(struct step_run *run, const struct ha_state *state)
     return true;
 }
 
-/* A member that is late, boots or starts may yet turn out to be healthy. */
+/* A step that overlaps another keeps its time. */
+static bool awaits_standby(const struct step_run *run, const struct ha_state *state)
+{
+    for (const struct ha_member *member = state->members; member < state->members + state->count;
+         member++)
+        if (member->running && !member->primary && !member->streaming)
+            return run->step->timing != STEP_AT_STEP &&
+                   !deadline_passed(run->started_ns + TARGET_MS * NS_PER_MS);
+    return false;
+}
+
+/* A member that is late, boots, starts or reconnects may yet turn out to be healthy. */
 static void inject_if_safe(struct step_run *run, const struct target_nodes *nodes, json_t *params,
                            const struct target_scope *scope)
 {
@@ -457,6 +468,8 @@ static void inject_if_safe(struct step_run *run, const struct target_nodes *node
 
     if (answer.reason == NULL) {
         inject_all(run, nodes, params, scope);
+    } else if (answer.unproven && awaits_standby(run, scope->state)) {
+        survey_soon(run);
     } else if (!answer.unproven || !survey_again(run, scope->state)) {
         run->engine->method.refused |= answer.unproven;
         skip_whole(run, answer.reason);

@@ -11,7 +11,7 @@ set_fsync() { # NODE off|on; on a node that has just booted its server may not a
 }
 
 boots() { # NODE: its power is back, and its services start, as at any boot
-    until_ok 60 journal_has '"event":"fault.undone".*"node":"'"$1"'"'
+    until_ok 60 journal_has '"event":"fault.undone".*"step":"cut".*"node":"'"$1"'"'
     until_ok 20 start_postgres "$1"
 }
 
@@ -22,11 +22,12 @@ unsynced_run() {
     standbys=$(printf '%s\n' n1 n2 n3 | grep -v "$node")
     scenario fsync-off <<'END_METHOD'
 method:
+  - { name: unsynced, pause: 3s } # after the trial of the power driver
   - { name: cut, fault: node.power-loss, target: { role: standby, mode: all }, for: 1s }
   - { name: lose, fault: node.power-loss, target: { role: primary }, with-step: cut, for: 12s, expect: { failover: yes } }
 END_METHOD
     begin
-    until_ok 40 journal_has '"phase":"baseline"'
+    until_ok 40 journal_has '"event":"step.start".*"step":"unsynced"'
     for standby in $standbys; do until_ok 10 set_fsync "$standby" off; done
     for standby in $standbys; do boots "$standby"; done
     until_ok 60 journal_has '"event":"ha.promote"'

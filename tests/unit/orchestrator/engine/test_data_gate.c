@@ -73,6 +73,28 @@ START_TEST(a_failed_restore_is_followed_by_no_erase)
 }
 END_TEST
 
+START_TEST(an_interrupted_trial_is_removed)
+{
+    sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE(ALL)));
+    SIM_RULE(.method = "archive.trial", .lose = true, .then = sim_interrupt);
+    ASSERT_RUN(EXIT_ABORTED, "interrupted");
+    ASSERT_SENT(1, "archive.backup", NULL);
+    ASSERT_SENT(1, "archive.clean", "{'node':'n1'}");
+}
+END_TEST
+
+START_TEST(a_member_that_is_down_with_its_data_rules_the_restore_out)
+{
+    sim_prepare(WITH_ARCHIVE,
+                BACKED_UP("{ fault: disk.shutdown, target: n3, for: 1s }, " ERASE("[n1, n2]")));
+    SIM_RULE(.method = "postgres.state", .node = "n3", .phase = "method",
+             .reply = "{'receiver':null}");
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "no other member is healthy");
+    ASSERT_EVENTS(1, "restore.trial", "{'passed':true}");
+    ck_assert_int_eq(injections_of("node.erase"), 0);
+}
+END_TEST
+
 START_TEST(an_optional_step_that_lacks_its_proof_does_not_pass)
 {
     sim_prepare(WITH_ARCHIVE,
@@ -101,7 +123,7 @@ START_TEST(damage_to_the_archive_voids_the_trial)
 {
     sim_prepare(WITH_ARCHIVE, BACKED_UP("{ name: lie, fault: archive.command, target: n1, for: 2s, "
                                         "with: { kind: lie } }, " ERASE(ALL)));
-    ASSERT_RUN(EXIT_INCONCLUSIVE, "step lie can damage the archive");
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "step lie can change the archive");
     ck_assert_int_eq(injections_of("node.erase"), 0);
 }
 END_TEST
@@ -109,7 +131,7 @@ END_TEST
 START_TEST(only_a_disk_fault_needs_another_healthy_member)
 {
     sim_prepare("", METHOD_OF(KILL_STANDBYS ", { fault: disk.shutdown, target: n1, for: 1s }"));
-    ASSERT_RUN(EXIT_INCONCLUSIVE, LAST_COPY "the topology has no archive");
+    ASSERT_RUN(EXIT_INCONCLUSIVE, LAST_COPY "no other member is healthy");
     ck_assert_int_eq(injections_of("disk.shutdown"), 0);
 
     sim_prepare("", METHOD_OF(KILL_STANDBYS ", " CUT("n1")));
@@ -133,7 +155,7 @@ START_TEST(all_members_lose_power_only_after_one_has_kept_its_data)
         sim_prepare("", scenarios[i]);
         sim.power_erases = true;
         ASSERT_RUN(EXIT_INCONCLUSIVE, "has not returned from node.power-loss with its own data");
-        ASSERT_EVENTS(0, "fault.inject", "{'node':'n1'}");
+        ASSERT_SENT(1, "fault.inject", NULL);
     }
 }
 END_TEST
@@ -390,7 +412,8 @@ START_TEST(no_shipped_scenario_costs_data_without_passing_the_gate)
 }
 END_TEST
 
-TEST_MAIN("data gate", 120, NULL, sim_remove,
+TEST_MAIN("data gate", 120, NULL, sim_remove, an_interrupted_trial_is_removed,
+          a_member_that_is_down_with_its_data_rules_the_restore_out,
           the_last_erase_follows_a_restore_on_the_member_that_will_restore,
           a_failed_restore_is_followed_by_no_erase,
           an_optional_step_that_lacks_its_proof_does_not_pass,
