@@ -21,15 +21,16 @@
 enum {
     CLOCK_ERROR_S = 2, /* between the storage and a member, with rounding */
     WATCH_S = 10,
-    LATE_S = 60,   /* a file that is later than this is not put down to a wrong clock */
-    RECENT_S = 600 /* if it is also this young, WAL keeps arriving */
+    LONG_WATCH_S = 70, /* the usual archive_timeout, and an upload */
+    LATE_S = 60,       /* a file that is later than this is not put down to a wrong clock */
+    RECENT_S = 600     /* if it is also this young, WAL keeps arriving */
 };
 
 struct decision {
     struct arena *arena;
     const struct origin_evidence *evidence;
     const struct ha_member *primary;
-    int64_t created_s, now_s;
+    int64_t created_s, now_s, promoted_s;
     struct opt_int settled_s; /* from then on, no member wrote another timeline */
     struct origin origin;
 };
@@ -72,15 +73,22 @@ static bool predates_cluster(const struct decision *decision, uint32_t timeline)
     return false;
 }
 
-static struct opt_int settled_at(const struct decision *decision)
+static int64_t promoted_at(const struct decision *decision)
 {
-    const struct ha_state *state = &decision->evidence->state;
     int64_t at_s = 0;
 
     EACH (file, decision->evidence->files) /* the oldest dates the promotion */
         if (timeline_of(file) == decision->primary->timeline &&
             (at_s == 0 || file->written_s < at_s))
             at_s = file->written_s;
+    return at_s;
+}
+
+static struct opt_int settled_at(const struct decision *decision)
+{
+    const struct ha_state *state = &decision->evidence->state;
+    int64_t at_s = decision->promoted_s;
+
     for (size_t i = 0; i < state->count; i++) {
         const char *started = state->members[i].server.started;
 
@@ -128,6 +136,8 @@ static void check_arrival(struct decision *decision, const struct archived_file 
     int64_t late_s = file->written_s - decision->settled_s.value;
     int64_t quiet_s = MAX(decision->now_s - decision->settled_s.value, 0);
     bool goes_on = late_s > LATE_S && decision->now_s - file->written_s <= RECENT_S;
+    /* Only a restart explains it, and a clone has restarts, too. */
+    int64_t watch_s = file->written_s - decision->promoted_s > LATE_S ? LONG_WATCH_S : WATCH_S;
 
     if (!decision->settled_s.known)
         found_file(decision, ORIGIN_UNCHECKED, file,
@@ -138,7 +148,7 @@ static void check_arrival(struct decision *decision, const struct archived_file 
             arena_printf(decision->arena, "arrived at %s, when no member was on timeline %" PRIu32,
                          timestamp_text(decision->arena, file->written_s), timeline_of(file)));
     else
-        decision->origin.watch_s = MAX(WATCH_S - quiet_s, 0);
+        decision->origin.watch_s = MAX(watch_s - quiet_s, decision->origin.watch_s);
 }
 
 static bool is_in_history(const struct decision *decision, const struct archived_file *file)
@@ -204,7 +214,8 @@ struct origin origin_decide(struct arena *arena, const struct origin_evidence *e
 
     decision.created_s = origin_created_s(decision.primary);
     if (timestamp_parse(decision.primary->answer.time, &decision.now_s))
-        decision.settled_s = settled_at(&decision);
+        decision.promoted_s = promoted_at(&decision);
+    decision.settled_s = settled_at(&decision);
     EACH (file, evidence->files)
         check_file(&decision, file);
     check_system(&decision);

@@ -140,8 +140,10 @@ START_TEST(only_a_timeline_that_was_just_abandoned_is_watched)
 {
     members[0].answer.time = timestamp_text(arena, REJOINED + 5);
     ck_assert_int_eq(origin_decide(arena, &evidence).watch_s, 0);
-    add(WAL(1, 30), REJOINED);
+    add(WAL(1, 30), PROMOTED + 10);
     ck_assert_int_eq(origin_decide(arena, &evidence).watch_s, 7);
+    add(WAL(1, 31), REJOINED);
+    ck_assert_int_eq(origin_decide(arena, &evidence).watch_s, 67);
     members[0].answer.time = timestamp_text(arena, NOW);
     ck_assert_int_eq(origin_decide(arena, &evidence).watch_s, 0);
 }
