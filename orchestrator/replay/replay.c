@@ -11,6 +11,7 @@
 #include "lib/base/utf8.h"
 #include "lib/base/version.h"
 #include "lib/data/json.h"
+#include "orchestrator/scenario/data_risk.h"
 
 void replay_done(struct replay *replay)
 {

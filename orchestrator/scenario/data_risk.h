@@ -9,6 +9,9 @@
 
 #include "orchestrator/scenario/scenario.h"
 
+/* Begins the names of the steps that try the power driver. */
+#define POWER_TRIAL "power-trial."
+
 /* Does the step replace a volume with an empty one? */
 bool risk_erases(const struct step *step);
 /* Can it cost the data on its targets, whatever they hold? */

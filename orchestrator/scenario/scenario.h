@@ -81,9 +81,6 @@ struct step {
     bool optional;
 };
 
-/* The names of such steps begin so. */
-#define POWER_TRIAL "power-trial."
-
 /* The checks whose `max` may be a named duration. */
 enum { LIMITED_CHECKS = 2 };
 extern const char *const scenario_limited_checks[LIMITED_CHECKS];

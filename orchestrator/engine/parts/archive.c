@@ -630,7 +630,7 @@ static void archive_collect(struct engine *engine)
 
 const struct run_part part_archive = {
     .size = sizeof(struct archive_run),
-    .check = archive_check_costs,
+    .check = archive_check,
     .begin = archive_begin,
     .resume = archive_resume_trial,
     .end = archive_end_trial,

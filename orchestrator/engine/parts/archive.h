@@ -39,8 +39,8 @@ struct archive_run {
 };
 
 struct archive_run *archive_of(const struct engine *engine);
-/* Refuses a restore for which there is no room, and says what the checks will cost. */
-void archive_check_costs(struct engine *engine, struct facts *facts);
+/* Refuses another cluster's archive, or a restore without room; says what the checks will cost. */
+void archive_check(struct engine *engine, struct facts *facts);
 /* May a step erase the last copy, so that the run relies on the archive? */
 bool archive_needs_trial(const struct engine *engine);
 /* Then it sets ha.restorer, or method.restore_failure. Fails only on an abort. */

@@ -75,7 +75,7 @@ static void check_origin(struct engine *engine, struct facts *facts)
         preflight_refuse(engine, "archive-mode", NULL, off.hint, "%s", off.message);
 }
 
-void archive_check_costs(struct engine *engine, struct facts *facts)
+void archive_check(struct engine *engine, struct facts *facts)
 {
     enum { NOTABLE_MIB = 1024 };
     const struct values checks = {engine->scenario->checks};

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The last check before each fault of a run. A fault that would leave no member to rely on needs a
- * proof from this run: for a loss of power, a member that has kept its data through the same fault;
- * for an erase, a restore (parts/archive_trial.c) from an archive that nothing has harmed since.
+ * A fault that would leave no member to rely on needs a proof from this run: for a loss of power, a
+ * member that has kept its data through the same fault; for an erase, a restore
+ * (parts/archive_trial.c) from an archive that nothing has harmed since.
  */
+#include "orchestrator/engine/steps/data_gate.h"
+
 #include <string.h>
 #include <sys/param.h>
 

@@ -9,6 +9,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/engine/parts/parts.h"
+#include "orchestrator/engine/steps/data_gate.h"
 #include "orchestrator/scenario/step_outlook.h"
 #include "topologies/ha/blast_radius.h"
 

@@ -101,17 +101,6 @@ MUST_CHECK enum status switchover_start(struct step_run *run, const struct topol
 /* Blocking, at the end: a switchover that is under way is waited for. */
 void switchovers_end(struct engine *engine);
 
-/* ---- data_gate.c ---- */
-
-struct gate_answer {
-    const char *reason; /* NULL: the fault may be injected */
-    bool unproven;      /* a proof is missing, so the run cannot pass; else an ordinary skip */
-};
-
-/* Before each fault of a step, with the state from which its targets were resolved. */
-struct gate_answer data_gate_ask(const struct step_run *run, const struct target_nodes *targets,
-                                 const struct ha_state *state);
-
 /* ---- action.c ---- */
 
 enum { ACTION_MINUTES = 15 };

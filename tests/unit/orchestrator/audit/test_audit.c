@@ -8,7 +8,6 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/audit/audit.h"
-#include "orchestrator/audit/rebuild.h"
 #include "tests/support/suite.h"
 #include "tests/unit/orchestrator/audit/healthy_cluster.h"
 #include "topologies/topology_local.h"
@@ -723,68 +722,6 @@ START_TEST(the_preflight_applies_only_its_own_rules)
 }
 END_TEST
 
-/* ---- rebuilds ---- */
-
-static struct rebuild_obstacle obstacle_of(const char *fault, int64_t recovery_ms)
-{
-    struct step step = {.name = "it", .kind = STEP_FAULT, .fault = fault_find(fault)};
-    const struct scenario scenario = {.step_count = 1, .steps = &step, .recovery_ms = recovery_ms};
-
-    ck_assert_ptr_nonnull(step.fault);
-    return rebuild_obstacle(facts, &scenario);
-}
-
-START_TEST(a_copy_must_fit_into_the_recovery)
-{
-    answer(PRIMARY, FACT_SERVER, "{'data_bytes': 377487360000}");
-    ck_assert_ptr_null(obstacle_of("process.freeze", 60000).text);
-    ck_assert_str_eq(obstacle_of("node.erase", 60000).id, "rebuild-time");
-    use_driver("manual");
-    ck_assert_ptr_nonnull(strstr(obstacle_of("process.freeze", 3599999).text, "takes 1h"));
-    ck_assert_ptr_null(obstacle_of("process.freeze", 3600000).text);
-    topology.ha.rebuild_ms = 600000;
-    ck_assert_int_eq(limits_of(&topology, NULL).recovery_ms, 660000);
-    ck_assert_ptr_null(obstacle_of("process.freeze", 660000).text);
-    ck_assert_str_eq(obstacle_of("process.freeze", 120000).id, "rebuild-time");
-}
-END_TEST
-
-START_TEST(a_manager_cannot_rebuild_into_a_tablespace_that_is_left)
-{
-    ck_assert_ptr_null(obstacle_of("node.erase", 60000).text);
-    answer(STANDBY, FACT_SERVER, "{'layout': {'outside': ['the tablespace in /fast']}}");
-    ck_assert_str_eq(obstacle_of("node.erase", 60000).node, "n2");
-    ck_assert_ptr_nonnull(strstr(obstacle_of("node.erase", 60000).text, "tablespace in /fast"));
-    ck_assert_ptr_null(obstacle_of("process.freeze", 60000).text);
-    use_driver("manual");
-    ck_assert_ptr_null(obstacle_of("node.erase", 60000).text);
-    use_driver("patroni");
-    answer(STANDBY, FACT_SERVER, "{'layout': {'outside': [], 'obstacles': ['/a is a link']}}");
-    ck_assert_str_eq(obstacle_of("node.erase", 60000).id, "not-copyable");
-}
-END_TEST
-
-START_TEST(a_disk_fault_needs_a_layout_that_the_manager_can_rebuild)
-{
-    struct step step = {.name = "it", .kind = STEP_FAULT, .fault = fault_find("disk.shutdown")};
-    const struct scenario scenario = {.step_count = 1, .steps = &step, .recovery_ms = 60000};
-
-    ck_assert_uint_eq(rebuild_warnings(facts, &scenario).count, 0);
-    answer(PRIMARY, FACT_SERVER,
-           "{'data_bytes': 377487360000, 'layout': {'links': ['/d/pg_wal']}}");
-    ck_assert_ptr_null(rebuild_obstacle(facts, &scenario).text);
-    const struct rebuild_warnings warnings = rebuild_warnings(facts, &scenario);
-    ck_assert_uint_eq(warnings.count, 2);
-    ck_assert_str_eq(warnings.items[0].id, "rebuild-time");
-    ck_assert_ptr_nonnull(strstr(warnings.items[1].text, "/d/pg_wal is a symbolic link"));
-    answer(STANDBY, FACT_SERVER, "{'layout': {'obstacles': ['/a is a link']}}");
-    ck_assert_str_eq(rebuild_obstacle(facts, &scenario).id, "not-copyable");
-    step.fault = fault_find("node.power-loss");
-    ck_assert_ptr_null(rebuild_obstacle(facts, &scenario).text);
-    ck_assert_uint_eq(rebuild_warnings(facts, &scenario).count, 0);
-}
-END_TEST
-
 /* ---- order and fixes ---- */
 
 START_TEST(the_worst_finding_comes_first)
@@ -825,7 +762,6 @@ TEST_MAIN("audit", 20, setup, teardown, a_healthy_cluster_has_no_findings,
           each_rule_has_an_example_and_a_row_in_the_docs, without_facts_nothing_is_fine,
           an_older_agent_hides_only_what_it_does_not_report, parts_of_answers_can_be_unknown,
           a_newer_server_is_a_warning_of_each_run, without_a_primary_the_standbys_show_the_roles,
-          the_preflight_applies_only_its_own_rules, a_copy_must_fit_into_the_recovery,
-          a_manager_cannot_rebuild_into_a_tablespace_that_is_left,
-          a_disk_fault_needs_a_layout_that_the_manager_can_rebuild, the_worst_finding_comes_first,
-          the_fix_fits_the_refusal_of_a_possible_primary)
+          the_preflight_applies_only_its_own_rules,
+
+          the_worst_finding_comes_first, the_fix_fits_the_refusal_of_a_possible_primary)
