@@ -73,7 +73,10 @@ static void check_standby(struct replication *all, const char *node, struct chec
         return;
     }
     struct opt_lsn lsn = own_position(standby);
-    if (!standby->streaming)
+    if (!standby->streaming && !lsn.known && strcmp(standby->state, "streaming") == 0)
+        reasons_add(&all->doubtful, "%s did not answer, but the primary lists it as streaming",
+                    node);
+    else if (!standby->streaming)
         reasons_add(&all->bad, "the WAL receiver of %s is not streaming", node);
     else if (standby->timeline != all->timeline)
         reasons_add(&all->bad, "%s follows timeline %" PRId64 ", but the primary is on timeline %u",

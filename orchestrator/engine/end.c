@@ -61,6 +61,17 @@ static void recover(struct engine *engine)
         engine_unclean(engine, NULL, text);
 }
 
+/* A request fails at once while a broken connection is being made again. */
+static void await_agents(struct engine *engine)
+{
+    struct error error = {0};
+
+    if (!engine_hurried(engine) &&
+        cluster_wait_connected(engine->cluster, NULL, deadline_in_ms(STATE_MS), &error) !=
+            STATUS_OK)
+        engine_routine_note(engine, "%s", error.message);
+}
+
 static void collect_evidence(struct engine *engine)
 {
     assert(!load_is_running(engine));
@@ -87,8 +98,10 @@ void engine_wind_up(struct engine *engine)
     recover(engine);
     run_part_end(engine, &part_manager);
     run_part_end(engine, &part_samples);
+    await_agents(engine);
     run_part_end(engine, &part_archive);
     collect_evidence(engine);
+    await_agents(engine);
     run_part_end(engine, &part_tables);
     run_part_end(engine, &part_url);
     run_part_end(engine, &part_leftovers);

@@ -673,6 +673,20 @@ static void load_abort(struct engine *engine)
                          REQUEST_OF(load_stop, .run = engine->run), START_MS, NULL, NULL);
 }
 
+/* It asks twice: commits made while the members are read would look like differences. */
+static enum status request_stop(struct engine *engine, struct error *err)
+{
+    const struct workload_run *self = workload_of(engine);
+    enum status status = on_each_load(engine, "load.stop", stop_params, err);
+    int64_t deadline_ns = deadline_in_ms(STATE_MS);
+
+    if (status == STATUS_OK || engine_hurried(engine))
+        return status;
+    for (size_t i = 0; i < self->count; i++)
+        TRY(cluster_wait_connected(engine->cluster, self->nodes[i].node->name, deadline_ns, err));
+    return on_each_load(engine, "load.stop", stop_params, err);
+}
+
 static void load_end(struct engine *engine)
 {
     struct workload_run *self = workload_of(engine);
@@ -682,7 +696,7 @@ static void load_end(struct engine *engine)
     if (!load_is_running(engine))
         return;
     self->stopping = true;
-    enum status status = on_each_load(engine, "load.stop", stop_params, &error);
+    enum status status = request_stop(engine, &error);
     if (status == STATUS_OK)
         status = cluster_wait(engine->cluster, all_ended, engine,
                               deadline_in_ms(drain_ms + STOP_MARGIN_MS), &error);

@@ -127,6 +127,7 @@ static void note_primary(struct runbook *runbook, const struct ha_state *state)
 enum status runbook_poll(struct runbook *runbook, struct arena *arena, struct ha_state *ret_state,
                          struct error *err)
 {
+    runbook_route_returned(runbook);
     TRY(ha_ask(runbook->ha, arena, ret_state, err));
     if (runbook->memory.primary != NULL) {
         memory_learn(&runbook->memory, ret_state);

@@ -49,13 +49,14 @@ struct runbook {
     bool allow_loss; /* the election of `chosen` was not safe, and the topology allows that */
     const struct topology_node *chosen;
     const struct topology_node *routed; /* where the endpoint is open; NULL: closed */
-    int64_t opened_ns;                  /* since then */
-    int64_t looked_ns;                  /* last look at all members */
-    int64_t accepted_ns;                /* last look at which the primary accepted */
-    int64_t starting_ns;                /* since when its server is up without accepting; 0: not */
-    int64_t io_error_ns;                /* since when logins fail with an I/O error; 0: not */
-    int64_t start_stall_ms;             /* a server that starts may stand still for so long */
-    bool alarmed;                       /* this outage has been told */
+    size_t unrouted;        /* client nodes that were not connected when it last changed */
+    int64_t opened_ns;      /* since then */
+    int64_t looked_ns;      /* last look at all members */
+    int64_t accepted_ns;    /* last look at which the primary accepted */
+    int64_t starting_ns;    /* since when its server is up without accepting; 0: not */
+    int64_t io_error_ns;    /* since when logins fail with an I/O error; 0: not */
+    int64_t start_stall_ms; /* a server that starts may stand still for so long */
+    bool alarmed;           /* this outage has been told */
     size_t said_count;
     struct said *said; /* of this outage */
     size_t care_count;
@@ -133,6 +134,8 @@ MUST_CHECK enum status runbook_tidy_slots(struct runbook *runbook, const struct 
 
 /* On all client nodes that are connected; only noted when the topology routes by itself. */
 MUST_CHECK enum status runbook_close_endpoint(struct runbook *runbook, struct error *err);
+/* Repeats the last change for a client node that has missed it, and is connected again. */
+void runbook_route_returned(struct runbook *runbook);
 MUST_CHECK enum status runbook_open_endpoint(struct runbook *runbook,
                                              const struct topology_node *node, struct error *err);
 

@@ -5,9 +5,19 @@
 
 enum { ROUTE_TIMEOUT_MS = 2000 };
 
+static size_t count_absent_clients(const struct ha *ha)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < ha->topology->node_count; i++)
+        count += (ha->topology->nodes[i].roles & ROLE_CLIENT) != 0 &&
+                 !cluster_connected(ha->cluster, ha->topology->nodes[i].name);
+    return count;
+}
+
 /*
- * Routes all client nodes at once. A node that is not connected has lost its workload with its
- * agent. STATUS_NOT_FOUND means that no workload runs there, so no client needs the route yet.
+ * Routes all connected client nodes at once. STATUS_NOT_FOUND means that no workload runs there, so
+ * no client needs the route yet.
  */
 static enum status route(struct runbook *runbook, const struct topology_node *node,
                          struct error *err)
@@ -26,6 +36,7 @@ static enum status route(struct runbook *runbook, const struct topology_node *no
                 REQUEST_OF(load_route, .run = runbook_run(runbook), .open = node != NULL,
                            .host = node != NULL ? node->name : NULL),
                 .timeout_ms = ROUTE_TIMEOUT_MS};
+    runbook->unrouted = count_absent_clients(runbook->ha);
     if (count > 0)
         cluster_call_all(runbook->ha->cluster, requests, count);
     for (size_t i = 0; i < count; i++) {
@@ -39,6 +50,15 @@ static enum status route(struct runbook *runbook, const struct topology_node *no
         error_context(err, "endpoint on client node %s", requests[i].node);
     }
     return status;
+}
+
+void runbook_route_returned(struct runbook *runbook)
+{
+    size_t unrouted = runbook->unrouted;
+
+    if (count_absent_clients(runbook->ha) < unrouted &&
+        route(runbook, runbook->routed, NULL) != STATUS_OK)
+        runbook->unrouted = unrouted;
 }
 
 enum status runbook_close_endpoint(struct runbook *runbook, struct error *err)
