@@ -7,6 +7,7 @@
  * allocation. A scenario first runs undisturbed, and must pass. Its messages are grouped by phase,
  * method and subject, and the seed picks one of each group. For each of those and each kind of
  * disturbance, a child process repeats the run and checks the invariants (sim_invariants.c).
+ * Each disturbance has one exit code, and any other needs a row in `exceptions`.
  *
  * A run's name says all about it: SCENARIO,DISTURBANCE,PHASE,NODE,METHOD,NUMBER,SEED.
  */
@@ -71,6 +72,11 @@ static size_t choose(size_t count)
     return random_next(&random_state) % count;
 }
 
+static bool fits(const char *text, const char *pattern)
+{
+    return fnmatch(pattern, text, FNM_EXTMATCH) == 0;
+}
+
 /* ---- the disturbances ---- */
 
 static void spoil(struct sim_message *message)
@@ -130,8 +136,6 @@ static void expect_abort(int code)
 /* The second signal may leave a failover unfinished, but no fault. */
 static void expect_undone(int code)
 {
-    SIM_REQUIRE(code == EXIT_ABORTED || code == EXIT_NOT_RECOVERED,
-                "exit code %d after two signals: %s", code, sim_run.reason);
     SIM_REQUIRE(code == EXIT_NOT_RECOVERED || model_is_healthy(),
                 "exit code 3, but the cluster is not healthy");
     EACH (fault, sim.faults)
@@ -155,23 +159,126 @@ static const struct disturbance {
     const char *messages; /* a pattern for "PHASE METHOD" */
     struct sim_rule rule; /* without after_ms, the seed decides whether the request arrives */
     void (*check)(int exit_code);
+    int code;   /* the usual exit code; by default the run passes */
     bool extra; /* without EXTENT=full, only for the messages of the faults */
 } disturbances[] = {
     {"lose", OF_AGENTS, .rule = {.lose = true}},
     {"delay", "* !(action.start)", .rule = {.delay_ms = 2000}},
     {"fail", "* !(action.start|*.status|load.ended)", {.status = STATUS_FAILED}, .extra = true},
-    {"spoil", OF_AGENTS, .rule = {.edit = spoil}},
+    {"spoil", OF_AGENTS, .rule = {.edit = spoil}, .code = EXIT_ABORTED},
     {"no-effect", "@(* fault.inject|method fault.@(observe|witness))",
-     .rule = {.edit = deny_effect}},
+     .rule = {.edit = deny_effect}, .code = EXIT_INCONCLUSIVE},
     {"disconnect", OF_AGENTS, {.then = sim_disconnect}, .extra = true},
     {"reboot", OF_AGENTS, .rule = {.then = sim_reboot}},
     {"interrupt",
      "*",
      {.then = sim_interrupt, .after_ms = SIM_BEFORE_REPLY_MS},
-     .check = expect_abort},
-    {"interrupt-twice", "*", {.then = interrupt_twice}, .check = expect_undone},
-    {"die", "*", {.then = sim_die, .after_ms = SIM_BEFORE_REPLY_MS}, .check = expect_recovered},
+     .check = expect_abort,
+     .code = EXIT_ABORTED},
+    {"interrupt-twice",
+     "*",
+     {.then = interrupt_twice},
+     .check = expect_undone,
+     .code = EXIT_ABORTED},
+    {"die",
+     "*",
+     {.then = sim_die, .after_ms = SIM_BEFORE_REPLY_MS},
+     .check = expect_recovered,
+     .code = EXIT_ABORTED},
 };
+
+/* ---- the expected outcomes ---- */
+
+#define NO_REPLY "@(lose|delay|fail|disconnect|reboot)"
+#define NO_SESSION "@(disconnect|reboot)"
+
+static const struct exception {
+    const char *disturbances;
+    const char *messages; /* a pattern for "PHASE NODE METHOD" */
+    const char *reason;   /* a pattern for that of the verdict */
+    int code;
+    bool unconfirmed; /* the cleanup was disturbed, so code 5 needs no leftover in the model */
+} exceptions[] = {
+    /* The run cannot begin, or cannot record a fault. */
+    {NO_REPLY, "preflight *", "*", .code = EXIT_REFUSED},
+    {NO_REPLY, "prepare *", "*", .code = EXIT_ABORTED},
+    {"no-effect", "prepare *", "*", .code = EXIT_ABORTED},
+    {"reboot", "baseline *", "*", .code = EXIT_ABORTED},
+    {"fail", "* journal.sync", "*could not sync*", .code = EXIT_ABORTED},
+
+    /* A fault is not known to have had its effect. */
+    {NO_REPLY, "* @(fault.@(supported|inject|observe)|node.permits|heartbeat)", "*",
+     .code = EXIT_INCONCLUSIVE},
+    /* The failover waited for the reply. */
+    {NO_REPLY, "method * @(power|postgres.*|load.route)", "failover-time: too close*",
+     .code = EXIT_INCONCLUSIVE},
+    /* Evidence is missing. */
+    {NO_REPLY, "recovery c1 @(load.stop|load.ended|user-load.stop|consumers.poll|file.read)", "*",
+     .code = EXIT_INCONCLUSIVE},
+    {NO_REPLY, "recovery endpoint load.ended", "*", .code = EXIT_INCONCLUSIVE},
+    {NO_REPLY, "checks * @(file|postgres|archive).*", "*", .code = EXIT_INCONCLUSIVE},
+    {NO_REPLY, "recovery * postgres.state", "Ordeal stopped its load early*",
+     .code = EXIT_INCONCLUSIVE},
+    /* One of the above, for another request to that node. */
+    {NO_SESSION, "!(preflight *)", "*", .code = EXIT_INCONCLUSIVE},
+
+    /* With two members down, no standby may be promoted. */
+    {"reboot", "@(baseline|method) n? *", "failover-time: the expected failover did not*",
+     .code = EXIT_FAIL},
+    /* The error says that the backup cannot be restored. */
+    {"fail", "* archive.restore", "restore: *", .code = EXIT_FAIL},
+
+    /* A member stays down: it went down while no HA driver ran, or its repair was cut short. */
+    {"reboot", "@(prepare|recovery|checks) *", "n? is not clean*", .code = EXIT_NOT_RECOVERED},
+    {"@(lose|delay)", "recovery * postgres.rewind", "n? is not clean*", .code = EXIT_NOT_RECOVERED},
+    {"interrupt-twice", "@(method|recovery) *", "*", .code = EXIT_NOT_RECOVERED},
+    /* The removal of the stated load, a slot or the tables is not confirmed. */
+    {"@(" NO_REPLY "|spoil)", "@(recovery * fault.undo|checks * load.prepare)", "*",
+     EXIT_NOT_RECOVERED, .unconfirmed = true},
+    /* The cleanup does not wait for an agent that has broken the protocol. */
+    {"spoil", "* heartbeat", "could not *invalid reply*", EXIT_NOT_RECOVERED, .unconfirmed = true},
+};
+
+/* Without a node, of the whole cluster. No node is confirmed clean without a primary. */
+static bool has_leftover(const char *node)
+{
+    if (node == NULL || !model_primary()->accepting)
+        return sim.has_tables || !model_is_healthy();
+    EACH (fault, sim.faults)
+        if (fault->open && same(fault->agent->name, node))
+            return true;
+    return sim_agent(node)->off || (model_find(node) != NULL && !model_at(node)->accepting);
+}
+
+static void check_causes(void)
+{
+    const json_t *causes = json_object_get(sim_event("run.end", NULL), "unclean");
+
+    SIM_REQUIRE(json_array_size(causes) > 0, "run.end has no cause for: %s", sim_run.reason);
+    for (size_t i = 0; i < json_array_size(causes); i++) {
+        const json_t *cause = json_array_get(causes, i);
+
+        SIM_REQUIRE(has_leftover(json_text(cause, "node", NULL)),
+                    "the model has no leftover for: %s", json_text(cause, "text", ""));
+    }
+}
+
+static void check_outcome(const struct disturbance *disturbance, const char *message, int code)
+{
+    bool unedited = disturbance->rule.edit != NULL && complaint == NULL; /* its node was off */
+
+    if (code == (unedited ? EXIT_PASS : disturbance->code))
+        return;
+    for (const struct exception *row = exceptions; row < exceptions + COUNT(exceptions); row++) {
+        if (row->code != code || !fits(disturbance->name, row->disturbances) ||
+            !fits(message, row->messages) || !fits(sim_run.reason, row->reason))
+            continue;
+        if (code == EXIT_NOT_RECOVERED && !row->unconfirmed)
+            check_causes();
+        return;
+    }
+    sim_fail("exit code %d instead of %d: %s", code, disturbance->code, sim_run.reason);
+}
 
 /* ---- one run ---- */
 
@@ -213,14 +320,15 @@ static _Noreturn void run_disturbed(const char *name)
     sim_run.dead_ms = choose(2) == 0 ? 500 : 35000; /* within the leases, or after the sessions */
 
     int code = sim_execute();
+    if (getenv("SIM_RUN") != NULL)
+        dprintf(STDOUT_FILENO, "%s", sim_run.output);
     SIM_REQUIRE(rule->matches >= number, "the run has no such message");
     SIM_REQUIRE(complaint == NULL || (code != EXIT_PASS && sim_says(complaint)),
                 "exit code %d (%s) despite: %s", code, sim_run.reason, complaint);
+    check_outcome(disturbance, arena_printf(sim.arena, "%s %s %s", phase, node, method), code);
     if (disturbance->check != NULL)
         disturbance->check(code);
     *run_count += rule->edit == NULL || complaint != NULL; /* a node that is off does not reply */
-    if (getenv("SIM_RUN") != NULL)
-        dprintf(STDOUT_FILENO, "%s", sim_run.output);
     sim_remove();
     _exit(0);
 }
@@ -255,11 +363,6 @@ static const char *topic_of(const json_t *params)
 
     return last != NULL ? arena_strndup(sim.arena, uid, (size_t) (last - uid))
                         : strchrnul(json_text(params, "name", ""), '.');
-}
-
-static bool fits(const char *text, const char *pattern)
-{
-    return fnmatch(pattern, text, FNM_EXTMATCH) == 0;
 }
 
 static int increment(json_t *counts, const char *key)
@@ -318,6 +421,21 @@ START_TEST(invariants_hold)
 }
 END_TEST
 
+/* Runs that the default selection omits, and that once ended with a false verdict. */
+START_TEST(rare_runs_keep_them)
+{
+    static const char *const names[] = {
+        "power-loss,lose,method,c1,heartbeat,1,1",
+        "overlap,disconnect,recovery,c1,load.stop,1,1",
+        "kill,disconnect,checks,n3,postgres.state,2,1",
+        "archive,disconnect,checks,n1,file.list,1,1",
+    };
+
+    for (size_t i = 0; i < COUNT(names); i++)
+        ck_assert_msg(keeps_invariants(names[i]), "%s", names[i]);
+}
+END_TEST
+
 int main(void)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -343,6 +461,10 @@ int main(void)
         tcase_add_loop_test(cases, invariants_hold, (int) i, (int) i + 1);
         suite_add_tcase(suite, cases);
     }
+    TCase *rare = tcase_create("rare");
+    tcase_set_timeout(rare, 600);
+    tcase_add_test(rare, rare_runs_keep_them);
+    suite_add_tcase(suite, rare);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);
     int failed = srunner_ntests_failed(runner);
