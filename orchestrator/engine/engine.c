@@ -351,7 +351,7 @@ struct engine *engine_new(const struct engine_options *options)
                              .last_ack = on_last_ack,
                              .progress = on_member_progress};
     name_run(engine);
-    engine->recovery = recovery_new(arena);
+    engine->recovery = recovery_new(arena, options->topology->node_count);
     run_parts_new(engine);
     load_new(engine);
     return engine;

@@ -147,7 +147,7 @@ void steps_advance(struct engine *engine); /* schedule what has become due */
 void steps_ha_event(struct engine *engine, enum event_kind event); /* starts those with `or-at` */
 
 /* ---- recovery.c ---- */
-struct recovery_run *recovery_new(struct arena *arena);
+struct recovery_run *recovery_new(struct arena *arena, size_t nodes);
 MUST_CHECK enum status recovery_run(struct engine *engine, struct error *err);
 /* How long the workload goes on after the cluster has recovered. */
 int64_t recovery_load_ms(const struct scenario *scenario);

@@ -21,17 +21,17 @@ enum { LATE_BEFORE_STOP_MS = 5000, LATE_POLLS = 4 };
 
 struct recovery_run {
     int64_t polled_ns, deadline_ns;
-    int64_t late_ns;    /* how long late answers have held it up */
-    json_t *powered_on; /* has a key for each such node */
-    bool booted;        /* it had to wait for a boot */
-    bool again;         /* after a further outage, which does not count as recovery time */
+    int64_t late_ns;  /* how long late answers have held it up */
+    bool *powered_on; /* for each node */
+    bool booted;      /* it had to wait for a boot */
+    bool again;       /* after a further outage, which does not count as recovery time */
 };
 
-struct recovery_run *recovery_new(struct arena *arena)
+struct recovery_run *recovery_new(struct arena *arena, size_t nodes)
 {
     struct recovery_run *recovery = arena_alloc(arena, sizeof *recovery);
 
-    recovery->powered_on = json_own(arena, json_object());
+    recovery->powered_on = arena_array(arena, nodes, sizeof *recovery->powered_on);
     return recovery;
 }
 
@@ -60,7 +60,7 @@ static void power_on_if_silent(struct engine *engine, const struct topology_node
                      REQUEST_OF(power, .run = engine->run, .node = node->name, .word = "on"),
                      POWER_MS, NULL, &error) != STATUS_OK)
         journal_note(engine->journal, "could not power on %s: %s", node->name, error.message);
-    json_object_set_new(engine->recovery->powered_on, node->name, json_true());
+    engine->recovery->powered_on[node - topology->nodes] = true;
     boots_begin(engine_injector(engine)->boots, node);
 }
 
@@ -69,7 +69,7 @@ static void on_boot_awaited(void *argument, const struct topology_node *node, bo
 {
     struct engine *engine = argument;
 
-    if (waiting && json_object_get(engine->recovery->powered_on, node->name) == NULL)
+    if (waiting && !engine->recovery->powered_on[node - engine->topology->nodes])
         power_on_if_silent(engine, node);
     engine->recovery->booted = true;
     engine_allow_interrupt(engine, waiting);
