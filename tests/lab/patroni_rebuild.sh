@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# tier: full
+# takes: 150 s
+# Under Patroni, a disk fault needs a layout that can be rebuilt, and a rebuild is awaited through a spread checkpoint.
+. tests/support/lab.sh "$1" "t-rebuild-$$"
+. tests/support/patroni.sh
+
+sed 's/^    log_checkpoints.*/&\n    checkpoint_timeout: 90s/' topologies/lab-patroni.yaml >"$work/lab.yaml"
+lab_up -t "$work/lab.yaml"
+
+on n2 install -m 600 /dev/null "$pg_data/unreadable"
+run_expecting 4 layout disk-vanished
+says 'unreadable cannot be read'
+expect 4 "$ordeal" inject disk.shutdown --target n1 --for 1s -t "$topology"
+says 'unreadable cannot be read'
+on n2 rm "$pg_data/unreadable"
+
+# Patroni's default.
+on n3 sed -i 's/"fast"/"spread"/' /var/lib/ordeal/patroni/patroni.yml
+patronictl reload --force "$(patronictl list -f tsv | awk 'NR == 2 { print $1 }')" n3 >/dev/null
+sql n1 CHECKPOINT
+sql n1 'CREATE TABLE dirty (n int); INSERT INTO dirty SELECT generate_series(1, 400000)'
+cat >"$work/erase.yaml" <<END
+schema: ordeal/scenario-1
+title: Erase a standby
+workload: { clients: 2, rate: 50/s }
+baseline: { for: 3s }
+method: [{ fault: node.erase, target: n3 }]
+recovery: { timeout: 30s, settle: 1s }
+checks: { durability: {} }
+END
+run_expecting 0 spread "$work/erase.yaml"
+says 'writing the checkpoint for a base backup'
