@@ -87,13 +87,23 @@ static void count_all(struct durability *d)
     token_counts_add(&d->counts, histogram, d->verified);
 }
 
+/* Then it may have committed more after the ledgers, or one of the members, had been read. */
+static bool load_may_run(const struct durability *d)
+{
+    const struct event_load_end *end = RECORD_LAST(d->record, load_end);
+
+    return end != NULL && end->workers < 0;
+}
+
 static void count_strangers(struct durability *d, const struct token_strangers *strangers)
 {
-    if (!d->holes)
+    bool incomplete = d->holes || load_may_run(d);
+
+    if (!incomplete)
         d->counts.garbage += strangers->garbage;
     d->counts.in_doubt += strangers->reserved;
     d->counts.in_doubt_present += strangers->reserved;
-    if (strangers->garbage > 0 && d->holes)
+    if (strangers->garbage > 0 && incomplete)
         reasons_add(&d->doubtful, "the primary has %s that the incomplete ledgers do not list",
                     transactions(d, strangers->garbage));
 }
@@ -147,6 +157,11 @@ static void compare_standby(struct durability *d, const char *node, const struct
 
     if (strcmp(present->system_identifier, primary->system_identifier) != 0)
         reasons_add(&d->wrong, "%s has a different system identifier than %s", node, primary->node);
+    if (difference.extra + difference.missing > 0 && difference.odd == 0 && load_may_run(d)) {
+        reasons_add(&d->doubtful,
+                    "%s differs from the primary, but the workload may not have ended", node);
+        return;
+    }
     if (difference.extra > 0 || difference.odd > 0)
         reasons_add(&d->wrong, "%s has %s that the primary does not have", node,
                     transactions(d, difference.extra + difference.odd));

@@ -153,7 +153,9 @@ MUST_CHECK enum status recovery_run(struct engine *engine, struct error *err);
 int64_t recovery_load_ms(const struct scenario *scenario);
 const struct injector *engine_injector(struct engine *engine);
 void recovery_undo_unknown(struct engine *engine); /* all that the agents still have of this run */
-void recovery_reach_nodes(struct engine *engine);  /* powered on where they are silent */
+/* Only a silent node, and only if Ordeal manages the members. */
+void recovery_power_on(struct engine *engine, const struct topology_node *node);
+void recovery_reach_nodes(struct engine *engine); /* powered on where they are silent */
 
 /* ---- collect.c ---- */
 /* Copies a file of a node's spool into an open file, which errors call `path`. */

@@ -47,7 +47,7 @@ static void say(void *argument, const char *line)
  * reason is powered on only if Ordeal manages the members: an HA manager may have fenced it,
  * and it would come back as a second primary.
  */
-static void power_on_if_silent(struct engine *engine, const struct topology_node *node)
+void recovery_power_on(struct engine *engine, const struct topology_node *node)
 {
     const struct topology *topology = engine->topology;
     const struct topology_node *power = topology_first(topology, ROLE_POWER);
@@ -70,7 +70,7 @@ static void on_boot_awaited(void *argument, const struct topology_node *node, bo
     struct engine *engine = argument;
 
     if (waiting && !engine->recovery->powered_on[node - engine->topology->nodes])
-        power_on_if_silent(engine, node);
+        recovery_power_on(engine, node);
     engine->recovery->booted = true;
     engine_allow_interrupt(engine, waiting);
 }
@@ -296,7 +296,7 @@ void recovery_reach_nodes(struct engine *engine)
     struct error error = {0};
 
     for (size_t i = 0; i < engine->topology->node_count; i++)
-        power_on_if_silent(engine, &engine->topology->nodes[i]);
+        recovery_power_on(engine, &engine->topology->nodes[i]);
     engine_allow_interrupt(engine, true);
     if (boots_await(engine_injector(engine)->boots, NULL, &error) != STATUS_OK)
         journal_note(engine->journal, "%s", error.message);

@@ -54,12 +54,27 @@ void steps_give_up(struct engine *engine, const char *reason)
         engine->method.steps[i].declined |= engine->method.steps[i].state < STEP_RUNNING;
 }
 
+/* A node that the built-in failover has fenced does not boot by itself. */
+static void power_on_fenced(struct engine *engine)
+{
+    for (size_t i = 0; i < engine->topology->node_count; i++) {
+        const struct topology_node *node = &engine->topology->nodes[i];
+        bool under_fault = false;
+
+        EACH_INJECTION (injection, engine)
+            under_fault = under_fault || (injection->node == node && !injection->over);
+        if (!under_fault)
+            recovery_power_on(engine, node);
+    }
+}
+
 static enum status recover(struct step_run *run, bool *ret_late, struct error *err)
 {
     struct engine *engine = run->engine;
     OWNED_WAIT struct ha_wait *wait = ha_wait_begin(&engine->ha, HA_STALL_MS);
 
     units_release(engine, NULL);
+    power_on_fenced(engine);
     TRY(boots_await(engine_injector(engine)->boots, NULL, err));
     int64_t deadline_ns = deadline_in_ms(run->step->pause_ms);
     TRY(engine->ha.driver->recover(&engine->ha, deadline_ns, err));

@@ -364,6 +364,22 @@ START_TEST(the_next_fault_waits_until_the_cluster_is_healthy)
 }
 END_TEST
 
+START_TEST(a_pause_until_healthy_powers_a_fenced_node_on)
+{
+    sim_prepare("", "method: [" KILL_PRIMARY ", { pause: 10s }, { pause: until-healthy }]\n");
+    ASSERT_PASSES();
+    ASSERT_SENT(1, "power", "{'phase':'method', 'params':{'word':'on'}}");
+}
+END_TEST
+
+START_TEST(a_workload_that_cannot_be_stopped_fails_no_check)
+{
+    sim_prepare("", SHORT_FAULT);
+    SIM_RULE(.method = "load.stop", .status = STATUS_FAILED);
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "could not stop the workload");
+}
+END_TEST
+
 static void prepare_trial(bool option)
 {
     sim_prepare(
@@ -452,5 +468,7 @@ TEST_MAIN("steps", 60, NULL, sim_remove, a_fault_is_held_until_another_node_take
           a_step_waits_for_a_server_that_starts_but_not_for_a_frozen_one,
           a_step_may_begin_with_the_promotion, the_next_fault_waits_until_the_cluster_is_healthy,
           all_data_is_risked_only_on_request_and_after_a_trial, a_step_can_power_a_node_on,
+          a_pause_until_healthy_powers_a_fenced_node_on,
+          a_workload_that_cannot_be_stopped_fails_no_check,
           a_fault_that_builds_up_is_observed_before_the_next_one,
           a_condition_that_is_never_met_is_no_pass)
