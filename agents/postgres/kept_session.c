@@ -12,6 +12,7 @@
 
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/clock.h"
+#include "lib/base/crc32c.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/own_process.h"
@@ -28,7 +29,7 @@ enum {
     ANSWER_MAX = 128 * 1024
 };
 
-static const char socket_name[] = "state.socket", request_name[] = ".state-is-slow";
+static const char request_name[] = ".state-is-slow";
 static struct process child = {0, -1};
 
 static int open_spool(const struct session *session)
@@ -36,14 +37,25 @@ static int open_spool(const struct session *session)
     return open(session->spool, O_PATH | O_DIRECTORY | O_CLOEXEC);
 }
 
+/* A restored copy shares the spool with the node's own server, but must answer for itself. */
+static const char *socket_name(const struct session *session)
+{
+    static char name[32];
+    const char *data = session->database.data;
+
+    snprintf(name, sizeof name, "state-%08x.socket", crc32c(data, strlen(data)));
+    return name;
+}
+
 /* The path of a spool may be too long for a socket address. */
-static int open_socket(int spool, bool listening)
+static int open_socket(const struct session *session, int spool, bool listening)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     const struct sockaddr *generic = (const struct sockaddr *) &address;
     int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
-    snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/%s", spool, socket_name);
+    snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/%s", spool,
+             socket_name(session));
     if (fd < 0 ||
         (listening ? bind(fd, generic, sizeof address) == 0 && listen(fd, WAITING_MAX) == 0
                    : connect(fd, generic, sizeof address) == 0))
@@ -156,8 +168,8 @@ void kept_session_start(const struct session *session, const char *query)
         kept_session_stop(); /* it has exited */
     if (unlinkat(spool, request_name, 0) != 0 || child.pid != 0)
         return;
-    unlinkat(spool, socket_name, 0);
-    OWNED_FD int listener = open_socket(spool, true);
+    unlinkat(spool, socket_name(session), 0);
+    OWNED_FD int listener = open_socket(session, spool, true);
     struct work work = {.session = session, .query = query, .listener = listener};
     if (listener >= 0 && process_fork(serve, &work, &child, NULL) != STATUS_OK)
         child = (struct process){0, -1}; /* jobs go on logging in by themselves */
@@ -179,7 +191,7 @@ enum status kept_session_ask(const struct session *session, int64_t deadline_ns,
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_FD int spool = open_spool(session);
-    OWNED_FD int fd = open_socket(spool, false);
+    OWNED_FD int fd = open_socket(session, spool, false);
 
     if (fd < 0)
         return STATUS_NOT_FOUND;

@@ -225,6 +225,18 @@ static void delay_logins(const char *seconds)
                           seconds[0] == '0' ? "0" : arena_printf(fixture->arena, "%ss", seconds));
 }
 
+/* As a restored copy, it has the spool of the first. */
+static void assert_second_server_answers_for_itself(void)
+{
+    struct session second = *postgres_fixture_session(fixture, 1);
+    OWNED_JSON json_t *state = NULL;
+
+    second.spool = postgres_fixture_session(fixture, 0)->spool;
+    ck_assert_int_eq(postgres_describe(&second, 10000, deadline_in_ms(10000), &state, NULL),
+                     STATUS_OK);
+    ck_assert(json_flag(state, "in_recovery", false));
+}
+
 /* No job has the time for such a login. */
 START_TEST(test_a_slow_server_is_asked_over_one_session)
 {
@@ -235,6 +247,7 @@ START_TEST(test_a_slow_server_is_asked_over_one_session)
         ck_assert_msg(!deadline_passed(deadline_ns), "the login was never completed");
     for (int i = 0; i < 5; i++)
         ck_assert(is_accepting());
+    assert_second_server_answers_for_itself();
     delay_logins("0");
     postgres_fixture_query(fixture, 0, "CREATE TABLE public.moved_on ()");
     uint64_t written =
