@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 150 s
+# takes: 200 s
 # Under Patroni, a disk fault needs a layout that can be rebuilt, and a rebuild is awaited through a spread checkpoint.
 . tests/support/lab.sh "$1" "t-rebuild-$$"
 . tests/support/patroni.sh
 
-sed 's/^    log_checkpoints.*/&\n    checkpoint_timeout: 90s/' topologies/lab-patroni.yaml >"$work/lab.yaml"
+sed 's/^    log_checkpoints.*/&\n    checkpoint_timeout: 150s/' topologies/lab-patroni.yaml >"$work/lab.yaml"
 lab_up -t "$work/lab.yaml"
 
 on n2 install -m 600 /dev/null "$pg_data/unreadable"
@@ -27,8 +27,10 @@ title: Erase a standby
 workload: { clients: 2, rate: 50/s }
 baseline: { for: 3s }
 method: [{ fault: node.erase, target: n3 }]
-recovery: { timeout: 30s, settle: 1s }
+recovery: { timeout: recovery-limit, settle: 1s }
 checks: { durability: {} }
 END
-run_expecting 0 spread "$work/erase.yaml"
+# The member returns, and the limit still judges how long that took.
+run_expecting 1 spread "$work/erase.yaml"
+says 'all members recovered in .* over the limit'
 says 'writing the checkpoint for a base backup'
