@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/replay/replay.h"
 
+#include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -359,6 +360,7 @@ static json_t *step_file(const struct replay *replay, const struct run_step *ste
                              expect_failover_words[step->expect.failover], "writes",
                              expect_writes_words[step->expect.writes], "optional", step->optional);
 
+    assert(event != NULL); /* replay_check() has refused such a run */
     if (!event->relative)
         json_object_set_new(file, "at", scenario_duration(event->offset_ms));
     else if (other != NULL)

@@ -141,7 +141,7 @@ static size_t copies_at_risk(const struct scenario *scenario, const struct plan_
         if (scenario->steps[i].until_healthy && spans[i].end_ms <= start_ms)
             healthy_ms = MAX(healthy_ms, spans[i].start_ms + 1);
     for (size_t i = 0; i < scenario->step_count; i++) {
-        bool begun = spans[i].start_ms < start_ms || (spans[i].start_ms == start_ms && i < index);
+        bool begun = i < index ? spans[i].start_ms <= start_ms : spans[i].start_ms < start_ms;
         bool power_is_back = plan_needs_power(&scenario->steps[i]) &&
                              plan_needs_power(&scenario->steps[index]) &&
                              spans[i].end_ms <= start_ms;
