@@ -22,7 +22,7 @@ const struct fault fault_node_crash = {
     .restores = "power on, then rejoin through the HA manager",
     .loses = "all sessions of the node and their transactions in flight",
     .cost = COST_MEMBER_COPY,
-    .paths = PATHS_ALL,
+    .paths = PATHS_DATA,
     .application_data = "a power driver that stops a cloud instance erases its local drives",
     .excludes = "power",
     FAULT_TABLES,
