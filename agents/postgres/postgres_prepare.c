@@ -2,7 +2,8 @@
 /*
  * load.prepare: the schema that the workload writes to. Its comment says whose it is; a schema
  * "ordeal" without our comment belongs to somebody else and is never touched, and one of another
- * run is that run's evidence: it is kept under a name of its own.
+ * run is that run's evidence: it is kept under a name of its own. The superuser reads the table,
+ * so the workload's role must own neither it nor the schema.
  */
 #include <stdio.h>
 #include <string.h>
@@ -43,16 +44,18 @@ static enum status look(PGconn *connection, const struct method_call *call,
     OWNED_PG_RESULT PGresult *result = NULL;
     struct own_schema schema = {0};
 
-    TRY(pg_query(connection,
-                 "SELECT coalesce(obj_description(oid, 'pg_namespace'), ''), 'ordeal_' || oid"
-                 " FROM pg_namespace WHERE nspname = 'ordeal'",
-                 call->deadline_ns, &result, err));
+    TRY(pg_query(
+        connection,
+        "SELECT coalesce(obj_description(oid, 'pg_namespace'), ''), 'ordeal_' || "
+        "oid," POSTGRES_IS_SUPERUSER("nspowner") " FROM pg_namespace WHERE nspname = 'ordeal'",
+        call->deadline_ns, &result, err));
     if (PQntuples(result) > 0) {
         const char *comment = PQgetvalue(result, 0, 0);
         if (strncmp(comment, mark, strlen(mark)) != 0)
             return refuse_foreign(connection, comment, err);
         schema.exists = true;
-        schema.of_this_run = strcmp(comment + strlen(mark), call->session->run) == 0;
+        schema.of_this_run = strcmp(comment + strlen(mark), call->session->run) == 0 &&
+                             PQgetvalue(result, 0, 2)[0] == 't';
         snprintf(schema.run, sizeof schema.run, "%s", comment + strlen(mark));
         snprintf(schema.aside, sizeof schema.aside, "%s", PQgetvalue(result, 0, 1));
     }
@@ -69,26 +72,25 @@ static enum status create(PGconn *connection, const struct method_call *call, co
     const struct session *session = call->session;
     const struct load_prepare_request *request = call->request;
     /* a pooler may log in under another name than it was given */
-    const char *owner =
-        session->url != NULL ? "CURRENT_USER" : quote_identifier(arena, session->database.workload);
+    const char *writer =
+        session->url != NULL ? "SESSION_USER" : quote_identifier(arena, session->database.workload);
 
     if (other->exists)
         buffer_printf(&sql, "ALTER SCHEMA %s RENAME TO %s;", name, other->aside);
     buffer_printf(
-        &sql, "CREATE SCHEMA %s AUTHORIZATION %s; COMMENT ON SCHEMA %s IS %s;", name, owner, name,
+        &sql, "CREATE SCHEMA %s; COMMENT ON SCHEMA %s IS %s;", name, name,
         quote_literal(arena, arena_printf(arena, POSTGRES_SCHEMA_MARK "%s", session->run)));
     buffer_printf(&sql,
                   "CREATE TABLE %s.journal(client bigint NOT NULL, seq bigint NOT NULL,"
                   " row smallint NOT NULL, rows smallint NOT NULL, digest bigint NOT NULL,"
                   " payload text NOT NULL);"
-                  "ALTER TABLE %s.journal OWNER TO %s;"
                   "CREATE INDEX journal_client_seq ON %s.journal(client, seq)",
-                  name, name, owner, name);
+                  name, name);
     /* Another role's pg_dump fails at a table that it may not read. The rows are synthetic. */
     buffer_printf(&sql,
                   ";GRANT USAGE ON SCHEMA %s TO PUBLIC; GRANT SELECT ON %s.journal TO PUBLIC;"
-                  "GRANT INSERT ON %s.journal TO %s",
-                  name, name, name, session->url != NULL ? "SESSION_USER" : owner);
+                  "GRANT INSERT, UPDATE ON %s.journal TO %s", /* LOCK TABLE needs UPDATE */
+                  name, name, name, writer);
     if (request->publication != NULL)
         buffer_printf(&sql, ";CREATE PUBLICATION %s FOR TABLE %s.journal WITH (publish = 'insert')",
                       quote_identifier(arena, request->publication), name);

@@ -2,7 +2,8 @@
 /*
  * postgres.amcheck: the heaps and B-tree indexes of databases, by the extension amcheck. Its
  * functions are called from here, since pg_amcheck is missing in PostgreSQL 13 and reports any
- * error, also a cancellation, as corruption without its SQLSTATE.
+ * error, also a cancellation, as corruption without its SQLSTATE. Each session declares them in its
+ * temporary schema: an installed extension may lie in a schema that an ordinary role can replace.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -16,13 +17,20 @@
 #include "lib/data/json.h"
 #include "lib/os/work.h"
 
-enum { CLEAN_UP_MS = 60 * 1000, PG_15 = 150000 };
+enum { PG_14 = 140000, PG_15 = 150000 };
 enum { LARGE_PAGES = 8192, MS_PER_PAGE = 2 }; /* a large relation has its own stage of progress */
 enum { SESSION_RELATIONS = 2000 }; /* a backend caches every relation that it has opened */
 
 /* --- the extension ---------------------------------------------------------------------------- */
 
-#define AMCHECK_SCHEMA "ordeal_amcheck"
+#define DECLARE_INDEX_CHECK                                                                        \
+    "CREATE FUNCTION pg_temp.bt_index_check(regclass, heapallindexed boolean) RETURNS void"        \
+    " AS '$libdir/amcheck' LANGUAGE C STRICT;"
+#define DECLARE_HEAP_CHECK                                                                         \
+    "CREATE FUNCTION pg_temp.verify_heapam(regclass, on_error_stop boolean, check_toast boolean,"  \
+    " skip text, startblock bigint, endblock bigint)"                                              \
+    " RETURNS TABLE (blkno bigint, offnum integer, attnum integer, msg text)"                      \
+    " AS '$libdir/amcheck' LANGUAGE C"
 
 static enum status query_flag(PGconn *connection, const char *sql, int64_t deadline_ns,
                               bool *ret_flag, struct error *err)
@@ -34,51 +42,22 @@ static enum status query_flag(PGconn *connection, const char *sql, int64_t deadl
     return STATUS_OK;
 }
 
-/* In a schema of our own, by which a leftover is known to be ours. */
-static enum status make_extension(PGconn *connection, int64_t deadline_ns, struct error *err)
+static bool has_heap_check(const PGconn *connection)
+{
+    return PQserverVersion(connection) >= PG_14;
+}
+
+static enum status declare_functions(PGconn *connection, int64_t deadline_ns, struct error *err)
 {
     bool in_recovery = false;
 
     TRY(postgres_in_recovery(connection, deadline_ns, &in_recovery, err));
-    if (in_recovery) {
-        error_set(err, STATUS_UNSUPPORTED, "extension amcheck is not installed in database %s",
-                  PQdb(connection));
-        error_hint(err, "Check the primary first, or create the extension there.");
-        return STATUS_UNSUPPORTED;
-    }
+    if (in_recovery)
+        return error_set(err, STATUS_UNSUPPORTED, "the server is a standby");
     return pg_query(connection,
-                    "CREATE SCHEMA IF NOT EXISTS " AMCHECK_SCHEMA ";"
-                    "CREATE EXTENSION IF NOT EXISTS amcheck SCHEMA " AMCHECK_SCHEMA,
+                    has_heap_check(connection) ? DECLARE_INDEX_CHECK DECLARE_HEAP_CHECK
+                                               : DECLARE_INDEX_CHECK,
                     deadline_ns, NULL, err);
-}
-
-static enum status ensure_extension(PGconn *connection, int64_t deadline_ns, bool *ret_ours,
-                                    struct error *err)
-{
-    bool installed = false, ours = false;
-    enum status status =
-        query_flag(connection, "SELECT EXISTS (SELECT FROM pg_extension WHERE extname = 'amcheck')",
-                   deadline_ns, &installed, err);
-
-    if (status == STATUS_OK && !installed) {
-        status = make_extension(connection, deadline_ns, err);
-        ours = status == STATUS_OK;
-    } else if (status == STATUS_OK) { /* left behind by a run that was cut short? */
-        status = query_flag(connection,
-                            "SELECT NOT pg_is_in_recovery() AND EXISTS (SELECT FROM pg_extension"
-                            " WHERE extname = 'amcheck' AND"
-                            " extnamespace::regnamespace::text = '" AMCHECK_SCHEMA "')",
-                            deadline_ns, &ours, err);
-    }
-    *ret_ours = ours;
-    return status;
-}
-
-static enum status drop_extension(PGconn *connection, struct error *err)
-{
-    return pg_query(connection,
-                    "DROP EXTENSION IF EXISTS amcheck; DROP SCHEMA IF EXISTS " AMCHECK_SCHEMA,
-                    deadline_in_ms(CLEAN_UP_MS), NULL, err);
 }
 
 /* --- relations -------------------------------------------------------------------------------- */
@@ -90,8 +69,6 @@ struct amcheck {
     PGconn *connection;
     struct arena *arena;
     int64_t deadline_ns;
-    const char *schema; /* of the extension, quoted */
-    bool has_heap_check;
     json_int_t relations;
     json_t *problems, *omitted;
     struct error unfinished; /* the first check that ended without an answer */
@@ -103,14 +80,14 @@ struct relation {
     int64_t pages; /* estimated; of an index, with its table */
 };
 
-/* What pg_amcheck selects. A standby has no unlogged relations. $1: a schema, or NULL. */
+/* What pg_amcheck selects. $1: a schema, or NULL. */
 static const char relations_query[] =
     "SELECT c.oid, format('%s \"%s.%s.%s\"', CASE relkind WHEN 'i' THEN 'btree index' ELSE"
     " 'heap table' END, current_database(), nspname, relname), relkind = 'i',"
     " relpages::bigint + coalesce((SELECT relpages FROM pg_class WHERE oid = indrelid), 0)"
     " FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace"
     " JOIN pg_am AS a ON a.oid = relam LEFT JOIN pg_index ON indexrelid = c.oid"
-    " WHERE (relpersistence = 'p' OR relpersistence = 'u' AND NOT pg_is_in_recovery())"
+    " WHERE relpersistence <> 't'"
     " AND (amname = 'heap' AND relkind IN ('r', 'm', 't')"
     " OR amname = 'btree' AND relkind = 'i' AND indisvalid AND indisready AND indislive)"
     /* through pg_depend, since pg_class has no index by schema */
@@ -198,13 +175,15 @@ static void take_error(struct amcheck *check, const struct relation *relation, s
 static const char *check_sql(const struct amcheck *check, const struct relation *relation)
 {
     if (relation->is_index)
-        return arena_printf(check->arena, "SELECT %s.bt_index_check(%s::regclass, true)",
-                            check->schema, relation->oid);
+        return arena_printf(check->arena,
+                            "SELECT pg_temp.bt_index_check(%s::pg_catalog.regclass, true)",
+                            relation->oid);
     return arena_printf(check->arena,
                         "SELECT concat_ws(', ', 'block ' || blkno, 'offset ' || offnum,"
                         " 'attribute ' || attnum, msg)"
-                        " FROM %s.verify_heapam(%s::regclass, check_toast => true) LIMIT %d",
-                        check->schema, relation->oid, POSTGRES_PROBLEMS_MAX);
+                        " FROM pg_temp.verify_heapam(%s::pg_catalog.regclass, false, true,"
+                        " 'none'::pg_catalog.text, NULL::bigint, NULL::bigint) LIMIT %d",
+                        relation->oid, POSTGRES_PROBLEMS_MAX);
 }
 
 /* False when the connection can take no further statement. */
@@ -225,37 +204,12 @@ static bool check_relation(struct amcheck *check, const struct relation *relatio
     return true;
 }
 
-/* verify_heapam() came with 14, and an upgraded cluster may still have the older extension. */
-static enum status find_functions(struct amcheck *check, struct error *err)
-{
-    OWNED_PG_RESULT PGresult *row = NULL;
-
-    TRY(pg_query(
-        check->connection,
-        "SELECT extnamespace::regnamespace, extversion, EXISTS (SELECT FROM pg_proc WHERE proname ="
-        " 'verify_heapam' AND pronamespace = extnamespace) FROM pg_extension"
-        " WHERE extname = 'amcheck'",
-        check->deadline_ns, &row, err));
-    if (PQntuples(row) != 1)
-        return error_set(err, STATUS_NOT_FOUND, "extension amcheck was dropped");
-    check->schema = arena_strdup(check->arena, PQgetvalue(row, 0, 0));
-    check->has_heap_check = PQgetvalue(row, 0, 2)[0] == 't';
-    if (!check->has_heap_check)
-        json_array_append_new(
-            check->omitted,
-            json_lossy_string(arena_printf(
-                check->arena,
-                "the structure of tables: amcheck %s checks only indexes in database %s",
-                PQgetvalue(row, 0, 1), check->database)));
-    return STATUS_OK;
-}
-
-static enum status reconnect(struct amcheck *check, int64_t deadline_ns, struct error *err)
+static enum status reconnect(struct amcheck *check, struct error *err)
 {
     PQfinish(check->connection);
     check->connection = NULL;
-    return postgres_connect(check->session, NULL, check->database, deadline_ns, &check->connection,
-                            err);
+    return postgres_connect(check->session, NULL, check->database, check->deadline_ns,
+                            &check->connection, err);
 }
 
 static enum status list_relations(const struct amcheck *check, PGresult **ret_list,
@@ -289,7 +243,14 @@ static enum status check_relations(struct amcheck *check, struct error *err)
     OWNED_PG_RESULT PGresult *list = NULL;
     bool after_large = false;
 
-    TRY(find_functions(check, err));
+    TRY(reconnect(check, err));
+    if (!has_heap_check(check->connection))
+        json_array_append_new(
+            check->omitted,
+            json_lossy_string(arena_printf(
+                check->arena,
+                "the structure of tables: amcheck 1.2 checks only indexes in database %s",
+                check->database)));
     TRY(list_relations(check, &list, err));
     for (int i = 0; i < PQntuples(list); i++) {
         const struct relation relation = {.oid = PQgetvalue(list, i, 0),
@@ -299,10 +260,13 @@ static enum status check_relations(struct amcheck *check, struct error *err)
         bool new_session = i % SESSION_RELATIONS == 0, large = relation.pages >= LARGE_PAGES;
 
         if (new_session && i > 0)
-            TRY(reconnect(check, check->deadline_ns, err));
+            TRY(reconnect(check, err));
+        if (new_session)
+            TRY(declare_functions(check->connection, check->deadline_ns, err));
         if (new_session || large || after_large)
             begin_stage(check, &relation, PQntuples(list));
-        if ((relation.is_index || check->has_heap_check) && !check_relation(check, &relation))
+        if ((relation.is_index || has_heap_check(check->connection)) &&
+            !check_relation(check, &relation))
             break;
         if (!large)
             work_reached(i + 1);
@@ -316,16 +280,9 @@ static enum status check_relations(struct amcheck *check, struct error *err)
 static void check_database(struct amcheck *check, const char *database)
 {
     struct error error = {0};
-    bool ours = false;
 
     check->database = database;
-    if (reconnect(check, check->deadline_ns, &error) != STATUS_OK ||
-        ensure_extension(check->connection, check->deadline_ns, &ours, &error) != STATUS_OK ||
-        check_relations(check, &error) != STATUS_OK)
-        keep_unfinished(check, &error);
-    /* in a new session, since that of the checks may have been ended */
-    if (ours && (reconnect(check, deadline_in_ms(CLEAN_UP_MS), &error) != STATUS_OK ||
-                 drop_extension(check->connection, &error) != STATUS_OK))
+    if (check_relations(check, &error) != STATUS_OK)
         keep_unfinished(check, &error);
 }
 
@@ -339,7 +296,7 @@ static void check_databases(struct amcheck *check, json_t *unchecked)
     OWNED_PG_RESULT PGresult *others = NULL;
     struct error error = {0};
 
-    if (reconnect(check, check->deadline_ns, &error) != STATUS_OK ||
+    if (reconnect(check, &error) != STATUS_OK ||
         pg_query(check->connection, other_databases_query, check->deadline_ns, &others, &error) !=
             STATUS_OK) {
         keep_unfinished(check, &error);

@@ -265,6 +265,7 @@ static enum status enter_schema(PGconn *connection, const char *run, int64_t dea
     char name[POSTGRES_SCHEMA_SIZE], sql[POSTGRES_SCHEMA_SIZE + 32];
 
     TRY(postgres_schema_of(connection, run, deadline_ns, name, err));
+    TRY(postgres_schema_check_owner(connection, name, deadline_ns, err));
     snprintf(sql, sizeof sql, "SET LOCAL search_path = %s", name);
     return pg_query(connection, sql, deadline_ns, NULL, err);
 }

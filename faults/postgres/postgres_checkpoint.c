@@ -45,7 +45,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
     /* the workload's user may not, and PostgreSQL 14 knows nobody else who may */
     static const char *const setup[] = {
         "CREATE FUNCTION flush() RETURNS void LANGUAGE plpgsql SECURITY DEFINER"
-        " AS 'BEGIN CHECKPOINT; END'",
+        " SET search_path FROM CURRENT AS 'BEGIN CHECKPOINT; END'",
         NULL};
     int64_t rows = params->size / 8192 * ROWS_A_PAGE;
     const char **fill = arena_array(arena, 4, sizeof *fill);

@@ -145,6 +145,7 @@ static const char *const *setup_of(struct arena *arena, const struct fault_conte
                                    const struct fault_params *params)
 {
     bool prepared = choice_is(params->oldest, "prepared");
+    const char *schema = stress_schema(arena, context);
     const char *const statements[] = {
         "CREATE TABLE parent (id int PRIMARY KEY, value bigint NOT NULL) WITH (fillfactor = 10)",
         arena_printf(arena,
@@ -152,10 +153,14 @@ static const char *const *setup_of(struct arena *arena, const struct fault_conte
                      params->parents),
         "CREATE TABLE child (parent int NOT NULL REFERENCES parent)",
         "CREATE TABLE earlier AS SELECT mxid_age('1')::bigint & 4294967295 AS multixact",
+        /* the new owner must not reach the table before the superuser has read it */
+        prepared ? arena_printf(arena, "REVOKE USAGE ON SCHEMA %s FROM PUBLIC", schema) : "SELECT",
+        stress_own(arena, context, "child"), /* a foreign key is checked as the table's owner */
         stress_own(arena, context, "parent"),
         prepared ? "BEGIN" : NULL,
         "SELECT FROM parent WHERE id = 1 FOR KEY SHARE",
-        arena_printf(arena, "PREPARE TRANSACTION '%s'", stress_schema(arena, context)),
+        arena_printf(arena, "PREPARE TRANSACTION '%s'", schema),
+        arena_printf(arena, "GRANT USAGE ON SCHEMA %s TO PUBLIC", schema),
         NULL,
     };
     const char **copy = arena_array(arena, sizeof statements / sizeof statements[0], sizeof *copy);

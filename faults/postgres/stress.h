@@ -78,7 +78,10 @@ enum stress_number {
 
 /* "ordeal_UID"; also the name of a prepared transaction that setup may leave. */
 const char *stress_schema(struct arena *arena, const struct fault_context *context);
-/* A statement for setup or fill: VACUUM takes a table from its owner only. */
+/*
+ * A statement for setup or fill: VACUUM takes a table from its owner only. The superuser must not
+ * query that table afterward.
+ */
 const char *stress_own(struct arena *arena, const struct fault_context *context, const char *table);
 
 /* An expression that an ordinary role or a managed service may refuse: "NULL" in its place there.

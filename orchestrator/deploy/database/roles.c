@@ -116,6 +116,15 @@ static const char *attributes_of(const struct database_plan *plan, const char *u
     return text;
 }
 
+/* Releases up to 1.1 made the workload's role the owner of the database. */
+static bool lacks_grants(const struct database_plan *plan)
+{
+    const json_t *database = entry(plan, "databases", plan->database);
+
+    return plan->accounts[ACCOUNT_WORKLOAD].user != NULL &&
+           json_flag(database, "deployed", false) && !json_flag(database, "granted", false);
+}
+
 void roles_describe(const struct database_plan *plan, struct buffer *text)
 {
     for (const struct account *at = plan->accounts; at < plan->accounts + ACCOUNT_API; at++) {
@@ -128,6 +137,8 @@ void roles_describe(const struct database_plan *plan, struct buffer *text)
     }
     if (plan->create_database)
         buffer_printf(text, "create database %s\n", plan->database);
+    if (lacks_grants(plan))
+        buffer_printf(text, "make a superuser the owner of database %s\n", plan->database);
 }
 
 /* The server gets a verifier, so that no password can reach its log. */
@@ -151,10 +162,25 @@ static void append_database(const struct database_plan *plan, struct buffer *sql
                          " TEMPLATE template0 ALLOW_CONNECTIONS false;\n");
     buffer_printf(sql,
                   "BEGIN; ALTER DATABASE " DATABASE_UNFINISHED " RENAME TO %s;"
-                  "ALTER DATABASE %s OWNER TO %s; ALTER DATABASE %s ALLOW_CONNECTIONS true;"
+                  "ALTER DATABASE %s ALLOW_CONNECTIONS true;"
                   "COMMENT ON DATABASE %s IS '" DATABASE_MARK "'; COMMIT;\n",
-                  name, name, quote_identifier(plan->arena, plan->accounts[ACCOUNT_WORKLOAD].user),
-                  name, name);
+                  name, name, name);
+}
+
+/* User loads create their own tables. */
+static enum status grant_database(struct database_plan *plan, struct error *err)
+{
+    const char *name = quote_identifier(plan->arena, plan->database);
+    const char *role = quote_identifier(plan->arena, plan->accounts[ACCOUNT_WORKLOAD].user);
+
+    return run_sql(
+        plan, plan->database,
+        arena_printf(plan->arena,
+                     "BEGIN; ALTER DATABASE %s OWNER TO CURRENT_USER;"
+                     "GRANT ALL ON DATABASE %s TO %s; CREATE SCHEMA IF NOT EXISTS public;"
+                     "GRANT ALL ON SCHEMA public TO %s; COMMIT;\n",
+                     name, name, role, role),
+        NULL, err);
 }
 
 static void fail_replay(struct database_host *host)
@@ -236,18 +262,20 @@ enum status roles_create(struct database_plan *plan, struct error *err)
     OWNED_BUFFER struct buffer roles = BUFFER(SQL_MAX);
     OWNED_BUFFER struct buffer sql = BUFFER(SQL_MAX);
     const char *lsn = "";
+    bool grant = plan->create_database || lacks_grants(plan);
 
     mark_delayed(plan);
     for (const struct account *at = plan->accounts; at < plan->accounts + ACCOUNT_API; at++)
         if (at->user != NULL && at->set_password)
             append_role(plan, at, &roles);
-    if (roles.length == 0 && !plan->create_database)
+    if (roles.length == 0 && !grant)
         return STATUS_OK;
     buffer_printf(&sql, "BEGIN; %s COMMIT;\n", buffer_text(&roles));
     if (plan->create_database)
         append_database(plan, &sql);
     buffer_puts(&sql, "SELECT pg_current_wal_flush_lsn();\n");
-    if (run_sql(plan, NULL, buffer_text(&sql), &lsn, err) != STATUS_OK)
+    if (run_sql(plan, NULL, buffer_text(&sql), &lsn, err) != STATUS_OK ||
+        (grant && grant_database(plan, err) != STATUS_OK))
         return creation_failed(plan, err);
     wait_for_replay(plan, arena_strndup(plan->arena, lsn, strcspn(lsn, "\n")));
     return STATUS_OK;

@@ -28,7 +28,9 @@ static const char server_query[] =
     "  AS deployed),"
     "'databases', (SELECT json_object_agg(datname, json_build_object('deployed',"
     "  datname = '" DATABASE_UNFINISHED "'"
-    "  OR shobj_description(oid, 'pg_database') = '" DATABASE_MARK "')) FROM pg_database),"
+    "  OR shobj_description(oid, 'pg_database') = '" DATABASE_MARK "',"
+    "  'granted', datacl IS NOT NULL AND (SELECT rolsuper FROM pg_roles WHERE oid = datdba)))"
+    "  FROM pg_database),"
     "'standbys', (SELECT jsonb_object_agg(usename, application_name) FROM pg_stat_replication"
     "  WHERE state IN ('streaming', 'catchup') AND usename IS NOT NULL))";
 

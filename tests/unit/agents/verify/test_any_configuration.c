@@ -214,15 +214,44 @@ START_TEST(another_collation_version_is_damage_only_in_the_cluster)
 }
 END_TEST
 
-/* amcheck 1.2 is that of PostgreSQL 13, and stays after pg_upgrade. */
-START_TEST(an_old_amcheck_checks_the_indexes)
+/* amcheck 1.2 stays after pg_upgrade. It has no verify_heapam(), so any role can take that name. */
+START_TEST(an_installed_amcheck_is_not_used)
 {
-    query("CREATE EXTENSION amcheck SCHEMA public VERSION '1.2'");
+    query("CREATE EXTENSION amcheck SCHEMA public VERSION '1.2'; SET ROLE ordeal_load;"
+          "CREATE FUNCTION public.verify_heapam(regclass, check_toast bool)"
+          " RETURNS TABLE (blkno int, offnum int, attnum int, msg text) LANGUAGE sql"
+          " AS 'SELECT 1, 1, 1, current_user::text'; RESET ROLE");
     const json_t *result = call(0, "postgres.amcheck", json_pack("{s:s}", "database", "ordeal"));
 
     ck_assert_int_gt(json_number(result, "relations", 0), 50);
     ck_assert_uint_eq(count(result, "problems"), 0);
-    ck_assert_ptr_nonnull(strstr(first(result, "omitted"), "only indexes"));
+    ck_assert_uint_eq(count(result, "omitted"), strcmp(query("SHOW server_version_num"), "14") < 0);
+}
+END_TEST
+
+/* The planner evaluates the constant part of an index's predicate, as the reader of the table. */
+START_TEST(the_superuser_reads_no_table_of_an_ordinary_role)
+{
+    OWNED_JSON json_t *result = NULL;
+    struct error err = {0};
+
+    call(0, "load.prepare", json_object());
+    ck_assert_str_eq(
+        query("SELECT concat(relowner::regrole, nspowner::regrole) FROM pg_class"
+              " JOIN pg_namespace AS n ON n.oid = relnamespace WHERE relname = 'journal'"),
+        "ordeal_adminordeal_admin");
+    query(
+        "ALTER SCHEMA ordeal OWNER TO ordeal_load; ALTER TABLE ordeal.journal OWNER TO ordeal_load;"
+        "SET ROLE ordeal_load; CREATE FUNCTION public.note() RETURNS int IMMUTABLE LANGUAGE plpgsql"
+        " AS $$ BEGIN ASSERT current_user = 'ordeal_load'; RETURN 0; END $$;"
+        "CREATE INDEX ON ordeal.journal (row) WHERE seq > public.note(); RESET ROLE");
+    ck_assert_int_eq(postgres_read_tokens(postgres_fixture_session(fixture, 0), true,
+                                          deadline_in_ms(60000), &result, &err),
+                     STATUS_REFUSED);
+    ck_assert_ptr_nonnull(strstr(err.message, "not a superuser"));
+    /* the run's comment does not make it the run's schema */
+    ck_assert_ptr_nonnull(json_object_get(call(0, "load.prepare", json_object()), "kept"));
+    ck_assert(json_flag(call(0, "postgres.tokens", json_object()), "agree", false));
 }
 END_TEST
 
@@ -277,7 +306,8 @@ int main(void)
                                   the_configured_value_of_a_setting_is_still_seen,
                                   a_check_that_is_cancelled_or_ended_is_no_finding,
                                   another_collation_version_is_damage_only_in_the_cluster,
-                                  an_old_amcheck_checks_the_indexes,
+                                  an_installed_amcheck_is_not_used,
+                                  the_superuser_reads_no_table_of_an_ordinary_role,
                                   a_backup_with_a_tablespace_and_no_free_slot_is_verified,
                                   the_checksums_of_a_database_cover_its_tablespaces};
 

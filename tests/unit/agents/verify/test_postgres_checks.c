@@ -211,7 +211,7 @@ START_TEST(test_amcheck_of_sound_data)
     ck_assert_int_gt(json_number(result, "relations", 0), 10);
     ck_assert_uint_eq(json_array_size(json_object_get(result, "problems")), 0);
     ck_assert_str_eq(extensions(), "0");
-    ck_assert_ptr_null(query(0, "SELECT 1 FROM pg_namespace WHERE nspname = 'ordeal_amcheck'"));
+    postgres_fixture_wait(fixture, 0, "SELECT count(*) FROM pg_proc WHERE probin ~ 'amcheck'", "0");
     wait_replayed();
     ck_assert_int_eq(try(1, "postgres.amcheck", json_pack("{s:s}", "database", "ordeal"), &err),
                      STATUS_UNSUPPORTED);
@@ -228,18 +228,14 @@ START_TEST(test_amcheck_of_an_index_that_misses_rows)
     query(0,
           "UPDATE pg_index SET indisready = true WHERE indexrelid = 'public.things_n'::regclass");
     query(0, "CREATE EXTENSION amcheck SCHEMA public");
-    query(0, "CREATE SCHEMA ordeal_amcheck"); /* of a run that was cut short: it says nothing */
-    wait_replayed();
     OWNED_JSON json_t *result = amcheck(0);
-    OWNED_JSON json_t *standby = amcheck(1);
     ck_assert_str_eq(extensions(), "1"); /* it is not ours to drop */
-    query(0, "DROP EXTENSION amcheck; DROP SCHEMA ordeal_amcheck");
+    query(0, "DROP EXTENSION amcheck");
     query(0, "REINDEX INDEX public.things_n");
 
     const json_t *problems = json_object_get(result, "problems");
     ck_assert_uint_gt(json_array_size(problems), 0);
     ck_assert_ptr_nonnull(strstr(json_string_value(json_array_get(problems, 0)), "things_n"));
-    ck_assert_uint_gt(json_array_size(json_object_get(standby, "problems")), 0);
 }
 END_TEST
 
