@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/pg/pg_options.h"
 
+#include <regex.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -104,12 +105,62 @@ bool pg_option_exists(const char *word)
     return found;
 }
 
+#define SECRET_KEYWORD "(pass(word|wd)?|pwd|secret)[[:space:]]*="
+
+static bool matches(const char *text, const char *pattern)
+{
+    regex_t compiled;
+
+    if (regcomp(&compiled, pattern, REG_EXTENDED | REG_ICASE | REG_NOSUB) != 0)
+        return true; /* the callers then show less */
+    bool found = regexec(&compiled, text, 0, NULL, 0) == 0;
+    regfree(&compiled);
+    return found;
+}
+
+enum status pg_options_check_values(PGconn *connection, struct error *err)
+{
+    PQconninfoOption *options = PQconninfo(connection);
+    enum status status = STATUS_OK;
+
+    for (const PQconninfoOption *at = options; at != NULL && at->keyword != NULL; at++)
+        if (at->val != NULL && at->dispchar[0] != '*' &&
+            matches(at->val, strcmp(at->keyword, "options") == 0 ? "[;&?]" SECRET_KEYWORD
+                                                                 : SECRET_KEYWORD)) {
+            status = error_set(err, STATUS_INVALID,
+                               "invalid connection string: the value of %s includes a password",
+                               at->keyword);
+            error_hint(
+                err,
+                "Separate the parameters of a URI with &, and KEYWORD=VALUE pairs with spaces.");
+        }
+    PQconninfoFree(options);
+    return status;
+}
+
+/* An unknown keyword right after a password without quotes may be the rest of that password. */
+static const char *keyword_name(struct arena *arena, const char *keyword, const char *text)
+{
+    if (matches(keyword, "[^[:alnum:]_.-]"))
+        return "with special characters";
+    if (matches(
+            text,
+            arena_printf(
+                arena,
+                SECRET_KEYWORD
+                "[[:space:]]*('.*[^[:space:]]'|[^'[:space:]]([^[:space:]]|\\\\.)*[[:space:]]+)%s",
+                keyword)))
+        return "after the password";
+    return arena_printf(arena, "\"%s\"", keyword);
+}
+
 /* What libpq quotes may be part of a password that was not escaped. */
 static int printable_length(const char *message, const char *quoted)
 {
     size_t start = 0;
 
-    if (starts_with(message, "definition of service") || starts_with(message, "service file") ||
+    if ((starts_with(message, "definition of service") && strchr(message, '=') == NULL) ||
+        starts_with(message, "service file") ||
         starts_with(message, "syntax error in service file") ||
         starts_with(message, "weak sslmode"))
         return (int) strcspn(message, "\n");
@@ -118,7 +169,7 @@ static int printable_length(const char *message, const char *quoted)
     return (int) (start + strcspn(message + start, "\"\n"));
 }
 
-enum status pg_options_error(const char *message, struct error *err)
+enum status pg_options_error(const char *message, const char *text, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *quote = strchr(message, '"');
@@ -131,6 +182,10 @@ enum status pg_options_error(const char *message, struct error *err)
     for (const struct newer_option *option = newer; option->keyword != NULL; option++)
         if (option->since > pg_libpq_version() && strcmp(option->keyword, keyword) == 0)
             return too_new(option, in_file ? quoted : "the connection string", err);
+    if (starts_with(message, "invalid connection option")) {
+        message = arena_printf(arena, "unknown keyword %s", keyword_name(arena, quoted, text));
+        length = (int) strlen(message);
+    }
     error_set(err, STATUS_INVALID, "invalid connection string: %.*s%s (libpq %d)", length, message,
               message[length] == '"' ? "..." : "", pg_libpq_version());
     if (starts_with(message, "weak sslmode"))

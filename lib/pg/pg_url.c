@@ -89,7 +89,8 @@ static enum status use_system_cas(struct arena *arena, PGconn *connection, struc
 
     /* "prefer" is the default of an older libpq */
     if (strcmp(mode, "verify-full") != 0 && strcmp(mode, "prefer") != 0)
-        return pg_options_error("weak sslmode may not be used with sslrootcert=system", err);
+        return pg_options_error("weak sslmode may not be used with sslrootcert=system", url->secret,
+                                err);
     /* libpq's own "system" can search a directory, but reads no CRL */
     if (pg_libpq_version() >= 16 && !has_crl && (bundle == NULL || getenv("SSL_CERT_DIR") != NULL))
         return STATUS_OK;
@@ -124,19 +125,21 @@ enum status pg_url_parse(struct arena *arena, const char *text, struct pg_url *r
     struct pg_url url = {.secret = arena_strdup(arena, text)};
     if (!is_uri(text) && text[strcspn(text, "=:")] != '=')
         return pg_options_error(
-            text[0] == '\0' ? "it is empty" : "it is neither a URI nor KEYWORD=VALUE", err);
+            text[0] == '\0' ? "it is empty" : "it is neither a URI nor KEYWORD=VALUE", text, err);
     OWNED_PG PGconn *connection =
         PQconnectStartParams(keywords, (const char *const[]){text, "none", NULL}, 1);
     if (strstr(PQerrorMessage(connection), keywords[1]) == NULL ||
         strcmp(pg_option(arena, connection, keywords[1]), "none") != 0)
-        return pg_options_error(PQerrorMessage(connection), err);
+        return pg_options_error(PQerrorMessage(connection), text, err);
+    TRY(pg_options_check_values(connection, err));
     TRY(pg_options_check_environment(err));
     if (strcmp(pg_option(arena, connection, "sslrootcert"), "system") == 0)
         TRY(use_system_cas(arena, connection, &url, err));
     url.user = pg_option(arena, connection, "user");
     url.database = pg_option(arena, connection, "dbname");
     if (!read_hosts(arena, connection, &url) || (is_uri(text) && strchr(url.database, '@') != NULL))
-        return pg_options_error("a host or port is invalid, or there are more than 10 hosts", err);
+        return pg_options_error("a host or port is invalid, or there are more than 10 hosts", text,
+                                err);
     url.text = url.user;
     for (size_t i = 0; i < url.count; i++)
         url.text = arena_printf(arena, "%s%c%s", url.text, i == 0 ? '@' : ',', url.items[i].name);

@@ -57,6 +57,17 @@ START_TEST(no_error_quotes_a_password)
                                         "host=db ssl_min_protocol_version= password=hunter",
                                         "host=a,b,c port=1,2 password=hunter",
                                         "service=absent password=hunter",
+                                        "service=absent;password=hunter",
+                                        "jdbc:postgresql://db/app?user=app;password=hunter",
+                                        "jdbc:postgresql://db/app;user=app;Password=hunter",
+                                        "postgres://db/app&password=hunter",
+                                        "host=db user= password=hunter",
+                                        "dbname=app,pwd=hunter",
+                                        "connect_timeout=5;password=hunter",
+                                        "Host=db;Password=hunter",
+                                        "password=a hunter=2",
+                                        "password=a\\ b hunter=2",
+                                        "password='a'hunter=2'",
                                         ""};
     OWNED_ARENA struct arena *arena = arena_new();
     struct pg_url url;
@@ -91,6 +102,13 @@ START_TEST(the_urls_of_drivers_are_translated_or_the_part_is_named)
         {"postgresql://db/shop?sslcert=ca.pem&schema=public", "parameter sslcert"},
         {"postgresql://app:x@db/shop?sslmod=require", "parameter sslmod "},
         {"postgresql://db/shop?password=x&y=z", "parameter number 2"},
+        {"jdbc:postgresql://db/app?user=app;password=X", "value of user "},
+        {"Host=db;Port=5432", "keyword \"Host\""},
+        {"host=db TimeZone=UTC", "keyword \"TimeZone\""},
+        {"password=x host=db TimeZone=UTC", "keyword \"TimeZone\""},
+        {"password='x y' TimeZone=UTC", "keyword \"TimeZone\""},
+        {"password=x y=z", "keyword after the password"},
+        {"password=a;password=b", "password=a;password=b"},
         {"prisma+postgres://db/?api_key=x", "scheme prisma+postgres "}};
     OWNED_ARENA struct arena *arena = arena_new();
 
