@@ -39,7 +39,7 @@ struct progress {
 struct progress *progress_new(FILE *stream, const struct progress_options *options)
 {
     struct progress *progress = malloc(sizeof *progress);
-    bool live = !options->interactive && terminal_can_redraw(fileno(stream));
+    bool live = !options->interactive && terminal_can_redraw(fileno(terminal_unfiltered(stream)));
 
     if (progress == NULL)
         abort(); /* lib/base/arena.h says why */
@@ -48,7 +48,7 @@ struct progress *progress_new(FILE *stream, const struct progress_options *optio
                                   .least = live ? EVENT_PROBLEM : EVENT_MILESTONE,
                                   .most = EVENT_PROBLEM,
                                   .live = live,
-                                  .color = terminal_has_color(fileno(stream)),
+                                  .color = terminal_has_color(fileno(terminal_unfiltered(stream))),
                                   .heading_due = options->count > 0,
                                   .steps = json_object()};
     if (options->verbose)
@@ -93,18 +93,19 @@ static void draw(struct progress *progress)
                                      (progress->now_ns - progress->started_ns) / NS_PER_MS,
                                  .expected_ms = progress->expected_ms,
                                  .writes = progress->writes};
-    size_t width = terminal_width(fileno(progress->stream), DEFAULT_WIDTH);
+    FILE *terminal = terminal_unfiltered(progress->stream);
+    size_t width = terminal_width(fileno(terminal), DEFAULT_WIDTH);
     status_line_write(&status, width > MARGIN ? width - MARGIN : 0, &line);
-    fprintf(progress->stream, "\r\033[K%s%s%s", progress->color ? "\033[1m" : "",
-            buffer_text(&line), progress->color ? "\033[0m" : "");
-    fflush(progress->stream);
+    fprintf(terminal, "\r\033[K%s%s%s", progress->color ? "\033[1m" : "",
+            line.length > 0 ? terminal_plain(line.data) : "", progress->color ? "\033[0m" : "");
+    fflush(terminal);
     progress->drawn = true;
 }
 
 static void erase(struct progress *progress)
 {
     if (progress->drawn)
-        fputs("\r\033[K", progress->stream);
+        fputs("\r\033[K", terminal_unfiltered(progress->stream));
     progress->drawn = false;
 }
 

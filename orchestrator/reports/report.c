@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "lib/base/owned.h"
@@ -49,20 +50,28 @@ static enum status write_all(const struct result *result, struct error *err)
     return STATUS_OK;
 }
 
-enum status report_print(const struct buffer *text, struct error *err)
+static enum status print(FILE *stream, const struct buffer *text, struct error *err)
 {
-    if ((fputs(buffer_text(text), stdout) == EOF || fflush(stdout) != 0) && errno != EPIPE)
+    if ((fputs(buffer_text(text), stream) == EOF || fflush(stream) != 0) && errno != EPIPE)
         return error_system(err, "could not write the report to standard output");
     return STATUS_OK;
+}
+
+enum status report_print(const struct buffer *text, struct error *err)
+{
+    return print(stdout, text, err);
 }
 
 enum status report_show(const struct result *result, const struct report_format *format,
                         struct error *err)
 {
     OWNED_BUFFER struct buffer text = BUFFER(REPORT_BYTES);
+    bool color = terminal_has_color(STDOUT_FILENO);
 
-    format->render(result, terminal_has_color(STDOUT_FILENO), &text);
-    return report_print(&text, err);
+    format->render(result, color, &text);
+    /* only text.c writes colors, around text that it has made plain */
+    color = color && strchr(buffer_text(&text), '\033') != NULL;
+    return print(color ? terminal_unfiltered(stdout) : stdout, &text, err);
 }
 
 enum status report_deliver(const struct result *result, const struct report_format *printed,

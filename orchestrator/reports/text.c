@@ -51,7 +51,7 @@ static void put_wrapped(const struct text *text, const char *start, char *words,
 {
     OWNED_BUFFER struct buffer lines = BUFFER(REPORT_BYTES);
 
-    buffer_puts(&lines, start);
+    buffer_puts(&lines, terminal_plain(arena_strdup(text->arena, start)));
     wrap_text(&lines, terminal_plain(words), indent, TEXT_WIDTH);
     shorten(&lines, text->lines);
     if (text->color && mark.color != NULL)
