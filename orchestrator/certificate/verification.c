@@ -2,6 +2,7 @@
 #include "orchestrator/certificate/verification.h"
 
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <sys/stat.h>
 
 #include "lib/base/owned.h"
@@ -46,8 +47,24 @@ static enum status read_signed(struct arena *arena, const char *directory, const
     return STATUS_OK;
 }
 
+/* A run's page contains its logs. No verdict is computed from these files. */
+static bool is_log(const char *name)
+{
+    return fnmatch("*.log", name, 0) == 0 || fnmatch("*/report.html", name, 0) == 0;
+}
+
+static void accept_withheld(struct values signed_files, json_t *found, json_t *withheld)
+{
+    EACH_KEY (name, signed_files)
+        if (is_log(name) && !values_has((struct values){found}, name)) {
+            json_object_set_new(found, name, values_member_json(signed_files, name));
+            json_object_set_new(withheld, name, json_true());
+        }
+}
+
 static enum status verify(struct arena *arena, const char *directory, const char *ca_file,
-                          time_t now, struct certificate *ret_certificate, struct error *err)
+                          time_t now, json_t *withheld, struct certificate *ret_certificate,
+                          struct error *err)
 {
     OWNED_BUFFER struct buffer text = BUFFER(FILE_BYTES);
     struct signer signer = {0};
@@ -59,6 +76,8 @@ static enum status verify(struct arena *arena, const char *directory, const char
     TRY(manifest_read(arena, directory, &found, err));
     json_object_del(found, CERTIFICATE_JSON);
     json_object_del(found, CERTIFICATE_SIGNATURE);
+    if (withheld != NULL)
+        accept_withheld(ret_certificate->files, found, withheld);
     TRY(manifest_compare(ret_certificate->files, (struct values){found}, err));
     if (now >= signer.expires)
         return error_set(err, STATUS_REFUSED, "it expired on %s",
@@ -67,9 +86,10 @@ static enum status verify(struct arena *arena, const char *directory, const char
 }
 
 enum status verification_run(struct arena *arena, const char *directory, const char *ca_file,
-                             time_t now, struct certificate *ret_certificate, struct error *err)
+                             time_t now, json_t *withheld, struct certificate *ret_certificate,
+                             struct error *err)
 {
-    if (verify(arena, directory, ca_file, now, ret_certificate, err) != STATUS_OK)
+    if (verify(arena, directory, ca_file, now, withheld, ret_certificate, err) != STATUS_OK)
         return error_context(err, "the certificate in %s is not valid", directory);
     return STATUS_OK;
 }

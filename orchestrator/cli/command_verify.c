@@ -9,13 +9,17 @@
 #include "orchestrator/doctor/doctor.h"
 #include "orchestrator/reports/report.h"
 
-static void print_certificate(const struct certificate *certificate)
+static void print_certificate(const struct certificate *certificate, struct values withheld)
 {
     OWNED_BUFFER struct buffer text = BUFFER(REPORT_BYTES);
+    size_t missing = values_count(withheld);
 
     certificate_brief(certificate, &text);
-    printf("%ssignature   valid, by %s; all %zu files are unchanged\n", buffer_text(&text),
-           certificate->signer.name, values_count(certificate->files));
+    printf("%ssignature   valid, by %s; all %zu files%s are unchanged\n", buffer_text(&text),
+           certificate->signer.name, values_count(certificate->files) - missing,
+           missing > 0 ? " that are present" : "");
+    EACH_KEY (name, withheld)
+        printf("withheld    %s\n", name);
     fflush(stdout);
 }
 
@@ -62,6 +66,8 @@ static enum status verify(struct arena *arena, const struct invocation *invocati
     const char *ca = invocation_option(invocation, "ca"), *session = NULL;
     bool compare = invocation_flag(invocation, "topology");
     struct topology *topology = NULL;
+    OWNED_JSON json_t *withheld =
+        invocation_flag(invocation, "without-logs") ? json_object() : NULL;
     struct certificate certificate;
 
     if (ca == NULL && !compare)
@@ -72,8 +78,9 @@ static enum status verify(struct arena *arena, const struct invocation *invocati
         TRY(files_run_id(arena, "verify", &session, err));
     }
     TRY(verification_run(arena, invocation_argument(invocation, 0),
-                         ca != NULL ? ca : topology->control.ca, time(NULL), &certificate, err));
-    print_certificate(&certificate);
+                         ca != NULL ? ca : topology->control.ca, time(NULL), withheld, &certificate,
+                         err));
+    print_certificate(&certificate, (struct values){withheld});
     bool production = invocation_flag(invocation, "production");
     bool same =
         !compare ||
@@ -102,6 +109,8 @@ static const struct command_option options[] = {
      .letter = 't',
      .value = "FILE",
      .help = "also say whether this cluster has changed since the certification"},
+    {.name = "without-logs",
+     .help = "accept that runs lack their *.log files and report.html, and list those"},
     OPTION_PRODUCTION,
     {.name = NULL},
 };

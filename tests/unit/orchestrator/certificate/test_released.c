@@ -30,7 +30,7 @@ static const char *inside(const char *name)
 
 static enum status verify(time_t now)
 {
-    return verification_run(arena, inside("certificate"), inside("ca.crt"), now, &certificate,
+    return verification_run(arena, inside("certificate"), inside("ca.crt"), now, NULL, &certificate,
                             &err);
 }
 

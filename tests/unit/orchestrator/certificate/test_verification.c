@@ -28,6 +28,7 @@ enum { FILES = sizeof files / sizeof files[0] };
 static struct arena *arena;
 static const char *directory;
 static struct error err;
+static json_t *withheld;
 static struct signer orchestrator;
 static struct certificate issued;
 
@@ -109,6 +110,7 @@ static void issue(void)
 static void setup(void)
 {
     arena = arena_new();
+    withheld = NULL;
     test_pki_new();
     directory = arena_strdup(arena, test_pki_path("certificate"));
     ck_assert(mkdir(directory, 0700) == 0 && mkdir(inside("runs"), 0700) == 0);
@@ -126,7 +128,7 @@ static enum status verify(const char *ca, time_t now)
 {
     struct certificate certificate;
 
-    return verification_run(arena, directory, test_pki_path(ca), now, &certificate, &err);
+    return verification_run(arena, directory, test_pki_path(ca), now, withheld, &certificate, &err);
 }
 
 static void expect_valid(void)
@@ -170,6 +172,22 @@ START_TEST(a_missing_file_or_a_link_is_refused)
     }
     ck_assert(rename(inside("runs"), outside) == 0 && symlink(outside, inside("runs")) == 0);
     expect_refusal("runs/journal.ndjson is missing");
+}
+END_TEST
+
+START_TEST(logs_may_be_withheld_but_not_changed)
+{
+    append(inside("runs/n1.log"), "line\n");
+    append(inside("runs/report.html"), "line\n");
+    issue();
+    ck_assert(unlink(inside("runs/n1.log")) == 0 && unlink(inside("runs/report.html")) == 0);
+    expect_refusal("runs/n1.log is missing");
+    withheld = json_own(arena, json_object());
+    expect_valid();
+    ck_assert(json_object_size(withheld) == 2 && json_object_get(withheld, "runs/n1.log") != NULL);
+    append(inside("runs/n1.log"), "other\n");
+    ck_assert_int_eq(unlink(inside("runs/journal.ndjson")), 0);
+    expect_refusal("runs/journal.ndjson is missing; runs/n1.log was changed");
 }
 END_TEST
 
@@ -329,6 +347,6 @@ END_TEST
 
 TEST_MAIN("verification", 120, setup, teardown, a_changed_file_is_refused,
           a_missing_file_or_a_link_is_refused, an_added_file_is_refused,
-          a_signed_certificate_needs_every_required_field, another_ca_and_a_later_date_are_refused,
-          it_expires_with_the_orchestrator_at_the_latest, an_agent_cannot_sign,
-          an_earlier_pki_signs_and_openssl_agrees, markup_stays_text)
+          logs_may_be_withheld_but_not_changed, a_signed_certificate_needs_every_required_field,
+          another_ca_and_a_later_date_are_refused, it_expires_with_the_orchestrator_at_the_latest,
+          an_agent_cannot_sign, an_earlier_pki_signs_and_openssl_agrees, markup_stays_text)
