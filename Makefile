@@ -115,7 +115,12 @@ NOISE := -Wno-format-truncation -Wno-format-overflow -Wno-maybe-uninitialized -W
 WARNINGS := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wold-style-definition \
 	-Wpointer-arith -Wcast-qual -Wwrite-strings -Wformat=2 -Wundef -Wvla -Wimplicit-fallthrough \
 	-Wdouble-promotion $(if $(SAN),$(NOISE),-Wnull-dereference)
-HARDENING = -fstack-protector-strong -fPIE $(if $(SAN)$(filter -O0,$(OPTIMISE)),,-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
+# What dpkg-buildflags of Debian 13 gives for hardening=+all; the linker's part is in LDFLAGS.
+BRANCH_PROTECTION_x86_64 := -fcf-protection
+BRANCH_PROTECTION_aarch64 := -mbranch-protection=standard
+PROCESSOR := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine 2>/dev/null || uname -m)))
+HARDENING = -fstack-protector-strong -fstack-clash-protection $(BRANCH_PROTECTION_$(PROCESSOR)) -fPIE \
+	-Werror=format-security $(if $(SAN)$(filter -O0,$(OPTIMISE)),,-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
 # Flags from the command line or the environment come before these, and do not replace them.
 override CPPFLAGS += -I. -D_GNU_SOURCE
 override CFLAGS += -std=gnu11 -g $(OPTIMISE) $(WARNINGS) $(HARDENING) $(if $(CI),-Werror) \
