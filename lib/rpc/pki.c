@@ -21,6 +21,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/rpc/pem.h"
+#include "lib/rpc/pki_ignore.h"
 #include "lib/rpc/pki_proxy.h"
 
 enum { SECONDS_PER_DAY = 86400, CLOCK_SLACK_SECONDS = 3600, NAME_MAX_LENGTH = 63 };
@@ -228,6 +229,8 @@ static enum status write_pair(const char *folder, const char *name, const struct
     char path[4096];
     enum status status = pki_path(path, sizeof path, folder, name, "key", err);
 
+    if (status == STATUS_OK)
+        status = pki_ignore_keys(folder, err);
     if (status == STATUS_OK)
         status = write_file(path, &(struct pem){.key = pair->key}, err);
     if (status == STATUS_OK)

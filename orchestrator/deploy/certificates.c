@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "lib/base/path.h"
+#include "lib/rpc/pki_ignore.h"
 
 static const char *directory_of(struct arena *arena, const struct topology *topology)
 {
@@ -129,6 +130,8 @@ enum status certificates_issue(struct arena *arena, const struct topology *topol
     const char *directory = directory_of(arena, topology);
     enum status status = plan->new_ca ? create_ca(arena, topology, err) : STATUS_OK;
 
+    if (status == STATUS_OK && access(directory, W_OK) == 0) /* that of an earlier release too */
+        status = pki_ignore_keys(directory, err);
     if (status == STATUS_OK && plan->new_orchestrator)
         status = pki_issue(directory, orchestrator_name(arena, topology), TLS_ORCHESTRATOR,
                            PKI_CERTIFICATE_DAYS, err);

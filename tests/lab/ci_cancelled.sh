@@ -11,7 +11,7 @@ import re, sys, yaml
 github, gitlab = map(yaml.safe_load, re.findall(r"```yaml\n(.*?)```", open("docs/how-to/run-in-ci.md").read(), re.S))
 steps = {step.get("name"): step.get("run") for step in github["jobs"]["ordeal"]["steps"]}
 scripts = {"github-test": steps["Test"], "github-clean": steps["Clean up"] + steps["Summary"],
-           "gitlab-test": gitlab["ordeal"]["script"][0], "gitlab-clean": gitlab["ordeal"]["after_script"][0]}
+           "gitlab-test": gitlab["ordeal"]["script"][0], "gitlab-clean": "\n".join(gitlab["ordeal"]["after_script"])}
 for name, script in scripts.items():
     open(f"{sys.argv[1]}/{name}", "w").write(script.replace("run ci", "run profile.yaml") + "\n")
 PYTHON
