@@ -15,8 +15,10 @@
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
+#include "lib/base/path.h"
 #include "lib/base/quote.h"
 #include "lib/data/json.h"
+#include "lib/pg/conninfo.h"
 #include "lib/pg/slot_name.h"
 
 enum { TURN_MS = 10, PASSWORD_SIZE = 512, CONNINFO_MAX = 4096, COMMAND_MAX = 8192 };
@@ -76,35 +78,37 @@ const char *postgres_program(struct arena *arena, const struct session *session,
 }
 
 enum status postgres_run(const struct session *session, const char *const *argv,
-                         const char *passfile, int64_t deadline_ns,
+                         const char *password_file, int64_t deadline_ns,
                          struct process_result *ret_result, struct error *err)
 {
-    return postgres_run_spec(session, (struct process_spec){.argv = argv}, passfile, deadline_ns,
-                             ret_result, err);
+    return postgres_run_spec(session, (struct process_spec){.argv = argv}, password_file,
+                             deadline_ns, ret_result, err);
 }
 
 enum status postgres_run_spec(const struct session *session, struct process_spec spec,
-                              const char *passfile, int64_t deadline_ns,
+                              const char *password_file, int64_t deadline_ns,
                               struct process_result *ret_result, struct error *err)
 {
-    char pass_variable[PATH_MAX + 16];
+    char variable[sizeof "PGPASSWORD=" + PASSWORD_SIZE] = "PGPASSWORD=";
     OWNED_BUFFER struct buffer options = BUFFER(PG_SESSION_TEXT_MAX);
 
     buffer_puts(&options, "PGOPTIONS=");
     pg_session_options(&options, PG_SESSION_PROGRAM, session->database.version);
     const char *env[] = {"LC_ALL=C", "PGAPPNAME=ordeal-control", buffer_text(&options),
-                         passfile != NULL ? pass_variable : NULL, NULL};
+                         password_file != NULL ? variable : NULL, NULL};
     int left_ms = deadline_left_ms(deadline_ns);
 
-    if (passfile != NULL)
-        snprintf(pass_variable, sizeof pass_variable, "PGPASSFILE=%s", passfile);
     if (left_ms == 0)
         return error_set(err, STATUS_TIMEOUT, "the deadline passed before %s could be run",
                          spec.argv[0]);
+    if (password_file != NULL)
+        TRY(pg_password(password_file, variable + strlen(variable), PASSWORD_SIZE, err));
     spec.env = env;
     spec.user = session->database.owner;
     spec.timeout_ms = left_ms;
-    return process_run(&spec, ret_result, err);
+    enum status status = process_run(&spec, ret_result, err);
+    explicit_bzero(variable, sizeof variable);
+    return status;
 }
 
 const char *postgres_command(struct arena *arena, const char *command, const char *path,
@@ -207,53 +211,46 @@ enum status postgres_write_file(const struct session *session, const char *path,
     return status;
 }
 
-static void add_pass_line(struct buffer *text, const char *user, const char *password)
+static enum status write_passfile(const struct session *session, const char *path, const char *user,
+                                  const char *password_file, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    char *field = (char *) (uintptr_t) quote_passfile(arena, password);
-
-    buffer_printf(text, "*:*:*:%s:%s\n", quote_passfile(arena, user), field);
-    explicit_bzero(field, strlen(field));
-}
-
-static enum status pass_line(struct buffer *text, const char *user, const char *file,
-                             struct error *err)
-{
     char password[PASSWORD_SIZE];
 
-    if (user == NULL || file == NULL)
-        return STATUS_OK;
-    enum status status = pg_password(file, password, sizeof password, err);
-    if (status == STATUS_OK)
-        add_pass_line(text, user, password);
+    TRY(pg_password(password_file, password, sizeof password, err));
+    char *field = (char *) (uintptr_t) quote_passfile(arena, password);
+    char *line = arena_printf(arena, "*:*:*:%s:%s\n", quote_passfile(arena, user), field);
+    enum status status = postgres_write_file(session, path, line, strlen(line), err);
+    explicit_bzero(line, strlen(line));
+    explicit_bzero(field, strlen(field));
     explicit_bzero(password, sizeof password);
     return status;
 }
 
-static enum status write_passfile(const struct session *session, const char *path,
-                                  struct error *err)
+const char *postgres_passfile(struct arena *arena, const struct session *session)
 {
-    const struct session_database *database = &session->database;
-    OWNED_BUFFER struct buffer text = BUFFER(8192);
-    enum status status =
-        pass_line(&text, database->superuser, database->superuser_password_file, err);
-    if (status == STATUS_OK)
-        status = pass_line(&text, database->replication, database->replication_password_file, err);
-    if (status == STATUS_OK && text.overflow)
-        status = error_set(err, STATUS_INVALID, "the passwords are too long for %s", path);
-    if (status == STATUS_OK)
-        status = postgres_write_file(session, path, buffer_text(&text), text.length, err);
-    if (text.data != NULL)
-        explicit_bzero(text.data, text.length);
-    return status;
+    return arena_printf(arena, "%s/ordeal-%s.pgpass", postgres_parent(arena, session),
+                        session->node);
 }
 
-enum status postgres_passfile(struct arena *arena, const struct session *session,
-                              const char **ret_path, struct error *err)
+enum status postgres_passfile_update(const struct session *session, const char *conninfo,
+                                     struct error *err)
 {
-    *ret_path =
-        arena_printf(arena, "%s/ordeal-%s.pgpass", postgres_parent(arena, session), session->node);
-    return write_passfile(session, *ret_path, err);
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct session_database *database = &session->database;
+    const json_t *options = conninfo_parse(arena, conninfo);
+    const char *path = postgres_passfile(arena, session), *user = json_text(options, "user", "");
+    const char *file = NULL;
+
+    if (strcmp(path_base(json_text(options, "passfile", "")), path_base(path)) != 0) {
+        unlink(path); /* a read-only file system must not stop a failover */
+        return STATUS_OK;
+    }
+    if (database->replication != NULL && strcmp(user, database->replication) == 0)
+        file = database->replication_password_file;
+    if (file == NULL && database->superuser != NULL && strcmp(user, database->superuser) == 0)
+        file = database->superuser_password_file;
+    return file != NULL ? write_passfile(session, path, user, file, err) : STATUS_OK;
 }
 
 enum status postgres_connect_replication(const struct session *session, const char *host,

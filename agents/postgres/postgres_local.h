@@ -4,8 +4,8 @@
  * the data folder, connection strings, and the facts that are on disk.
  *
  * A control session never waits for standbys (synchronous_commit = local): what Ordeal does to a
- * cluster must not hang because the quorum is gone. Passwords go from file to file (a passfile that
- * only the owner can read) and never into arguments or settings.
+ * cluster must not hang because the quorum is gone. Passwords never go into arguments or
+ * settings: a program gets one in its environment, and a standby in a file.
  */
 #ifndef ORDEAL_AGENTS_POSTGRES_LOCAL_H
 #define ORDEAL_AGENTS_POSTGRES_LOCAL_H
@@ -35,13 +35,13 @@ bool postgres_wait_turn(int64_t deadline_ns);
 int64_t postgres_deadline(int64_t deadline_ns, int64_t ms);
 
 const char *postgres_program(struct arena *arena, const struct session *session, const char *name);
-/* Run to the end as the data folder's owner, with LC_ALL=C, PGOPTIONS, and PGPASSFILE if given. */
+/* Runs as the data folder's owner, with LC_ALL=C, PGOPTIONS, and PGPASSWORD if a file is given. */
 MUST_CHECK enum status postgres_run(const struct session *session, const char *const *argv,
-                                    const char *passfile, int64_t deadline_ns,
+                                    const char *password_file, int64_t deadline_ns,
                                     struct process_result *ret_result, struct error *err);
 /* The same with more than an argv. */
 MUST_CHECK enum status postgres_run_spec(const struct session *session, struct process_spec spec,
-                                         const char *passfile, int64_t deadline_ns,
+                                         const char *password_file, int64_t deadline_ns,
                                          struct process_result *ret_result, struct error *err);
 /* archive_command or restore_command as PostgreSQL fills it: %p, %f and %%; in the arena. */
 const char *postgres_command(struct arena *arena, const char *command, const char *path,
@@ -53,12 +53,11 @@ const char *postgres_slot_name(struct arena *arena, const struct session *sessio
 /* Node of the session by name; STATUS_NOT_FOUND. */
 MUST_CHECK enum status postgres_peer(const struct session *session, const char *name,
                                      const struct fault_peer **ret_peer, struct error *err);
-/*
- * Write the passfile (superuser and replication user, any host) beside the data folder, 0600,
- * owned by the data folder's owner.
- */
-MUST_CHECK enum status postgres_passfile(struct arena *arena, const struct session *session,
-                                         const char **ret_path, struct error *err);
+/* The path of the standby's password file, beside the data folder. */
+const char *postgres_passfile(struct arena *arena, const struct session *session);
+/* Gives it only the password that this primary_conninfo needs, or removes it if that is none. */
+MUST_CHECK enum status postgres_passfile_update(const struct session *session, const char *conninfo,
+                                                struct error *err);
 /* To a WAL sender, as the replication user if there is one. */
 MUST_CHECK enum status postgres_connect_replication(const struct session *session, const char *host,
                                                     const char *application, int64_t deadline_ns,

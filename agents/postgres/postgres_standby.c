@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <unistd.h>
 
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
@@ -173,16 +174,15 @@ static enum status point_receiver(const struct method_call *call, PGconn *connec
     OWNED_ARENA struct arena *arena = arena_new();
     const struct session *session = call->session;
     const struct fault_peer *peer = NULL;
-    const char *passfile = NULL;
     const struct postgres_receiver_request *request = call->request;
     const char *slot = request->slot != NULL ? request->slot : postgres_slot_name(arena, session);
     char current[CONNINFO_SIZE];
     struct receiver_view view = {0};
 
     TRY(postgres_peer(session, source, &peer, err));
-    TRY(postgres_passfile(arena, session, &passfile, err));
     TRY(read_conninfo(connection, call->deadline_ns, current, err));
-    const char *conninfo = postgres_upstream(arena, call, peer, current, passfile);
+    const char *conninfo = postgres_upstream(arena, call, peer, current);
+    TRY(postgres_passfile_update(session, conninfo, err));
     TRY(alter_system(connection, "primary_slot_name", slot, call->deadline_ns, err));
     TRY(set_conninfo(connection, conninfo, call->deadline_ns, err));
     TRY(view_receiver(connection, call->deadline_ns, &view, err));
@@ -297,6 +297,7 @@ static void restore_conninfo(const struct method_call *call, PGconn *connection)
     const char *saved = postgres_upstream_saved(arena, call->session);
     struct error error = {0};
 
+    unlink(postgres_passfile(arena, call->session)); /* a rejoin writes it again */
     if (saved[0] != '\0' && set_conninfo(connection, saved, call->deadline_ns, &error) != STATUS_OK)
         log_error(&error);
     else

@@ -83,6 +83,7 @@ static enum status try_login(struct arena *arena, const struct method_call *call
                           NULL};
     OWNED_RESULT struct process_result result = {0};
 
+    TRY(postgres_passfile_update(call->session, conninfo, NULL));
     return postgres_run(call->session, argv, NULL, postgres_deadline(call->deadline_ns, LOGIN_MS),
                         &result, NULL);
 }
@@ -112,13 +113,13 @@ static const char *first_that_works(struct arena *arena, const struct method_cal
 }
 
 const char *postgres_upstream(struct arena *arena, const struct method_call *call,
-                              const struct fault_peer *source, const char *current,
-                              const char *passfile)
+                              const struct fault_peer *source, const char *current)
 {
     const struct session *session = call->session;
     const char *own = current[0] != '\0' ? current : postgres_upstream_saved(arena, session);
-    json_t *standard = conninfo_parse(
-        arena, postgres_conninfo(arena, session, source, SESSION_REPLICATION, NULL, passfile));
+    json_t *standard =
+        conninfo_parse(arena, postgres_conninfo(arena, session, source, SESSION_REPLICATION, NULL,
+                                                postgres_passfile(arena, session)));
     json_t *options = without_secrets(arena, own);
 
     if (json_object_size(options) == 0)

@@ -18,10 +18,9 @@ void postgres_upstream_forget(const struct session *session);
 /*
  * `current`, or else what was saved, with the address of `source`, the node's application_name and
  * a dbname. If the owner's login does not work there, that of the topology's replication user
- * (in `passfile`) replaces it.
+ * replaces it. The caller passes the result to postgres_passfile_update().
  */
 const char *postgres_upstream(struct arena *arena, const struct method_call *call,
-                              const struct fault_peer *source, const char *current,
-                              const char *passfile);
+                              const struct fault_peer *source, const char *current);
 
 #endif

@@ -35,7 +35,7 @@ struct rejoin {
     const struct session *session;
     struct arena *arena;
     const struct fault_peer *source;
-    const char *passfile, *slot;
+    const char *slot;
     struct data_layout layout;
     const json_t *sizes; /* of the source, as struct replacement has them */
     struct pending_wal wal;
@@ -125,7 +125,6 @@ static enum status begin(struct rejoin *rejoin, const char *source, struct opt_i
         return error_set(err, STATUS_INVALID, "%s cannot replicate from itself", source);
     rejoin->slot = postgres_slot_name(rejoin->arena, rejoin->session);
     TRY(postgres_files_parents(rejoin->arena, rejoin->session, err));
-    TRY(postgres_passfile(rejoin->arena, rejoin->session, &rejoin->passfile, err));
     TRY(pending_wal_save(rejoin->arena, rejoin->session, rejoin->stall_ms,
                          rejoin->call->deadline_ns, &rejoin->wal, err));
     TRY(prepare_source(rejoin, err));
@@ -142,20 +141,21 @@ static enum status finish(struct rejoin *rejoin, struct error *err)
     TRY(own_files_restore(&rejoin->layout, err));
     const char *own =
         postgres_stopped_setting(rejoin->arena, rejoin->session, "primary_conninfo", deadline_ns);
-    const char *conninfo =
-        postgres_upstream(rejoin->arena, rejoin->call, rejoin->source, own, rejoin->passfile);
+    const char *conninfo = postgres_upstream(rejoin->arena, rejoin->call, rejoin->source, own);
+    TRY(postgres_passfile_update(rejoin->session, conninfo, err));
     TRY(postgres_files_make_standby(rejoin->arena, rejoin->session, conninfo, deadline_ns, err));
     postgres_upstream_forget(rejoin->session);
     return STATUS_OK;
 }
 
 /* The last part of what a program said goes into the detail. */
-static enum status run(struct rejoin *rejoin, const char *const *argv, struct error *err)
+static enum status run(struct rejoin *rejoin, const char *const *argv, const char *password_file,
+                       struct error *err)
 {
     enum { TAIL = 900 };
     OWNED_RESULT struct process_result result = {0};
-    enum status status = postgres_run(rejoin->session, argv, rejoin->passfile,
-                                      rejoin->call->deadline_ns, &result, err);
+    enum status status =
+        postgres_run(rejoin->session, argv, password_file, rejoin->call->deadline_ns, &result, err);
 
     if (status != STATUS_OK) {
         const char *text = buffer_text(&result.errors);
@@ -185,7 +185,7 @@ static enum status require_rewindable(const struct rejoin *rejoin, struct error 
 static enum status run_pg_rewind(struct rejoin *rejoin, struct error *err)
 {
     const char *conninfo = postgres_conninfo(rejoin->arena, rejoin->session, rejoin->source,
-                                             SESSION_SUPERUSER, "ordeal-rewind", rejoin->passfile);
+                                             SESSION_SUPERUSER, "ordeal-rewind", NULL);
     const char *restore = postgres_stopped_setting(rejoin->arena, rejoin->session,
                                                    "restore_command", rejoin->call->deadline_ns);
     const char *const argv[] = {postgres_program(rejoin->arena, rejoin->session, "pg_rewind"),
@@ -197,7 +197,7 @@ static enum status run_pg_rewind(struct rejoin *rejoin, struct error *err)
 
     /* WAL-G would prefetch into pg_wal while pg_rewind works on it. This process is the job's. */
     setenv("WALG_DOWNLOAD_CONCURRENCY", "1", 1);
-    return run(rejoin, argv, err);
+    return run(rejoin, argv, rejoin->session->database.superuser_password_file, err);
 }
 
 /* Before PostgreSQL 15, pg_rewind looks for the configuration only in the data directory. */
@@ -329,13 +329,14 @@ static enum status run_basebackup(void *argument, struct error *err)
 {
     struct rejoin *rejoin = argument;
     struct arena *arena = rejoin->arena;
+    const struct session_database *database = &rejoin->session->database;
     const char *wal = replace_wal_staging(&rejoin->layout);
     const char *const fixed[] = {
         postgres_program(arena, rejoin->session, "pg_basebackup"),
         arena_printf(arena, "--pgdata=%s", replace_staging(&rejoin->layout)),
         "--dbname",
         postgres_conninfo(arena, rejoin->session, rejoin->source, SESSION_REPLICATION,
-                          "ordeal-rebuild", rejoin->passfile),
+                          "ordeal-rebuild", NULL),
         "--wal-method=stream",
         "--checkpoint=fast",
         arena_printf(arena, "--slot=%s", rejoin->slot),
@@ -347,7 +348,10 @@ static enum status run_basebackup(void *argument, struct error *err)
     memcpy(argv, fixed, sizeof fixed);
     count += add_mappings(rejoin, argv + count);
     argv[count] = wal != NULL ? arena_printf(arena, "--waldir=%s", wal) : NULL;
-    return run(rejoin, argv, err);
+    return run(rejoin, argv,
+               database->replication != NULL ? database->replication_password_file
+                                             : database->superuser_password_file,
+               err);
 }
 
 /* A backup may be older than a setting, or have been made while a fault had changed one. */

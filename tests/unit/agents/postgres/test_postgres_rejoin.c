@@ -65,6 +65,7 @@ static void diverge(size_t old_primary, size_t new_primary)
     postgres_fixture_query(fixture, old_primary, "INSERT INTO public.rows VALUES (666)");
     OWNED_JSON json_t *fenced = call(old_primary, "postgres.fence", NULL);
     OWNED_JSON json_t *promoted = call(new_primary, "postgres.promote", NULL);
+    must_shell("! ls %s/ordeal-*.pgpass 2>/dev/null", fixture->servers[new_primary].home);
     postgres_fixture_query(fixture, new_primary, "INSERT INTO public.rows VALUES (1)");
 }
 
@@ -100,6 +101,9 @@ static void check_nothing_left(size_t server)
 
     snprintf(keep, sizeof keep, "ordeal-%s.keep", fixture->servers[server].name);
     ck_assert(!exists(server, keep));
+    must_shell("! grep -sFf %s %s/ordeal-*",
+               postgres_fixture_session(fixture, server)->database.superuser_password_file,
+               fixture->servers[server].home);
     ck_assert(!exists(server, "data.ordeal-new"));
     ck_assert(!exists(server, "data.ordeal-old"));
 }

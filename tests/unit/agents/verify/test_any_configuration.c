@@ -133,20 +133,20 @@ START_TEST(a_program_gets_the_settings)
 {
     const struct session *session = postgres_fixture_session(fixture, 1);
     const struct fault_peer peer = {.name = "n2", .address = session->address};
-    const char *passfile = NULL;
+    const char *files[] = {session->database.superuser_password_file,
+                           session->database.replication_password_file};
     struct error err = {0};
 
     set_everything();
-    ck_assert_int_eq(postgres_passfile(fixture->arena, session, &passfile, &err), STATUS_OK);
     const char *logins[] = {
-        postgres_conninfo(fixture->arena, session, &peer, SESSION_SUPERUSER, "test", passfile),
+        postgres_conninfo(fixture->arena, session, &peer, SESSION_SUPERUSER, "test", NULL),
         arena_printf(fixture->arena, "host=%s port=%d user=ordeal_replication dbname=postgres",
                      peer.address, fixture->port)};
     for (size_t i = 0; i < 2; i++) {
         OWNED_RESULT struct process_result result = {0};
         const char *argv[] = {postgres_program(fixture->arena, session, "psql"), "-XAtc",
                               "SELECT current_user = session_user, pg_sleep(0.1)", logins[i], NULL};
-        ck_assert_msg(postgres_run(session, argv, passfile, deadline_in_ms(20000), &result, &err) ==
+        ck_assert_msg(postgres_run(session, argv, files[i], deadline_in_ms(20000), &result, &err) ==
                           STATUS_OK,
                       "%s", err.message);
         ck_assert_str_eq(buffer_text(&result.output), "t|\n");
