@@ -14,8 +14,8 @@
 /* Of storm_target_read(). */
 #define STORM_TARGET_PARAMS                                                                        \
     DEFAULT(CHOICE, tls, "topology", .choices = "topology|on|off|direct",                          \
-            .help = "topology: on if the topology has an ssl-root; direct: TLS without "           \
-                    "negotiation, PostgreSQL 17 and later"),                                       \
+            .help = "topology: on if the topology has an ssl-root or pg_hba.conf requires "        \
+                    "TLS; direct: TLS without negotiation, PostgreSQL 17 and later"),              \
         OPTIONAL(INTEGER, port, .minimum = 1, .maximum = UINT16_MAX,                               \
                  .help = "port on the database hosts; by default clients use the endpoint")
 

@@ -20,16 +20,56 @@
 #include "lib/pg/pg.h"
 #include "lib/pg/pg_guest.h"
 
-enum { PUBLISH_MS = 100, PASSWORD_SIZE = 512, POOLER_TEST_MS = 2000 };
+enum { PUBLISH_MS = 100, PASSWORD_SIZE = 512, TEST_LOGIN_MS = 2000 };
 
 /* --- where it goes --------------------------------------------------------------------------- */
 
-static enum wire_encryption encryption_of(const char *tls, bool has_root)
+static struct pg_target test_login(const struct fault_database *database, const char *host,
+                                   int port)
 {
+    return (struct pg_target){.host = host,
+                              .port = port,
+                              .database = database->workload.database,
+                              .user = database->workload.user,
+                              .password_file = database->workload.password_file,
+                              .sslmode = database->ssl_root != NULL ? "verify-ca" : NULL,
+                              .ssl_root = database->ssl_root,
+                              .pooled = true};
+}
+
+/* Whether pg_hba.conf refuses a login without TLS at `address`, or on the first host to answer. */
+static bool requires_tls(const struct fault_database *database, const char *address, int port)
+{
+    for (size_t i = 0; i < (address != NULL ? 1 : database->host_count); i++) {
+        struct pg_target target =
+            test_login(database, address != NULL ? address : database->hosts[i].address, port);
+        OWNED_PG PGconn *connection = NULL;
+        struct error error = {0};
+
+        target.sslmode = "disable";
+        if (pg_connect(&target, deadline_in_ms(TEST_LOGIN_MS), &connection, &error) == STATUS_OK)
+            return false;
+        if (error.code != STATUS_DATABASE || strcmp(error.detail, "28000") != 0)
+            continue;
+        target.sslmode = "require"; /* a server that is full also shows that it has TLS */
+        enum status status =
+            pg_connect(&target, deadline_in_ms(TEST_LOGIN_MS), &connection, &error);
+        return status == STATUS_OK || status == STATUS_DATABASE;
+    }
+    return false;
+}
+
+static enum wire_encryption encryption_of(const char *tls, const struct fault_database *database,
+                                          const char *address, int port)
+{
+    bool on = strcmp(tls, "on") == 0;
+
     if (strcmp(tls, "direct") == 0)
         return WIRE_TLS_DIRECT;
-    return strcmp(tls, "on") == 0 || (strcmp(tls, "topology") == 0 && has_root) ? WIRE_TLS
-                                                                                : WIRE_PLAIN;
+    if (strcmp(tls, "topology") == 0)
+        on = database->ssl_root != NULL ||
+             (pg_url_inherited() == NULL && requires_tls(database, address, port));
+    return on ? WIRE_TLS : WIRE_PLAIN;
 }
 
 /*
@@ -38,15 +78,9 @@ static enum wire_encryption encryption_of(const char *tls, bool has_root)
  */
 static bool endpoint_may_pool(const struct fault_database *database)
 {
-    struct pg_target target = {.host = database->endpoint_address,
-                               .port = database->endpoint_port,
-                               .database = database->workload.database,
-                               .user = database->workload.user,
-                               .password_file = database->workload.password_file,
-                               .sslmode = database->ssl_root != NULL ? "verify-ca" : NULL,
-                               .ssl_root = database->ssl_root,
-                               .pooled = true};
-    int64_t deadline_ns = deadline_in_ms(POOLER_TEST_MS);
+    struct pg_target target =
+        test_login(database, database->endpoint_address, database->endpoint_port);
+    int64_t deadline_ns = deadline_in_ms(TEST_LOGIN_MS);
     OWNED_PG PGconn *connection = NULL;
 
     return pg_connect(&target, deadline_ns, &connection, NULL) != STATUS_OK ||
@@ -71,16 +105,16 @@ struct storm_target storm_target_read(struct arena *arena, const struct fault_co
                : has_address    ? database->endpoint_port
                                 : database->port;
     bool routed = has_address && port == database->endpoint_port;
+    const char *address = routed ? database->endpoint_address : NULL;
 
     return (struct storm_target){.database = database,
-                                 .address = routed ? database->endpoint_address : NULL,
+                                 .address = address,
                                  .port = port,
                                  .pooled = url != NULL ? url_may_pool(url, context->deadline_ns)
                                            : routed    ? endpoint_may_pool(database)
                                                        : port != database->port,
                                  .application = arena_printf(arena, "ordeal %s", context->uid),
-                                 .encryption =
-                                     encryption_of(route.tls, database->ssl_root != NULL)};
+                                 .encryption = encryption_of(route.tls, database, address, port)};
 }
 
 /* Appends the host's addresses to `hosts`, until that has `most`. */
