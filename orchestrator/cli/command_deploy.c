@@ -76,7 +76,7 @@ static int run_undeploy(const struct invocation *invocation)
 static const struct command_option deploy_options[] = {
     {"topology", 't', "FILE", "topology file"},
     {"yes", 'y', NULL, "do not ask; this is your consent to faults on the nodes"},
-    {"renew", 0, NULL, "issue new certificates even if the old ones do not expire soon"},
+    {"renew", 0, NULL, "issue new certificates now, and change the passwords of Ordeal's roles"},
     {"allow-passwords", 0, NULL, "add password rules to a cluster that admits only certificates"},
     OPTION_PRODUCTION,
     {"agent", 0, "DIR", "directory of the agent to install (default: that of this program)"},

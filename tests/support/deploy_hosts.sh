@@ -57,6 +57,14 @@ hba() { # RULE...: for both servers, after those for the superuser and for repli
     done
 }
 
+make_server_certificates() {
+    local number
+    for number in 1 2; do
+        as_postgres $number openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=db \
+            -keyout /srv/data/server.key -out /srv/data/server.crt 2>/dev/null
+    done
+}
+
 build_standby() {
     rm -rf host2/data
     as_postgres 2 "$bin/pg_basebackup" -c fast -N -R -h 192.0.2.1 -D /srv/data

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
+#include "orchestrator/deploy/database/logins.h"
 #include "orchestrator/deploy/database/pooler.h"
 #include "orchestrator/deploy/database/pooler_text.h"
 

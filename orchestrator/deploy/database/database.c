@@ -3,7 +3,9 @@
 
 #include "lib/data/json.h"
 #include "lib/pg/pg_production.h"
+#include "orchestrator/deploy/database/logins.h"
 #include "orchestrator/deploy/database/pooler.h"
+#include "orchestrator/deploy/database/standby_files.h"
 
 static bool has_database(const struct database_plan *plan)
 {
@@ -23,6 +25,7 @@ enum status database_plan_deploy(struct site *site, const struct deploy_options 
 
     *ret_plan = plan;
     plan->allow_passwords = options->allow_passwords;
+    plan->renew = options->renew;
     if (!has_database(plan))
         return STATUS_OK;
     TRY(survey_primary(plan, err));
@@ -30,27 +33,50 @@ enum status database_plan_deploy(struct site *site, const struct deploy_options 
     if (marked != NULL && !options->production)
         return pg_refuse_production(plan->primary->name, marked, err);
     TRY(roles_plan(plan, err));
+    standby_files_read(plan);
     TRY(passwords_plan(plan, err));
     survey_addresses(plan);
     hba_read(plan);
     poolers_plan(plan);
+    tls_rules_plan(plan);
     logins_plan(plan);
     hba_locate(plan);
     roles_describe(plan, text);
     passwords_describe(plan, text);
+    standby_files_describe(plan, text);
     hba_describe(plan, text);
     poolers_describe(plan, text);
     return certificate_guard(plan, err);
 }
 
+/* The standby or pooler of a host that has failed would be left with the old password. */
+static enum status check_renewable(const struct database_plan *plan, struct error *err)
+{
+    FOR_EACH_HOST (plan, host)
+        if (plan->renew && !site_host_ok(host->site)) {
+            error_set(err, STATUS_FAILED, "the roles keep their passwords, because %s failed",
+                      host->name);
+            error_hint(err, "Repair it, and run deploy with --renew again.");
+            return STATUS_FAILED;
+        }
+    return STATUS_OK;
+}
+
 enum status database_deploy(struct site *site, struct database_plan *plan, bool agreed,
                             struct error *err)
 {
+    const char *lsn = NULL;
+
     (void) site;
     if (!has_database(plan))
         return STATUS_OK;
+    TRY(check_renewable(plan, err));
     passwords_write(plan);
-    TRY(roles_create(plan, err));
+    TRY(check_renewable(plan, err));
+    TRY(roles_create(plan, &lsn, err));
+    standby_files_write(plan);
+    if (lsn != NULL)
+        roles_wait_for_replay(plan, lsn);
     hba_apply(plan);
     poolers_apply(plan);
     return logins_confirm(plan, agreed, err);
@@ -82,6 +108,8 @@ enum status database_plan_undeploy(struct site *site, struct database_plan **ret
     hba_plan_removal(plan, text);
     poolers_plan_removal(plan, text);
     passwords_describe_removal(plan, text);
+    standby_files_read(plan);
+    standby_files_describe(plan, text);
     return STATUS_OK;
 }
 
@@ -96,6 +124,7 @@ enum status database_undeploy(struct site *site, struct database_plan *plan, str
     leftovers_find(plan);
     hba_remove(plan);
     poolers_remove(plan);
+    standby_files_write(plan);
     leftovers_report(plan);
     for (size_t i = 0; i < site->count; i++)
         commands[i] = host_files(plan, "clean_up", NULL, NULL);

@@ -91,6 +91,8 @@ get() { # PATH
 
 get_if_present() { [ ! -f "$1" ] || get "$1"; }
 
+remove() { rm -f "$1" "$1.ordeal-new"; }
+
 create() ( # PATH OWNER: an empty file that only its owner can read
     ! exists "$1" || fail "$1 was created meanwhile"
     record created "$1"

@@ -111,11 +111,12 @@ void hba_read(struct database_plan *plan)
         if (host_serves(&plan->hosts[i]))
             commands[i] = get_command(plan, hba_file(&plan->hosts[i]));
     hosts_run(plan, commands, "could not read pg_hba.conf");
-    for (size_t i = 0; i < plan->count; i++)
-        if (host_serves(&plan->hosts[i]))
-            FOR_EACH_TEXT (hba_conf_rules(plan->arena, file_text(&commands[i])), rule)
-                list_add(plan->rules, rule);
-    plan->earlier_rules = json_own(plan->arena, json_copy(plan->rules));
+    FOR_EACH_HOST (plan, host) {
+        if (host_serves(host))
+            host->hba.rules = hba_conf_rules(plan->arena, file_text(&commands[host - plan->hosts]));
+        FOR_EACH_TEXT (host->hba.rules, rule)
+            list_add(plan->rules, rule);
+    }
 }
 
 /* ---- where the rules are kept ---- */
@@ -336,7 +337,7 @@ static void reload_servers(struct database_plan *plan)
         if (changes(&plan->hosts[i]) && host_serves(&plan->hosts[i]))
             commands[i] = host_sql(plan, NULL,
                                    "SELECT coalesce(min(line_number), 0), pg_reload_conf()"
-                                   " FROM pg_hba_file_rules WHERE error IS NOT NULL");
+                                   " FROM " HBA_INVALID_ROWS);
     hosts_run(plan, commands, "could not reload PostgreSQL");
     for (size_t i = 0; i < plan->count; i++) {
         if (commands[i].script != NULL && changes(&plan->hosts[i]) &&

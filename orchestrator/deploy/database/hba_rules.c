@@ -167,15 +167,6 @@ bool hba_requires_certificates(const json_t *rules, const json_t *own_roles)
     return found;
 }
 
-bool hba_mentions_tls(const json_t *rules)
-{
-    for (size_t i = 0; i < json_array_size(rules); i++)
-        if (is_one_of(json_text(json_array_get(rules, i), "type", ""),
-                      (const char *[]){"hostssl", "hostnossl", NULL}))
-            return true;
-    return false;
-}
-
 const char *hba_token(struct arena *arena, const char *name)
 {
     bool is_plain = name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")] == '\0' &&

@@ -7,6 +7,9 @@
 
 #include "lib/base/arena.h"
 
+/* A hostssl rule has an error while ssl is off, but the server still loads the file. */
+#define HBA_INVALID_ROWS "pg_hba_file_rules WHERE error IS NOT NULL AND type IS NULL"
+
 struct hba_login {
     const char *user;
     const char *database; /* NULL: physical replication */
@@ -27,8 +30,6 @@ const char *hba_method(const json_t *rules, const struct hba_login *login);
  * only for replication, or only for a role that is a key of the object `own_roles`.
  */
 bool hba_requires_certificates(const json_t *rules, const json_t *own_roles);
-/* Whether some rule depends on TLS. */
-bool hba_mentions_tls(const json_t *rules);
 /* The name, in double quotes if it needs them. */
 const char *hba_token(struct arena *arena, const char *name);
 /* A marked line of pg_hba.conf. */

@@ -3,6 +3,8 @@
  * The logins that the agents need. The plan can only predict from the rules which are admitted,
  * since the nodes have no agent yet; deploy then tries them all with `ordeald --check-login`.
  */
+#include "orchestrator/deploy/database/logins.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -85,18 +87,6 @@ static bool may_add_rule(const struct database_plan *plan, const struct login *l
     return account->origin != ORIGIN_OTHER && account->file != NULL;
 }
 
-/* New rules require TLS if the cluster's own rules care about it, and every server offers it. */
-static bool requires_tls(const struct database_plan *plan)
-{
-    bool offered = true, mentioned = false;
-
-    FOR_EACH_HOST (plan, host) {
-        offered &= !host_serves(host) || json_flag(host->server, "tls", false);
-        mentioned |= hba_mentions_tls(json_object_get(host->server, "hba"));
-    }
-    return offered && mentioned;
-}
-
 static struct hba_login seen_by_server(const struct database_plan *plan, const struct login *login,
                                        const char *address)
 {
@@ -108,7 +98,7 @@ static struct hba_login seen_by_server(const struct database_plan *plan, const s
                               .any_database = is_tcp && login->account == ACCOUNT_SUPERUSER &&
                                               login->database != NULL,
                               .address = is_tcp ? address : NULL,
-                              .tls = is_tcp && requires_tls(plan)};
+                              .tls = is_tcp && tls_is_offered(plan)};
 }
 
 /* ---- prediction ---- */
@@ -289,6 +279,30 @@ static bool suspect_lookup(const struct database_plan *plan, const struct login 
     return found;
 }
 
+static void add_rule(struct database_plan *plan, const struct database_host *from,
+                     const struct hba_login *seen)
+{
+    const char *rule = hba_rule(plan->arena, seen);
+
+    if (list_add(plan->rules, rule))
+        fprintf(stderr, "%s: a login was refused, and needs the rule %.*s\n", from->name,
+                (int) (strlen(rule) - strlen(" " HBA_MARK)), rule);
+}
+
+/* After a failover, a pooler without TLS on one member or proxy is replaced by that on another. */
+static void add_rules_for_spares(struct database_plan *plan, const struct database_host *from,
+                                 struct hba_login seen)
+{
+    const struct database_host *source = host_at(plan, seen.address);
+    unsigned roles = source != NULL ? source->site->node->roles & (ROLE_DATABASE | ROLE_PROXY) : 0;
+
+    FOR_EACH_HOST (plan, host) {
+        seen.address = host->address;
+        if (host_is(host, roles) && seen.address != NULL)
+            add_rule(plan, from, &seen);
+    }
+}
+
 static bool correct(struct database_plan *plan, const struct database_host *from,
                     const struct login *login, const struct error *refusal)
 {
@@ -306,14 +320,13 @@ static bool correct(struct database_plan *plan, const struct database_host *from
     if (!may_add_rule(plan, login))
         return false;
     /* A pooler has its own settings for TLS. The second wording is that of PostgreSQL 13. */
-    if (login->route == ROUTE_ENDPOINT && !has_sqlstate(refusal, "28000"))
+    if (login->route == ROUTE_ENDPOINT && !endpoint_is_server(plan))
         seen.tls &= strstr(refusal->message, "SSL encryption") != NULL ||
                     strstr(refusal->message, "SSL on") != NULL;
     plan->endpoint_was_refused |= login->route == ROUTE_ENDPOINT;
-    const char *rule = hba_rule(plan->arena, &seen);
-    if (list_add(plan->rules, rule))
-        fprintf(stderr, "%s: a login was refused, and needs the rule %.*s\n", from->name,
-                (int) (strlen(rule) - strlen(" " HBA_MARK)), rule);
+    add_rule(plan, from, &seen);
+    if (seen.address != NULL && !seen.tls && tls_is_offered(plan))
+        add_rules_for_spares(plan, from, seen);
     FOR_EACH_HOST (plan, host)
         host->hba.change |= host_serves(host) && (login->server == NULL || login->server == host);
     return true;

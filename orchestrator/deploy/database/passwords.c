@@ -11,7 +11,7 @@
 #include "lib/base/path.h"
 #include "lib/data/json.h"
 #include "lib/pgwire/scram.h"
-#include "orchestrator/deploy/database/plan.h"
+#include "orchestrator/deploy/database/standby_files.h"
 #include "orchestrator/discovery/node_access.h"
 
 enum { RANDOM_BYTES = 24 };
@@ -103,6 +103,36 @@ static enum status choose_verifier(const struct database_plan *plan, struct acco
                                  : STATUS_OK;
 }
 
+/* Why a new password would lock out somebody, or NULL. */
+static const char *renewal_obstacle(const struct database_plan *plan, const struct account *account)
+{
+    for (enum account_kind kind = 0; kind < ACCOUNT_API; kind++) {
+        const struct account *other = &plan->accounts[kind];
+
+        if (!same(other->user, account->user) && !same(other->file, account->file))
+            continue;
+        if (other->origin == ORIGIN_OTHER)
+            return arena_printf(plan->arena, "deploy did not create role %s", other->user);
+        FOR_EACH_HOST (plan, host)
+            if (host->files[kind].origin == ORIGIN_OTHER)
+                return arena_printf(plan->arena, "deploy did not create %s on %s", other->file,
+                                    host->name);
+        if (other->user != NULL && !standby_files_cover(plan, other->user))
+            return "a standby replicates with a copy of it that Ordeal did not write";
+    }
+    return NULL;
+}
+
+static bool renews(const struct database_plan *plan, const struct account *account)
+{
+    if (!plan->renew)
+        return false;
+    const char *obstacle = renewal_obstacle(plan, account);
+    if (obstacle != NULL)
+        fprintf(stderr, "warning: role %s keeps its password: %s\n", account->user, obstacle);
+    return obstacle == NULL;
+}
+
 /* Accounts that share a role or a file share the password, and the first of a role sets it. */
 static enum status choose(struct database_plan *plan, enum account_kind kind, struct error *err)
 {
@@ -111,7 +141,7 @@ static enum status choose(struct database_plan *plan, enum account_kind kind, st
 
     if (account->file == NULL)
         return account->origin == ORIGIN_MISSING ? no_file(account, err) : STATUS_OK;
-    account->password = existing_password(plan, kind);
+    account->password = renews(plan, account) ? NULL : existing_password(plan, kind);
     for (const struct account *earlier = plan->accounts; earlier < account; earlier++) {
         if (earlier->password != NULL &&
             (same(earlier->user, account->user) || same(earlier->file, account->file)))

@@ -42,15 +42,17 @@ struct database_host {
     const char *address; /* numeric, or NULL if no database node can resolve it */
     json_t *records;     /* lines "KIND PATH" of its record file */
     struct password_file files[ACCOUNT_COUNT];
-    json_t *server; /* the result of the query in survey.c; NULL without a running server */
+    const char *passfile; /* the text of ordeal-NODE.pgpass, or NULL */
+    json_t *server;       /* the result of the query in survey.c; NULL without a running server */
     struct error server_error; /* undeploy: why `server` is NULL */
     bool awaits_roles;         /* a delayed standby that has yet to replay them */
     const char *leftovers;     /* undeploy: the roles and databases that remain, and why; or NULL */
     struct pooler_file *pooler_files; /* the one that was read last comes first */
     struct {
         bool change;
-        json_t *marked; /* undeploy: lines "KIND PATH" of the files that have Ordeal's rules */
-        bool located;   /* the rest is known */
+        const json_t *rules; /* deploy: the marked ones that its server has */
+        json_t *marked;      /* undeploy: lines "KIND PATH" of the files that have Ordeal's rules */
+        bool located;        /* the rest is known */
         const struct manager *manager; /* that runs there and may write the rules, or NULL */
         struct hba_source source;
     } hba;
@@ -67,9 +69,11 @@ struct database_plan {
     bool create_database;
     struct pooler *poolers;
     json_t *rules;               /* the marked rules that a changed place gets */
-    const json_t *earlier_rules; /* those of them that the servers had at the start */
+    const json_t *earlier_rules; /* those of them that admit nothing new */
     bool allow_passwords;        /* also where the rules admit only certificates */
-    bool endpoint_was_refused;   /* and a rule was added for it */
+    bool renew;                  /* replace the passwords that deploy has chosen */
+    enum { ENDPOINT_UNTESTED, ENDPOINT_SERVER, ENDPOINT_OTHER } endpoint; /* what answers there */
+    bool endpoint_was_refused; /* and a rule was added for it */
 };
 
 #define FOR_EACH_HOST(plan, host)                                                                  \
@@ -148,8 +152,10 @@ void survey_addresses(struct database_plan *plan);
 json_t *roles_deployed(struct arena *arena, const json_t *server, const char *catalog);
 MUST_CHECK enum status roles_plan(struct database_plan *plan, struct error *err);
 void roles_describe(const struct database_plan *plan, struct buffer *text);
-/* Returns when the standbys have replayed the change; a delayed one gets `awaits_roles`. */
-MUST_CHECK enum status roles_create(struct database_plan *plan, struct error *err);
+/* `ret_lsn` is what the standbys have yet to replay, or NULL. A delayed one gets `awaits_roles`. */
+MUST_CHECK enum status roles_create(struct database_plan *plan, const char **ret_lsn,
+                                    struct error *err);
+void roles_wait_for_replay(struct database_plan *plan, const char *lsn);
 MUST_CHECK enum status roles_plan_drop(const struct database_plan *plan, struct buffer *text,
                                        struct error *err);
 MUST_CHECK enum status roles_drop(struct database_plan *plan, struct error *err);
@@ -182,17 +188,5 @@ void hba_describe(const struct database_plan *plan, struct buffer *text);
 void hba_apply(struct database_plan *plan);
 void hba_plan_removal(struct database_plan *plan, struct buffer *text);
 void hba_remove(struct database_plan *plan);
-
-/* ---- certificate_guard.c ---- */
-
-/* Refuses planned rules that would admit passwords where only certificates are admitted. */
-MUST_CHECK enum status certificate_guard(const struct database_plan *plan, struct error *err);
-
-/* ---- logins.c ---- */
-
-/* Adds to plan->rules what the servers' rules do not admit, and sets hba.change. */
-void logins_plan(struct database_plan *plan);
-/* Logs in from every node, and adds the rules that turn out to be missing. */
-MUST_CHECK enum status logins_confirm(struct database_plan *plan, bool agreed, struct error *err);
 
 #endif

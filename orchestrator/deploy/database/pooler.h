@@ -61,6 +61,10 @@ const json_t *pooler_clients(const struct database_plan *plan, const struct pool
 /* Those from which it reaches this server; "" is the Unix socket. */
 const json_t *pooler_sources(const struct database_plan *plan, const struct pooler *pooler,
                              const struct database_host *server);
+/* Whether a pooler may reach a server from this address without TLS. */
+bool poolers_may_lack_tls(struct database_plan *plan, const char *address);
+/* Whether PostgreSQL itself answers at the endpoint's address, also through a TCP proxy. */
+bool endpoint_is_server(struct database_plan *plan);
 /* A numeric address on which it listens, or NULL. */
 const char *pooler_address(const struct database_plan *plan, const struct pooler *pooler);
 

@@ -101,16 +101,16 @@ static void choose_entry(const struct database_plan *plan, struct pooler *pooler
     pooler->entry = pooler->has_entry ? entry : server_part(plan->arena, entry);
 }
 
-static bool endpoint_is_server(const struct database_plan *plan)
+bool endpoint_is_server(struct database_plan *plan)
 {
     struct remote_command probe =
         pooler_command(plan, "is_server", plan->topology->endpoint.address,
                        arena_printf(plan->arena, "%" PRId64, endpoint_port(plan)));
 
     FOR_EACH_HOST (plan, host)
-        if (host_is(host, ROLE_CLIENT))
-            return host_run(plan, host, &probe, NULL);
-    return false;
+        if (plan->endpoint == ENDPOINT_UNTESTED && host_is(host, ROLE_CLIENT))
+            plan->endpoint = host_run(plan, host, &probe, NULL) ? ENDPOINT_SERVER : ENDPOINT_OTHER;
+    return plan->endpoint == ENDPOINT_SERVER;
 }
 
 /* With `port` 0, on any port. */
@@ -220,4 +220,22 @@ const json_t *pooler_sources(const struct database_plan *plan, const struct pool
         list_add(addresses, target); /* loopback, or a virtual IP while this host holds it */
     }
     return addresses;
+}
+
+bool poolers_may_lack_tls(struct database_plan *plan, const char *address)
+{
+    if (plan->topology->endpoint.address == NULL || endpoint_is_server(plan))
+        return false;
+    FOR_EACH_POOLER (plan, pooler) {
+        if (pooler_requires_tls(pooler, "server_tls_sslmode"))
+            continue;
+        FOR_EACH_HOST (plan, server)
+            if (reach_of(plan, pooler, pooler->entry) != REACH_MEMBER ||
+                list_has(pooler_sources(plan, pooler, server), address))
+                return true;
+    }
+    /* Nothing is known of another kind of pooler, of one outside the nodes, or of a stopped one. */
+    const struct database_host *host = host_at(plan, address);
+    return plan->poolers == NULL || host == NULL ||
+           (!has_pooler(plan, host, 0) && json_array_size(host_recorded(plan, host, "pooler")) > 0);
 }

@@ -193,7 +193,7 @@ static void fail_replay(struct database_host *host)
     host_fail(host, &error, NULL);
 }
 
-static void wait_for_replay(struct database_plan *plan, const char *lsn)
+void roles_wait_for_replay(struct database_plan *plan, const char *lsn)
 {
     struct remote_command *commands = hosts_commands(plan);
     int64_t deadline_ns = deadline_in_ms(REPLAY_MS);
@@ -257,18 +257,22 @@ static enum status creation_failed(const struct database_plan *plan, struct erro
                          plan->primary->name);
 }
 
-enum status roles_create(struct database_plan *plan, struct error *err)
+enum status roles_create(struct database_plan *plan, const char **ret_lsn, struct error *err)
 {
     OWNED_BUFFER struct buffer roles = BUFFER(SQL_MAX);
     OWNED_BUFFER struct buffer sql = BUFFER(SQL_MAX);
     const char *lsn = "";
     bool grant = plan->create_database || lacks_grants(plan);
+    bool lags = false; /* as after an interrupted deploy */
 
+    *ret_lsn = NULL;
     mark_delayed(plan);
+    FOR_EACH_HOST (plan, host)
+        lags |= host_serves(host) && !host->awaits_roles && !knows_accounts(plan, host);
     for (const struct account *at = plan->accounts; at < plan->accounts + ACCOUNT_API; at++)
         if (at->user != NULL && at->set_password)
             append_role(plan, at, &roles);
-    if (roles.length == 0 && !grant)
+    if (roles.length == 0 && !grant && !lags)
         return STATUS_OK;
     buffer_printf(&sql, "BEGIN; %s COMMIT;\n", buffer_text(&roles));
     if (plan->create_database)
@@ -277,7 +281,7 @@ enum status roles_create(struct database_plan *plan, struct error *err)
     if (run_sql(plan, NULL, buffer_text(&sql), &lsn, err) != STATUS_OK ||
         (grant && grant_database(plan, err) != STATUS_OK))
         return creation_failed(plan, err);
-    wait_for_replay(plan, arena_strndup(plan->arena, lsn, strcspn(lsn, "\n")));
+    *ret_lsn = arena_strndup(plan->arena, lsn, strcspn(lsn, "\n"));
     return STATUS_OK;
 }
 

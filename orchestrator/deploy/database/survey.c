@@ -21,7 +21,7 @@ static const char server_query[] =
     "'hba', (SELECT json_agg(json_build_object('type', type, 'database', database,"
     "  'user_name', user_name, 'address', address, 'netmask', netmask, 'auth_method', auth_method,"
     "  'clientcert', options::text ~ 'clientcert=')) FROM pg_hba_file_rules WHERE error IS NULL),"
-    "'hba_error', (SELECT min(line_number) FROM pg_hba_file_rules WHERE error IS NOT NULL),"
+    "'hba_error', (SELECT min(line_number) FROM " HBA_INVALID_ROWS "),"
     "'roles', (SELECT json_object_agg(rolname, json_build_object('superuser', rolsuper,"
     "  'deployed', deployed, 'verifier', CASE WHEN deployed THEN rolpassword END))"
     "  FROM pg_authid, coalesce(shobj_description(oid, 'pg_authid') = '" DATABASE_MARK "', false)"
@@ -31,6 +31,10 @@ static const char server_query[] =
     "  OR shobj_description(oid, 'pg_database') = '" DATABASE_MARK "',"
     "  'granted', datacl IS NOT NULL AND (SELECT rolsuper FROM pg_roles WHERE oid = datdba)))"
     "  FROM pg_database),"
+    "'conninfo', current_setting('primary_conninfo'),"
+    "'receives', EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming'),"
+    "'senders', (SELECT json_object_agg(usename, count) FROM (SELECT usename, count(*)"
+    "  FROM pg_stat_replication WHERE usename IS NOT NULL GROUP BY 1) AS senders),"
     "'standbys', (SELECT jsonb_object_agg(usename, application_name) FROM pg_stat_replication"
     "  WHERE state IN ('streaming', 'catchup') AND usename IS NOT NULL))";
 

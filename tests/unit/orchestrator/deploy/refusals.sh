@@ -20,9 +20,8 @@ check 'its agents ask for the flag' gives 4 'this is a production node' inject p
 check 'undeploy from production' gives 0 'db1: removed' undeploy --yes
 sql 1 'COMMENT ON DATABASE postgres IS NULL'
 
+make_server_certificates
 for number in 1 2; do
-    as_postgres $number openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=db \
-        -keyout /srv/data/server.key -out /srv/data/server.crt 2>/dev/null
     printf '%s\n' 'ssl = on' "ssl_ca_file = 'server.crt'" >>host$number/data/postgresql.conf
 done
 for method in cert 'md5 clientcert=verify-full'; do
