@@ -25,6 +25,7 @@
 #include "lib/base/version.h"
 #include "lib/os/host_lookup.h"
 #include "lib/os/own_process.h"
+#include "lib/pg/pg_secrets.h"
 #include "lib/rpc/relay.h"
 
 enum { EXIT_USAGE = 64, EXIT_BROKEN = 70, LOOKUP_MS = 6000 };
@@ -298,6 +299,7 @@ int main(int argc, char **argv)
     if (argc == 2 && strcmp(argv[1], "--version") == 0)
         return printf("ordeald %s\n", ordeal_version) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
     add_tools_to_path(arena);
+    pg_secrets_learn_own();
     if (argc == 2 && strcmp(argv[1], "--undo") == 0)
         return run_undo();
     if (argc == 2 && strcmp(argv[1], "--check-login") == 0)

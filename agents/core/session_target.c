@@ -39,21 +39,3 @@ const struct fault_peer *session_peer(const struct session *session, const char 
             return &session->peers[i];
     return NULL;
 }
-
-/* A password file that this node does not have holds nothing that its programs could show. */
-const char *const *session_secrets(struct arena *arena, const struct session *session)
-{
-    enum { PASSWORD_BYTES = 1024 };
-    const char *const files[] = {
-        session->database.superuser_password_file, session->database.workload_password_file,
-        session->database.replication_password_file, session->ha.api.password_file};
-    size_t file_count = sizeof files / sizeof files[0], count = 0;
-    const char **secrets = arena_array(arena, file_count + 1, sizeof *secrets);
-
-    for (size_t i = 0; i < file_count; i++) {
-        char *secret = arena_alloc(arena, PASSWORD_BYTES);
-        if (files[i] != NULL && pg_password(files[i], secret, PASSWORD_BYTES, NULL) == STATUS_OK)
-            secrets[count++] = secret;
-    }
-    return secrets;
-}

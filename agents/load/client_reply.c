@@ -6,6 +6,8 @@
 
 #include "agents/load/client.h"
 #include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/base/redact.h"
 
 static void copy_field(char *text, size_t size, const PGresult *result, int field)
 {
@@ -24,6 +26,8 @@ void reply_keep_message(const struct client *client, const char *sqlstate, const
 
         if (kept->sqlstate[0] != '\0' && strcmp(kept->sqlstate, sqlstate) != 0)
             continue;
+        OWNED_ARENA struct arena *arena = arena_new();
+        text = redact_text(arena, text, NULL);
         snprintf(kept->sqlstate, sizeof kept->sqlstate, "%s", sqlstate);
         snprintf(kept->text, sizeof kept->text, "%.*s", (int) strcspn(text, "\n"), text);
         return;

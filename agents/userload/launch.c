@@ -16,6 +16,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/base/quote.h"
+#include "lib/base/redact.h"
 
 #define SHARED_MEMORY "/dev/shm"
 #define HOME SHARED_MEMORY "/load"
@@ -128,8 +129,6 @@ static enum status put_passfile(struct launch *launch, struct error *err)
 
     if (launch->target.password_file == NULL)
         return STATUS_OK;
-    launch->secrets[0] = launch->password;
-    launch->secrets[1] = quote_passfile(launch->arena, launch->password);
     if (session->endpoint_address != NULL)
         put_login(launch, session->endpoint_address, &text);
     for (size_t i = 0; i < session->peer_count; i++)
@@ -188,6 +187,7 @@ static enum status find_command(struct launch *launch, const struct policy *poli
     int wait_status = 0;
 
     launch->program = launch->spec->command.items[0];
+    redact_learn_command(launch->spec->command.items);
     TRY(process_fork(try_access, launch, &process, err));
     TRY(process_reap(&process, INT64_MAX, &wait_status, err));
     if (wait_status == 0)

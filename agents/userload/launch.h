@@ -24,7 +24,6 @@ struct launch {
     const char *program, *version; /* version: of pgbench, else NULL */
     struct pg_target target;       /* without a host */
     char password[LAUNCH_PASSWORD_SIZE];
-    const char *secrets[3]; /* the password, also as the passfile has it; ends with NULL */
 };
 
 /*

@@ -54,6 +54,7 @@ struct supervisor {
 
     int output;
     struct buffer line;
+    struct redact_stream redactor;
     struct excerpt log;
     struct tally tally;
     int64_t changed_ns, told_ns; /* changed_ns: 0 if the agent has the current counters */
@@ -94,22 +95,17 @@ static void tell_status(struct supervisor *supervisor)
 
 /* --- the program's output --------------------------------------------------------------------- */
 
-static char *redacted(const struct supervisor *supervisor, const struct buffer *line)
+static const char *redacted(struct redact_stream *stream, const struct buffer *line)
 {
-    char *text = NULL;
-    size_t size = 0;
-    FILE *stream = open_memstream(&text, &size);
-
-    if (stream == NULL)
-        abort();
-    redact_write(buffer_text(line), line->length, supervisor->launch.secrets, stream);
-    fclose(stream);
-    return text;
+    buffer_reset(&stream->ready);
+    redact_stream_add(stream, buffer_text(line), line->length);
+    redact_stream_flush(stream);
+    return buffer_text(&stream->ready);
 }
 
 static void take_line(struct supervisor *supervisor)
 {
-    OWNED_MEMORY char *line = redacted(supervisor, &supervisor->line);
+    const char *line = redacted(&supervisor->redactor, &supervisor->line);
     enum tally_news news =
         tally_line(&supervisor->tally, buffer_text(&supervisor->line), line, clock_boot_ns());
 
@@ -340,6 +336,7 @@ static int supervise(void *argument)
         .order = order,
         .launch = {.arena = arena_new(), .session = order->call->session, .spec = order->spec},
         .line = BUFFER(LINE_BYTES_MAX),
+        .redactor = redact_stream(LINE_BYTES_MAX, NULL),
         .log = EXCERPT};
     struct error *problem = &supervisor.problem;
 

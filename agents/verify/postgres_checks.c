@@ -15,6 +15,7 @@
 #include "agents/postgres/postgres_methods.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/redact.h"
 #include "lib/data/json.h"
 #include "lib/os/work.h"
 #include "lib/pg/pg_processes.h"
@@ -28,7 +29,7 @@ void postgres_problem_lines(json_t *problems, const char *text, const char *word
     OWNED_ARENA struct arena *arena = arena_new();
     size_t wanted = strlen(word);
 
-    for (const char *line = text; *line != '\0';) {
+    for (const char *line = redact_text(arena, text, NULL); *line != '\0';) {
         size_t length = strcspn(line, "\n");
         if (length > 0 && memmem(line, length, word, wanted) != NULL &&
             json_array_size(problems) < POSTGRES_PROBLEMS_MAX)

@@ -7,6 +7,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/redact.h"
 #include "lib/data/json.h"
 #include "lib/os/own_process.h"
 #include "lib/os/process.h"
@@ -222,7 +223,10 @@ enum status patroni_unexpected(const struct patroni_target *target, const char *
                                const struct patroni_answer *answer, struct error *err)
 {
     bool denied = answer->status == HTTP_UNAUTHORIZED || answer->status == HTTP_FORBIDDEN;
-    const char *text = json_is_string(answer->body) ? json_string_value(answer->body) : "";
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *text = json_is_string(answer->body)
+                           ? redact_text(arena, json_string_value(answer->body), NULL)
+                           : "";
     int length = text[0] == '<' ? 0 : (int) strcspn(text, "\r\n"); /* not an HTML error page */
     enum status status = denied ? STATUS_REFUSED : STATUS_FAILED;
 

@@ -1,290 +1,149 @@
 /* SPDX-License-Identifier: MIT */
+/*
+ * Text is redacted a line at a time. If a secret may go on in the next line, the line is held until
+ * its message is complete, and then redacted with it. So no byte is examined more than twice.
+ */
 #include "lib/base/redact.h"
 
 #include <ctype.h>
-#include <fnmatch.h>
+#include <stdint.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/redact_internal.h"
 
-enum { MD5_DIGITS = 32, AWS_KEY_CHARACTERS = 16, PLAIN_DIGITS = 10, NAME_SIZE = 128 };
+enum { TRAILING_BLANKS_MAX = 64 };
 
-#define BLANKS " \t\r\n"
+#define UNLIMITED (SIZE_MAX / 4)
 
-#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-
-/* --- settings -------------------------------------------------------------------------------- */
-
-static bool matches_any(const char *const *patterns, const char *text)
+struct redact_stream redact_stream(size_t held_bytes, const char *const *known)
 {
-    for (; *patterns != NULL; patterns++)
-        if (fnmatch(*patterns, text, FNM_CASEFOLD) == 0)
-            return true;
-    return false;
+    return (struct redact_stream){
+        .ready = BUFFER(UNLIMITED), .held = BUFFER(held_bytes), .known = known};
 }
 
-bool redact_names_secret(const char *setting)
+void redact_stream_done(struct redact_stream *stream)
 {
-    static const char *const patterns[] = {"*conninfo*", "*passphrase*", "*_command", "*password",
-                                           "*secret*",   "*token",       "*key",      NULL};
-
-    return matches_any(patterns, setting);
+    buffer_done(&stream->ready);
+    buffer_done(&stream->held);
 }
 
-/* Patroni respells these, as 8s for 8000, so they must stay comparable. */
-static bool is_plain(const char *value)
+static void put_marked(const struct redact_marks *marks, struct buffer *output)
 {
-    static const char *const booleans[] = {"on", "off", "true", "false", "yes", "no", NULL};
-    static const char *const units[] = {"", "B", "[kMGT]B", "[um]s", "[shd]", "min", NULL};
-    size_t digits = strspn(value, "-.0123456789");
-    const char *unit = value + digits;
+    size_t end = 0; /* of the last secret */
 
-    return matches_any(booleans, value) ||
-           (digits > 0 && digits <= PLAIN_DIGITS && matches_any(units, unit + strspn(unit, " ")));
-}
-
-bool redact_is_secret(const char *setting, const char *value)
-{
-    return redact_names_secret(setting) || (strchr(setting, '.') != NULL && !is_plain(value));
-}
-
-/* --- text ------------------------------------------------------------------------------------ */
-
-struct span {
-    const char *start, *end; /* both NULL: no secret */
-};
-
-/* PostgreSQL continues a message on lines that begin with a tab. */
-static const char *end_of_message(const char *text)
-{
-    const char *end = strchrnul(text, '\n');
-
-    while (end[0] == '\n' && end[1] == '\t')
-        end = strchrnul(end + 1, '\n');
-    return end;
-}
-
-/*
- * Quotes nest and are escaped differently in SQL, conninfo, CSV and JSON. So a quoted value is
- * taken to reach to the last such quote of the message, or to its end if quotes do not pair up.
- */
-static struct span quoted(const char *value, char quote)
-{
-    const char *end = end_of_message(value), *last = value;
-    size_t count = 0;
-
-    for (const char *at = value; at < end; at++) {
-        if (*at == quote) {
-            last = at;
-            count++;
+    for (size_t i = 0; i < marks->length; i++) {
+        if (marks->ends[i] == 0)
+            continue;
+        if (i > end || end == 0) {
+            buffer_append(output, marks->text + end, i - end);
+            buffer_puts(output, REDACTED);
         }
+        end = MAX(end, marks->ends[i]);
     }
-    return (struct span){value, count % 2 == 0 ? last + 1 : end};
+    buffer_append(output, marks->text + end, marks->length - end);
 }
 
-/* The quote that opens a value: 'x', "x", \"x\", E'x', U&'x', b'x', $$x$$; 0 if there is none. */
-static char opening_quote(const char *value)
+/* Does nothing and returns false if the next line is needed. */
+static bool release(struct redact_stream *stream, bool complete)
 {
-    size_t prefix = strspn(value, "\\EeUub&");
+    OWNED_MEMORY size_t *ends = calloc(stream->held.length + 1, sizeof *ends);
+    struct redact_marks marks = {
+        .text = buffer_text(&stream->held), .length = stream->held.length, .ends = ends};
 
-    if (prefix <= 2 && (value[prefix] == '\'' || value[prefix] == '"'))
-        return value[prefix];
-    return *value == '$' ? '$' : '\0';
+    if (ends == NULL)
+        abort();
+    redact_mark_credentials(&marks, true);
+    redact_mark_keywords(&marks);
+    if (marks.may_go_on && !complete)
+        return false;
+    redact_mark_known(&marks, stream->known);
+    stream->key_lines = redact_mark_keys(&marks, stream->key_lines);
+    put_marked(&marks, &stream->ready);
+    buffer_reset(&stream->held);
+    return true;
 }
 
-/* What follows `=`, `: ` or `": `; NULL if the text is no assignment. */
-static const char *assigned_value(const char *after)
+void redact_stream_flush(struct redact_stream *stream)
 {
-    after += strspn(after, "\\\"'");
-    after += strspn(after, " ");
-    return *after == '=' || *after == ':' ? after + 1 + strspn(after + 1, " ") : NULL;
+    if (stream->held.overflow)
+        buffer_printf(&stream->ready, "[ordeal] left out a message of more than %zu bytes\n",
+                      stream->held.maximum);
+    else
+        release(stream, true);
+    buffer_reset(&stream->held);
+    stream->mid_line = stream->continued = false;
 }
 
-static struct span assignment(const char *after)
+/* In SQL, the value may be on the next line, and csvlog does not indent that. */
+static bool awaits_password(const struct buffer *held)
 {
-    const char *value = assigned_value(after), *end = value;
+    size_t end = held->length, length = strlen("password");
 
-    if (value == NULL)
-        return (struct span){0};
-    if (opening_quote(value) != '\0')
-        return quoted(value, opening_quote(value));
-    while (*end != '\0' && strchr(BLANKS, *end) == NULL)
-        end += end[0] == '\\' && end[1] != '\0' ? 2 : 1;
-    return (struct span){value, end};
+    while (end > 0 && held->length - end < TRAILING_BLANKS_MAX &&
+           isspace((unsigned char) held->data[end - 1]))
+        end--;
+    return !held->overflow && end >= length &&
+           strncasecmp(held->data + end - length, "password", length) == 0;
 }
 
-/* PASSWORD 'x' in SQL, or an assignment. */
-static struct span password(const char *after)
+/* `part` is not empty, and has no NUL and no line end before its last byte. */
+static void add_part(struct redact_stream *stream, const char *part, size_t length)
 {
-    const char *value = after + strspn(after, BLANKS);
+    struct buffer *held = &stream->held;
 
-    if (assigned_value(after) != NULL || opening_quote(value) == '\0')
-        return assignment(after);
-    return quoted(value, opening_quote(value));
+    if (stream->continued && !stream->mid_line && part[0] != '\t' && !awaits_password(held))
+        redact_stream_flush(stream);
+    buffer_append(held, part, length);
+    stream->mid_line = part[length - 1] != '\n';
+    if (!stream->mid_line && !stream->continued)
+        stream->continued = held->overflow || awaits_password(held) || !release(stream, false);
 }
 
-static struct span header(const char *after)
+void redact_stream_add(struct redact_stream *stream, const char *bytes, size_t length)
 {
-    const char *value = assigned_value(after);
-
-    return (struct span){value, value != NULL ? strchrnul(value, '\n') : NULL};
-}
-
-/* scheme://user:password@host */
-static struct span uri_password(const char *after)
-{
-    const char *at = memrchr(after, '@', strcspn(after, BLANKS));
-    const char *colon = at != NULL ? memchr(after, ':', (size_t) (at - after)) : NULL;
-
-    return colon != NULL ? (struct span){colon + 1, at} : (struct span){0};
-}
-
-static struct span scram_verifier(const char *after)
-{
-    return (struct span){after, after + strcspn(after, BLANKS "'\",")};
-}
-
-static struct span exactly(const char *after, const char *alphabet, size_t length)
-{
-    return strspn(after, alphabet) == length ? (struct span){after, after + length}
-                                             : (struct span){0};
-}
-
-static struct span md5_verifier(const char *after)
-{
-    return exactly(after, "0123456789abcdef", MD5_DIGITS);
-}
-
-static struct span aws_key_id(const char *after)
-{
-    return exactly(after, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789", AWS_KEY_CHARACTERS);
-}
-
-static struct span rest_of_message(const char *after)
-{
-    return (struct span){after, end_of_message(after)};
-}
-
-/* All that follows the name of a secret setting, which may be quoted in any language's way. */
-static struct span setting(const char *after)
-{
-    char name[NAME_SIZE];
-    size_t length = 0;
-
-    while (*after != '\0' && (strchr(" \t\"'\\", *after) != NULL || !isascii(*after)))
-        after++;
-    for (; *after != '\0' && strchr(LETTERS "0123456789_.\"", *after) != NULL; after++)
-        if (*after != '"' && length < sizeof name - 1)
-            name[length++] = *after;
-    name[length] = '\0';
-    if (!isalpha((unsigned char) name[0]) || !redact_is_secret(name, ""))
-        return (struct span){0};
-    return rest_of_message(after + strspn(after, " \"'\\"));
-}
-
-/* "parameter", also in most translations, and Patroni's "parameter=". */
-static struct span parameter(const char *after)
-{
-    return setting(after + strcspn(after, " =\n") + (after[strcspn(after, " =\n")] == '='));
-}
-
-/* A keyword, in any case and also as the end of a longer name, and the secret that follows it. */
-static const struct {
-    const char *keyword;
-    struct span (*secret)(const char *after);
-} rules[] = {
-    {"password", password},
-    {"passwd", assignment},
-    {"passphrase", assignment},
-    {"secret", assignment},
-    {"secret_key", assignment},
-    {"access_key", assignment},
-    {"accesskey", assignment},
-    {"access_key_id", assignment},
-    {"s3-key", assignment},
-    {"cipher-pass", assignment},
-    {"token", assignment},
-    {"signature", assignment},
-    {"authorization", header},
-    {"://", uri_password},
-    {"scram-sha-256$", scram_verifier},
-    {"md5", md5_verifier},
-    {"akia", aws_key_id},
-    {"asia", aws_key_id},
-    {"libsodium_key", assignment},
-    {"pgp_key", assignment},
-    {"storage_key", assignment},
-    {"azure-key", assignment},
-    {"accountkey", assignment},
-    {"param", parameter},
-    {"set ", setting},
-    {"set local ", setting},
-    {"set session ", setting},
-    {"set_config(", setting},
-    {"changed ", setting}, /* Patroni: "Changed NAME from OLD to NEW" */
-    {"command was: ", rest_of_message},
-    {"_command \"", rest_of_message},
-    /* the same three messages in PostgreSQL's translations */
-    {"parámetro", setting},
-    {"параметр", setting},
-    {"პარამეტრი", setting},
-    {"パラメータ", setting},
-    {"参数", setting},
-    {"매개 변수 값을 ", rest_of_message},
-    {"archivbefehl war: ", rest_of_message},
-    {"orden fallida era: ", rest_of_message},
-    {"qui a échoué était", rest_of_message},
-    {"fallito era: ", rest_of_message},
-    {"kommandot var: ", rest_of_message},
-    {"архивации с ошибкой: ", rest_of_message},
-    {"архівації з помилкою: ", rest_of_message},
-    {"ბრძანება იყო: ", rest_of_message},
-    {"コマンドは次のとおりです: ", rest_of_message},
-    {"아카이브 명령: ", rest_of_message},
-    {"归档命令是: ", rest_of_message},
-    {"_command »", rest_of_message},
-    {"_command «", rest_of_message},
-};
-
-static void mark_by_rules(const char *text, const char *lower, bool *secret)
-{
-    for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
-        for (const char *at = lower; (at = strstr(at, rules[i].keyword)) != NULL;) {
-            at += strlen(rules[i].keyword);
-            struct span span = rules[i].secret(text + (at - lower));
-            if (span.start == NULL)
-                continue;
-            memset(secret + (span.start - text), true, (size_t) (span.end - span.start));
-        }
+    for (size_t start = 0, i = 0; i < length; i++) {
+        if (bytes[i] != '\0' && bytes[i] != '\n' && i + 1 < length)
+            continue;
+        size_t end = i + (bytes[i] != '\0');
+        if (end > start)
+            add_part(stream, bytes + start, end - start);
+        start = i + 1;
     }
 }
 
-static void mark_known(const char *text, const char *known, bool *secret)
+static struct redact_stream at_once(const char *text, size_t length, const char *const *known)
 {
-    for (const char *at = text; *known != '\0' && (at = strstr(at, known)) != NULL; at++)
-        memset(secret + (at - text), true, strlen(known));
+    struct redact_stream stream = redact_stream(UNLIMITED, known);
+
+    redact_stream_add(&stream, text, length);
+    redact_stream_flush(&stream);
+    return stream;
 }
 
 void redact_write(const char *text, size_t length, const char *const *known, FILE *output)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    char *plain = arena_alloc(arena, length + 1), *lower = arena_alloc(arena, length + 1);
-    bool *secret = arena_array(arena, length + 1, sizeof *secret);
-    size_t count = 0;
+    OWNED_REDACT_STREAM struct redact_stream stream = at_once(text, length, known);
 
-    for (size_t i = 0; i < length; i++) {
-        plain[count] = text[i];
-        lower[count] = (char) tolower((unsigned char) text[i]);
-        count += text[i] != '\0';
-    }
-    mark_by_rules(plain, lower, secret);
-    for (; *known != NULL; known++)
-        mark_known(plain, *known, secret);
-    for (size_t i = 0; i < count; i++) {
-        if (!secret[i])
-            putc(plain[i], output);
-        else if (i == 0 || !secret[i - 1])
-            fputs("[redacted]", output);
-    }
+    fputs(buffer_text(&stream.ready), output);
+}
+
+char *redact_text(struct arena *arena, const char *text, const char *const *known)
+{
+    OWNED_REDACT_STREAM struct redact_stream stream = at_once(text, strlen(text), known);
+
+    return arena_strdup(arena, buffer_text(&stream.ready));
+}
+
+const char *redact_argument(struct arena *arena, const char *previous, const char *argument)
+{
+    const char *alone = redact_text(arena, argument, NULL);
+    const char *both = arena_printf(arena, "%s %s", previous, argument);
+    bool is_value =
+        previous[0] == '-' && strchr(previous, '=') == NULL &&
+        strcmp(redact_text(arena, both, NULL), arena_printf(arena, "%s %s", previous, alone)) != 0;
+
+    return is_value ? REDACTED : alone;
 }

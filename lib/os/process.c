@@ -306,9 +306,9 @@ static void drain(int *fd, struct buffer *buffer)
     char chunk[CHUNK];
     ssize_t length = read(*fd, chunk, sizeof chunk);
 
-    if (length > 0)
+    if (length > 0 && !buffer->overflow)
         buffer_append(buffer, chunk, (size_t) length);
-    else if (length == 0 || (errno != EAGAIN && errno != EINTR))
+    else if (length == 0 || (length < 0 && errno != EAGAIN && errno != EINTR))
         close_end(fd);
 }
 
@@ -397,6 +397,10 @@ static enum status conclude(const struct process_spec *spec, struct process_resu
                   result->signal);
     else
         error_set(err, STATUS_FAILED, "%s exited with code %d", spec->argv[0], result->exit_code);
+    /* a line that was cut off could end in a part of a secret */
+    for (struct buffer *cut = &result->output;
+         cut->overflow && cut->length > 0 && cut->data[cut->length - 1] != '\n';)
+        cut->data[--cut->length] = '\0';
     program_explain(buffer_text(&result->output), buffer_text(&result->errors), err);
     return result->timed_out ? STATUS_TIMEOUT : STATUS_FAILED;
 }

@@ -26,16 +26,9 @@ void program_output_keeper(struct program_keeper new_keeper)
 /* Before anything is cut: half of a secret is not recognised. */
 static const char *redacted(struct arena *arena, const char *text, const char *const *secrets)
 {
-    char *result = NULL;
-    size_t length = 0;
-    FILE *stream = open_memstream(&result, &length);
+    char *result = redact_text(arena, text, secrets);
+    size_t length = strlen(result);
 
-    if (stream == NULL)
-        abort();
-    redact_write(text, strlen(text), secrets, stream);
-    if (fclose(stream) != 0)
-        abort();
-    arena_adopt(arena, result, free);
     while (length > 0 && strchr("\n\r ", result[length - 1]) != NULL)
         result[--length] = '\0';
     return result;
@@ -63,13 +56,12 @@ static const char *section(struct arena *arena, const char *text)
 
 void program_explain(const char *output, const char *errors, struct error *err)
 {
-    static const char *const none[] = {NULL};
     OWNED_ARENA struct arena *arena = arena_new();
 
     if (err == NULL)
         return;
     const char *const *secrets =
-        keeper.secrets != NULL ? keeper.secrets(keeper.argument, arena) : none;
+        keeper.secrets != NULL ? keeper.secrets(keeper.argument, arena) : NULL;
     output = redacted(arena, output, secrets);
     errors = redacted(arena, errors, secrets);
     const char *telling = program_error_stream(output, errors);

@@ -14,6 +14,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
+#include "lib/base/redact.h"
 #include "lib/os/process.h"
 #include "lib/pg/pg_url.h"
 
@@ -42,12 +43,13 @@ static void drop_notice(void *argument, const PGresult *result)
     (void) result;
 }
 
-/* libpq's text without line ends inside: "a\n\tb\n" -> "a; b". */
+/* libpq's text without secrets and line ends: "a\n\tb\n" -> "a; b". */
 static void one_line(const char *text, char *line, size_t size)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     size_t length = 0;
 
-    for (; *text != '\0' && length + 3 < size; text++) {
+    for (text = redact_text(arena, text, NULL); *text != '\0' && length + 3 < size; text++) {
         if (*text != '\n') {
             line[length++] = *text;
             continue;
@@ -285,12 +287,14 @@ static enum status result_error(const PGconn *connection, const PGresult *result
 
     if (sqlstate == NULL) /* libpq's own: the connection broke */
         return lost(connection, err);
-    enum status status =
-        error_set(err, STATUS_DATABASE, "%s%s%s", primary != NULL ? primary : "no message",
-                  detail != NULL ? ": " : "", detail != NULL ? detail : "");
+    OWNED_ARENA struct arena *arena = arena_new();
+    enum status status = error_set(
+        err, STATUS_DATABASE, "%s%s%s",
+        primary != NULL ? redact_text(arena, primary, NULL) : "no message",
+        detail != NULL ? ": " : "", detail != NULL ? redact_text(arena, detail, NULL) : "");
     error_detail(err, "%s", sqlstate);
     if (hint != NULL)
-        error_hint(err, "%s", hint);
+        error_hint(err, "%s", redact_text(arena, hint, NULL));
     return status;
 }
 
@@ -585,5 +589,6 @@ enum status pg_password(const char *path, char *password, size_t size, struct er
     if (end == 0)
         return error_set(err, STATUS_INVALID, "password file %s is empty", path);
     password[end] = '\0';
+    redact_learn(password);
     return STATUS_OK;
 }

@@ -11,10 +11,12 @@
 #include "lib/base/clock.h"
 #include "lib/base/crc32c.h"
 #include "lib/base/owned.h"
+#include "lib/base/redact.h"
 #include "lib/base/units.h"
 #include "lib/os/host_lookup.h"
 #include "lib/pg/driver_url.h"
 #include "lib/pg/pg_options.h"
+#include "lib/pg/pg_secrets.h"
 #include "lib/rpc/ca_bundle.h"
 
 enum { DEFAULT_PORT = 5432, HOSTS_MAX = 10, HOST_MS = 5000, LABEL_MAX = 63 };
@@ -135,6 +137,10 @@ enum status pg_url_parse(struct arena *arena, const char *text, struct pg_url *r
     TRY(pg_options_check_environment(err));
     if (strcmp(pg_option(arena, connection, "sslrootcert"), "system") == 0)
         TRY(use_system_cas(arena, connection, &url, err));
+    redact_learn_from(text);
+    redact_learn(pg_option(arena, connection, "password"));
+    redact_learn(pg_option(arena, connection, "sslpassword"));
+    pg_secrets_learn_passfile(pg_option(arena, connection, "passfile"));
     url.user = pg_option(arena, connection, "user");
     url.database = pg_option(arena, connection, "dbname");
     if (!read_hosts(arena, connection, &url) || (is_uri(text) && strchr(url.database, '@') != NULL))

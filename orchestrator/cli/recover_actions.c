@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/cli/recover_actions.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "lib/base/owned.h"
+#include "lib/os/output_filter.h"
 #include "lib/os/process.h"
 #include "orchestrator/cli/access.h"
 #include "orchestrator/engine/steps/step.h"
@@ -35,6 +39,24 @@ static enum status list_owed(const struct recover_actions *self, struct owed_und
                            ret_undos, err);
 }
 
+/* The command inherits stdout and stderr, which lead to the filter meanwhile. */
+static enum status run_redacted(const struct process_spec *spec, struct error *err)
+{
+    OWNED_OUTPUT_FILTER struct output_filter filter = {0};
+    OWNED_FD int output = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
+    OWNED_FD int errors = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 0);
+
+    if (output < 0 || errors < 0)
+        return error_system(err, "could not redirect the output");
+    TRY(output_filter_start(output, &filter, err));
+    dup2(filter.input, STDOUT_FILENO);
+    dup2(filter.input, STDERR_FILENO);
+    enum status status = process_run(spec, NULL, err);
+    dup2(output, STDOUT_FILENO);
+    dup2(errors, STDERR_FILENO);
+    return status;
+}
+
 static enum status settle_one(const struct recover_actions *self, const struct owed_undo *undo,
                               struct error *err)
 {
@@ -49,7 +71,7 @@ static enum status settle_one(const struct recover_actions *self, const struct o
         (spec.argv == NULL && !invocation_flag(self->invocation, "accept")))
         return STATUS_OK;
     fflush(stdout);
-    if (spec.argv != NULL && process_run(&spec, NULL, err) != STATUS_OK)
+    if (spec.argv != NULL && run_redacted(&spec, err) != STATUS_OK)
         return error_context(err, "%s failed", name);
     TRY(owed_undo_settle(undo, err));
     printf("%s %s\n", name, spec.argv != NULL ? "succeeded" : "is accepted as done");

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/redact.h"
 #include "lib/base/utf8.h"
 #include "lib/data/json.h"
 
@@ -90,12 +91,14 @@ static enum status read_data(json_t *data, struct prometheus_answer *answer, str
 static enum status check_complete(const json_t *warnings, struct error *err)
 {
     static const char remark[] = "PromQL info:";
+    OWNED_ARENA struct arena *arena = arena_new();
 
     for (size_t i = 0; i < json_array_size(warnings); i++) {
         const char *warning = json_string_value(json_array_get(warnings, i));
 
         if (warning != NULL && strncmp(warning, remark, strlen(remark)) != 0)
-            return error_set(err, STATUS_FAILED, "the result may be incomplete: %.600s", warning);
+            return error_set(err, STATUS_FAILED, "the result may be incomplete: %.600s",
+                             redact_text(arena, warning, NULL));
     }
     return STATUS_OK;
 }
@@ -117,6 +120,7 @@ static enum status not_prometheus(long http_status, struct error *err)
 enum status prometheus_answer_read(long http_status, const char *body, size_t length,
                                    struct prometheus_answer *ret_answer, struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *json = json_loadb(body, length, 0, NULL);
     const char *outcome = json_text(json, "status", "");
     const char *type = json_text(json, "errorType", NULL);
@@ -124,7 +128,8 @@ enum status prometheus_answer_read(long http_status, const char *body, size_t le
     *ret_answer = (struct prometheus_answer){0};
     if (strcmp(outcome, "error") == 0 && type != NULL)
         return error_set(err, strcmp(type, "bad_data") == 0 ? STATUS_INVALID : STATUS_FAILED,
-                         "%.40s: %.600s", type, json_text(json, "error", ""));
+                         "%.40s: %.600s", type,
+                         redact_text(arena, json_text(json, "error", ""), NULL));
     if (http_status != HTTP_OK || strcmp(outcome, "success") != 0)
         return not_prometheus(http_status, err);
     enum status status = read_data(json_object_get(json, "data"), ret_answer, err);

@@ -3,6 +3,7 @@
 #include "orchestrator/scenario/scenario.h"
 
 #include "lib/data/json.h"
+#include "orchestrator/scenario/scenario_reading.h"
 
 json_t *scenario_own(struct arena *arena, json_t *json)
 {
@@ -136,7 +137,7 @@ json_t *scenario_json(const struct scenario *scenario)
     if (scenario->description != NULL)
         json_object_set_new(json, "description", json_string(scenario->description));
     if (scenario->loads != NULL)
-        json_object_set_new(json, "loads", json_deep_copy(scenario->loads));
+        json_object_set_new(json, "loads", scenario_loads_redacted(scenario->loads));
     if (scenario->needs_load)
         json_object_set_new(json, "needs-load", json_true());
     if (scenario->has_minimum_exposure)

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/redact.h"
 #include "lib/data/json.h"
 #include "orchestrator/scenario/scenario.h"
 #include "orchestrator/scenario/scenario_reading.h"
@@ -265,6 +266,27 @@ static void check_load(const struct loads_reading *reading, const struct yaml_no
                       topology->name, given->node);
 }
 
+json_t *scenario_loads_redacted(const json_t *loads)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    json_t *copy = json_deep_copy(loads);
+
+    for (size_t i = 0; i < json_array_size(copy); i++) {
+        json_t *command = json_object_get(json_array_get(copy, i), "command");
+        const char *previous = "";
+
+        for (size_t j = 1; j < json_array_size(command); j++) {
+            const char *argument =
+                arena_strdup(arena, json_string_value(json_array_get(command, j)));
+
+            json_array_set_new(command, j,
+                               json_lossy_string(redact_argument(arena, previous, argument)));
+            previous = argument;
+        }
+    }
+    return copy;
+}
+
 static void read_load(struct loads_reading *reading, const struct yaml_node *node, json_t *loads)
 {
     struct load_fields given = {0};
@@ -280,9 +302,17 @@ static void read_load(struct loads_reading *reading, const struct yaml_node *nod
         json_object_set_new(load, "pgbench", read_pgbench(reading, given.pgbench));
     if (given.command != NULL)
         json_object_set_new(load, "command", json_from_argv(given.command));
+    OWNED_JSON json_t *recorded = scenario_loads_redacted(loads);
     for (size_t i = 0; i < reading->scenario->scenario->stated_loads; i++)
-        if (json_equal(json_array_get(loads, i), load))
+        if (json_equal(json_array_get(loads, i), load) ||
+            json_equal(json_array_get(recorded, i), load))
             return; /* the scenario of a replay repeats the topology's */
+    for (const char *const *at = given.command; at != NULL && *at != NULL; at++)
+        if (strstr(*at, REDACTED) != NULL)
+            yaml_complain(reading->errors, yaml_get(node, "command"),
+                          "the command of load %s was recorded without its secret; run the "
+                          "original scenario instead",
+                          given.name);
     check_name(reading->errors, yaml_get(node, "name"), loads);
     json_array_append(loads, load);
 }
@@ -393,8 +423,10 @@ static void pgbench_text(const json_t *pgbench, struct buffer *text)
 void scenario_loads_text(const struct scenario *scenario, const struct topology *topology,
                          struct buffer *text)
 {
-    for (size_t i = 0; i < json_array_size(scenario->loads); i++) {
-        const json_t *load = json_array_get(scenario->loads, i);
+    OWNED_JSON json_t *loads = scenario_loads_redacted(scenario->loads);
+
+    for (size_t i = 0; i < json_array_size(loads); i++) {
+        const json_t *load = json_array_get(loads, i);
         const json_t *command = json_object_get(load, "command");
         const struct topology_node *node =
             topology == NULL ? NULL : scenario_load_node(load, topology);

@@ -35,5 +35,7 @@ MUST_CHECK enum status scenario_resolve_ramp(struct step *step, const struct cap
 MUST_CHECK enum status scenario_resolve_sizes(struct arena *arena, const struct limits *limits,
                                               const struct capacity *capacity, struct step *step,
                                               struct error *err);
+/* A copy of the loads, or NULL for NULL, without the secrets in their commands. */
+json_t *scenario_loads_redacted(const json_t *loads);
 
 #endif

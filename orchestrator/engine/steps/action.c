@@ -16,6 +16,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/redact.h"
 #include "lib/os/keeper.h"
+#include "lib/os/output_filter.h"
 #include "lib/os/process.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/record/owed_undo.h"
@@ -53,9 +54,13 @@ static enum status run_command(const struct action *action, bool undo, int log, 
         .directory = "."};
     int64_t deadline_ns = deadline_in_ms(ACTION_MINUTES * 60000);
     struct process process = {.pidfd = -1};
+    OWNED_OUTPUT_FILTER struct output_filter filter = {0};
     int ended = 0;
 
-    TRY(process_start_on(&spec, (const int[]){STDIN_FILENO, log, log}, &process, err));
+    redact_learn_command(spec.argv);
+    TRY(output_filter_start(log, &filter, err));
+    TRY(process_start_on(&spec, (const int[]){STDIN_FILENO, filter.input, filter.input}, &process,
+                         err));
     bool dismissed = !undo && keeper_is_dismissed(process.pidfd, deadline_left_ms(deadline_ns));
     if (process_reap(&process, dismissed ? 0 : deadline_ns, &ended, err) != STATUS_OK) {
         terminate(&process);
@@ -162,20 +167,12 @@ static void take_undone(struct action *action, const char *failure)
 static void quote_output(const struct action *action)
 {
     OWNED_FD int log = open_log(action);
-    OWNED_MEMORY char *text = NULL;
     char tail[QUOTED_BYTES + 1] = "";
-    size_t size = 0;
     off_t from = log < 0 ? 0 : MAX(lseek(log, 0, SEEK_END) - QUOTED_BYTES, 0);
 
     if (log < 0 || pread(log, tail, QUOTED_BYTES, from) <= 0)
         return;
-    const char *lines = from == 0 ? tail : strchrnul(tail, '\n');
-    FILE *output = open_memstream(&text, &size);
-    if (output == NULL)
-        return;
-    redact_write(lines, strlen(lines), (const char *const[]){NULL}, output);
-    fclose(output);
-    progress_quote(action->run->engine->progress, text);
+    progress_quote(action->run->engine->progress, from == 0 ? tail : strchrnul(tail, '\n'));
 }
 
 static void on_report(void *argument, short events)

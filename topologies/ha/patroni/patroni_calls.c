@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/redact.h"
 #include "lib/data/json.h"
 
 enum { GET_MS = 3000, MARGIN_MS = 2000, HTTP_OK = 200 };
@@ -122,6 +123,7 @@ const struct topology_node *patroni_switched_to(const struct topology *topology,
         node = topology_member(topology, arena_strndup(arena, quote + 1, strcspn(quote + 1, "\"")));
     if (node != NULL)
         return node;
+    text = redact_text(arena, text, NULL);
     /* after "Switchover status unknown" it may still happen */
     error_set(err, code == HTTP_OK || code >= HTTP_SERVER_ERROR ? STATUS_TIMEOUT : STATUS_REFUSED,
               "Patroni answered the switchover with HTTP status %d: %.*s", (int) code,
