@@ -5,18 +5,18 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio_ext.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/base/redact.h"
 
 enum { CHUNK_BYTES = 16 * 1024, MESSAGE_BYTES = 1024 * 1024 };
-enum { PIPE, OUTPUT, CONTROL, DESCRIPTORS }; /* in the filter's process */
+enum { PIPE, OUTPUT = STDOUT_FILENO, CONTROL, DESCRIPTORS }; /* in the filter's process */
 
 /* ---- in the filter's process ---- */
 
@@ -35,12 +35,14 @@ static void detach(int fds[DESCRIPTORS])
         if (dup2(fds[i], i) != i)
             _exit(1);
     closefrom(DESCRIPTORS);
+    __fpurge(stdout);
 }
 
-/* On a full disk the output is lost, and the command goes on. */
+/* In `ordeal`, stdout replaces control characters. On a full disk, only the output is lost. */
 static void write_ready(struct redact_stream *stream)
 {
-    file_write_all(OUTPUT, buffer_text(&stream->ready), stream->ready.length);
+    fputs(buffer_text(&stream->ready), stdout);
+    fflush(stdout);
     buffer_reset(&stream->ready);
 }
 

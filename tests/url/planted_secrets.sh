@@ -27,7 +27,7 @@ given=(PGPASSWORD=sesame-pg AWS_SECRET_ACCESS_KEY=sesame-aws UNDO_TOKEN=sesame-u
 has_none() { ! grep -ra sesame out err .local "$@" || fail "a secret was written"; }
 no_filter() { ! pgrep -x -r R,S ordeal-output; }
 # shellcheck disable=SC2016 # for the action's shell
-undo='talk=printf "undo $UNDO_TOKEN" >&2'
+undo='talk=printf "undo $UNDO_TOKEN \033[31m" >&2'
 
 expect 5 as_user "${given[@]}" ordeal run s.yaml --url "$url" --yes -o run --watch-for 0s \
     --action 'talk=sh talk.sh --token sesame-argument' --undo "$undo; false"
@@ -42,6 +42,7 @@ done
 expect 0 as_user "${given[@]}" ordeal recover run --undo "$undo"
 says 'undo .redacted.'
 has_none run
+! grep $'\e' out err run/actions/a.log || fail "a control character was written"
 
 admin 2 "CREATE FUNCTION refuse() RETURNS event_trigger LANGUAGE plpgsql
     AS 'BEGIN RAISE ''server $password api_key=sesame-server''; END'" \
