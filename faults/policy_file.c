@@ -28,6 +28,8 @@ const struct yaml_field policy_file_fields[] = {
     KEY("faults", YAML_TEXTS, policy.faults),
     KEY("longest", YAML_DURATION, policy.longest_ms, .minimum = 1, .maximum = 24 * LONGEST_MS),
     KEY("protected", YAML_TEXTS, policy.protected_paths),
+    KEY("logs", YAML_CHOICE, policy.logs,
+        .choices = POLICY_LOGS_FILTERED "|" POLICY_LOGS_EVERYTHING "|" POLICY_LOGS_NOTHING),
     KEY("load-user", YAML_TEXT, policy.load_user),
     KEY("load-shell", YAML_BOOLEAN, policy.load_shell),
     KEY("load-commands", YAML_NODE, commands),
@@ -134,6 +136,7 @@ static void check_values(const struct yaml_node *root, const struct policy_file 
                "has no entries: write allow: [] to allow nothing, or remove the key to allow any "
                "command",
                errors);
+    want_value(root, "logs", "has no value: write filtered, everything or nothing", errors);
     want_value(root, "production", "has no value: write yes or no", errors);
     for (size_t i = 0; policy->faults != NULL && policy->faults[i] != NULL; i++)
         check_fault(errors, yaml_get(root, "faults"), policy->faults[i]);
@@ -180,7 +183,10 @@ static void read_commands(const struct yaml_node *list, struct policy *policy,
 
 struct policy policy_default(const char *path)
 {
-    return (struct policy){.path = path, .longest_ms = LONGEST_MS, .load_user = "nobody"};
+    return (struct policy){.path = path,
+                           .longest_ms = LONGEST_MS,
+                           .logs = POLICY_LOGS_FILTERED,
+                           .load_user = "nobody"};
 }
 
 void policy_file_read(const struct yaml_node *root, struct policy *policy,

@@ -6,6 +6,9 @@
 #include "lib/data/yaml.h"
 
 #define POLICY_SCHEMA "ordeal/policy-1"
+#define POLICY_LOGS_FILTERED "filtered"
+#define POLICY_LOGS_EVERYTHING "everything"
+#define POLICY_LOGS_NOTHING "nothing"
 
 struct policy {
     const char *path; /* of the file */
@@ -15,6 +18,7 @@ struct policy {
     int64_t longest_ms;                      /* of a fault that holds */
     const char *const *faults;               /* names and groups ("process.*"); NULL: all */
     const char *const *protected_paths;      /* absolute; NULL: none */
+    const char *logs;                        /* what leaves the node: a POLICY_LOGS_ */
     const char *load_user;                   /* the operating system user that runs user loads */
     bool load_shell;                         /* pgbench scripts may run shell commands */
     const char *const *const *load_commands; /* patterns for their argv; NULL: none */

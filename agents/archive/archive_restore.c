@@ -22,6 +22,7 @@
 #include "agents/archive/scratch.h"
 #include "agents/archive/slow_store.h"
 #include "agents/archive/trial_view.h"
+#include "agents/core/log_quote.h"
 #include "agents/postgres/postgres_files.h"
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
@@ -254,7 +255,7 @@ static enum status explain(const struct session *session, struct error *err)
     enum status code = advice != NULL ? STATUS_UNSUPPORTED : STATUS_FAILED;
 
     error_set(err, code, "the restored server exited during recovery");
-    program_explain("", log, err);
+    log_quote(session, log, false, err);
     if (advice != NULL)
         error_hint(err, "%s", advice);
     return code;

@@ -75,6 +75,8 @@ static size_t take_line(struct excerpt *excerpt, const char *text, size_t length
 
 static void flush(struct excerpt *excerpt)
 {
+    if (excerpt->filter != NULL)
+        log_filter_end(excerpt->filter, &excerpt->pending);
     keep(excerpt, buffer_text(&excerpt->pending), excerpt->pending.length);
     buffer_reset(&excerpt->pending);
 }
@@ -86,7 +88,10 @@ void excerpt_add(struct excerpt *excerpt, const char *bytes, size_t length)
 
     excerpt->read_bytes += (int64_t) length;
     work_reached(excerpt->read_bytes);
-    buffer_append(pending, bytes, length);
+    if (excerpt->filter != NULL)
+        log_filter_add(excerpt->filter, bytes, length, pending);
+    else
+        buffer_append(pending, bytes, length);
     while ((taken = take_line(excerpt, buffer_text(pending) + done, pending->length - done)) > 0)
         done += taken;
     buffer_consume(pending, done);

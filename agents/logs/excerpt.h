@@ -7,6 +7,7 @@
 
 #include "agents/logs/middle.h"
 #include "lib/base/buffer.h"
+#include "lib/pg/log_filter.h"
 
 enum { EXCERPT_PART_BYTES = 2 * 1024 * 1024, EXCERPT_MAX_BYTES = 2 * MIDDLE_BYTES };
 
@@ -14,10 +15,11 @@ struct excerpt {
     struct buffer head, tail;
     struct log_middle middle;
     int64_t read_bytes;
-    int64_t cut_bytes;     /* of the middle */
-    struct buffer pending; /* lines that are not complete yet */
-    bool mid_line;         /* the tail begins within a line */
-    int64_t probes;        /* rejected probes whose lines were left out */
+    int64_t cut_bytes;         /* of the middle */
+    struct buffer pending;     /* lines that are not complete yet */
+    bool mid_line;             /* the tail begins within a line */
+    int64_t probes;            /* rejected probes whose lines were left out */
+    struct log_filter *filter; /* NULL: everything is kept */
 };
 
 #define EXCERPT                                                                                    \

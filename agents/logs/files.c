@@ -191,6 +191,8 @@ static void read_from(const struct log_file *file, int64_t start, struct excerpt
         return;
     }
     excerpt_note(excerpt, "%s from byte %lld", file->path, (long long) start);
+    if (excerpt->filter != NULL)
+        *excerpt->filter = (struct log_filter){.csv = log_file_is_csv(file->path, file->fd)};
     copy(file, start, end, excerpt);
 }
 

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "agents/core/agent.h"
+#include "agents/core/policy.h"
 #include "agents/core/spool.h"
 #include "agents/logs/files.h"
 #include "agents/logs/journald.h"
@@ -23,7 +24,7 @@
 enum { MARK_MS = 3000, COLLECT_MS = 10000, WRITE_MS = 2000 };
 
 struct log {
-    const char *name, *mark_path;
+    const char *name, *mark_path, *policy;
     bool of_kernel, of_manager; /* else of PostgreSQL */
 };
 
@@ -119,8 +120,8 @@ static enum status write_log(struct arena *arena, const struct session *session,
     redact_write(buffer_text(&text), text.length, session_secrets(arena, session), file);
     if (fflush(file) != 0 || ferror(file))
         return error_system(err, "could not write %s", path);
-    *ret_result =
-        json_pack("{s:s, s:I}", "file", name, "cut_bytes", (json_int_t) excerpt->cut_bytes);
+    *ret_result = json_pack("{s:s, s:s, s:I}", "file", name, "policy", log->policy, "cut_bytes",
+                            (json_int_t) excerpt->cut_bytes);
     return STATUS_OK;
 }
 
@@ -134,10 +135,19 @@ static enum status logs_collect(const struct method_call *call, json_t **ret_res
     const struct session *session = call->session;
     const struct logs_collect_request *request = call->request;
     struct log log;
+    struct policy policy;
 
     TRY(find_log(arena, session, request->source, &log, err));
     if (!log.of_kernel && !session->is_database)
         return STATUS_OK;
+    TRY(policy_load(arena, call->state_folder, &policy, err));
+    log.policy = policy.logs;
+    if (strcmp(log.policy, POLICY_LOGS_NOTHING) == 0) {
+        *ret_result = json_pack("{s:s}", "policy", log.policy);
+        return STATUS_OK;
+    }
+    if (!log.of_kernel && strcmp(log.policy, POLICY_LOGS_EVERYTHING) != 0)
+        excerpt.filter = arena_alloc(arena, sizeof *excerpt.filter);
     if (json_read_file(log.mark_path, &mark, err) != STATUS_OK)
         return error_context(err, "the log position at the start of the run is not known");
     work_begin(arena_printf(arena, "reading the %s log", log.name), 0, NULL);

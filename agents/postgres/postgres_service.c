@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agents/core/log_quote.h"
 #include "agents/postgres/postgres_files.h"
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_lock_files.h"
@@ -27,6 +28,7 @@
 #include "lib/os/cgroup.h"
 #include "lib/os/program_output.h"
 #include "lib/os/work.h"
+#include "lib/pg/log_filter.h"
 
 enum { ATTEMPT_MS = 1000, KILL_ROUND_MS = 500, SERVICE_MS = 3000 };
 
@@ -129,7 +131,8 @@ static bool explain_from_log(const struct session *session, struct log_position 
     if (fd < 0 || fstat(fd, &info) != 0 || !S_ISREG(info.st_mode) || info.st_size <= log.size ||
         postgres_owner(session, &uid, &gid, NULL) != STATUS_OK || info.st_uid != uid)
         return false;
-    program_explain_file(fd, log.size, err);
+    OWNED_ARENA struct arena *arena = arena_new();
+    log_quote(session, program_file_end(arena, fd, log.size), log_file_is_csv(log.path, fd), err);
     error_hint(err, "See the server log, %s.", log.path);
     return true;
 }

@@ -155,11 +155,27 @@ static void keep_unfinished(struct amcheck *check, struct error *error)
         check->unfinished = *error;
 }
 
+/* The expression of an index runs on rows, and its error may quote one. */
+static void omit_values(struct error *error)
+{
+    static const char *const of_server[] = {"08", "25", "40", "42501", "53",
+                                            "55", "57", "58", "XX"};
+    const struct error before = *error;
+
+    for (size_t i = 0; i < sizeof of_server / sizeof of_server[0]; i++)
+        if (strncmp(error->detail, of_server[i], strlen(of_server[i])) == 0)
+            return;
+    error_set(error, before.code, "SQLSTATE %s; the message may quote a row, see the server log",
+              before.detail);
+}
+
 static void take_error(struct amcheck *check, const struct relation *relation, struct error *error)
 {
     if (error->code == STATUS_DATABASE && was_dropped(check, relation))
         return;
     if (!is_damage(error)) {
+        if (error->code == STATUS_DATABASE)
+            omit_values(error);
         error_context(error, "%s", relation->name);
         keep_unfinished(check, error);
     } else if (check->scope.restored && strstr(error->message, "invariant violated") != NULL &&

@@ -78,20 +78,26 @@ void program_explain(const char *output, const char *errors, struct error *err)
                                              section(arena, output), section(arena, errors))));
 }
 
-void program_explain_file(int fd, off_t offset, struct error *err)
+const char *program_file_end(struct arena *arena, int fd, off_t offset)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     struct stat info;
 
     if (fd < 0 || fstat(fd, &info) != 0)
-        return;
+        return "";
     bool cut = info.st_size - offset > FILE_BYTES;
     char *text = arena_alloc(arena, FILE_BYTES + 1);
     ssize_t length = pread(fd, text, FILE_BYTES, cut ? info.st_size - FILE_BYTES : offset);
     for (ssize_t i = 0; i < length; i++) /* a crash leaves NUL bytes in a log */
         if (text[i] == '\0')
             text[i] = ' ';
-    program_explain("", cut ? strchrnul(text, '\n') : text, err);
+    return cut ? strchrnul(text, '\n') : text;
+}
+
+void program_explain_file(int fd, off_t offset, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    program_explain("", program_file_end(arena, fd, offset), err);
 }
 
 enum status program_start_captured(const struct process_spec *spec, struct process *ret_process,

@@ -31,6 +31,8 @@ void program_output_keeper(struct program_keeper keeper);
 void program_explain(const char *output, const char *errors, struct error *err);
 /* The same for the part of a file after `offset`; nothing happens if that is empty or fd is -1. */
 void program_explain_file(int fd, off_t offset, struct error *err);
+/* That part, or its last lines if it is long. */
+const char *program_file_end(struct arena *arena, int fd, off_t offset);
 /* process_start(), with stdout and stderr in a file in memory, which the caller closes. */
 MUST_CHECK enum status program_start_captured(const struct process_spec *spec,
                                               struct process *ret_process, int *ret_output,

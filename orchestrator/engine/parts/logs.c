@@ -11,6 +11,7 @@
 #include <time.h>
 
 #include "faults/manager.h"
+#include "faults/policy_file.h"
 #include "lib/base/owned.h"
 #include "lib/base/redact.h"
 #include "lib/data/json.h"
@@ -81,7 +82,7 @@ static enum status logs_begin(struct engine *engine, struct error *err)
 static enum status write_redacted(const char *path, int flags, const char *text, size_t length,
                                   struct error *err)
 {
-    OWNED_FD int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | flags, 0644);
+    OWNED_FD int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | flags, 0640);
     OWNED_FILE FILE *file = fd < 0 ? NULL : fdopen(fd, "w");
 
     if (file == NULL)
@@ -123,11 +124,32 @@ static enum status fetch(struct engine *engine, const char *node, const char *so
     return collect_log(engine, node, name, arena_printf(engine->arena, "%s/%s", folder, name), err);
 }
 
+/* Returns whether there was something to say about the node. */
+static bool warn_of_policy(struct engine *engine, const char *node, const char *source,
+                           const struct logs_collect_reply *reply)
+{
+    if (reply->policy != NULL && strcmp(reply->policy, POLICY_LOGS_NOTHING) == 0) {
+        journal_missing(engine, node, "all", "withheld by the node's policy");
+        journal_warn(engine->journal, "%s withheld its logs: its policy says \"logs: nothing\"",
+                     node);
+        return true;
+    }
+    if (reply->file == NULL || strcmp(source, "kernel") == 0 ||
+        (reply->policy != NULL && strcmp(reply->policy, POLICY_LOGS_FILTERED) == 0))
+        return false;
+    journal_warn(engine->journal, "the logs of %s may hold applications' statements and values: %s",
+                 node,
+                 reply->policy != NULL ? "its policy says \"logs: everything\""
+                                       : "only agents newer than 1.1 filter them");
+    return true;
+}
+
 static void logs_fetch(struct engine *engine)
 {
     size_t count = 0;
     struct cluster_request *requests =
         call_all(engine, "logs.collect", COLLECT_MS, STALL_MS, &count);
+    const char *warned = NULL;
 
     for (size_t i = 0; i < count; i++) {
         OWNED_JSON json_t *result = requests[i].result;
@@ -135,6 +157,8 @@ static void logs_fetch(struct engine *engine)
         const char *node = requests[i].node, *source = source_of(i);
         struct error error = {0};
 
+        if (reply != NULL && node != warned && warn_of_policy(engine, node, source, reply))
+            warned = node;
         if (reply != NULL && reply->file != NULL &&
             fetch(engine, node, source, &error) != STATUS_OK)
             journal_missing(engine, node, source, error.message);

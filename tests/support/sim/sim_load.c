@@ -105,7 +105,7 @@ static void collect_log(struct sim_message *request)
         return;
     const char *name = arena_printf(sim.arena, "%s-postgresql.log", server->name);
     buffer_puts(sim_spool(request->agent, name), server->log);
-    request->reply = sim_json("{'file':'%s'}", name);
+    request->reply = sim_json("{'file':'%s','policy':'filtered'}", name);
 }
 
 /* ---- ledgers and present sets ---- */

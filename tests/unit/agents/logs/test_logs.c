@@ -6,6 +6,7 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 
+#include "agents/core/log_quote.h"
 #include "agents/logs/excerpt.h"
 #include "agents/logs/kernel.h"
 #include "lib/base/clock.h"
@@ -69,6 +70,11 @@ static void begin(const char *source, const char *configured)
         json_object_set_new(session, "logs", json_pack("{s:s}", source, configured));
     json_decref(agent_call(peer, "session.open", json_deep_copy(session)));
     json_decref(agent_call(peer, "logs.mark", params(source)));
+}
+
+static void allow_everything(void)
+{
+    agent_fixture_put("policy.yaml", "schema: ordeal/policy-1\nlogs: everything\n");
 }
 
 static const char *collect(const char *source)
@@ -165,6 +171,7 @@ START_TEST(the_stderr_of_a_server_that_is_dead_at_the_end)
 
     throwaway_start(&server);
     use_server(&server);
+    allow_everything();
     shell("umask 077; echo from_the_file >/tmp/node/secret");
     json_object_set_new(json_object_get(json_object_get(session, "database"), "superuser"),
                         "password_file", json_string("/tmp/node/secret"));
@@ -187,6 +194,7 @@ START_TEST(the_logging_collector_is_followed_to_its_next_file)
 
     throwaway_start(&server);
     use_server(&server);
+    allow_everything();
     execute(&server, "ALTER SYSTEM SET logging_collector = on");
     shell(arena_printf(arena, "runuser -u postgres -- %s/pg_ctl stop -D %s", test_postgres_bin(),
                        server.data));
@@ -272,8 +280,36 @@ START_TEST(rejected_probes_do_not_crowd_out_other_lines)
           "seq -f \"$e\nSTATEMENT:  /*ordeal %.0f*/BEGIN\" 50000; }; "
           "{ probes; echo \"$e\"; echo 'STATEMENT:  INSERT INTO orders'; probes; } >" LOG);
     const char *text = collect("postgresql");
-    expect(text, "read-only transaction\nSTATEMENT:  INSERT INTO orders\n", "/*ordeal ");
+    expect(text, "read-only transaction\nSTATEMENT:  [omitted]\n", "/*ordeal ");
     expect(text, "[ordeal] 100000 errors omitted", "size limit");
+}
+END_TEST
+
+START_TEST(a_run_begins_within_a_csv_record)
+{
+    shell("echo '2027-01-01 10:00:00 UTC,,,7,,6b.7,1,,,,0,LOG,00000,\"statement: ' >" LOG);
+    begin("postgresql", LOG);
+    shell("echo 'name: alice\",,' >>" LOG);
+    expect(collect("postgresql"), "from byte", "alice");
+}
+END_TEST
+
+START_TEST(an_error_quotes_what_the_policy_allows)
+{
+    static const char *const cases[][3] = {{"filtered", "no room", "alice"},
+                                           {"everything", "alice", "omitted"},
+                                           {"nothing", "withholds", "no room"}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct error err = {.code = STATUS_FAILED};
+
+        agent_fixture_put("policy.yaml",
+                          arena_printf(arena, "schema: ordeal/policy-1\nlogs: %s\n", cases[i][0]));
+        log_quote(
+            &(struct session){.spool = arena_printf(arena, "%s/runs/r", agent_fixture_state())},
+            "PANIC:  no room\nSTATEMENT:  alice\n", false, &err);
+        expect(err.detail, cases[i][1], cases[i][2]);
+    }
 }
 END_TEST
 
@@ -360,9 +396,11 @@ START_TEST(a_unit_is_read_from_journald)
     log_to_journald("patroni", "before the run");
     begin("patroni", "journal:patroni");
     log_to_journald("patroni", "promoted with password=abc");
+    log_to_journald("patroni", "STATEMENT:  SELECT alice");
     log_to_journald("other", "of another unit");
     const char *text = collect("patroni");
     expect(text, "promoted with password=[redacted]", "before the run");
+    expect(text, "STATEMENT:  [omitted]", "alice");
     ck_assert_ptr_null(strstr(text, "another unit"));
     process_kill(&journald);
     ck_assert_int_eq(unlink("/run/systemd/journal/socket"), 0);
@@ -373,6 +411,7 @@ END_TEST
 
 START_TEST(each_failover_in_a_large_log_is_kept)
 {
+    allow_everything();
     shell(": >" LOG);
     begin("postgresql", LOG);
     shell("for ago in 3 2 1; do t=$(date -u -d \"-$ago hours\" '+%F %T UTC'); "
@@ -398,6 +437,8 @@ int main(void)
                                   a_large_log_keeps_its_start_and_end,
                                   rejected_probes_do_not_crowd_out_other_lines,
                                   each_failover_in_a_large_log_is_kept,
+                                  a_run_begins_within_a_csv_record,
+                                  an_error_quotes_what_the_policy_allows,
                                   only_logs_can_be_read,
                                   kernel_messages_of_the_run,
                                   a_unit_is_read_from_journald};

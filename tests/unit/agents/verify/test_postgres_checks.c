@@ -239,6 +239,26 @@ START_TEST(test_amcheck_of_an_index_that_misses_rows)
 }
 END_TEST
 
+START_TEST(test_amcheck_quotes_no_row)
+{
+    OWNED_JSON json_t *result = NULL;
+    struct error err = {0};
+
+    query(0, "CREATE TABLE public.people AS SELECT 'alice' AS name;"
+             "CREATE FUNCTION public.age_of(text) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT 1';"
+             "CREATE INDEX ON public.people (public.age_of(name));"
+             "CREATE OR REPLACE FUNCTION public.age_of(text) RETURNS int IMMUTABLE LANGUAGE sql"
+             " AS 'SELECT $1::int'");
+    enum status status = postgres_check_relations(postgres_fixture_session(fixture, 0),
+                                                  (struct amcheck_scope){.all_databases = true},
+                                                  deadline_in_ms(60000), &result, &err);
+    query(0, "DROP TABLE public.people; DROP FUNCTION public.age_of");
+    ck_assert_int_ne(status, STATUS_OK);
+    ck_assert_msg(strstr(err.message, "22P02") != NULL && strstr(err.message, "alice") == NULL,
+                  "%s", err.message);
+}
+END_TEST
+
 /* The index seems large, and its expression keeps the backend busy for 4 s without any I/O. */
 START_TEST(test_amcheck_reports_progress_within_an_index)
 {
@@ -403,6 +423,7 @@ int main(void)
     tcase_add_test(servers, test_preflight_when_the_workload_cannot_log_in);
     tcase_add_test(servers, test_amcheck_of_sound_data);
     tcase_add_test(servers, test_amcheck_of_an_index_that_misses_rows);
+    tcase_add_test(servers, test_amcheck_quotes_no_row);
     tcase_add_test(servers, test_amcheck_reports_progress_within_an_index);
     tcase_add_test(servers, test_verify_of_sound_data);
     tcase_add_test(servers, test_verify_gives_up_on_a_stuck_server);

@@ -389,6 +389,15 @@ START_TEST(logs_are_redacted_whatever_the_agent_sends)
 }
 END_TEST
 
+START_TEST(an_agent_that_does_not_filter_is_named)
+{
+    sim_prepare("", PAUSE);
+    model[0].log = "STATEMENT:  SELECT 1";
+    SIM_RULE(.method = "logs.collect", .times = 1, .reply = "{'policy':null}");
+    ASSERT_RUN(EXIT_PASS, "only agents newer than 1.1 filter them");
+}
+END_TEST
+
 START_TEST(missing_evidence_is_no_pass)
 {
     static const char *const methods[] = {"file.list",       "file.read",        "load.stop",
@@ -440,5 +449,6 @@ TEST_MAIN("phases", 60, NULL, sim_remove, a_refused_run_changes_nothing,
           an_aborted_run_awaits_a_demotion_that_follows_the_undo,
           a_second_signal_ends_the_wait_for_a_demotion,
           the_load_stops_when_late_answers_hold_up_the_driver_or_the_recovery,
-          logs_are_redacted_whatever_the_agent_sends, missing_evidence_is_no_pass,
-          a_damaged_page_on_a_standby_fails_the_run, old_agents_get_no_new_requests)
+          logs_are_redacted_whatever_the_agent_sends, an_agent_that_does_not_filter_is_named,
+          missing_evidence_is_no_pass, a_damaged_page_on_a_standby_fails_the_run,
+          old_agents_get_no_new_requests)

@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * A pattern matches the start of a text: # is a number, ~ a few words without a colon or an
+ * apostrophe, and $ the end. It must be too specific for an application's RAISE to begin that way.
+ */
+#include "lib/pg/log_messages.h"
+
+#include <string.h>
+
+enum { WORDS_BYTES = 80 };
+
+/* clang-format off */
+/* Data may follow these words. */
+static const char *const heads[] = {
+    "statement:", "duration: #.# ms", "execute ", "parameters:", "Parameters:", "AUDIT:",
+    "Failed process was running:", "Failing row contains", "invalid input syntax",
+    "invalid input value", "invalid byte sequence", "syntax error", "malformed ", "unterminated ",
+    "value ", "date/time field value out of range", "division by zero",
+    "duplicate key value violates unique constraint", "null value in column",
+    "new row for relation", "insert or update on table", "update or delete on table",
+    "permission denied for table", "conflict detected on relation",
+    "invalid value for parameter \"~\"",
+    NULL};
+
+/* Shown to the end of their first line. */
+static const char *const messages[] = {
+    /* a crash, also translated */
+    "~(PID #) exited with ", "~(PID #) was terminated by ",
+    "~(PID #) wurde von Signal #", "~(PID #) fue terminado por una señal #",
+    "~(PID #) a été arrêté par le signal #", "~(PID #) è stato terminato dal segnale #",
+    "~(PID #)はシグナル#", "~(PID #) დასრულდა სიგნალით: #",
+    "~(PID #) 프로세스가 #", "~(PID #) был завершён по сигналу #",
+    "~(PID #) terminerades av signal #", "~(PID #) був перерваний сигналом #",
+    "~(PID #) 被信号 #",
+    /* processes */
+    "starting PostgreSQL ", "listening on ", "database system ", "the database system ",
+    "received SIGHUP", "received ~ shutdown request", "received promote request", "shutting down$",
+    "aborting any active ", "aborting startup ", "abnormal database system ",
+    "shutting down due to ", "shutting down because ", "terminating any other ",
+    "terminating connection ", "terminating wal", "all server processes ", "issuing SIG",
+    "performing immediate shutdown ", "could not fork ", "could not bind IPv",
+    "could not bind Unix", "could not create listen socket", "The postmaster has commanded ",
+    "Is another postmaster ", "redirecting log output ", "ending log output ", "Future log output ",
+    /* configuration */
+    "parameter \"~\" changed to ", "parameter \"~\" removed from ",
+    "parameter \"~\" cannot be changed ", "configuration file \"",
+    "unrecognized configuration parameter \"~\" in file ", "could not open configuration ",
+    "could not load library ", "could not load server certificate ", "could not load private key ",
+    "invalid authentication method ", "invalid connection type ", "line # of configuration file ",
+    "~.conf was not reloaded", "~ = # is a lower setting ",
+    /* checkpoints and recovery */
+    "checkpoint starting:", "checkpoint complete:", "checkpoint request failed",
+    "checkpoints are occurring ", "restartpoint ", "recovery restart point ", "recovery stopping ",
+    "recovery has paused", "recovery still waiting ", "recovery finished waiting ", "redo starts ",
+    "redo done ", "redo in progress", "redo is not required", "entering standby mode",
+    "consistent recovery state ", "Consistent recovery state ", "starting archive recovery",
+    "starting backup recovery", "starting point-in-time ", "completed backup recovery",
+    "archive recovery complete", "last completed transaction ", "Last completed transaction ",
+    "syncing data directory ", "resetting unlogged relations ", "recovering prepared transaction #",
+    "hot standby is not possible ", "selected new timeline ", "new target timeline ",
+    "new timeline #", "requested timeline #", "Latest checkpoint is ", "This server's history ",
+    "If this has occurred more than once", "WAL ", "End of WAL ",
+    "invalid record length ", "invalid record offset ", "invalid magic number ",
+    "invalid resource manager ", "invalid info bits ", "invalid contrecord ",
+    "invalid primary checkpoint ", "invalid checkpoint record", "incorrect resource manager ",
+    "record with incorrect prev-link ", "unexpected pageaddr ", "unexpected timeline ID ",
+    "out-of-sequence timeline ", "contrecord is requested ", "there is no contrecord ",
+    "successfully skipped missing contrecord ",
+    /* replication and the archive */
+    "started streaming WAL ", "restarted WAL streaming ", "waiting for WAL ",
+    "fetching timeline history ", "replication terminated ", "primary server contains no more ",
+    "highest timeline #", "requested WAL segment ", "requested starting point ", "standby \"",
+    "replication slot \"", "all replication slots ", "received replication command:",
+    "invalidating slot \"", "invalidating obsolete replication slot ", "The slot's restart_lsn ",
+    "terminating process # to release ", "logical decoding ", "starting logical decoding ",
+    "logical replication ~ worker ", "terminating logical replication ",
+    "Streaming transactions committing ", "could not start WAL streaming",
+    "could not connect to the publisher", "could not connect to the primary",
+    "canceling wait for synchronous ", "canceling the wait for synchronous ",
+    "The transaction has already committed ", "The primary's identifier ", "archive command ",
+    "The failed archive command ", "archiving write-ahead log ", "archive_mode enabled",
+    "restored log file \"", "could not restore file \"", "still waiting for all required WAL ",
+    "base backup ", "aborting backup due to ",
+    /* storage and memory */
+    "could not ~ file \"", "could not ~ directory \"", "could not ~ block #",
+    "could not ~ blocks #", "could not ~ log file ", "could not ~ log segment ",
+    "could not ~ WAL segment ", "could not ~ shared memory ",
+    "could not access status of transaction ", "could not flush dirty data", "Could not ~ file \"",
+    "Check free disk space", "invalid page in block ", "page verification failed",
+    "checksum verification failed in file ", "unexpected data beyond EOF ", "missing chunk number ",
+    "unexpected chunk ", "found xmin #", "found multixact #", "index \"~\" contains ",
+    "xlog flush request ", "request to flush past ", "writing block #", "out of memory$",
+    "out of shared memory", "out of file descriptors", "Failed on request of size ",
+    "temporary file: path ", "temporary file size exceeds ",
+    /* vacuum */
+    "automatic vacuum ", "automatic aggressive vacuum ", "automatic analyze ", "autovacuum ",
+    "canceling autovacuum task", "oldest xmin is ", "oldest multixact is ",
+    "cutoff for ~ is far in the past", "database ~ must be vacuumed ",
+    "database is not accepting commands ", "multixact \"members\" limit ",
+    "bypassing nonessential ",
+    /* sessions */
+    "connection received: ", "connection authenticated: ", "connection authorized: ",
+    "replication connection authorized: ", "disconnection: session time", "Connection matched ",
+    "could not receive data from ", "could not send data to client", "could not send data to WAL",
+    "could not accept SSL ", "could not accept new connection", "failed to send SSL ",
+    "SSL error: ", "unexpected EOF on ", "incomplete startup packet", "canceling statement due to ",
+    "cannot execute ~ in a read-only transaction", "cannot execute ~ during recovery",
+    "recovery is in progress", "current transaction is aborted",
+    "could not serialize access due to ", "deadlock detected$", "Process # waits for ",
+    "process # still waiting for ", "process # acquired ", "Process holding the lock: ",
+    "User query might have needed ", "User was holding ",
+    NULL};
+
+/* Of Ordeal's workload and of standbys. */
+static const char *const statements[] = {
+    "/*ordeal ", "START_REPLICATION ", "CREATE_REPLICATION_SLOT ", "BASE_BACKUP ",
+    "TIMELINE_HISTORY ", "IDENTIFY_SYSTEM",
+    NULL};
+/* clang-format on */
+
+/* Matches up to a ~. Returns the text after the match, or NULL. */
+static const char *match_part(const char *pattern, const char *text)
+{
+    for (; *pattern != '\0' && *pattern != '~'; pattern++) {
+        if (*pattern == '$')
+            return *text == '\0' ? text : NULL;
+        size_t length = *pattern == '#'   ? strspn(text, "0123456789")
+                        : *pattern == '"' ? strspn(text, "\\\"")
+                                          : *pattern == *text;
+        if (length == 0)
+            return NULL;
+        text += length;
+    }
+    return text;
+}
+
+static const char *match(const char *pattern, const char *text)
+{
+    const char *rest = match_part(pattern, text);
+    const char *words = rest != NULL ? strchr(pattern, '~') : NULL;
+
+    if (words == NULL)
+        return rest;
+    size_t length = strcspn(rest, ":'");
+    const char *limit = rest + (length < WORDS_BYTES ? length : WORDS_BYTES);
+    for (; (rest = memchr(rest, words[1], (size_t) (limit - rest))) != NULL; rest++) {
+        const char *end = match_part(words + 1, rest);
+        if (end != NULL)
+            return end;
+    }
+    return NULL;
+}
+
+static const char *match_any(const char *const *patterns, const char *text)
+{
+    const char *end = NULL;
+
+    for (; *patterns != NULL && end == NULL; patterns++)
+        if (**patterns == *text || **patterns == '~')
+            end = match(*patterns, text);
+    return end;
+}
+
+size_t log_message_shown(enum log_text kind, const char *text)
+{
+    if (kind == LOG_TEXT_SQL)
+        return match_any(statements, text) != NULL ? strlen(text) : 0;
+    if (match("syntax error in file \"", text) != NULL)
+        return strlen(text);
+    const char *head = match_any(heads, text); /* also of a FATAL, for exit_on_error */
+    if (head != NULL)
+        return (size_t) (head - text);
+    return kind == LOG_TEXT_SERVER || match_any(messages, text) != NULL ? strlen(text) : 0;
+}

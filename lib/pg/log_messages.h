@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: MIT */
+/* The texts in PostgreSQL's log that are known to hold no data of an application. */
+#ifndef ORDEAL_LIB_PG_LOG_MESSAGES_H
+#define ORDEAL_LIB_PG_LOG_MESSAGES_H
+
+#include <stddef.h>
+
+enum log_text {
+    LOG_TEXT_MESSAGE, /* or a detail, hint or context */
+    LOG_TEXT_SERVER,  /* what RAISE cannot write, such as the message of a PANIC */
+    LOG_TEXT_SQL
+};
+
+/* How many bytes at the start of that line may be shown. Its quotes may be escaped. */
+size_t log_message_shown(enum log_text kind, const char *text);
+
+#endif
