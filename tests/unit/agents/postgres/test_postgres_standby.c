@@ -5,9 +5,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agents/postgres/postgres_local.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "tests/support/commands.h"
 #include "tests/support/postgres/postgres_fixture.h"
 
 static struct postgres_fixture *fixture;
@@ -138,6 +140,20 @@ START_TEST(test_receiver_replaces_a_login_that_does_not_work)
     ck_assert_ptr_null(strstr(conninfo, "nonexistent"));
     set_conninfo(2, "password=hidden");
     ck_assert_ptr_null(strstr(conninfo_after_failover(), "hidden"));
+}
+END_TEST
+
+START_TEST(test_password_file_has_only_the_role_in_use)
+{
+    const struct session *session = postgres_fixture_session(fixture, 2);
+    const char *path = postgres_passfile(fixture->arena, session);
+    const char *users[] = {session->database.superuser, session->database.replication};
+
+    for (size_t i = 0; i < 2; i++) {
+        set_conninfo(2, arena_printf(fixture->arena, "user=%s passfile=%s", users[i], path));
+        conninfo_after_failover();
+        must_shell("test \"$(cut -d: -f4 %s)\" = %s", path, users[i]);
+    }
 }
 END_TEST
 
@@ -279,6 +295,7 @@ int main(void)
     tcase_add_test(servers, test_receiver_of_a_standby_that_restarted);
     tcase_add_test(servers, test_receiver_keeps_the_owners_options);
     tcase_add_test(servers, test_receiver_replaces_a_login_that_does_not_work);
+    tcase_add_test(servers, test_password_file_has_only_the_role_in_use);
     tcase_add_test(servers, test_a_delayed_standby_passes_on_wal_that_it_has_not_replayed);
     tcase_add_test(servers, test_receiver_stops_while_a_backlog_is_replayed);
     tcase_add_test(servers, test_a_standby_without_hot_standby_is_recognized);
