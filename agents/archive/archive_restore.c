@@ -226,8 +226,10 @@ static const char *end_of_log(struct arena *arena, const struct session *session
     const char *argv[] = {"tail", "-c", "65536",
                           arena_printf(arena, "%s/restore.log", session->database.data), NULL};
     OWNED_RESULT struct process_result result = {0};
-    enum status status =
-        process_run(&(struct process_spec){.argv = argv, .timeout_ms = CLEAN_MS}, &result, NULL);
+    enum status status = process_run(&(struct process_spec){.argv = argv,
+                                                            .user = session->database.owner,
+                                                            .timeout_ms = CLEAN_MS},
+                                     &result, NULL);
 
     return status == STATUS_OK ? arena_strdup(arena, buffer_text(&result.output)) : "";
 }

@@ -2,7 +2,6 @@
 #include "agents/core/session.h"
 
 #include <errno.h>
-#include <pwd.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -10,13 +9,12 @@
 #include "faults/allow_list.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/os/owner.h"
 #include "lib/pg/pg_version.h"
 #include "lib/protocol/protocol.h"
 #include "lib/rpc/rpc.h"
 
 enum { RUN_LENGTH_MAX = 64, PEERS_MAX = 256 };
-
-static const char default_owner[] = "postgres";
 
 enum status session_check_protocol(int64_t protocol, struct error *err)
 {
@@ -93,16 +91,6 @@ static enum status read_endpoint(struct session *session, const struct opened_en
     session->endpoint_address = endpoint->address;
     session->endpoint_port = (int) endpoint->port.value;
     return STATUS_OK;
-}
-
-/* Who owns the data folder; where there is none (yet, or any more), the usual user. */
-static const char *owner_of(struct arena *arena, const char *folder)
-{
-    struct stat info;
-    const struct passwd *entry = stat(folder, &info) == 0 ? getpwuid(info.st_uid) : NULL;
-
-    return entry == NULL || entry->pw_uid == 0 ? default_owner
-                                               : arena_strdup(arena, entry->pw_name);
 }
 
 static enum status check_database(const struct session_database *database, struct error *err)

@@ -7,10 +7,8 @@
  */
 #include <inttypes.h>
 #include <poll.h>
-#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -20,6 +18,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/kernel/proc.h"
+#include "lib/os/owner.h"
 #include "lib/os/process.h"
 #include "lib/os/program_output.h"
 
@@ -56,15 +55,9 @@ static enum status prepare(const struct fault_context *context, const struct fau
                            struct undo_record *record, struct error *err)
 {
     const json_t *argv = context->archive->back_up;
-    struct stat info;
-    const struct passwd *owner =
-        stat(context->data_directory, &info) == 0 ? getpwuid(info.st_uid) : NULL;
 
-    if (owner == NULL)
-        return error_set(err, STATUS_NOT_FOUND, "could not find the user that owns %s",
-                         context->data_directory);
     record->argv = (struct texts){json_array_size(argv), json_argv(context->arena, argv)};
-    record->user = arena_strdup(context->arena, owner->pw_name);
+    record->user = owner_of(context->arena, context->data_directory);
     record->after_bytes = params->after;
     return burden_record(context, BURDEN_NODE, &record->burden, err);
 }

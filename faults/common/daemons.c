@@ -10,6 +10,7 @@
 #include "lib/data/array.h"
 #include "lib/data/json.h"
 #include "lib/kernel/proc.h"
+#include "lib/os/owner.h"
 #include "lib/pg/pg_processes.h"
 
 enum { TEXT_MAX = 4096 };
@@ -130,8 +131,10 @@ enum status daemon_find(struct arena *arena, const char *name, struct daemon_pro
         return error_system(err, "could not read /proc");
     for (pid_t pid; (pid = proc_next(proc)) != 0;) {
         struct process_id id;
+        uid_t user;
         if (pid > 1 && is_in_namespace(pid, &namespace) &&
-            process_identify(pid, &id, NULL) == STATUS_OK && runs(pid, name))
+            process_identify(pid, &id, NULL) == STATUS_OK && runs(pid, name) &&
+            process_user(pid, &user))
             ARRAY_APPEND(arena, found.items, found.count, id);
     }
     if (found.count == 0) {

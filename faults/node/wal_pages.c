@@ -9,6 +9,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/kernel/proc.h"
+#include "lib/os/owner.h"
 #include "lib/os/process.h"
 #include "lib/pg/pg_processes.h"
 
@@ -28,15 +29,15 @@ enum status wal_programs(struct arena *arena, const char *data_directory, const 
     return STATUS_OK;
 }
 
-static enum status run(const char *const *argv, int64_t deadline_ns,
+static enum status run(const char *const *argv, const char *user, int64_t deadline_ns,
                        struct process_result *ret_result, struct error *err)
 {
     const char *env[] = {"LC_ALL=C", NULL};
 
-    return process_run(&(struct process_spec){.argv = argv,
-                                              .env = env,
-                                              .timeout_ms = deadline_left_ms(deadline_ns)},
-                       ret_result, err);
+    return process_run(
+        &(struct process_spec){
+            .argv = argv, .env = env, .user = user, .timeout_ms = deadline_left_ms(deadline_ns)},
+        ret_result, err);
 }
 
 /* What stands behind that label up to the end of its line, "" without one. */
@@ -59,7 +60,7 @@ enum status wal_control_read(struct arena *arena, const char *programs, const ch
                           NULL};
     OWNED_RESULT struct process_result result = {0};
 
-    TRY(run(argv, deadline_ns, &result, err));
+    TRY(run(argv, owner_of(arena, data_directory), deadline_ns, &result, err));
     const char *text = buffer_text(&result.output);
     struct wal_control control = {
         .redo = value_of(arena, text, "checkpoint's REDO location:"),
@@ -199,7 +200,7 @@ enum status wal_pages_read(struct arena *arena, const char *programs, const char
                           RECORDS_MAX,
                           NULL};
     OWNED_RESULT struct process_result result = {0};
-    enum status status = run(argv, deadline_ns, &result, err);
+    enum status status = run(argv, owner_of(arena, data_directory), deadline_ns, &result, err);
 
     /* it complains of the end of the WAL, after all that there is */
     if (status != STATUS_OK && (status != STATUS_FAILED || result.output.length == 0))

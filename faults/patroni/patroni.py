@@ -2,7 +2,7 @@
 """Reads a running Patroni's configuration with Patroni's own code, and calls its REST API.
 
 patroni.sh starts it with the arguments PID DATA ACTION [ARGUMENT...] and the process's environment
-on descriptor 3. It exits with 10 if DATA is not empty and not that Patroni's data directory.
+on descriptor 3. It exits with 10 if DATA is not that Patroni's data directory.
 """
 import base64
 import contextlib
@@ -298,7 +298,7 @@ def load(pid: int) -> Patroni:
 def main(pid: str, data: str, action: str, *arguments: str) -> None:
     logging.disable(logging.CRITICAL)
     patroni = load(int(pid))
-    if data and not patroni.manages(data):
+    if not patroni.manages(data):
         sys.exit(10)
     ACTIONS[action](patroni, *arguments)
 

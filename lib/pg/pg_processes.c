@@ -18,6 +18,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/array.h"
 #include "lib/kernel/proc.h"
+#include "lib/os/owner.h"
 
 enum { TITLE_SIZE = 1024 };
 
@@ -170,7 +171,7 @@ static bool runs_in_directory(const struct search *search, pid_t pid)
     if (search->directory_exists && stat(link, &directory) == 0 &&
         directory.st_dev == search->directory.st_dev &&
         directory.st_ino == search->directory.st_ino)
-        return true;
+        return process_is_trusted(pid, directory.st_uid);
     /* An erased directory is still known to the kernel, as "/path (deleted)". */
     char target[PATH_MAX];
     size_t known = strlen(search->data_directory);
@@ -289,7 +290,10 @@ static pid_t lock_holder(const char *data_directory, bool single)
     pid_t pid = pid_of_file(data_directory, single);
 
     search.directory_exists = stat(data_directory, &search.directory) == 0;
-    return pid > 0 && runs_in_directory(&search, pid) ? pid : 0;
+    return pid > 0 && runs_in_directory(&search, pid) &&
+                   process_is_trusted(pid, search.directory.st_uid)
+               ? pid
+               : 0;
 }
 
 pid_t pg_postmaster(const char *data_directory)

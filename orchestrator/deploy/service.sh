@@ -1,6 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: MIT
-# The agent's service on a node: a systemd unit, or else `ordeald --supervise`. Runs as root.
+# The agent's service on a node: a systemd unit, or else `ordeald --supervise`. Runs as root, and
+# follows lib/os/owner.sh.
 #
 #   install ORDEALD DATA_DIRECTORY [VOLUME...]   the unit on stdin; DATA_DIRECTORY may be empty
 #   start | restart     returns when the agent listens; if it cannot, stops it and prints the reason
@@ -63,6 +64,7 @@ property() { systemctl show --property "$2" --value -- "$1"; }
 # The system service of the postmaster, which under Patroni is Patroni's.
 postmaster_unit() { # DATA_DIRECTORY
     pid=$(sed -n 1p "$1/postmaster.pid" 2>/dev/null) || return 0
+    is_trusted "$pid" "$(owner_of "$1")" || return 0
     [ "$(readlink "/proc/$pid/cwd")" = "$(readlink -f "$1")" ] || return 0
     grep -E '^(0:|[0-9]+:name=systemd):/' "/proc/$pid/cgroup" | tr / '\n' | grep '\.service$' |
         grep -vE '^(user@.*|sshd?(@.*)?|crond?|ordeald)\.service$' | sort -u
@@ -171,8 +173,9 @@ cd / && sed -n 's/^ORDEALD_OPTIONS=\"\\(.*\\)\"\$/\\1/p' /etc/ordeal/ordeald.con
 # After a reboot, the number in the file may be that of another process.
 supervisor_running() {
     { read -r pid <"$state/supervisor.pid"; } 2>/dev/null || return 1
+    is_trusted "$pid" 0 && [ ! -u "/proc/$pid/exe" ] || return 1
     file=$(readlink -f "$state/supervisor.pid")
-    readlink "/proc/${pid:-none}/fd/"* 2>/dev/null | grep -qxF "$file"
+    readlink "/proc/$pid/fd/"* 2>/dev/null | grep -qxF "$file"
 }
 
 supervisor_start() {

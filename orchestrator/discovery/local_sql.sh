@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: MIT
 # shellcheck shell=sh
-# Runs the SQL on stdin as a superuser. Follows the `shell` of each manager (manager.h), from which
-# it also takes process_variable and exec_as.
+# Runs the SQL on stdin as a superuser. Follows lib/os/owner.sh and each manager's `shell`.
 # Arguments: the data directory, a database or "", and the name and `program` of each manager.
 # Exits with 3 if a statement fails, 10 if the server is not running, and 11 without a login.
 
@@ -12,10 +11,10 @@ pid_file_line() {
     sed -n "$1p" "$data/postmaster.pid" 2>/dev/null || true
 }
 
-# Sets postmaster, psql, socket and address.
+# Sets owner_id, postmaster, psql, socket and address.
 find_server() {
-    postmaster=$(pid_file_line 1)
-    if [ -z "$postmaster" ] ||
+    owner_id=$(owner_of "$data") postmaster=$(pid_file_line 1)
+    if ! is_trusted "$postmaster" "$owner_id" ||
         [ "$(stat -Lc %d:%i "/proc/$postmaster/cwd" 2>/dev/null)" != "$(stat -Lc %d:%i "$data")" ]; then
         echo "PostgreSQL is not running in $data" >&2
         exit 10
@@ -34,13 +33,13 @@ find_server() {
     esac
 }
 
+# Root's shell exports only variables of libpq, which no program of root uses.
 set_environment() {
     owner=$(stat -Lc %U "$data")
-    HOME=$(getent passwd "$owner" | cut -d: -f6)
-    LD_LIBRARY_PATH=$(process_variable "$postmaster" LD_LIBRARY_PATH)
-    [ -z "$LD_LIBRARY_PATH" ] || export LD_LIBRARY_PATH
+    home=$(getent passwd "$owner" | cut -d: -f6)
+    libraries=$(process_variable "$postmaster" LD_LIBRARY_PATH)
     PGPORT=$(pid_file_line 4)
-    export HOME PGPORT PGAPPNAME=ordeal-setup PGCONNECT_TIMEOUT=10 PGCLIENTENCODING=UTF8
+    export PGPORT PGAPPNAME=ordeal-setup PGCONNECT_TIMEOUT=10 PGCLIENTENCODING=UTF8
     export PGOPTIONS='-c search_path=pg_catalog -c role=none -c client_min_messages=error
         -c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0
         -c default_transaction_read_only=off -c default_transaction_isolation=read\ committed
@@ -48,7 +47,8 @@ set_environment() {
 }
 
 run_psql() (
-    exec_as "$postmaster" "$psql" -XAtqw -v ON_ERROR_STOP=1 -v VERBOSITY=terse "$@"
+    exec_as "$owner_id" "$postmaster" "HOME=$home" ${libraries:+"LD_LIBRARY_PATH=$libraries"} \
+        "$psql" -XAtqw -v ON_ERROR_STOP=1 -v VERBOSITY=terse "$@"
 )
 
 # Keeps the first refusal, which is that of the most likely login, unless a later one got further.
@@ -93,7 +93,7 @@ try_manager() { # NAME PROGRAM
 other_users() {
     {
         echo postgres
-        sed -n 's/^[^#][^:]*:[^:]*:[^:]*:\([^:*]*\):.*/\1/p' "$HOME/.pgpass"
+        sed -n 's/^[^#][^:]*:[^:]*:[^:]*:\([^:*]*\):.*/\1/p' "$home/.pgpass"
         sed -n "s/^[^#[:space:]]*[[:space:]]*${owner}[[:space:]]*\"*\([^\"#[:space:]]*\).*/\1/p" \
             "$data/pg_ident.conf" /etc/postgresql/*/*/pg_ident.conf
     } 2>/dev/null | grep -vxF "$owner" | sort -u

@@ -20,7 +20,8 @@ struct manager {
     /*
      * `shell` defines the function `NAME_run PROGRAM DATA ACTION ARGUMENT...`, which exits with 10
      * unless this manager runs the server in the directory DATA. The action `describe` prints the
-     * `description` for the functions below, and `superuser` a login for local_sql.sh.
+     * `description` for the functions below, and `superuser` a login for local_sql.sh. It follows
+     * lib/os/owner.sh, and starts the manager's programs with exec_as.
      */
     const char *shell, *program;
     const char *data_file; /* that it leaves in a data directory */

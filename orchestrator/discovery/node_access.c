@@ -6,6 +6,7 @@
 #include "lib/base/embed.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/os/owner.h"
 
 EMBED_TEXT(node_local_sql_sh, "orchestrator/discovery/local_sql.sh");
 
@@ -52,7 +53,7 @@ struct remote_command node_sql_command(struct arena *arena, struct remote *remot
         text_list_append(arena, &words, manager->program);
     }
     return (struct remote_command){.remote = remote,
-                                   .script = script,
+                                   .script = arena_printf(arena, "%s%s", owner_sh, script),
                                    .arguments = words.items,
                                    .input = arena_strdup(arena, sql),
                                    .input_size = strlen(sql)};
@@ -69,12 +70,12 @@ struct remote_command node_manager_command(struct arena *arena, struct remote *r
     words[1] = data != NULL ? data : "";
     for (size_t i = 0; i < 3; i++)
         words[2 + i] = action[i];
-    return (struct remote_command){
-        .remote = remote,
-        .script = arena_printf(arena, "%s%s_run \"$@\"\n", manager->shell, manager->name),
-        .arguments = words,
-        .input = arena_strdup(arena, text != NULL ? text : ""),
-        .input_size = text != NULL ? strlen(text) : 0};
+    return (struct remote_command){.remote = remote,
+                                   .script = arena_printf(arena, "%s%s%s_run \"$@\"\n", owner_sh,
+                                                          manager->shell, manager->name),
+                                   .arguments = words,
+                                   .input = arena_strdup(arena, text != NULL ? text : ""),
+                                   .input_size = text != NULL ? strlen(text) : 0};
 }
 
 static enum status sql_error(const char *message, struct error *err)

@@ -6,6 +6,7 @@
 
 #include "lib/base/embed.h"
 #include "lib/os/host_lookup.h"
+#include "lib/os/owner.h"
 
 EMBED_TEXT(probe_host_sh, "orchestrator/discovery/probe_host.sh");
 EMBED_TEXT(probe_names_sh, "orchestrator/discovery/probe_names.sh");
@@ -23,8 +24,8 @@ const char *probe_script(struct arena *arena, enum probe probe)
         [PROBE_STORAGE] = probe_storage_sh, [PROBE_ARCHIVE] = probe_archive_sh,
         [PROBE_DCS] = probe_dcs_sh,         [PROBE_PATHS] = probe_paths_sh};
 
-    return arena_printf(arena, "%s%s%s", record, probe == PROBE_ARCHIVE ? archive_command_sh : "",
-                        scripts[probe]);
+    return arena_printf(arena, "%s%s%s%s", owner_sh, record,
+                        probe == PROBE_ARCHIVE ? archive_command_sh : "", scripts[probe]);
 }
 
 struct record {

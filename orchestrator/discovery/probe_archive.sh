@@ -3,7 +3,7 @@
 # usage: probe_archive.sh OWNER <ARCHIVE_COMMAND
 # Prints the setup of the archiver in an archive_command. Follows archive_command.sh, and is run by
 # probe.c, which defines `record`. The command can hold secrets and is never printed.
-home=$(getent passwd "$1" | cut -d : -f 6)
+owner=$1 home=$(getent passwd "$1" | cut -d : -f 6)
 
 first_file() { for file; do [ ! -f "$file" ] || { printf '%s\n' "$file" && return; }; done; }
 
@@ -54,7 +54,7 @@ read_wal_g() {
 
 pgbackrest_obstacles() {
     [ -n "$(setting repo1-host)" ] || return 0
-    minor=$("$program" version | cut -d . -f 2 | tr -dc 0-9)
+    minor=$(exec_as "$(id -u "$owner")" '' "HOME=$home" "$program" version | cut -d . -f 2 | tr -dc 0-9)
     [ "${minor:-0}" -ge 55 ] || record obstacle repository-host
 }
 

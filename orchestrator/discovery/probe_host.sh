@@ -58,8 +58,15 @@ server() { # PID
         <"/proc/$1/cwd/postmaster.pid" || return 0
     if [ "$postmaster" = "$1" ]; then
         program=$(readlink "/proc/$1/exe") && read -r version <"/proc/$1/cwd/PG_VERSION" || return 0
-        record server "$port" "$data" "$(readlink "/proc/$1/cwd")" "${program%/*}" "$version" \
-            "$(stat -L -c %U "/proc/$1/cwd")" "$(cgroup_of "$1")" \
+        directory=$(readlink "/proc/$1/cwd") cgroup=$(cgroup_of "$1")
+        # Its programs will run as the owner of the directory that the record names.
+        case $port$data$directory$program$version$cgroup in *[[:cntrl:]]*) return 0 ;; esac
+        is_trusted "$1" "$(owner_of "/proc/$1/cwd")" || return 0
+        for path in "$data" "$directory"; do
+            [ ! -e "$path" ] || is_trusted "$1" "$(owner_of "$path")" || return 0
+        done
+        record server "$port" "$data" "$directory" "${program%/*}" "$version" \
+            "$(stat -L -c %U "/proc/$1/cwd")" "$cgroup" \
             "$(for file in $manager_files; do [ ! -e "/proc/$1/cwd/$file" ] || echo "$file"; done)"
     elif [ -z "$contained" ] && in_container "$1"; then
         contained=yes
@@ -114,8 +121,8 @@ look_at() { # PID
     read -r name <"/proc/$1/comm" || return 0
     case $name in
     postgres | postmaster) server "$1" ;;
-    haproxy*) haproxy "$1" ;;
-    etcd) etcd "$1" ;;
+    haproxy*) process_ids "$1" >/dev/null && haproxy "$1" ;;
+    etcd) process_ids "$1" >/dev/null && etcd "$1" ;;
     pgbouncer | repmgrd | pg_autoctl | pacemakerd | stolon-keeper | keepalived | vip-manager) record daemon "$name" ;;
     esac
 }

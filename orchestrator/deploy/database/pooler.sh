@@ -23,7 +23,9 @@ list() {
         process=${name%/comm}
         [ "$(readlink "$process/ns/net")" = "$(readlink /proc/self/ns/net)" ] || continue
         directory=$(readlink "$process/cwd") || continue
-        owner=$(awk '/^Uid:/ { user = $3 } /^Gid:/ { print user ":" $3 }' "$process/status") || continue
+        owner=$(awk '/^Uid:/ { user = $2; if ($3 != user || $4 != user) exit 1 }
+            /^Gid:/ { print user ":" $2 }' "$process/status") || continue
+        [ ! -u "$process/exe" ] || continue # any user may have started it
         is_service_account "${owner%:*}" || continue
         file=$(configuration "$process" "$directory")
         [ -z "$file" ] || printf '%s\t%s\t%s\t%s\n' "${process#/proc/}" "$owner" "$directory" "$file"

@@ -35,7 +35,7 @@
 # var/log/patroni.log.
 #
 # Environment of up, with the default first:
-#   STAGING_SHAPE=own|autobase|pigsty|debian|debian-13   a file in shapes/ then says what differs
+#   STAGING_SHAPE=own|autobase|pigsty|debian|debian-13|stand-ins   its file in shapes/ says what differs
 #   STAGING_HBA=dcs|yml|file          where the pg_hba rules are kept
 #   STAGING_SUDO=nopasswd|password
 #   STAGING_API=open|password         whether Patroni's REST API needs a password for changes
@@ -385,7 +385,7 @@ do_up() {
     local host names=() started=()
     [ ! -e "$root/switch" ] || die "$root has been used; up needs an empty directory"
     [ -x "$venv/bin/patroni" ] || die "Patroni is not installed; run: make patroni"
-    keep_option SHAPE own autobase pigsty debian debian-13
+    keep_option SHAPE own autobase pigsty debian debian-13 stand-ins
     keep_option HBA dcs yml file
     keep_option SUDO nopasswd password
     keep_option API open password
