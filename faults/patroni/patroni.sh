@@ -9,7 +9,8 @@ patroni_processes() {
     grep -lsazE '(^|/)patroni(\.py)?$' /proc/[0-9]*/cmdline | while IFS=/ read -r _ _ found _; do
         is_trusted "$found" "$1" || continue
         # A set-user-ID program can become root entirely, and keep its caller's command line.
-        [ ! -u "/proc/$found/exe" ] && readlink "/proc/$found/exe" | grep -q 'python[^/]*$' || continue
+        [ ! -u "/proc/$found/exe" ] || continue
+        readlink "/proc/$found/exe" | grep -q 'python[^/]*$' || continue
         tr '\0' ' ' 2>/dev/null <"/proc/$found/cmdline" |
             grep -qE '^([^ ]*/)?(platform-)?python[^ /]* (-[^ ]* )*([^ ]*/)?patroni(\.py)? ' ||
             continue

@@ -20,6 +20,7 @@
  *
  * Ends with 78 (EX_CONFIG) where FILE leads to no bucket, with 1 where the store failed.
  */
+#include <ctype.h>
 #include <curl/curl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -236,6 +237,16 @@ static enum status take_away(struct call *call, struct error *err)
 
 /* --- the way there ---------------------------------------------------------------------------- */
 
+/* The agent splits the answer of reach() at spaces, into variables of its own environment. */
+static enum status require_host_name(const char *host, struct error *err)
+{
+    for (const char *at = host; *at != '\0'; at++)
+        if (!isalnum((unsigned char) *at) && strchr(".-_:[]", *at) == NULL)
+            return error_set(err, STATUS_INVALID,
+                             "the endpoint of the object storage is not a valid host name");
+    return STATUS_OK;
+}
+
 static enum status reach(struct call *call, struct error *err)
 {
     const struct s3_place *place = &call->place;
@@ -298,8 +309,9 @@ int main(int argc, char **argv)
     }
     curl_global_init(CURL_GLOBAL_DEFAULT);
     enum status status = s3_read_config(arena, call.archiver, argv[3], &call.place, &err);
-    if (status == STATUS_OK && command->run != reach)
-        status = s3_require_key(call.archiver, argv[3], &call.place, &err);
+    if (status == STATUS_OK)
+        status = command->run == reach ? require_host_name(call.place.host, &err)
+                                       : s3_require_key(call.archiver, argv[3], &call.place, &err);
     int failure = status == STATUS_OK ? EXIT_FAILURE : EX_CONFIG;
     if (status == STATUS_OK)
         status = command->run(&call, &err);

@@ -65,6 +65,7 @@ echo "{$(access '"%s":"%s",' | sed 's/"true"/true/')"'"WALG_S3_PREFIX":"s3:\/\/w
 
 yaml 'WALG_FAILOVER_STORAGES: { x: { WALG_S3_PREFIX: "s3://wal/a" } }' | refuses only-nested.yaml exists 'does not set WALG_S3_PREFIX'
 yaml 'WALG_S3_PREFIX: s3://wal/a' 'WALG_S3_SSE_C: hidden' | refuses sse-c.yaml reach 'customer-provided key'
+yaml 'WALG_S3_PREFIX: s3://wal/a' | sed '/ENDPOINT/s/$/ NAME=hidden/' | refuses words.yaml reach 'not a valid host name'
 yaml 'WALG_S3_PREFIX: s3://wal/a' 'AWS_SESSION_TOKEN: hidden' | refuses token.yaml exists AWS_SESSION_TOKEN
 echo '{"AWS_SECRET_ACCESS_KEY": hidden}' | refuses broken.json exists 'error in line 1'
 printf 'a: 1\nAWS_SECRET_ACCESS_KEY: hidden: x\n' | refuses broken.yaml exists 'error in line 2'
