@@ -149,6 +149,10 @@ static void named(struct pass *pass, const char *name, size_t length)
         login(pass, value);
     if (value == NULL)
         return;
+    /* no JSON, but a message about an index: "orders_id_key": invalid page */
+    if (strncmp(after, "\": ", 3) == 0 && islower((unsigned char) *value) && length > 4 &&
+        strncmp(after - 4, "_key", 4) == 0)
+        return;
     enum redact_name kind = redact_classify(name, length);
     if (kind == REDACT_HEADER)
         redact_mark(pass->marks, value, find(&pass->line, value, end_of_line));
@@ -204,12 +208,36 @@ static void password(struct pass *pass, const char *after)
         one_value(pass, value);
 }
 
+static bool ends_with(const struct pass *pass, const char *end, const char *suffix)
+{
+    size_t length = strlen(suffix);
+
+    return (size_t) (end - pass->marks->text) >= length &&
+           strncasecmp(end - length, suffix, length) == 0;
+}
+
+/* The secret parameters of libpq are known by their names. */
 static void uri_query(struct pass *pass, const char *after)
 {
     pass->done = after + strcspn(after, BLANKS "'\"");
     const char *query = memchr(after, '?', (size_t) (pass->done - after));
-    if (query != NULL)
+    if (query != NULL && !ends_with(pass, after, "postgres://") &&
+        !ends_with(pass, after, "postgresql://"))
         redact_mark(pass->marks, query + 1, pass->done - (pass->done[-1] == '\\'));
+}
+
+static void option_value(struct pass *pass, const char *after)
+{
+    one_value(pass, after + strspn(after, " "));
+}
+
+static void ipmitool(struct pass *pass, const char *after)
+{
+    pass->done = end_of_line(after);
+    while ((after = memmem(after, (size_t) (pass->done - after), " -P", 3)) != NULL) {
+        after += 3;
+        option_value(pass, after);
+    }
 }
 
 static void token(struct pass *pass, const char *after)
@@ -269,6 +297,12 @@ static void setting(struct pass *pass, const char *after)
         rest_of_message(pass, after + strspn(after, " \"'\\"));
 }
 
+static void set(struct pass *pass, const char *after)
+{
+    if (!ends_with(pass, after, "reset "))
+        setting(pass, after);
+}
+
 /* "parameter", also in most translations, and Patroni's "parameter=". */
 static void parameter(struct pass *pass, const char *after)
 {
@@ -283,13 +317,15 @@ static const struct {
 } rules[] = {
     {"password", password},
     {"bearer ", bearer},
+    {"sshpass -p", option_value},
+    {"ipmitool", ipmitool},
     {"://", uri_query},
     {"scram-sha-256$", token},
     {"md5", md5_verifier},
     {"akia", aws_key_id},
     {"asia", aws_key_id},
     {"param", parameter},
-    {"set ", setting},
+    {"set ", set},
     {"set local ", setting},
     {"set session ", setting},
     {"set_config(", setting},

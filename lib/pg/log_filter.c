@@ -269,8 +269,15 @@ static bool is_of_program(const char *text)
     size_t name = strspn(text, "abcdefghijklmnopqrstuvwxyz/._-");
     const char *colon = strstr(text, ": ");
 
+    /* the last words of a process that Python, an assertion or glibc ends */
+    for (const char *const *start =
+             WORDS("Traceback (", "TRAP: ", "free(): ", "malloc(): ", "double free or ",
+                   "*** stack smashing ", "*** buffer overflow ");
+         *start != NULL; start++)
+        if (starts(text, *start))
+            return true;
     if (colon == NULL)
-        return starts(text, "Traceback (");
+        return false;
     return (name > 0 && colon == text + name) || starts(text, "{\"asctime\": ") ||
            (colon - text < LEVEL_WITHIN &&
             ends_in(text, colon, WORDS("INFO", "WARN", "WARNING", "ERROR", "CRITICAL")));

@@ -92,6 +92,11 @@ static const char *const messages[] = {
     "xlog flush request ", "request to flush past ", "writing block #", "out of memory$",
     "out of shared memory", "out of file descriptors", "Failed on request of size ",
     "temporary file: path ", "temporary file size exceeds ",
+    /* corruption */
+    "MultiXactId # ", "cache lookup failed for ", "could not open relation with OID #",
+    "right sibling's left-link ", "failed to re-find parent key ", "compressed ~ is corrupt",
+    "invalid memory alloc request size #", "corrupted page pointers", "corrupted line pointer",
+    "~ invariant violated for index ",
     /* vacuum */
     "automatic vacuum ", "automatic aggressive vacuum ", "automatic analyze ", "autovacuum ",
     "canceling autovacuum task", "oldest xmin is ", "oldest multixact is ",

@@ -96,9 +96,12 @@ static const char *profile_sha256(struct arena *arena, const struct topology *to
 
     for (size_t i = 0; i < profile->count; i++) {
         const struct scenario *scenario = profile->scenarios[i];
+        const struct scenario *resolved = scenario_resolve(arena, scenario, topology, NULL);
+        json_t *json = scenario_json(resolved);
 
-        json_array_append_new(all,
-                              scenario_json(scenario_resolve(arena, scenario, topology, NULL)));
+        if (resolved->loads != NULL) /* not redacted, so that every change counts */
+            json_object_set_new(json, "loads", json_deep_copy(resolved->loads));
+        json_array_append_new(all, json);
         json_array_append_new(all, json_boolean(scenario->optional));
     }
     OWNED_MEMORY char *text = json_document(all);

@@ -11,6 +11,7 @@
 #include "lib/data/json.h"
 #include "lib/os/host_lookup.h"
 #include "lib/rpc/rpc.h"
+#include "orchestrator/base/terminal.h"
 #include "orchestrator/deploy/certificates.h"
 #include "topologies/cluster/cluster.h"
 
@@ -133,7 +134,7 @@ bool agent_is_current(const struct site *site, size_t index, const struct inspec
 static void show_progress(int64_t done, int64_t total, bool first, bool last)
 {
     if (total > 0 && isatty(STDERR_FILENO))
-        fprintf(stderr, "\rcopying %.1f MiB: %d %%%s", (double) total / MIB,
+        fprintf(terminal_unfiltered(stderr), "\rcopying %.1f MiB: %d %%%s", (double) total / MIB,
                 (int) (100 * done / total), last ? "\n" : "");
     else if (total > 0 && first)
         fprintf(stderr, "copying %.1f MiB\n", (double) total / MIB);

@@ -13,6 +13,7 @@
 #include "lib/base/version.h"
 #include "lib/data/json.h"
 #include "orchestrator/scenario/data_risk.h"
+#include "orchestrator/scenario/scenario_reading.h"
 
 void replay_done(struct replay *replay)
 {
@@ -397,6 +398,8 @@ void replay_compare_scenario(struct replay *replay, const struct scenario *scena
         const json_t *old = json_own(arena, values_member_json(then, key));
         const json_t *new = json_own(arena, values_member_json(now, key));
 
+        if (strcmp(key, "loads") == 0) /* runs up to 1.1 have them with their secrets */
+            old = json_own(arena, scenario_loads_redacted(old));
         /* A replay pins the method, has its own name, and runs once. */
         if (json_equal(old, new) || strcmp(key, "method") == 0 || strcmp(key, "name") == 0 ||
             strcmp(key, "repeat") == 0)

@@ -44,6 +44,12 @@ says 'undo .redacted.'
 has_none run
 ! grep $'\e' out err run/actions/a.log || fail "a control character was written"
 
+echo "$password" >vault
+expect 0 as_user ordeal run s.yaml --url postgres://app@db.test/app --yes -o fetched --watch-for 0s \
+    --password-command 'cat vault' --action 'talk=cat vault'
+has_none fetched
+grep -qF '[redacted]' fetched/actions/a.log || fail "the password command's output did not arrive"
+
 admin 2 "CREATE FUNCTION refuse() RETURNS event_trigger LANGUAGE plpgsql
     AS 'BEGIN RAISE ''server $password api_key=sesame-server''; END'" \
     'CREATE EVENT TRIGGER refuse ON ddl_command_start EXECUTE FUNCTION refuse()'

@@ -16,10 +16,12 @@
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
+#include "lib/base/redact.h"
 #include "lib/os/own_process.h"
 #include "lib/os/process.h"
 
 enum {
+    PASSWORD_SIZE = 16384,
     PASSWORD_FD = KEEPER_SOCKET + 1,
     PASSWORD_AGE_S = 30,
     PASSWORD_COMMAND_MS = 60000,
@@ -174,6 +176,18 @@ static void keep(void *argument)
 
 /* ---- in the orchestrator ---- */
 
+static char password_path[64]; /* of the latest keeper that has a password command */
+
+void child_agent_learn_password(void)
+{
+    char text[PASSWORD_SIZE];
+
+    if (file_read_text(password_path, text, sizeof text) <= 0)
+        return;
+    text[strcspn(text, "\r\n")] = '\0';
+    redact_learn(text);
+}
+
 enum status child_agent_start(struct arena *arena, const struct topology_url *url, const char *run,
                               struct child_agent *child, struct error *err)
 {
@@ -192,5 +206,8 @@ enum status child_agent_start(struct arena *arena, const struct topology_url *ur
         (struct tls_files){path_of(&launch, "pki/ca.crt"), path_of(&launch, "pki/orchestrator.crt"),
                            path_of(&launch, "pki/orchestrator.key")};
     TRY(keeper_start(keep, &launch, NULL, &child->keeper, err));
+    if (url->password_command != NULL)
+        snprintf(password_path, sizeof password_path, "/proc/%d/fd/%d", (int) child->keeper.pid,
+                 PASSWORD_FD);
     return keeper_hear(&child->keeper, err);
 }

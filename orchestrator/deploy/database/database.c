@@ -79,6 +79,10 @@ enum status database_deploy(struct site *site, struct database_plan *plan, bool 
         roles_wait_for_replay(plan, lsn);
     hba_apply(plan);
     poolers_apply(plan);
+    /* after the files have the roles' new passwords, since it may fail */
+    if (roles_grant(plan, err) != STATUS_OK)
+        return error_context(err, "could not set the owner and privileges of database %s",
+                             plan->database);
     return logins_confirm(plan, agreed, err);
 }
 

@@ -151,6 +151,7 @@ void survey_addresses(struct database_plan *plan);
 /* The names that have DATABASE_MARK in a server's "roles" or "databases". */
 json_t *roles_deployed(struct arena *arena, const json_t *server, const char *catalog);
 MUST_CHECK enum status roles_plan(struct database_plan *plan, struct error *err);
+MUST_CHECK enum status roles_grant(struct database_plan *plan, struct error *err);
 void roles_describe(const struct database_plan *plan, struct buffer *text);
 /* `ret_lsn` is what the standbys have yet to replay, or NULL. A delayed one gets `awaits_roles`. */
 MUST_CHECK enum status roles_create(struct database_plan *plan, const char **ret_lsn,

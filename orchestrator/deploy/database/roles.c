@@ -168,8 +168,10 @@ static void append_database(const struct database_plan *plan, struct buffer *sql
 }
 
 /* User loads create their own tables. */
-static enum status grant_database(struct database_plan *plan, struct error *err)
+enum status roles_grant(struct database_plan *plan, struct error *err)
 {
+    if (!plan->create_database && !lacks_grants(plan))
+        return STATUS_OK;
     const char *name = quote_identifier(plan->arena, plan->database);
     const char *role = quote_identifier(plan->arena, plan->accounts[ACCOUNT_WORKLOAD].user);
 
@@ -262,7 +264,6 @@ enum status roles_create(struct database_plan *plan, const char **ret_lsn, struc
     OWNED_BUFFER struct buffer roles = BUFFER(SQL_MAX);
     OWNED_BUFFER struct buffer sql = BUFFER(SQL_MAX);
     const char *lsn = "";
-    bool grant = plan->create_database || lacks_grants(plan);
     bool lags = false; /* as after an interrupted deploy */
 
     *ret_lsn = NULL;
@@ -272,14 +273,13 @@ enum status roles_create(struct database_plan *plan, const char **ret_lsn, struc
     for (const struct account *at = plan->accounts; at < plan->accounts + ACCOUNT_API; at++)
         if (at->user != NULL && at->set_password)
             append_role(plan, at, &roles);
-    if (roles.length == 0 && !grant && !lags)
+    if (roles.length == 0 && !plan->create_database && !lags)
         return STATUS_OK;
     buffer_printf(&sql, "BEGIN; %s COMMIT;\n", buffer_text(&roles));
     if (plan->create_database)
         append_database(plan, &sql);
     buffer_puts(&sql, "SELECT pg_current_wal_flush_lsn();\n");
-    if (run_sql(plan, NULL, buffer_text(&sql), &lsn, err) != STATUS_OK ||
-        (grant && grant_database(plan, err) != STATUS_OK))
+    if (run_sql(plan, NULL, buffer_text(&sql), &lsn, err) != STATUS_OK)
         return creation_failed(plan, err);
     *ret_lsn = arena_strndup(plan->arena, lsn, strcspn(lsn, "\n"));
     return STATUS_OK;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/redact.h"
 #include "lib/data/json.h"
 #include "orchestrator/engine/parts/user_loads.h"
 #include "orchestrator/record/record.h"
@@ -77,7 +78,7 @@ static void check_load(struct engine *engine, struct user_load_run *load)
     load->ready = REPLY_OF(engine->arena, user_load_check, result);
     if (status != STATUS_OK && status != STATUS_ABORTED)
         preflight_refuse(engine, "load", load->node, error.hint, "load %s: %s", load->name,
-                         cause_of(&error, "user-load.check"));
+                         redact_text(engine->arena, cause_of(&error, "user-load.check"), NULL));
 }
 
 /* The preflight refuses a topology without a client node anyway. */

@@ -21,6 +21,7 @@
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/record/owed_undo.h"
 #include "orchestrator/scenario/step_outlook.h"
+#include "topologies/cluster/child_agent.h"
 
 enum { TERMINATE_MS = 5000, QUOTED_BYTES = 600 };
 
@@ -58,6 +59,7 @@ static enum status run_command(const struct action *action, bool undo, int log, 
     int ended = 0;
 
     redact_learn_command(spec.argv);
+    child_agent_learn_password();
     TRY(output_filter_start(log, &filter, err));
     TRY(process_start_on(&spec, (const int[]){STDIN_FILENO, filter.input, filter.input}, &process,
                          err));

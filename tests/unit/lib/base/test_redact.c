@@ -31,6 +31,9 @@ static const char *const secret[] = {
     "curl -uuser:" X,
     "curl --user=user:" X,
     "api_key=" X,
+    "sshpass -p " X " ssh",
+    "ipmitool -U a -P " X " power off",
+    "postgres://db/a?user=b&password=" X,
     "X-Api-Key: " X,
     "Authorization: Basic " X,
     "got Bearer " X,
@@ -59,6 +62,9 @@ static const char *const ordinary[] = {
     "password_encryption=scram-sha-256 passfile=/a PWD=/b",
     "Sort Key: a",
     "PASS: all",
+    "postgres://db/a?sslmode=require",
+    "Connection reset db.test:5432",
+    "index \"orders_id_key\": invalid page",
     "http://10.0.0.1:8008/patroni",
 };
 
