@@ -108,11 +108,9 @@ static void remember_encoded(const char *secret, bool upper)
 /* Text is redacted by the line, so each line of a secret is one. */
 void redact_learn(const char *secret)
 {
-    OWNED_MEMORY char *copy = strndup(secret, LONGEST);
-    char *rest = copy;
+    OWNED_ARENA struct arena *arena = arena_new();
+    char *rest = arena_strndup(arena, secret, strnlen(secret, LONGEST));
 
-    if (copy == NULL)
-        abort();
     for (const char *line; (line = strsep(&rest, "\r\n")) != NULL;) {
         line += strspn(line, " \t");
         if (!is_distinctive(line) || !remember(line))

@@ -147,10 +147,10 @@ static const char *in_pieces(struct arena *arena, const char *text, size_t held,
 
 static const char *noise(struct arena *arena, uint64_t *random)
 {
-    static const char *const parts[] = {"'",    "\"",       "$",     "\\",  " ",       "\n",
-                                        "\n\t", "\r",       "=",     ":",   "@",       "?",
-                                        "://",  "password", "token", "--",  "-u ",     "set ",
-                                        "a.b",  "param",    "\xC3",  "md5", "known-" X};
+    static const char *const parts[] = {"'",    "\"",       "$",     "\\",  " ",         "\n",
+                                        "\n\t", "\r",       "=",     ":",   "@",         "?",
+                                        "://",  "password", "token", "--",  "-u ",       "set ",
+                                        "a.b",  "param",    "\xC3",  "md5", ("known-" X)};
     const char *text = "";
 
     for (uint64_t left = random_next(random) % 20; left > 0; left--)

@@ -136,8 +136,8 @@ static void put_private(struct buffer *log, enum format format)
     for (size_t count = below(below(50) == 0 ? 3000 : 30); count > 0; count--)
         buffer_puts(&text,
                     ANY("ALICE", "ALICE ", "\n", "\"", "\\", ",", "'", "}", "\t", "\r", ":  ",
-                        "cp: ", "PANIC:  ", CRASH, TAG, TIME " INFO: ", "\",\"user\":\"",
-                        "\n" TIME ",,,7,,6b.7,1,ALICE,,,0,PANIC,00000,\"ALICE\""));
+                        "cp: ", "PANIC:  ", CRASH, TAG, (TIME " INFO: "), "\",\"user\":\"",
+                        ("\n" TIME ",,,7,,6b.7,1,ALICE,,,0,PANIC,00000,\"ALICE\"")));
     put_record(log, format,
                ANY("LOG", "ERROR", "WARNING", "DETAIL", "HINT", "CONTEXT", "QUERY", "STATEMENT",
                    "ANWEISUNG", "REQUÊTE ", "ОПЕРАТОР", "文"),
