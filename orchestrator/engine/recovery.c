@@ -2,11 +2,13 @@
 /*
  * The recovery phase. Actions and faults are undone, newest first, and the nodes get the time to
  * boot. The HA driver then brings the members back, or waits for the manager to, and a poll of the
- * members confirms it. The load goes on for a while on the healthy cluster, and is then ended.
+ * members confirms it, and again when the manager can no longer react to a fault. The load goes on
+ * for a while on the healthy cluster, and is then ended.
  */
 #include <assert.h>
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -21,10 +23,11 @@ enum { LATE_BEFORE_STOP_MS = 5000, LATE_POLLS = 4 };
 
 struct recovery_run {
     int64_t polled_ns, deadline_ns;
-    int64_t late_ns;  /* how long late answers have held it up */
-    bool *powered_on; /* for each node */
-    bool booted;      /* it had to wait for a boot */
-    bool again;       /* after a further outage, which does not count as recovery time */
+    int64_t confirmed_ns; /* when the last poll began that found the cluster recovered */
+    int64_t late_ns;      /* how long late answers have held it up */
+    bool *powered_on;     /* for each node */
+    bool booted;          /* it had to wait for a boot */
+    bool again;           /* after a further outage, which does not count as recovery time */
 };
 
 struct recovery_run *recovery_new(struct arena *arena, size_t nodes)
@@ -251,6 +254,7 @@ static enum status confirm(struct engine *engine, int64_t began_ns, const struct
         if (recovered && overdue != NULL) {
             why = *overdue;
         } else if (recovered) {
+            engine->recovery->confirmed_ns = polled_ns;
             engine_journal_members(engine, &state, true);
             if (!engine->recovery->again)
                 journal_recovered(engine, began_ns, polled_ns);
@@ -354,6 +358,35 @@ static enum status load_the_recovered(struct engine *engine, struct error *err)
     return status;
 }
 
+/* Until then the manager may react to a fault or an action; 0: it will not. */
+static int64_t reaction_end_ns(const struct engine *engine)
+{
+    int64_t fault_ns = method_faults_injected(engine) > 0 ? engine->method.changed_ns : 0;
+    int64_t ended_ns = MAX(fault_ns, engine->method.action_wait.ended_ns);
+    int64_t reaction_ns = engine->ha.settings.reaction_ms * NS_PER_MS;
+
+    return ended_ns == 0 || reaction_ns == 0 ? 0 : ended_ns + reaction_ns;
+}
+
+/*
+ * A request to the DCS that began during a fault can still time out after the undo, and the manager
+ * then demotes a primary that looked healthy. Any fault can delay one, if only by a busy host.
+ */
+static enum status await_late_reaction(struct engine *engine, struct error *err)
+{
+    int64_t until_ns = reaction_end_ns(engine);
+
+    if (engine->recovery->confirmed_ns >= until_ns)
+        return STATUS_OK;
+    if (!deadline_passed(until_ns)) {
+        journal_note(engine->journal, "waiting %.1f s, because %s may still react to the fault",
+                     (double) deadline_left_ms(until_ns) / 1000, engine->ha.driver->whose);
+        TRY(cluster_pause(engine->cluster, deadline_left_ms(until_ns), err));
+    }
+    engine->recovery->again = true;
+    return recover_cluster(engine, clock_boot_ns(), err);
+}
+
 /* After a second signal one poll says whether the cluster is back. */
 static enum status await_recovery(struct engine *engine, int64_t began_ns, struct error *err)
 {
@@ -361,6 +394,8 @@ static enum status await_recovery(struct engine *engine, int64_t began_ns, struc
 
     engine_allow_interrupt(engine, true);
     enum status status = recover_cluster(engine, began_ns, err);
+    if (status == STATUS_OK && !engine_aborted(engine))
+        status = await_late_reaction(engine, err);
     while (status == STATUS_OK && action_watch(engine)) {
         engine->recovery->again = true;
         status = recover_cluster(engine, clock_boot_ns(), err);
@@ -374,23 +409,13 @@ static enum status await_recovery(struct engine *engine, int64_t began_ns, struc
     return engine_hurried(engine) ? confirm(engine, began_ns, NULL, err) : status;
 }
 
-/*
- * A request to the DCS that began during a fault can still time out after the undo, and the manager
- * then demotes a primary that looked healthy. An aborted run has skipped `settle` and the load
- * after the recovery, during which this would show.
- */
-static enum status await_late_reaction(struct engine *engine, int64_t until_ns, struct error *err)
+/* An aborted run has ended its load first. */
+static enum status await_reaction_after_abort(struct engine *engine, struct error *err)
 {
-    if (!engine_aborted(engine) || engine_hurried(engine) || method_faults_injected(engine) == 0 ||
-        deadline_passed(until_ns))
+    if (!engine_aborted(engine) || engine_hurried(engine))
         return STATUS_OK;
-    journal_note(engine->journal, "waiting %.1f s, because %s may still react to the fault",
-                 (double) deadline_left_ms(until_ns) / 1000, engine->ha.driver->whose);
-    engine->recovery->again = true;
     engine_allow_interrupt(engine, true);
-    enum status status = cluster_pause(engine->cluster, deadline_left_ms(until_ns), err);
-    if (status == STATUS_OK)
-        status = recover_cluster(engine, clock_boot_ns(), err);
+    enum status status = await_late_reaction(engine, err);
     engine_allow_interrupt(engine, false);
     return engine_hurried(engine) ? confirm(engine, clock_boot_ns(), NULL, err) : status;
 }
@@ -406,7 +431,6 @@ enum status recovery_run(struct engine *engine, struct error *err)
     stated_load_method_ended(engine);
     actions_undo(engine); /* first: the undo of a fault may need the server */
     int64_t began_ns = undo_everything(engine);
-    int64_t reacted_ns = deadline_in_ms(engine->ha.settings.reaction_ms);
     if (engine_aborted(engine)) /* nothing more is measured, and they may slow the recovery */
         run_part_end(engine, &part_user_loads);
     enum status status = await_recovery(engine, began_ns, err);
@@ -418,5 +442,5 @@ enum status recovery_run(struct engine *engine, struct error *err)
     run_part_end(engine, &part_workload);
     run_part_end(engine, &part_stated_load);
     run_part_end(engine, &part_consumers);
-    return status == STATUS_OK ? await_late_reaction(engine, reacted_ns, err) : status;
+    return status == STATUS_OK ? await_reaction_after_abort(engine, err) : status;
 }

@@ -69,6 +69,7 @@ struct method_run {
     struct action_wait action_wait;
     int64_t started_ns;              /* 0 before the method */
     const struct ha_state *at_start; /* the roles then; NULL before */
+    int64_t changed_ns;              /* when a fault last changed its state */
     uint64_t random;
     loop_handle poll_timer;
     json_t *connections; /* for target_scope; NULL if no step needs them */

@@ -293,6 +293,7 @@ static void on_changed(struct injection *injection, enum injection_event event)
     struct step_run *run = injection->run;
     struct engine *engine = run->engine;
 
+    engine->method.changed_ns = clock_boot_ns();
     switch (event) {
     case ON_CONSENT:
     case ON_REFUSAL:

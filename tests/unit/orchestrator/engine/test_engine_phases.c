@@ -117,13 +117,14 @@ static struct lagging {
     struct ha_driver driver;
     int polls_left;
     enum status inspection;
+    int reaction_ms;
 } lagging;
 
 static enum status inspect_lagging(struct ha *ha, struct arena *arena, struct error *err)
 {
     (void) arena;
     ha->settings.cycle_ms = 400;
-    ha->settings.reaction_ms = 2000;
+    ha->settings.reaction_ms = lagging.reaction_ms;
     return lagging.inspection == STATUS_OK ? STATUS_OK
                                            : error_set(err, lagging.inspection, "it is paused");
 }
@@ -140,7 +141,7 @@ static enum status ask_lagging(struct ha *ha, struct arena *arena, struct ha_sta
 static void prepare_lagging(int polls, enum status inspection)
 {
     sim_prepare(OBSERVED, SHORT_FAULT);
-    lagging = (struct lagging){*ha_find("observe"), polls, inspection};
+    lagging = (struct lagging){*ha_find("observe"), polls, inspection, 2000};
     lagging.driver.inspect = inspect_lagging;
     lagging.driver.state = ask_lagging;
     sim_run.driver = &lagging.driver;
@@ -316,7 +317,7 @@ static int demoted_ms;
 static void demote_later(void *unused)
 {
     (void) unused;
-    sim_after(1500, demote_primary, &demoted_ms);
+    sim_after(lagging.reaction_ms - 500, demote_primary, &demoted_ms);
 }
 
 static void prepare_late_demotion(int ms)
@@ -336,6 +337,33 @@ START_TEST(an_aborted_run_awaits_a_demotion_that_follows_the_undo)
     ASSERT_EVENTS(1, "ha.restart", "{'node':'n1'}");
     ASSERT_EVENTS(1, "recovered", NULL);
     ck_assert_int_gt(ms_between("load.end", "ha.restart"), 2000);
+}
+END_TEST
+
+START_TEST(a_completed_run_keeps_its_load_until_the_manager_has_reacted)
+{
+    for (int returns = 0; returns < 2; returns++) {
+        demoted_ms = returns ? 4000 : 3600 * 1000;
+        prepare_lagging(0, STATUS_OK);
+        lagging.reaction_ms = 30000;
+        SIM_RULE(.method = "fault.undo", .then = demote_later);
+        ASSERT_RUN(returns ? EXIT_PASS : EXIT_FAIL, "may still react to the fault");
+    }
+    ASSERT_EVENTS(1, "recovered", NULL);
+    ck_assert_int_ge(ms_between("ha.restart", "load.end"), 3000);
+}
+END_TEST
+
+START_TEST(the_time_to_react_counts_from_the_end_of_the_fault)
+{
+    prepare_lagging(0, STATUS_OK);
+    lagging.reaction_ms = 30000;
+    ASSERT_PASSES();
+    ASSERT_ABOUT(ms_between("fault.undone", "calm.end"), 33000);
+    sim_prepare(OBSERVED, SHORT_FAULT "recovery: { settle: 31s }\n");
+    sim_run.driver = &lagging.driver;
+    ASSERT_PASSES();
+    ck_assert(!sim_says("may still react"));
 }
 END_TEST
 
@@ -447,6 +475,8 @@ TEST_MAIN("phases", 60, NULL, sim_remove, a_refused_run_changes_nothing,
           a_member_that_streams_on_an_old_timeline_is_named,
           an_aborted_run_must_leave_a_healthy_cluster,
           an_aborted_run_awaits_a_demotion_that_follows_the_undo,
+          a_completed_run_keeps_its_load_until_the_manager_has_reacted,
+          the_time_to_react_counts_from_the_end_of_the_fault,
           a_second_signal_ends_the_wait_for_a_demotion,
           the_load_stops_when_late_answers_hold_up_the_driver_or_the_recovery,
           logs_are_redacted_whatever_the_agent_sends, an_agent_that_does_not_filter_is_named,
