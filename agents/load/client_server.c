@@ -125,13 +125,29 @@ static bool hides_warnings(const char *client_min_messages)
            strncmp(client_min_messages, "debug", 5) != 0;
 }
 
+/*
+ * Patroni truncates postgresql.conf before it writes it. A session that reloads in between falls
+ * back to the defaults, but its commits still wait: the checkpointer's reload decides that. One
+ * setting less proves nothing, since the nodes may differ in it.
+ */
+static enum ledger_sync_set sync_set_in_force(struct statement *statement, const PGresult *row)
+{
+    enum ledger_sync_set sync_set = sync_set_of(PQgetvalue(row, 0, IN_FORCE_SYNC_SET));
+    long configured = strtol(PQgetvalue(row, 0, IN_FORCE_CONFIGURED), NULL, 10);
+
+    if (configured > statement->most_configured)
+        statement->most_configured = configured;
+    bool file_lost = configured < statement->most_configured - 1;
+    return sync_set == LEDGER_SYNC_EMPTY && file_lost ? LEDGER_SYNC_FILE_LOST : sync_set;
+}
+
 /* Where warnings are hidden nobody knows what an acknowledgement is worth. */
 void server_take_in_force(struct client *client, const PGresult *result)
 {
     if (PQntuples(result) != 1 || PQnfields(result) != IN_FORCE_FIELDS)
         return;
     enum ledger_level level = ledger_level_from_name(PQgetvalue(result, 0, IN_FORCE_LEVEL));
-    enum ledger_sync_set sync_set = sync_set_of(PQgetvalue(result, 0, IN_FORCE_SYNC_SET));
+    enum ledger_sync_set sync_set = sync_set_in_force(&client->worker->statement, result);
     uint32_t timeline = client->worker->plan->by_url
                             ? client->timeline
                             : statement_timeline(PQgetvalue(result, 0, IN_FORCE_WAL_FILE));

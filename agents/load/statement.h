@@ -25,6 +25,7 @@ struct statement {
     const char *schema;
     bool may_lock;
     const char *server, *in_force; /* STATEMENT_SERVER and STATEMENT_IN_FORCE */
+    long most_configured;          /* the highest IN_FORCE_CONFIGURED so far */
 };
 
 #define STATEMENT_ADDRESS "pg_catalog.inet_server_addr(),pg_catalog.inet_server_port()"
@@ -49,18 +50,24 @@ enum {
 /*
  * What is in force for the COMMIT that follows. Triggers may set it for their transaction alone, at
  * the end of their statement or, when deferred, at the commit itself: those are made to run first.
+ * The last column counts how many of three settings that initdb writes are not at their built-in
+ * defaults. pg_settings has their source, but it is slow, and a role may be denied it.
  */
 #define STATEMENT_IN_FORCE(lsn, wal_file)                                                          \
     ";SET CONSTRAINTS ALL IMMEDIATE;SELECT " lsn "," wal_file ","                                  \
     "pg_catalog.current_setting('synchronous_commit'),"                                            \
     "pg_catalog.current_setting('client_min_messages'),"                                           \
-    "pg_catalog.current_setting('synchronous_standby_names')"
+    "pg_catalog.current_setting('synchronous_standby_names'),"                                     \
+    "(pg_catalog.current_setting('log_timezone')<>'GMT')::int+"                                    \
+    "(pg_catalog.current_setting('lc_messages')<>'')::int+"                                        \
+    "(pg_catalog.current_setting('default_text_search_config')<>'pg_catalog.simple')::int"
 enum {
     IN_FORCE_LSN,
     IN_FORCE_WAL_FILE,
     IN_FORCE_LEVEL,
     IN_FORCE_MESSAGES,
     IN_FORCE_SYNC_SET,
+    IN_FORCE_CONFIGURED,
     IN_FORCE_FIELDS
 };
 

@@ -4,6 +4,7 @@
 
 #include "agents/sampler/views.h"
 #include "lib/base/owned.h"
+#include "lib/data/ledger_server.h"
 
 /* A member of a sample: an expression, or a subselect of one value. */
 struct part {
@@ -24,11 +25,14 @@ enum { PG_14 = 140000, PG_16 = 160000, PG_17 = 170000 };
  * 17 the checkpointer's counters left bgwriter, in 18 the writes and syncs of wal went into io.
  */
 static const struct part parts[] = {
+    /* orchestrator/analysis/samples/unflushed.c needs the LSN read before standbys and slots */
     {"server",
      "jsonb_build_object('recovery', pg_is_in_recovery(), 'lsn', CASE WHEN pg_is_in_recovery()"
      " THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END, 'sync_set',"
      " current_setting('synchronous_standby_names'), 'receive_lsn',"
-     " CASE WHEN pg_is_in_recovery() THEN pg_last_wal_receive_lsn() END)",
+     " CASE WHEN pg_is_in_recovery() THEN pg_last_wal_receive_lsn() END,"
+     " 'identity', " LEDGER_SERVER_IDENTITY ", 'session', pg_backend_pid(),"
+     " 'reloaded', (date_part('epoch', pg_conf_load_time()) * 1e6)::bigint)",
      0},
     /* those that orchestrator/analysis/outage/phases.c names */
     {"outage_settings",
@@ -48,7 +52,8 @@ static const struct part parts[] = {
      " sync_state, 'sent_lsn', sent_lsn, 'write_lsn', write_lsn, 'flush_lsn', flush_lsn,"
      " 'replay_lsn', replay_lsn, 'write_lag_ms', extract(epoch FROM write_lag) * 1000,"
      " 'flush_lag_ms', extract(epoch FROM flush_lag) * 1000,"
-     " 'replay_lag_ms', extract(epoch FROM replay_lag) * 1000)) FROM pg_stat_replication",
+     " 'replay_lag_ms', extract(epoch FROM replay_lag) * 1000, 'pid', pid))"
+     " FROM pg_stat_replication",
      0},
     {"receiver",
      "SELECT jsonb_build_object('status', status, 'timeline', received_tli, 'written_lsn',"

@@ -25,7 +25,12 @@
     "(pg_catalog.date_part('epoch',pg_catalog.pg_postmaster_start_time())*1e6)::bigint"
 
 /* synchronous_standby_names, as the transaction read it in its last statement before COMMIT. */
-enum ledger_sync_set { LEDGER_SYNC_UNKNOWN, LEDGER_SYNC_NAMED, LEDGER_SYNC_EMPTY };
+enum ledger_sync_set {
+    LEDGER_SYNC_UNKNOWN,
+    LEDGER_SYNC_NAMED,
+    LEDGER_SYNC_EMPTY,
+    LEDGER_SYNC_FILE_LOST /* empty, but the session had lost all of postgresql.conf; after 1.1 */
+};
 
 /* SQLSTATE of an outcome: the server is read-only, or the endpoint address led to a standby. */
 #define LEDGER_READ_ONLY "25006"

@@ -128,7 +128,7 @@ static void follow_session(struct walk *walk)
         client->timeline = at->timeline;
         client->server = at->lsn;
         client->sync_set =
-            at->seq <= LEDGER_SYNC_EMPTY ? (enum ledger_sync_set) at->seq : LEDGER_SYNC_UNKNOWN;
+            at->seq <= LEDGER_SYNC_FILE_LOST ? (enum ledger_sync_set) at->seq : LEDGER_SYNC_UNKNOWN;
         client->connected = true;
     } else if (at->kind == LEDGER_SESSION_END) {
         client->connected = false;

@@ -522,7 +522,7 @@ static uint64_t other_unreplicated(const struct durability *d)
 {
     if (d->unreplicated == 0 || forbidden_losses(d) == 0)
         return d->unreplicated;
-    return d->unreplicated - d->counts.below_promise_lost;
+    return d->unreplicated - d->counts.below_promise_lost - d->counts.early_lost;
 }
 
 static void describe(struct durability *d)

@@ -13,6 +13,8 @@ static void count_acked(struct token_counts *counts, unsigned state, bool absent
     counts->lost += n;
     if ((state & TOKEN_BELOW) != 0)
         counts->below_promise_lost += n;
+    if ((state & TOKEN_EARLY) != 0)
+        counts->early_lost += n;
     if ((state & TOKEN_READ_LEGIT) != 0)
         counts->lost_read += n;
 }

@@ -21,6 +21,7 @@ struct token_counts {
     uint64_t resurrected; /* aborted, rejected or unsent, present */
     uint64_t duplicate, torn, garbage;
     uint64_t standby_differences;
+    uint64_t early_lost; /* of lost: TOKEN_EARLY */
 };
 
 /* `judged`: a present set was marked; without one nothing counts as absent. */

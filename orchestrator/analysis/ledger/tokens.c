@@ -141,6 +141,7 @@ static bool count_acknowledged(struct tokens *tokens, enum ledger_level promised
     enum ledger_level level = walk->client->level;
 
     tokens->synchronous += walk->client->sync_set != LEDGER_SYNC_EMPTY;
+    writer->file_lost += walk->client->sync_set == LEDGER_SYNC_FILE_LOST;
     if (promised > LEDGER_LOCAL && had_empty_sync_set(tokens)) {
         commit_span_add(&writer->alone, walk->at->done_ns);
         tokens->alone++;
@@ -150,6 +151,29 @@ static bool count_acknowledged(struct tokens *tokens, enum ledger_level promised
         return false;
     commit_span_add(&writer->below[level], walk->at->done_ns);
     return true;
+}
+
+/*
+ * A client writes again only after its last commit was acknowledged. If the quorum lacked that
+ * commit when the next rows were in the WAL, it had not waited. No clock is involved.
+ */
+static void check_previous_wait(struct tokens *tokens)
+{
+    const struct walk *walk = &tokens->walk;
+    struct token_writer *writer = &tokens->writers[walk->node];
+    struct token_list *list = &tokens->lists[walk->slot];
+    struct token_ack last = list->last;
+
+    list->last =
+        (struct token_ack){walk->at->seq, walk->client->server, walk->at->lsn, walk->at->done_ns};
+    if (last.server != walk->client->server)
+        return;
+    if (writer->unflushed == NULL)
+        writer->unflushed = unflushed_of(tokens->analysis, walk->nodes[walk->node]);
+    if (unflushed_at(writer->unflushed, last.server, last.lsn, walk->at->lsn)) {
+        list->state[last.seq] |= TOKEN_EARLY;
+        commit_span_add(&writer->early, last.done_ns);
+    }
 }
 
 static uint16_t class_of(const struct walk *walk)
@@ -183,6 +207,8 @@ static void merge_outcome(struct tokens *tokens, enum ledger_level promised)
         return;
     if (count_acknowledged(tokens, promised))
         *state |= TOKEN_BELOW;
+    else if (promised >= LEDGER_ON && level >= LEDGER_ON)
+        check_previous_wait(tokens);
     if (at->timeline != 0)
         note_timeline(tokens, at->timeline, at->done_ns);
 }

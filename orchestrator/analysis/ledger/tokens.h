@@ -10,6 +10,7 @@
 
 #include "orchestrator/analysis/analysis.h"
 #include "orchestrator/analysis/samples/sync_set.h"
+#include "orchestrator/analysis/samples/unflushed.h"
 #include "orchestrator/analysis/walk.h"
 
 enum { /* low bits of a token's state */
@@ -33,13 +34,20 @@ enum {                             /* flags of a token's state */
        TOKEN_BEFORE_FORK = 1 << 8, /* committed, if at all, before its timeline ended */
        TOKEN_READ_LEGIT = 1 << 9,  /* read on a node that was the writer at that time */
        TOKEN_READ_FINAL = 1 << 10, /* read on the final timeline */
-       TOKEN_STATES = 1 << 11
+       TOKEN_EARLY = 1 << 11,      /* acknowledged before the quorum had it, despite its settings */
+       TOKEN_STATES = 1 << 12
+};
+
+struct token_ack {
+    uint64_t seq, server, lsn;
+    int64_t done_ns;
 };
 
 struct token_list {  /* of one client */
     uint16_t *state; /* by sequence; [0] is not used */
     uint64_t highest, room;
-    uint64_t reserved; /* highest token that the worker may have sent */
+    uint64_t reserved;     /* highest token that the worker may have sent */
+    struct token_ack last; /* the latest commit that should have waited for standbys */
 };
 
 /* Acknowledged commits, and the first and last acknowledgement on the client node's clock. */
@@ -51,6 +59,9 @@ struct commit_span {
 struct token_writer {         /* what one node acknowledged, where the promise is more than that */
     struct commit_span alone; /* with an empty synchronous_standby_names */
     struct commit_span below[LEDGER_ON]; /* the others, by their synchronous_commit */
+    struct commit_span early;            /* TOKEN_EARLY */
+    const struct unflushed *unflushed;   /* NULL until it is needed */
+    uint64_t file_lost;                  /* by sessions that could not read the setting */
     bool needs_samples; /* its ledger records do not say whether the setting was empty */
 };
 

@@ -93,13 +93,11 @@ static void report_empty(struct findings *all, const char *node, const struct co
                               count_text(all->arena, span->count, "commit")));
 }
 
-static void report_level(struct findings *all, const char *node, enum ledger_level level,
-                         const struct commit_span *span)
+static void report_commits(struct findings *all, const char *node, const char *setting,
+                           const struct commit_span *span)
 {
     if (span->count == 0)
         return;
-    const char *setting =
-        arena_printf(all->arena, "synchronous_commit = %s", ledger_level_name(level));
     add_commits(all, node, setting, span);
     if (all->strict)
         add_text(all->arena, &all->found.failures, commits_text(all, node, setting, span));
@@ -143,7 +141,17 @@ static void report_node(struct findings *all, const struct tokens *tokens, size_
     report_empty(all, node, &writer->alone,
                  tokens->sync_set == NULL ? 0 : sync_set_empty_ns(tokens->sync_set, node));
     for (int level = LEDGER_OFF; level < LEDGER_ON; level++)
-        report_level(all, node, (enum ledger_level) level, &writer->below[level]);
+        report_commits(all, node,
+                       arena_printf(all->arena, "synchronous_commit = %s",
+                                    ledger_level_name((enum ledger_level) level)),
+                       &writer->below[level]);
+    report_commits(all, node, "not yet flushed by the standbys", &writer->early);
+    if (writer->file_lost > 0)
+        add_text(all->arena, &all->found.warnings,
+                 arena_printf(all->arena,
+                              "sessions on %s reloaded an empty postgresql.conf, so "
+                              "synchronous_standby_names is unknown for %s",
+                              node, count_text(all->arena, writer->file_lost, "commit")));
     if (writer->needs_samples && !sync_set_was_sampled(tokens->sync_set, node))
         report_unsampled(all, tokens->analysis, node);
 }
