@@ -11,6 +11,7 @@
 #include <sys/param.h>
 
 #include "lib/base/clock.h"
+#include "orchestrator/analysis/outage/waits.h"
 #include "orchestrator/analysis/samples/samples.h"
 
 enum { SLICES = 4096, SHOWN = 3, MOST_SETTINGS = 4, MIB = 1024 * 1024 };
@@ -22,25 +23,28 @@ enum { OPEN = OUTAGE_PHASES, ANY }; /* besides the phases: a primary that runs; 
 static const struct {
     const char *key, *label;
     const char *settings[MOST_SETTINGS], *in_failover[MOST_SETTINGS]; /* if they differ */
+    const char *waiter; /* the backend_type whose waits explain it, or NULL */
 } kinds[OUTAGE_PHASES] = {
-    [OUTAGE_UNATTRIBUTED] = {"unattributed", .label = "unattributed"},
+    [OUTAGE_UNATTRIBUTED] = {"unattributed", .label = "unattributed", .waiter = "client backend"},
     [OUTAGE_MANAGER] = {"manager",
                         "waiting for the manager",
                         {"loop_wait", "primary_start_timeout", "restart_after_crash"},
-                        {"ttl", "loop_wait", "primary_start_timeout"}},
+                        .in_failover = {"ttl", "loop_wait", "primary_start_timeout"}},
     [OUTAGE_RESTART] = {"restart", "stopping and starting",
                         .settings = {"shared_buffers", "huge_pages"}},
     [OUTAGE_FILE_SYNC] = {"file_sync", "syncing files", .settings = {"recovery_init_sync_method"}},
     [OUTAGE_REDO] = {"redo",
                      "redo",
                      {"max_wal_size", "checkpoint_timeout", "recovery_prefetch"},
-                     {"max_standby_streaming_delay", "hot_standby_feedback", "recovery_prefetch"}},
+                     {"max_standby_streaming_delay", "hot_standby_feedback", "recovery_prefetch"},
+                     "startup"},
     [OUTAGE_CHECKPOINT] = {"checkpoint", "end-of-recovery checkpoint",
                            .settings = {"shared_buffers", "max_wal_size"}},
-    [OUTAGE_PROMOTION] = {"promotion", "promotion", .settings = {"max_standby_streaming_delay"}},
+    [OUTAGE_PROMOTION] = {"promotion", "promotion", .waiter = "startup"},
     [OUTAGE_STANDBY] = {"standby", "waiting for a synchronous standby",
                         .settings = {"synchronous_standby_names", "wal_retrieve_retry_interval",
-                                     "max_standby_streaming_delay", "loop_wait"}},
+                                     "max_standby_streaming_delay", "loop_wait"},
+                        .waiter = "startup"},
     [OUTAGE_ROUTING] = {"routing", .label = "routing"}};
 
 struct division {
@@ -51,6 +55,7 @@ struct division {
     int64_t elected_ns;    /* 0: not seen */
     struct texts settings; /* of that node: "name = value" */
     int64_t redo_from, redo_to;
+    int64_t alone_ns; /* in which it needed a standby, and had no WAL sender */
     uint8_t slices[SLICES];
 };
 
@@ -221,6 +226,36 @@ static void mark_open(struct division *d, const struct primaries *primaries)
                 mark(d, at.ns - holds_ns, at.ns + holds_ns, OPEN, OUTAGE_STANDBY);
 }
 
+struct cause {
+    const char *node; /* that waited */
+    struct phase_wait wait;
+    enum replay_state replay;
+};
+
+/* The other members show why no standby connects, but not why a connected one is slow. */
+static struct cause cause_of(const struct division *d, const struct outage_phases *phases,
+                             enum outage_phase phase)
+{
+    struct analysis *analysis = d->analysis;
+    struct cause cause = {0};
+
+    if (d->node == NULL || kinds[phase].waiter == NULL)
+        return cause;
+    for (const char *const *node = database_nodes(analysis->record, analysis->arena); *node != NULL;
+         node++) {
+        if ((strcmp(*node, d->node) == 0) == (phase == OUTAGE_STANDBY))
+            continue;
+        enum replay_state replay = wait_replay_state(analysis, d->gap, *node);
+        cause.replay = MAX(cause.replay, replay);
+        if (cause.wait.text == NULL &&
+            (phase != OUTAGE_STANDBY || d->alone_ns >= phases->ns[phase] / 2)) {
+            cause.node = *node;
+            cause.wait = wait_in_phase(analysis, phases, phase, *node, kinds[phase].waiter);
+        }
+    }
+    return cause;
+}
+
 /* --- the result ------------------------------------------------------------------------------- */
 
 static const char *setting_text(const struct division *d, const char *name)
@@ -249,31 +284,51 @@ static const char *joined(struct arena *arena, const char *list, const char *ite
     return arena_printf(arena, "%s, %s", list, item);
 }
 
-static const char *settings_text(const struct division *d, enum outage_phase phase)
+/* These two only decide how far replay falls behind. */
+static bool is_ruled_out(const struct cause *cause, const char *name)
+{
+    return cause->replay == REPLAY_CAUGHT_UP && (strcmp(name, "max_standby_streaming_delay") == 0 ||
+                                                 strcmp(name, "hot_standby_feedback") == 0);
+}
+
+/* Those of the wait come first. A command may hold a secret, so its value is not sampled. */
+static const char *settings_text(const struct division *d, enum outage_phase phase,
+                                 const struct cause *cause)
 {
     const char *const *names = d->failover && kinds[phase].in_failover[0] != NULL
                                    ? kinds[phase].in_failover
                                    : kinds[phase].settings;
     const char *list = NULL;
 
+    for (size_t i = 0; i < WAIT_SETTINGS && cause->wait.settings[i] != NULL; i++) {
+        const char *name = cause->wait.settings[i], *text = setting_text(d, name);
+
+        list = joined(d->analysis->arena, list, text != NULL ? text : name);
+    }
     for (size_t i = 0; i < MOST_SETTINGS && names[i] != NULL; i++)
-        list = joined(d->analysis->arena, list, setting_text(d, names[i]));
+        if (!is_ruled_out(cause, names[i]) && (list == NULL || strstr(list, names[i]) == NULL))
+            list = joined(d->analysis->arena, list, setting_text(d, names[i]));
     return list;
 }
 
 static const char *phase_text(struct arena *arena, const struct outage_phases *phases,
-                              enum outage_phase phase)
+                              enum outage_phase phase, const struct cause *cause)
 {
     double seconds = in_ms(phases->ns[phase]) / 1000, mib = (double) phases->redo_bytes / MIB;
     const char *text = arena_printf(arena, "%s %.1f s", kinds[phase].label, seconds);
+    const char *details = NULL;
 
-    if (phase != OUTAGE_REDO || phases->redo_bytes == 0)
-        return text;
-    return arena_printf(arena, "%s (%.0f MiB at %.0f MiB/s)", text, mib, mib / seconds);
+    if (phase == OUTAGE_REDO && phases->redo_bytes != 0)
+        details = arena_printf(arena, "%.0f MiB at %.0f MiB/s", mib, mib / seconds);
+    if (cause->wait.text != NULL)
+        details = joined(arena, details,
+                         arena_printf(arena, "%s waited for %s", cause->node, cause->wait.text));
+    return details == NULL ? text : arena_printf(arena, "%s (%s)", text, details);
 }
 
-static void describe(struct arena *arena, struct outage_phases *phases)
+static void describe(const struct division *d, struct outage_phases *phases)
 {
+    struct arena *arena = d->analysis->arena;
     int64_t left_ns[OUTAGE_PHASES];
 
     memcpy(left_ns, phases->ns, sizeof left_ns);
@@ -282,14 +337,18 @@ static void describe(struct arena *arena, struct outage_phases *phases)
 
         for (enum outage_phase phase = next; phase < OUTAGE_PHASES; phase++)
             next = left_ns[phase] > left_ns[next] ? phase : next;
+        bool shown =
+            left_ns[next] > 50 * NS_PER_MS && (rank < SHOWN || next == OUTAGE_UNATTRIBUTED);
+        left_ns[next] = 0;
+        if (rank > 0 && !shown)
+            continue;
+        struct cause cause = cause_of(d, phases, next);
+        phases->text = joined(arena, phases->text, phase_text(arena, phases, next, &cause));
         if (rank == 0) {
             phases->largest = next;
-            phases->text = phases->largest_text = phase_text(arena, phases, next);
-        } else if (left_ns[next] > 50 * NS_PER_MS &&
-                   (rank < SHOWN || next == OUTAGE_UNATTRIBUTED)) {
-            phases->text = joined(arena, phases->text, phase_text(arena, phases, next));
+            phases->largest_text = phases->text;
+            phases->settings = settings_text(d, next, &cause);
         }
-        left_ns[next] = 0;
     }
 }
 
@@ -309,8 +368,7 @@ static const struct outage_phases *add_up(const struct division *d)
         ROOM_APPEND(phases->spans, arena, span);
     }
     phases->redo_bytes = phases->ns[OUTAGE_REDO] > 0 ? d->redo_to - d->redo_from : 0;
-    describe(arena, phases);
-    phases->settings = settings_text(d, phases->largest);
+    describe(d, phases);
     return phases;
 }
 
@@ -333,6 +391,7 @@ const struct outage_phases *outage_phases_of(struct analysis *analysis,
     d.elected_ns = elected.ns;
     read_settings(&d);
     mark_server(&d);
+    d.alone_ns = mark(&d, gap->begin_ns, gap->end_ns, OUTAGE_STANDBY, OUTAGE_STANDBY);
     if (d.failover)
         mark_manager(&d);
     mark_open(&d, primaries);

@@ -63,6 +63,64 @@ START_TEST(time_is_attributed_to_what_delayed_the_failover)
 }
 END_TEST
 
+#define IDLE "wwwwwwwwwwwwwwwwwwwwwwwwwwwwwwwwwwwww"
+#define BUSY "rrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrr"
+#define DELAY "max_standby_streaming_delay = 30s"
+
+/* Here n2 is elected at 5.2 s. */
+static const struct {
+    const char *samples, *type, *event;
+    int backlog_mib;
+    const char *text, *settings;
+} waits[] = {
+    {IDLE, "IPC", "RestoreCommand", 0, "promotion 3.4 s (n2 waited for restore_command)",
+     "restore_command"},
+    {"fffffffffffffffffffffffffffffffffffff", "Activity", "", 0, "for restore_command)",
+     "restore_command"},
+    {"wwwfffffwwwwwwwwwwwwwwwwwwwwwwwwwwwww", "Activity", "", 0, "promotion 3.4 s, ", NULL},
+    {IDLE, "IPC", "RecoveryConflictSnapshot", 0, "for a recovery conflict)",
+     DELAY ", hot_standby_feedback"},
+    {BUSY, "IO", "DataFileRead", 500, "MiB/s, n2 waited for IO:DataFileRead)", DELAY},
+    {BUSY, "Activity", "", 0, "MiB/s)", NULL}};
+
+static void add_views(struct run_builder *run, size_t i)
+{
+    char text[400];
+
+    run_sample(run, "n2", "postgres", 0,
+               "\"samples\":1,\"stream\":\"postgres\",\"node\":\"n2\",\"period_ms\":1000");
+    snprintf(text, sizeof text,
+             "\"took_us\":1,\"views\":{\"standbys\":null,\"outage_settings\":[\"" DELAY "\"],"
+             "\"server\":{\"recovery\":true,\"lsn\":\"1/0\",\"receive_lsn\":\"1/%X\"},"
+             "\"activity\":[[\"startup\",null,\"%s\",1,\"%s\"]]}",
+             (unsigned) waits[i].backlog_mib << 20, waits[i].type, waits[i].event);
+    for (int ms = 500; ms < RUN_END_MS; ms += 1000)
+        run_sample(run, "n2", "postgres", ms, text);
+}
+
+START_TEST(a_phase_names_its_wait_and_no_setting_that_is_ruled_out)
+{
+    for (size_t i = 0; i < sizeof waits / sizeof waits[0]; i++) {
+        struct run_builder *run = run_standard(&(struct run_plan){.outage_ms = 3600});
+        json_t *elect = json_deep_copy(run_find(run, "ha.elect"));
+
+        json_object_del(elect, "t");
+        json_object_del(elect, "seq");
+        run_drop(run, "ha.elect");
+        run_event_in_time(run, 5200, "ha.elect", elect);
+        add_samples(run, waits[i].samples);
+        add_views(run, i);
+        struct judged judged = run_judge(run, "failover-time", NULL);
+        const struct outage_phases *phases =
+            judged.result.figures->availability.outages.items[0].phases;
+        ck_assert_msg(strstr(phases->text, waits[i].text) != NULL, "%zu: %s", i, phases->text);
+        ck_assert_pstr_eq(phases->settings, waits[i].settings);
+        judged_free(&judged);
+        run_free(run);
+    }
+}
+END_TEST
+
 /* 100 transactions a second, but none from 5 to 15 s. */
 START_TEST(brownout_of_a_user_load)
 {
@@ -82,4 +140,4 @@ START_TEST(brownout_of_a_user_load)
 END_TEST
 
 TEST_MAIN("outage phases", 60, NULL, NULL, time_is_attributed_to_what_delayed_the_failover,
-          brownout_of_a_user_load)
+          a_phase_names_its_wait_and_no_setting_that_is_ruled_out, brownout_of_a_user_load)
