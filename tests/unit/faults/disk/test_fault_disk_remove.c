@@ -31,6 +31,7 @@ extern const struct fault fault_disk_remove;
 
 #define SYSFS "/tmp/sys"
 #define CONTROLLER SYSFS "/devices/pci0000:00/0000:00:1f.0"
+#define SUBSYSTEM SYSFS "/devices/virtual/nvme-subsystem/nvme-subsys0"
 
 static const struct fault *const fault = &fault_disk_remove;
 static struct disk_volume xfs;
@@ -243,6 +244,39 @@ START_TEST(what_others_need_stays)
 }
 END_TEST
 
+static void use_native_multipath(void)
+{
+    sh("mkdir -p " SUBSYSTEM "; cd " SUBSYSTEM "; ln -s " CONTROLLER "/nvme/nvme0 .;"
+       "mv nvme0/nvme0n1 .; mkdir nvme0/nvme0c0n1; cp nvme0n1/wwid nvme0/nvme0c0n1;"
+       "for link in " SYSFS "/dev/block/* " SYSFS "/block/*; do ln -sfn $PWD/nvme0n1 $link; done;"
+       "ln -s $PWD/nvme0/nvme0c0n1 " SYSFS "/block");
+}
+
+START_TEST(native_multipath_needs_one_local_controller)
+{
+    use_native_multipath();
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
+    ck_assert_str_eq(json_text(record, "controller", ""), CONTROLLER);
+    sh("cd " SUBSYSTEM "; other=../../nvme-fabrics/ctl/nvme1; mkdir -p $other; ln -s $other .");
+    drive_expect_unsupported(fault, &context, "{}", "more than one NVMe controller");
+    sh("rm " SUBSYSTEM "/nvme0");
+    drive_expect_unsupported(fault, &context, "{}", "on the PCI bus");
+}
+END_TEST
+
+START_TEST(what_others_need_stays_under_native_multipath)
+{
+    use_native_multipath();
+    sh("mkdir -p " SUBSYSTEM "/nvme0n2/nvme0n2p1/holders/dm-3");
+    drive_expect_unsupported(fault, &context, "{}", "also serves dm-3");
+    sh("cd " SUBSYSTEM "/nvme0n2; mv nvme0n2p1 ../nvme0/nvme0n3");
+    drive_expect_unsupported(fault, &context, "{}", "also serves dm-3");
+    sh("cd " SUBSYSTEM "; rm -r nvme0/nvme0n3;"
+       "ln -s $PWD/nvme0n2 " SYSFS "/dev/block/$(mountpoint -d /tmp)");
+    drive_expect_unsupported(fault, &context, "{}", "also serves /tmp");
+}
+END_TEST
+
 /* ---- a real one: tests/vm/run gives its machine an NVMe for this ---- */
 
 #define PULLED "/tmp/pulled"
@@ -327,11 +361,15 @@ END_TEST
 int main(void)
 {
     const char *why = throwaway_isolate();
-    const TTest *const tests[] = {
-        it_is_taken_off_the_bus_and_found_again, a_disk_that_is_back_already_is_mounted,
-        a_disk_that_does_not_come_back_is_told,  what_others_need_stays,
-        a_boot_may_move_the_controller,          a_serial_number_that_two_disks_share_is_none,
-        a_real_one_is_pulled_and_found};
+    const TTest *const tests[] = {it_is_taken_off_the_bus_and_found_again,
+                                  a_disk_that_is_back_already_is_mounted,
+                                  a_disk_that_does_not_come_back_is_told,
+                                  what_others_need_stays,
+                                  a_boot_may_move_the_controller,
+                                  a_serial_number_that_two_disks_share_is_none,
+                                  native_multipath_needs_one_local_controller,
+                                  what_others_need_stays_under_native_multipath,
+                                  a_real_one_is_pulled_and_found};
 
     OWNED_ARENA struct arena *arena = arena_new();
     size_t count = sizeof tests / sizeof tests[0];
