@@ -117,23 +117,54 @@ static struct sample_drive read_drive(struct arena *arena, const char *root, con
     return drive;
 }
 
-/* RAID0 has no file `degraded`. Its state becomes "broken" when a member is gone. */
+/* RAID0 has no `degraded` or `sync_action`. Its state becomes "broken" when a member is gone. */
 static struct sample_array read_array(struct arena *arena, const char *directory)
 {
     return (struct sample_array){
         .name = path_base(directory),
         .state = host_attribute(arena, directory, "md/array_state"),
+        .sync_action = host_attribute(arena, directory, "md/sync_action"),
         .degraded = strtol(host_attribute(arena, directory, "md/degraded"), NULL, 10)};
 }
 
 /* ---- the kernel's log ---- */
 
-/* The messages of drivers/nvme/host. A healthy drive may log "Shutdown timeout set to ...". */
-static bool is_timeout_or_reset(const char *message)
+/*
+ * The messages of drivers/nvme/host and of the block layer. Their severity does not help: a healthy
+ * drive causes errors for commands that it lacks, and some timeouts are logged as information.
+ */
+static bool is_error_or_reset(const char *message)
 {
     static const char *const patterns[] = {
-        "nvme nvme*: I/O * timeout*", "nvme nvme*: controller is down*",
-        "nvme nvme*: resetting controller*", "nvme nvme*: Device not ready*"};
+        /* timeouts */
+        "nvme*: I/O * timeout*",
+        "nvme nvme*: queue *: timeout *",
+        "nvme nvme*: io timeout*",
+        "nvme nvme*: failed nvme_keep_alive*",
+        "nvme nvme*: keep-alive failed*",
+        /* resets, also after a PCIe error, and controllers that the driver gives up */
+        "nvme nvme*: *reset controller*",
+        "nvme nvme*: *resetting controller*",
+        "nvme nvme*: controller is down*",
+        "nvme nvme*: Device not ready*",
+        "nvme nvme*: * state error detected*",
+        "nvme nvme*: restart after slot reset*",
+        "nvme nvme*: *[Rr]eset failure*",
+        "nvme nvme*: Removing after probe failure*",
+        "nvme nvme*: IO queues lost*",
+        "nvme nvme*: invalid id * completed*",
+        "nvme *: PCIe Bus Error: severity=Uncorrect*",
+        /* lost connections and paths */
+        "nvme nvme*: starting error recovery*",
+        "nvme nvme*: Reconnecting in *",
+        "nvme nvme*: controller connectivity lost*",
+        "nvme nvme*: failfast expired*",
+        "nvme nvme*: * digest error*",
+        "block nvme*: no * path - *",
+        /* media errors, and any failed read, write or flush */
+        "nvme*: * @ LBA *(sct 0x2 /*",
+        "* error, dev nvme*, sector * op 0x[012]:*",
+    };
 
     for (size_t i = 0; i < sizeof patterns / sizeof patterns[0]; i++)
         if (fnmatch(patterns[i], message, 0) == 0)
@@ -150,7 +181,7 @@ static const struct nvme_message *read_messages(struct arena *arena, struct nvme
     if (messages->fd < 0)
         return NULL;
     while (kmsg_next(messages->fd, &record)) {
-        if (!is_timeout_or_reset(record.message))
+        if (!is_error_or_reset(record.message))
             continue;
         messages->us = record.us;
         snprintf(messages->last, sizeof messages->last, "%s", record.message);

@@ -11,7 +11,7 @@
 
 enum { NVME_HEALTH_LOG_BYTES = 512, NVME_MESSAGE_SIZE = 256 };
 
-/* A reader of the kernel's log, and the last timeout or reset that it has found. */
+/* A reader of the kernel's log, and the last error, timeout or reset that it has found. */
 struct nvme_messages {
     int fd; /* of kmsg_open(), which may have failed */
     int64_t us;

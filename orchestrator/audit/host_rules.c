@@ -208,7 +208,8 @@ const struct audit_rule host_rules[] = {
      .source = FACT_HOST,
      .risk = RISK_DATA,
      .why = "A failing or hot drive stalls commits, and can lose the member's data.",
-     .fix = "See `nvme smart-log`, `dmesg` and /proc/mdstat. Replace or cool the drive.",
+     .fix = "See `nvme smart-log`, `dmesg` and /proc/mdstat. Replace or cool the drive, or let the "
+            "array finish its resync.",
      .check = drive_health},
     {.id = "dcs-volume",
      .source = FACT_HOST,

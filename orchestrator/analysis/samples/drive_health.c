@@ -63,6 +63,17 @@ static void check_warning(struct evaluation *self, const struct sample_drive *dr
                                            drive->name, bits[i]));
 }
 
+/* A drive need not set a critical warning at the end of its rated life. */
+static void check_wear(struct evaluation *self, const struct sample_drive *drive)
+{
+    if (drive->percentage_used.value < 100)
+        return;
+    const char *text = arena_printf(self->arena, "%s has used %" PRId64 "%% of its rated endurance",
+                                    drive->name, drive->percentage_used.value);
+    add(self,
+        (struct drive_finding){arena_printf(self->arena, "%s wear", drive->name), text, true});
+}
+
 static void check_counter(struct evaluation *self, const char *name, struct opt_int first,
                           struct opt_int now, const char *unit, const char *what)
 {
@@ -117,6 +128,7 @@ static void check_logs(struct evaluation *self, const struct nvme_sample *sample
 
     EACH (drive, sample->drives) {
         check_warning(self, drive);
+        check_wear(self, drive);
         if (drive->media_errors.known)
             check_counters(self, known, *drive);
     }
@@ -135,6 +147,12 @@ static void check_array(struct evaluation *self, const struct sample_array *arra
                                  array->name, array->degraded));
     else if (array->state[0] == '\0')
         add_unknown(self, arena_printf(self->arena, "could not read the state of %s", array->name));
+    else if (array->sync_action == NULL)
+        add_unknown(self, "a resync of an array shows only with an agent newer than 1.1");
+    else if (array->sync_action[0] != '\0' && strcmp(array->sync_action, "idle") != 0)
+        add_problem(self, arena_printf(self->arena,
+                                       "the array %s is not idle (%s), which can slow its I/O",
+                                       array->name, array->sync_action));
 }
 
 static void check_message(struct evaluation *self, const struct nvme_message *message)
@@ -144,7 +162,7 @@ static void check_message(struct evaluation *self, const struct nvme_message *me
     if (message->text[0] == '\0' || (self->in_run && !is_new))
         return;
     const char *text = arena_printf(
-        self->arena, "the kernel logged a timeout or reset %" PRId64 " s after boot: %s",
+        self->arena, "the kernel logged an error or reset %" PRId64 " s after boot: %s",
         message->us / 1000000, message->text);
     add(self, (struct drive_finding){"kernel", text, true});
 }

@@ -26,6 +26,7 @@ enum metric {
     NVME_TEMPERATURE,
     NVME_MEDIA_ERRORS,
     NVME_SPARE,
+    NVME_WEAR,
     METRICS
 };
 
@@ -44,7 +45,8 @@ static const struct {
                       [MULTIXACT_READS] = {"multixact_reads", "1/s"},
                       [NVME_TEMPERATURE] = {"nvme_temperature", "°C"},
                       [NVME_MEDIA_ERRORS] = {"nvme_media_errors", "errors"},
-                      [NVME_SPARE] = {"nvme_spare", "%"}};
+                      [NVME_SPARE] = {"nvme_spare", "%"},
+                      [NVME_WEAR] = {"nvme_wear", "%"}};
 
 struct charts {
     struct analysis *analysis;
@@ -217,11 +219,12 @@ static void keep_worse(struct opt_int *worst, struct opt_int value, bool higher_
 static void plot_drives(struct charts *charts, const struct run_node *node)
 {
     for (open_stream(charts, node, "nvme"); samples_next(&charts->at);) {
-        struct opt_int temperature = {0}, errors = {0}, spare = {0};
+        struct opt_int temperature = {0}, errors = {0}, spare = {0}, wear = {0};
 
         EACH (drive, charts->at.nvme->drives) {
             keep_worse(&temperature, drive->temperature_k, true);
             keep_worse(&spare, drive->available_spare, false);
+            keep_worse(&wear, drive->percentage_used, true);
             errors.known = errors.known || drive->media_errors.known;
             if (__builtin_add_overflow(errors.value, drive->media_errors.value, &errors.value))
                 errors.value = INT64_MAX;
@@ -230,6 +233,7 @@ static void plot_drives(struct charts *charts, const struct run_node *node)
         plot(charts, node, NVME_TEMPERATURE, temperature, 1);
         plot(charts, node, NVME_MEDIA_ERRORS, errors, 1);
         plot(charts, node, NVME_SPARE, spare, 1);
+        plot(charts, node, NVME_WEAR, wear, 1);
     }
 }
 

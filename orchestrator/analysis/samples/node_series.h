@@ -22,6 +22,7 @@
  *     nvme_temperature               degrees Celsius, of the node's hottest drive
  *     nvme_media_errors              of all its drives together
  *     nvme_spare                     %, of the drive with the least
+ *     nvme_wear                      % of the rated endurance, of the drive that has used most
  */
 void node_series(struct analysis *analysis, struct time_grid *grid);
 

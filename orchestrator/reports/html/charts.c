@@ -39,6 +39,7 @@ static const struct chart {
     {"NVMe temperature", "°C", {"nvme_temperature"}, .notable = 3, .floating = true},
     {"NVMe media errors", "", {"nvme_media_errors"}, .notable = 1},
     {"NVMe available spare", "%", {"nvme_spare"}, .notable = 1},
+    {"NVMe endurance used", "%", {"nvme_wear"}, .notable = 1},
 };
 enum { CHARTS = sizeof charts / sizeof charts[0] };
 

@@ -185,11 +185,13 @@ START_TEST(the_health_of_a_mirror)
     link_to(NVME0, MD "/slaves", "nvme0n1");
     put(MD, "md/array_state", "clean");
     put(MD, "md/degraded", "1");
+    put(MD, "md/sync_action", "recover");
     put(NVME0, "device/serial", "S1  ");
     const struct nvme_sample sample = host_health(arena, root, &session, &messages);
     ck_assert(sample.drives.count == 1 && sample.arrays.count == 1 && sample.kernel == NULL);
     ck_assert_int_eq(sample.arrays.items[0].degraded, 1);
     ck_assert_str_eq(sample.arrays.items[0].state, "clean");
+    ck_assert_str_eq(sample.arrays.items[0].sync_action, "recover");
     ck_assert_str_eq(sample.drives.items[0].serial, "S1");
     ck_assert_int_eq(sample.drives.items[0].failure.value, ENOENT);
     ck_assert(!sample.drives.items[0].critical_warning.known);
@@ -197,26 +199,50 @@ START_TEST(the_health_of_a_mirror)
 END_TEST
 
 /* Like /dev/kmsg, the socket gives one record for each read. */
-START_TEST(timeouts_and_resets_in_the_kernels_log)
+START_TEST(errors_and_resets_in_the_kernels_log)
 {
     static const char *const texts[] = {
-        "I/O 12 QID 3 timeout, aborting",
-        "I/O 12 (Write) QID 3 timeout, aborting",
-        "I/O tag 12 (100c) opcode 0x1 (Write) QID 3 timeout, reset controller",
-        "I/O tag 12 (100c) QID 3 timeout, completion polled",
-        "controller is down; will reset: CSTS=0xffffffff, PCI_STATUS=0x10",
-        "Device not ready; aborting reset, CSTS=0x1",
-        "resetting controller"};
+        "nvme nvme1: I/O 12 QID 3 timeout, aborting",
+        "nvme nvme1: I/O 12 (Write) QID 3 timeout, aborting",
+        "nvme nvme1: I/O tag 12 (100c) opcode 0x1 (Write) QID 3 timeout, reset controller",
+        "nvme nvme1: I/O tag 12 (100c) QID 3 timeout, completion polled",
+        "nvme nvme1: controller is down; will reset: CSTS=0xffffffff, PCI_STATUS=0x10",
+        "nvme nvme1: Device not ready; aborting reset, CSTS=0x1",
+        "nvme nvme1: resetting controller",
+        "nvme nvme1: queue 3: timeout request 0x41 type 4",
+        "nvme nvme1: queue 3: timeout cid 0x41 type 4 opcode 0x1 (Write)",
+        "nvme nvme1: NVME-FC{0.3}: io timeout: opcode 1 fctype 0",
+        "nvme nvme1: NVME-FC{0}: controller connectivity lost.",
+        "nvme nvme1: failed nvme_keep_alive_end_io error=10",
+        "nvme nvme1: frozen state error detected, reset controller",
+        "nvme nvme1: failure state error detected, request disconnect",
+        "nvme nvme1: restart after slot reset",
+        "nvme nvme1: ANATT timeout, resetting controller.",
+        "nvme nvme1: Disabling device after reset failure: -19",
+        "nvme nvme1: starting error recovery",
+        "nvme nvme1: data digest error: recv 0x1 expected 0x2",
+        "block nvme1n1: no usable path - requeuing I/O",
+        "nvme1n1: Read(0x2) @ LBA 8, 8 blocks, Unrecovered Read Error (sct 0x2 / sc 0x81) DNR",
+        "critical medium error, dev nvme1n1, sector 8 op 0x0:(READ) flags 0x0",
+        "blk_update_request: I/O error, dev nvme1n1, sector 8 op 0x1:(WRITE) flags 0x0"};
+    static const char *const harmless[] = {
+        "nvme nvme1: Shutdown timeout set to 8 seconds",
+        "nvme nvme1: missing or invalid SUBNQN field.",
+        "nvme nvme1: controller capabilities changed, reset may be required to take effect.",
+        "nvme1: Identify(0x6), Invalid Field in Command (sct 0x0 / sc 0x2) DNR",
+        "operation not supported error, dev nvme1n1, sector 8 op 0x9:(WRITE_ZEROES) flags 0x0",
+        "I/O error, dev loop0, sector 8 op 0x0:(READ) flags 0x0"};
     int ends[2];
 
     ck_assert_int_eq(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK, 0, ends), 0);
     struct nvme_messages messages = {.fd = ends[0]};
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
-        dprintf(ends[1], "4,1,%zu,-;nvme nvme1: %s\n SUBSYSTEM=nvme\n", i, texts[i]);
-        dprintf(ends[1], "6,2,99,-;nvme nvme1: Shutdown timeout set to 8 seconds\n");
+        dprintf(ends[1], "4,1,%zu,-;%s\n SUBSYSTEM=nvme\n", i, texts[i]);
+        for (size_t k = 0; k < sizeof harmless / sizeof harmless[0]; k++)
+            dprintf(ends[1], "6,2,99,-;%s\n", harmless[k]);
         const struct nvme_message *last =
             host_health(arena, root, &(struct session){0}, &messages).kernel;
-        ck_assert_str_eq(last->text, arena_printf(arena, "nvme nvme1: %s", texts[i]));
+        ck_assert_str_eq(last->text, texts[i]);
         ck_assert_int_eq(last->us, (int64_t) i);
     }
     close(ends[0]);
@@ -288,5 +314,5 @@ END_TEST
 TEST_MAIN("host facts", 20, setup, teardown, an_overridden_cache_differs_from_none,
           drives_are_found_below_lvm_and_md, what_sysfs_does_not_show_is_unknown,
           firmware_and_timeout_also_under_multipath, the_health_of_a_mirror,
-          timeouts_and_resets_in_the_kernels_log, only_an_enabled_unit_starts_at_boot,
+          errors_and_resets_in_the_kernels_log, only_an_enabled_unit_starts_at_boot,
           the_supervisor_needs_cron, a_dcs_member_is_found_by_its_open_files)

@@ -432,10 +432,12 @@ START_TEST(charts_of_the_drives)
     put_line(0, "\"drives\":[{\"name\":\"nvme0n1\",\"temperature_k\":310,\"available_spare\":90,"
                 "\"media_errors\":2},{\"name\":\"nvme1n1\",\"errno\":5},{\"name\":\"nvme2n1\","
                 "\"temperature_k\":343,\"available_spare\":100,\"media_errors\":5}]");
-    put_line(1500, "\"drives\":[{\"name\":\"nvme0n1\",\"available_spare\":89,\"media_errors\":8}]");
+    put_line(1500, "\"drives\":[{\"name\":\"nvme0n1\",\"available_spare\":89,\"media_errors\":8,"
+                   "\"percentage_used\":105}]");
     ck_assert_str_eq(charts(), "n2 nvme_temperature °C: 70 70 70 70 70 70 - -\n"
                                "n2 nvme_media_errors errors: 7 7 7 7 7 7 8 8\n"
-                               "n2 nvme_spare %: 90 90 90 90 90 90 89 89\n");
+                               "n2 nvme_spare %: 90 90 90 90 90 90 89 89\n"
+                               "n2 nvme_wear %: - - - - - - 105 105\n");
 }
 END_TEST
 

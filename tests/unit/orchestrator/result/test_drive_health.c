@@ -17,8 +17,10 @@
 #define DRIVES(list) "'kernel':{'text':'','us':0},'drives':[" list "]"
 #define HEALTHY DRIVES(DRIVE(0, A, 0, 0, 0))
 #define LOGGED(seconds) "'kernel':{'text':'timeout','us':" #seconds "000000},'drives':[]"
-#define ARRAY(state, degraded)                                                                     \
-    "'drives':[],'arrays':[{'name':'md0','state':'" state "','degraded':" #degraded "}]"
+#define MD0(members) "'drives':[],'arrays':[{'name':'md0'," members "}]"
+#define ARRAY(state, degraded) MD0("'sync_action':'','state':'" state "','degraded':" #degraded)
+#define SYNC(action) MD0("'state':'active','degraded':0,'sync_action':'" action "'")
+#define WORN(percent) DRIVES("{'name':'nvme0n1','throttled_s':0,'percentage_used':" #percent "}")
 
 struct samples {
     const char *first, *second, *last; /* at 1, 6 and 10 s; NULL: none */
@@ -78,6 +80,23 @@ START_TEST(a_state_counts_in_any_sample)
 }
 END_TEST
 
+START_TEST(a_resync_is_reported)
+{
+    expect_change(SYNC("idle"), SYNC("idle"), "");
+    expect_change(SYNC("resync"), SYNC("idle"),
+                  ": the array md0 is not idle (resync), which can slow its I/O");
+    expect_change(MD0("'state':'active','degraded':0"), HEALTHY,
+                  " is unknown: a resync of an array shows only with an agent newer than 1.1");
+}
+END_TEST
+
+START_TEST(a_worn_drive_is_reported)
+{
+    expect_change(WORN(99), WORN(99), "");
+    expect_change(WORN(104), WORN(105), ": nvme0n1 has used 105% of its rated endurance");
+}
+END_TEST
+
 START_TEST(counters_count_from_the_first_sample)
 {
     expect((struct samples){DRIVES(DRIVE(0, A, 0, 2, 7)), DRIVES(DRIVE(0, A, 0, 3, 7)),
@@ -101,7 +120,7 @@ END_TEST
 
 START_TEST(a_timeout_counts_if_it_is_new_and_no_fault_caused_it)
 {
-    static const char logged[] = ": the kernel logged a timeout or reset 7 s after boot: timeout";
+    static const char logged[] = ": the kernel logged an error or reset 7 s after boot: timeout";
 
     expect((struct samples){LOGGED(7), LOGGED(7), HEALTHY, false}, "");
     expect((struct samples){HEALTHY, LOGGED(7), LOGGED(7), false}, logged);
@@ -127,5 +146,6 @@ START_TEST(what_was_not_read_is_not_healthy)
 END_TEST
 
 TEST_MAIN("drive health", 60, NULL, NULL, a_state_counts_in_any_sample,
-          counters_count_from_the_first_sample, drives_are_told_apart,
-          a_timeout_counts_if_it_is_new_and_no_fault_caused_it, what_was_not_read_is_not_healthy)
+          counters_count_from_the_first_sample, drives_are_told_apart, a_resync_is_reported,
+          a_worn_drive_is_reported, a_timeout_counts_if_it_is_new_and_no_fault_caused_it,
+          what_was_not_read_is_not_healthy)
