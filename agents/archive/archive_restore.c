@@ -117,7 +117,7 @@ static enum status configure(const struct restore *restore, struct error *err)
     const struct session *session = restore->session;
     struct arena *arena = restore->arena;
     OWNED_BUFFER struct buffer text = BUFFER(TEXT_MAX);
-    static const char let_in[] = "local all all trust\nlocal replication all trust\n";
+    static const char let_in[] = "local all all trust\n";
     const char *data = session->database.data;
 
     buffer_printf(&text,
@@ -405,6 +405,14 @@ static void add_error(const struct restore *restore, const char *method, struct 
     error_clear(error);
 }
 
+static void add_omission(const struct restore *restore, const char *method, const char *text)
+{
+    struct error error = {0};
+
+    error_set(&error, STATUS_UNSUPPORTED, "%s", text);
+    add_error(restore, method, &error);
+}
+
 /* Unlike the other checks, this one fails the restore: a server that takes no writes is not back.
  */
 static enum status write_once(const struct restore *restore, struct error *err)
@@ -422,19 +430,25 @@ static enum status write_once(const struct restore *restore, struct error *err)
     return error_context(err, "could not write to the restored server");
 }
 
-static void check_new_backup(const struct restore *restore)
+/* One reading gives two results, since a server without checksums has only the first. */
+static void check_pages(const struct restore *restore)
 {
     const struct method_call call = {.session = restore->session,
                                      .deadline_ns = restore->deadline_ns};
     OWNED_JSON json_t *json = NULL;
     struct error error = {0};
 
-    if (postgres_verify(&call, &json, &error) != STATUS_OK) {
-        add_error(restore, "backup", &error);
+    if (postgres_pages(&call, &json, &error) != STATUS_OK) {
+        add_error(restore, "pages", &error);
+        add_omission(restore, "checksums", "the pages were not read");
         return;
     }
-    const struct postgres_verify_reply *backup = REPLY_OF(restore->arena, postgres_verify, json);
-    add_result(restore, "backup", backup->examined, backup->problems);
+    const struct postgres_pages_reply *pages = REPLY_OF(restore->arena, postgres_pages, json);
+    add_result(restore, "pages", pages->blocks, pages->problems);
+    if (pages->checksums)
+        add_result(restore, "checksums", pages->blocks, pages->problems);
+    else
+        add_omission(restore, "checksums", "the cluster has no data checksums");
 }
 
 static struct amcheck_scope scope_of(const struct restore *restore)
@@ -460,34 +474,17 @@ static enum status check_running(const struct restore *restore, struct error *er
     if (postgres_check_relations(restore->session, scope_of(restore), restore->deadline_ns, &json,
                                  &error) != STATUS_OK) {
         add_error(restore, "amcheck", &error);
-        check_new_backup(restore);
+        check_pages(restore);
         return STATUS_OK;
     }
     const struct postgres_amcheck_reply *amcheck = REPLY_OF(restore->arena, postgres_amcheck, json);
     add_result(restore, "amcheck", amcheck->relations, amcheck->problems);
     json_object_set_new(restore->reply, "unchecked_databases",
                         values_member_json(amcheck->source, "unchecked_databases"));
-    check_new_backup(restore);
-    EACH (omitted, amcheck->omitted) {
-        error_set(&error, STATUS_UNSUPPORTED, "%s", *omitted);
-        add_error(restore, "amcheck", &error);
-    }
+    check_pages(restore);
+    EACH (omitted, amcheck->omitted)
+        add_omission(restore, "amcheck", *omitted);
     return STATUS_OK;
-}
-
-static void check_stopped(const struct restore *restore)
-{
-    OWNED_JSON json_t *json = NULL;
-    struct error error = {0};
-
-    if (postgres_check_pages(restore->session, "all", restore->deadline_ns, &json, &error) !=
-        STATUS_OK) {
-        add_error(restore, "checksums", &error);
-        return;
-    }
-    const struct postgres_checksums_reply *pages =
-        REPLY_OF(restore->arena, postgres_checksums, json);
-    add_result(restore, "checksums", pages->blocks, pages->problems);
 }
 
 /* --- the whole restore ------------------------------------------------------------------------ */
@@ -525,8 +522,6 @@ static enum status run(const struct restore *restore, struct error *err)
     enum status status = use_server(restore, &server, err);
     if (server.pidfd >= 0)
         stop(&server);
-    if (status == STATUS_OK && restore->request->examine)
-        check_stopped(restore);
     if (status == STATUS_OK && restore->request->stall_ms.known &&
         deadline_passed(restore->deadline_ns))
         return error_set(err, STATUS_TIMEOUT, "the restored server could not be examined");

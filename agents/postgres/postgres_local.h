@@ -92,6 +92,7 @@ struct postgres_control {
     uint32_t timeline;                     /* greater of checkpoint and minimum recovery end */
     uint64_t lsn;                          /* greater of the same two positions */
     bool checksums;
+    long block_bytes, relation_segment_blocks;
     long segment_bytes, max_prepared_transactions, max_locks_per_transaction;
 };
 MUST_CHECK enum status postgres_control(struct arena *arena, const struct session *session,

@@ -18,15 +18,6 @@ static enum status postgres_tokens(const struct method_call *call, json_t **ret_
     return postgres_read_tokens(call->session, true, call->deadline_ns, ret_result, err);
 }
 
-static enum status postgres_checksums(const struct method_call *call, json_t **ret_result,
-                                      struct error *err)
-{
-    const struct postgres_checksums_request *request = call->request;
-
-    return postgres_check_pages(call->session, request->scope != NULL ? request->scope : "all",
-                                call->deadline_ns, ret_result, err);
-}
-
 static enum status postgres_amcheck(const struct method_call *call, json_t **ret_result,
                                     struct error *err)
 {
@@ -59,6 +50,7 @@ const struct method postgres_methods[] = {
     {.name = "postgres.tokens", .timeout_ms = 10 * MINUTE, .call = postgres_tokens},
     {.name = "postgres.checksums", .timeout_ms = HOUR, .call = postgres_checksums},
     {.name = "postgres.checkpoint", .timeout_ms = HOUR, .call = postgres_checkpoint},
+    {.name = "postgres.pages", .timeout_ms = HOUR, .call = postgres_pages},
     {.name = "postgres.verify", .timeout_ms = HOUR, .call = postgres_verify},
     {.name = "postgres.amcheck", .timeout_ms = HOUR, .call = postgres_amcheck},
     {.name = "load.prepare", .timeout_ms = MINUTE, .call = postgres_prepare},

@@ -29,7 +29,9 @@ POSTGRES_METHOD(postgres_preflight);
 POSTGRES_METHOD(postgres_record_layout); /* the member `layout` of the preflight's answer */
 POSTGRES_METHOD(postgres_quorum_wait);
 POSTGRES_METHOD(postgres_checkpoint);
+POSTGRES_METHOD(postgres_pages);
 POSTGRES_METHOD(postgres_verify);
+POSTGRES_METHOD(postgres_checksums);
 POSTGRES_METHOD(postgres_prepare);
 
 /*
@@ -41,10 +43,6 @@ MUST_CHECK enum status postgres_describe(const struct session *session, int64_t 
                                          struct error *err);
 /* postgres.tokens: without `compare_index`, `agree` is false. */
 MUST_CHECK enum status postgres_read_tokens(const struct session *session, bool compare_index,
-                                            int64_t deadline_ns, json_t **ret_result,
-                                            struct error *err);
-/* postgres.checksums */
-MUST_CHECK enum status postgres_check_pages(const struct session *session, const char *scope,
                                             int64_t deadline_ns, json_t **ret_result,
                                             struct error *err);
 

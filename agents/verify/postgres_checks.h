@@ -1,18 +1,20 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What the checks of data share: their list of problems, and a measure of progress.
+ * What the checks of data share: a limit on problems, a checkpoint, and a measure of progress.
  */
 #ifndef ORDEAL_AGENTS_POSTGRES_CHECKS_H
 #define ORDEAL_AGENTS_POSTGRES_CHECKS_H
 
-#include <jansson.h>
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "agents/core/method.h"
+
 enum { POSTGRES_PROBLEMS_MAX = 50 }; /* the first ones; counts are whole */
 
-/* Add the lines of a program's output that contain `word` ("": all but empty ones). */
-void postgres_problem_lines(json_t *problems, const char *text, const char *word);
+/* On a standby, a restartpoint, if it has replayed a checkpoint since the last one. */
+MUST_CHECK enum status postgres_run_checkpoint(const struct method_call *call, PGconn *connection,
+                                               struct error *err);
 
 /*
  * Begins a stage (lib/os/work.h) in which the CPU time of a server process is progress. Nothing

@@ -87,7 +87,6 @@ MUST_CHECK enum status pg_query_text(PGconn *connection, const char *sql, int64_
 /*
  * COPY ... TO STDOUT: `take` gets each message of data as it comes and may end it by returning
  * another status than STATUS_OK, which is then returned; the connection is done after an error.
- * BASE_BACKUP works too: the rows before and after its copies are skipped.
  */
 MUST_CHECK enum status pg_copy_out(PGconn *connection, const char *sql, int64_t deadline_ns,
                                    enum status (*take)(void *argument, const char *data,

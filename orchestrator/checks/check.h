@@ -37,7 +37,7 @@ struct check_result {
 enum check_need {
     CHECK_NEEDS_NOTHING,
     CHECK_NEEDS_ARCHIVE,   /* in the topology; without one the run is refused */
-    CHECK_NEEDS_INTEGRITY, /* checksums, amcheck and a verified backup after the recovery */
+    CHECK_NEEDS_INTEGRITY, /* amcheck and the pages of every member, after the recovery */
     CHECK_NEEDS_LOGINS,    /* samples of administrators' logins */
     CHECK_NEEDS_CONSUMER,  /* of the change stream, and its slot */
     CHECK_NEEDS_READERS,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Pages and indexes are sound: a verified base backup of every member, and amcheck on the declared
+ * Pages and indexes are sound: the pages in the files of every member, and amcheck on the declared
  * scope. The run did the work; this evaluates what it recorded, and names what it left out.
  *
  * A step that is missing, ends with an error, exceeds the budget or examines nothing is
@@ -37,6 +37,21 @@ static bool reads_pages(struct values params, const char *step)
     return values_is_true(params, step) && !values_is_true(params, "own-tables");
 }
 
+/* What a step that was done could not see. */
+static void note_gaps(struct integrity *all, const struct event_integrity *event,
+                      struct check_result *result)
+{
+    if (event->method == INTEGRITY_AMCHECK) {
+        all->extent = extent_of(event, all->bad.arena, result);
+    } else if (event->method != INTEGRITY_PAGES) {
+        check_unjudged(result, "pages with a damaged header on %s, which Ordeal up to 1.1 skipped",
+                       event->node);
+        reasons_add(&all->skipped, "pages with a damaged header on %s", event->node);
+    } else if (event->omitted.count > 0) {
+        reasons_add(&all->skipped, "checksums on %s", event->node);
+    }
+}
+
 static void take(struct integrity *all, const struct event_integrity *event,
                  struct check_result *result)
 {
@@ -45,8 +60,8 @@ static void take(struct integrity *all, const struct event_integrity *event,
 
     EACH (omitted, event->omitted)
         check_unjudged(result, "%s on %s: %s", method, node, *omitted);
-    if (event->method == INTEGRITY_AMCHECK && event->skipped == NULL && event->error == NULL)
-        all->extent = extent_of(event, all->bad.arena, result);
+    if (event->skipped == NULL && event->error == NULL)
+        note_gaps(all, event, result);
     if (event->skipped != NULL) {
         check_unjudged(result, "%s on %s: %s", method, node, event->skipped);
         reasons_add(&all->skipped, "%s on %s", method, node);
@@ -54,6 +69,8 @@ static void take(struct integrity *all, const struct event_integrity *event,
         reasons_add(&all->doubtful, "%s on %s did not finish: %s", method, node,
                     event->error->message);
     } else if (problems > 0) {
+        if (event->bad_pages.value > 0)
+            problems = (size_t) event->bad_pages.value;
         all->problems += (int64_t) problems;
         reasons_add(&all->bad, "%s on %s found %zu problem%s: %s", method, node, problems,
                     problems == 1 ? "" : "s; the first", event->problems.items[0]);
@@ -75,16 +92,27 @@ static bool happened(const struct record *record, enum integrity_method method, 
     return false;
 }
 
+/* `step` names the parameter that asks for this node's pages, and the event of runs up to 1.1. */
+static void require_pages(struct integrity *all, struct values params, enum integrity_method step,
+                          const char *node)
+{
+    if (happened(all->record, INTEGRITY_PAGES, node) || happened(all->record, step, node))
+        return;
+    if (reads_pages(params, integrity_method_words[step]))
+        reasons_add(&all->doubtful, "the pages of %s were not checked", node);
+    else if (!values_is_true(params, "own-tables"))
+        reasons_add(&all->skipped, "pages on %s", node);
+}
+
 static void require(struct integrity *all, struct values params, const char *primary,
                     const char *const *nodes)
 {
-    if (reads_pages(params, "verify") && !happened(all->record, INTEGRITY_VERIFY, primary))
-        reasons_add(&all->doubtful, "no base backup of %s was verified", primary);
+    require_pages(all, params, INTEGRITY_VERIFY, primary);
     if (values_is_true(params, "amcheck") && !happened(all->record, INTEGRITY_AMCHECK, NULL))
         reasons_add(&all->doubtful, "amcheck did not run");
-    for (; reads_pages(params, "checksums") && *nodes != NULL; nodes++)
-        if (strcmp(*nodes, primary) != 0 && !happened(all->record, INTEGRITY_CHECKSUMS, *nodes))
-            reasons_add(&all->doubtful, "the pages of %s were not checked", *nodes);
+    for (; *nodes != NULL; nodes++)
+        if (strcmp(*nodes, primary) != 0)
+            require_pages(all, params, INTEGRITY_CHECKSUMS, *nodes);
 }
 
 static bool nothing_required(struct values params)
@@ -105,8 +133,9 @@ static void conclude(struct integrity *all, struct check_result *result)
         check_conclude(result, VERDICT_SKIPPED, "there was no block or relation to examine");
     else
         check_conclude(result, VERDICT_PASS,
-                       "no corruption found by %zu check%s of %" PRId64
-                       " blocks, files and relations%s%s%s",
+                       "%s found by %zu check%s of %" PRId64 " blocks, files and relations%s%s%s",
+                       all->skipped.count > 0 ? "checked only in part, with no problem"
+                                              : "no corruption",
                        all->done, all->done == 1 ? "" : "s", all->examined,
                        all->skipped.count > 0 ? "; not checked: " : "", reasons_text(&all->skipped),
                        all->extent);
@@ -152,11 +181,11 @@ static const struct param params[] = {
     {.name = "checksums",
      .type = PARAM_BOOLEAN,
      .fallback = "yes",
-     .help = "verify each standby's page checksums by a base backup that is discarded"},
+     .help = "verify the pages in each standby's files"},
     {.name = "verify",
      .type = PARAM_BOOLEAN,
      .fallback = "yes",
-     .help = "verify the primary's page checksums by a base backup that is discarded"},
+     .help = "verify the pages in the primary's files"},
     {.name = "amcheck",
      .type = PARAM_BOOLEAN,
      .fallback = "yes",
@@ -180,14 +209,13 @@ static const struct param params[] = {
 const struct check check_integrity = {
     .name = "integrity",
     .summary = "no node has corrupt pages, files or indexes",
-    .method = "Every member verifies its page checksums in a base backup that is discarded, and "
+    .method = "The header and checksum of every page are verified in each member's files, and "
               "amcheck runs on the tables and indexes in scope.",
     .negative_control = "tests/calibration/test_calibration_state.c: a block with a wrong checksum",
     .params = params,
     .guards_data = true,
     .limitation = "Lost or stale pages are not seen, nor are rows missing from both heap and "
-                  "index; the check durability finds those in the workload. A base backup skips "
-                  "pages whose LSN is later than its start, even if damage made it so.",
+                  "index; the check durability finds those in the workload.",
     .example = "amcheck=no",
     .needs = CHECK_NEEDS_INTEGRITY,
     .needs_agents = true,

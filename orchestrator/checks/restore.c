@@ -268,6 +268,10 @@ static const char *first_damage(const struct event_restore *event, struct check_
                            one->error->message);
         else if (!one->ok && damage == NULL)
             damage = one->problems.count > 0 ? one->problems.items[0] : one->method;
+        if (strcmp(one->method, "backup") == 0)
+            check_unjudged(
+                result,
+                "page headers of the restored server, which agents up to 1.1 do not verify");
     }
     return damage;
 }
@@ -585,7 +589,7 @@ static const struct param params[] = {
     {.name = "examine",
      .type = PARAM_BOOLEAN,
      .fallback = "yes",
-     .help = "check the restored server with amcheck, a new base backup and page checksums"},
+     .help = "check the restored server with amcheck, and verify its pages"},
     {.name = "scope",
      .type = PARAM_STRING,
      .help = "database for amcheck, or all; by default that of the workload"},

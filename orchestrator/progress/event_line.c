@@ -68,7 +68,7 @@ static enum event_level write_integrity(const struct event_integrity *check, str
     if (check->skipped != NULL)
         return LINE(EVENT_DETAIL, "skipped, %s", check->skipped);
     return LINE(check->ok ? EVENT_DETAIL : EVENT_PROBLEM, "%s, %" PRId64 " checked in %.1f s",
-                check->ok ? "no corruption" : "FAILED", check->examined, thousands(check->ms));
+                check->ok ? "no problem found" : "FAILED", check->examined, thousands(check->ms));
 }
 
 /* Any other event is shown if it has an error or is an action of the HA manager. */

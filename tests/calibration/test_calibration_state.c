@@ -184,7 +184,7 @@ static json_t *examination(struct run_builder *run, const char *method)
 
 static void bad_block(struct run_builder *run)
 {
-    json_t *event = examination(run, "checksums");
+    json_t *event = examination(run, "pages");
 
     json_object_set_new(event, "ok", json_false());
     json_object_set_new(event, "problems", json_pack("[s]", "block 7 of base/5/16384"));
@@ -198,12 +198,12 @@ static void budget_exceeded(struct run_builder *run)
 
 static void standby_not_examined(struct run_builder *run)
 {
-    json_object_set_new(examination(run, "checksums"), "node", json_string("n9"));
+    json_object_set_new(examination(run, "pages"), "node", json_string("n9"));
 }
 
 static void nothing_examined(struct run_builder *run)
 {
-    json_object_set_new(examination(run, "verify"), "examined", json_integer(0));
+    json_object_set_new(examination(run, "pages"), "examined", json_integer(0));
 }
 
 /* --- steady state ----------------------------------------------------------------------------- */

@@ -211,7 +211,7 @@ has "\"event\":\"ha.promote\".*\"node\":\"$second\".*\"timeline\":2"
 has '"event":"ha.route"'
 has "\"event\":\"ha.rejoin\".*\"node\":\"$first\""
 lacks '"event":"ha.(fence|elect|refuse)"'
-has '"event":"integrity".*"method":"checksums".*"ok":true'
+has "\"event\":\"integrity\".*\"node\":\"$first\".*\"method\":\"pages\".*\"ok\":true"
 left_behind ''
 
 # ---- observe: promoted, but the old primary never comes back ----

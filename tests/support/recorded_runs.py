@@ -21,9 +21,7 @@ ANY = object()
 # goes by its name, as in "oom.checks.failover-time.value". Each entry must match a difference.
 CHANGED = {
     "*.ledger.aborted": ANY,  # docs/run-directory.md gives the reason
-    "oom.limitations.5": ANY,  # that of integrity has one more sentence
-    "too-slow.limitations.6": ANY,
-    # So has that of failover-time.
+    # The limitation of failover-time has one more sentence.
     "oom.limitations.2": ANY,
     "patroni.limitations.2": ANY,
     "stalled.limitations.3": ANY,

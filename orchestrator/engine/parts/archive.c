@@ -21,7 +21,7 @@
 enum { LIST_MS = 30000, BACKLOG_MS = 10000, CLEAN_MS = 20000 };
 enum { RESTORE_END_MS = 10000 /* to stop the restored server */ };
 enum { RESTORE_STALL_MS = 10 * 60000 /* archivers pause for minutes between retries */ };
-enum { RESTORE_CHECKS = 4 /* write, amcheck, backup and checksums */ };
+enum { RESTORE_CHECKS = 4 /* write, amcheck, pages and checksums */ };
 enum { RESTORE_MS = 30 * 60000 };
 
 struct archive_run *archive_of(const struct engine *engine)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Examines the data itself: amcheck on the primary, and page checksums on every member by a base
- * backup that is discarded. No server is stopped. Each step runs while it makes progress, or for
- * the check's budget; one that does not finish is recorded as such.
+ * Examines the data itself: amcheck on the primary, and the pages in the files of every member. No
+ * server is stopped. Each step runs while it makes progress, or for the check's budget; one that
+ * does not finish is recorded as such.
  */
 #include <string.h>
 
@@ -11,8 +11,7 @@
 #include "orchestrator/checks/check.h"
 #include "orchestrator/engine/parts/parts.h"
 
-/* A standby refuses a base backup with this SQLSTATE if full_page_writes was off. */
-#define NOT_IN_PREREQUISITE_STATE "55000"
+#define NEEDS_UPGRADE "the check needs newer agents; run `ordeal deploy`"
 
 enum { STALL_MS = 120000 };
 
@@ -83,35 +82,39 @@ static void amcheck(const struct examination *all, const char *node)
     journal_finding(all, &found);
 }
 
-static void skip_checksums(const struct examination *all, const char *node, const char *reason)
+static void skip_pages(const struct examination *all, const char *node, const char *reason)
 {
-    JOURNAL(all->engine->journal, integrity, .node = node, .method = INTEGRITY_CHECKSUMS,
+    JOURNAL(all->engine->journal, integrity, .node = node, .method = INTEGRITY_PAGES,
             .skipped = reason);
 }
 
-static void verify(const struct examination *all, const char *node, bool standby)
+/* It is unsupported with agents up to 1.1, and if the agent does not know the format of pages. */
+static void check_pages(const struct examination *all, const char *node)
 {
-    struct finding found =
-        begin(all, node, standby ? INTEGRITY_CHECKSUMS : INTEGRITY_VERIFY, "all");
-    const struct postgres_verify_reply *reply = NULL;
+    struct arena *arena = all->engine->arena;
+    struct finding found = begin(all, node, INTEGRITY_PAGES, "all");
+    const struct postgres_pages_reply *reply = NULL;
 
     found.status =
-        CLUSTER_CALL(all->engine->arena, all->engine->cluster, node, postgres_verify,
-                     all->limits.call_ms, &reply, &found.error, .run = all->engine->run,
-                     .timeout_ms = all->limits.timeout_ms, .stall_ms = all->limits.stall_ms);
-    if (found.status == STATUS_OK) {
-        found.event.examined = reply->examined;
-        if (!reply->ok)
-            LIST_ADD(all->engine->arena, found.event.problems,
-                     reply->text != NULL ? reply->text : "backup verification failed");
-    } else if (standby && strcmp(found.error.detail, NOT_IN_PREREQUISITE_STATE) == 0) {
-        skip_checksums(all, node, found.error.message);
+        CLUSTER_CALL(arena, all->engine->cluster, node, postgres_pages, all->limits.call_ms, &reply,
+                     &found.error, .run = all->engine->run, .timeout_ms = all->limits.timeout_ms,
+                     .stall_ms = all->limits.stall_ms);
+    if (found.status == STATUS_UNSUPPORTED) {
+        skip_pages(all, node, arena_printf(arena, NEEDS_UPGRADE " (%s)", found.error.message));
         return;
+    }
+    if (found.status == STATUS_OK) {
+        found.event.examined = reply->blocks;
+        found.event.bad_pages = (struct opt_int) KNOWN(reply->bad);
+        found.event.problems = reply->problems;
+        if (!reply->checksums)
+            LIST_ADD(arena, found.event.omitted,
+                     "all but their headers, since data_checksums is off");
     }
     journal_finding(all, &found);
 }
 
-/* A standby's backup verifies only pages from before the last checkpoint that it has replayed. */
+/* A standby writes its shared buffers to the files only once it has replayed a new checkpoint. */
 static enum status replay_checkpoint(const struct examination *all, const char *primary,
                                      struct error *err)
 {
@@ -126,7 +129,6 @@ static enum status replay_checkpoint(const struct examination *all, const char *
     return members_await_replay(engine, reply->lsn, err);
 }
 
-/* A base backup succeeds without checksums too, so the server must say that it has them. */
 static void check_standbys(const struct examination *all, const char *primary)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -144,22 +146,17 @@ static void check_standbys(const struct examination *all, const char *primary)
         const struct ha_member *member = &state.members[i];
         const char *node = member->node->name;
 
+        if (strcmp(node, primary) == 0)
+            continue;
         if (!member->running && member->delayed)
-            skip_checksums(all, node, "the delayed standby does not accept connections");
+            skip_pages(all, node, "the delayed standby does not accept connections");
         else if (!member->running)
             journal_note(engine->journal, "could not verify the pages of %s: it does not answer",
                          node);
-        else if (strcmp(member->answer.settings.data_checksums, "off") == 0)
-            skip_checksums(all, node, "data_checksums is off, so damaged pages cannot be detected");
-        else if (strcmp(node, primary) == 0)
-            continue;
-        else if (!cluster_reports_progress(engine->cluster, node) ||
-                 !cluster_reports_progress(engine->cluster, primary))
-            skip_checksums(
-                all, node,
-                "an agent up to 1.0 would copy all data; upgrade it with `ordeal deploy`");
+        else if (!cluster_reports_progress(engine->cluster, primary)) /* so no checkpoint */
+            skip_pages(all, node, NEEDS_UPGRADE);
         else
-            verify(all, node, true);
+            check_pages(all, node);
     }
 }
 
@@ -187,7 +184,7 @@ static void examine(struct engine *engine)
     if (all.own_tables)
         return;
     if (is_wanted(&all, "verify") && engine_completed(engine))
-        verify(&all, primary, false);
+        check_pages(&all, primary);
     if (is_wanted(&all, "checksums") && engine_completed(engine))
         check_standbys(&all, primary);
 }

@@ -392,8 +392,7 @@ static void journal_recovery(struct shape *shape)
                             "agree", 1));
         run_event(run, 11500, "integrity",
                   json_pack("{s:s, s:s, s:b, s:i, s:[]}", "node", run_nodes[i].name, "method",
-                            is_primary ? "verify" : "checksums", "ok", 1, "examined", 4000,
-                            "problems"));
+                            "pages", "ok", 1, "examined", 4000, "problems"));
     }
     run_event(run, 11600, "integrity",
               json_pack("{s:s, s:s, s:b, s:i, s:[]}", "node", primary, "method", "amcheck", "ok", 1,

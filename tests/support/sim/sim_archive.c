@@ -98,7 +98,7 @@ static void restore(struct sim_message *request)
         request->reply,
         sim_json("{'timeline':%u, 'history':[{'timeline':%u, 'lsn':'%s'}], 'examined':["
                  "{'method':'write', 'ok':true}, {'method':'amcheck', 'ok':true},"
-                 "{'method':'backup', 'ok':true}, {'method':'checksums', 'ok':true}]}",
+                 "{'method':'pages', 'ok':true}, {'method':'checksums', 'ok':true}]}",
                  primary->timeline + 1, primary->timeline, model_lsn(primary->lsn)));
 }
 

@@ -131,7 +131,7 @@ static uint64_t end_of(const json_t *result)
 
 START_TEST(to_the_end_and_used)
 {
-    static const char *const methods[] = {"write", "amcheck", "backup", "checksums"};
+    static const char *const methods[] = {"write", "amcheck", "pages", "checksums"};
     OWNED_JSON json_t *result = NULL;
 
     ck_assert_msg(restore(NULL, &result) == STATUS_OK, "%s\n%s", problem.message, problem.detail);

@@ -276,11 +276,10 @@ static void damage(const char *path)
     ck_assert_int_eq(pwrite(fd, "damage", 6, 8192 + 4000), 6);
 }
 
-START_TEST(a_backup_with_a_tablespace_and_no_free_slot_is_verified)
+START_TEST(the_pages_of_a_tablespace_are_verified)
 {
     const char *path = move_to_a_tablespace();
 
-    query("SELECT pg_create_physical_replication_slot('s' || n) FROM generate_series(1, 9) AS n");
     ck_assert(json_flag(call(0, "postgres.verify", NULL), "ok", false));
     damage(path);
     ck_assert(!json_flag(call(0, "postgres.verify", NULL), "ok", true));
@@ -308,7 +307,7 @@ int main(void)
                                   another_collation_version_is_damage_only_in_the_cluster,
                                   an_installed_amcheck_is_not_used,
                                   the_superuser_reads_no_table_of_an_ordinary_role,
-                                  a_backup_with_a_tablespace_and_no_free_slot_is_verified,
+                                  the_pages_of_a_tablespace_are_verified,
                                   the_checksums_of_a_database_cover_its_tablespaces};
 
     postgres_fixture_reap();

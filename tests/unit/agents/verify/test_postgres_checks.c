@@ -379,7 +379,7 @@ static void expect_unknown_pages_refused(void)
     struct error err = {0};
 
     newer.database.version = PG_NEWEST_FORMAT + 1;
-    ck_assert_int_eq(postgres_check_pages(&newer, "ordeal", deadline_in_ms(10000), &result, &err),
+    ck_assert_int_eq(postgres_pages(&(struct method_call){.session = &newer}, &result, &err),
                      STATUS_UNSUPPORTED);
 }
 

@@ -16,9 +16,43 @@ static struct run_builder *standard(void)
     return run_standard(&(struct run_plan){0});
 }
 
+static json_t *pages_of_primary(struct run_builder *run)
+{
+    for (size_t i = 0; i < json_array_size(run->journal); i++) {
+        json_t *event = json_array_get(run->journal, i);
+
+        if (strcmp(json_text(event, "method", ""), "pages") == 0 &&
+            strcmp(json_text(event, "node", ""), "n2") == 0)
+            return event;
+    }
+    return NULL;
+}
+
 START_TEST(sound)
 {
-    expect(standard(), VERDICT_PASS, "by 4 checks");
+    expect(standard(), VERDICT_PASS, "no corruption found by 4 checks");
+}
+END_TEST
+
+START_TEST(the_base_backups_of_an_earlier_release_are_a_partial_check)
+{
+    struct run_builder *run = standard();
+
+    json_object_set_new(pages_of_primary(run), "method", json_string("verify"));
+    json_object_set_new(run_find_where(run, "integrity", "node", "n3"), "method",
+                        json_string("checksums"));
+    expect(run, VERDICT_PASS,
+           "not checked: pages with a damaged header on n2; pages with a damaged header on n3");
+}
+END_TEST
+
+START_TEST(a_server_without_checksums_is_a_partial_check)
+{
+    struct run_builder *run = standard();
+
+    json_object_set_new(pages_of_primary(run), "omitted",
+                        json_pack("[s]", "all but their headers"));
+    expect(run, VERDICT_PASS, "not checked: checksums on n2");
 }
 END_TEST
 
@@ -29,7 +63,7 @@ START_TEST(a_bad_block)
 
     json_object_set_new(event, "ok", json_false());
     json_object_set_new(event, "problems", json_pack("[s]", "block 7 of base/5/16384"));
-    expect(run, VERDICT_FAIL, "checksums on n3 found 1 problem: block 7");
+    expect(run, VERDICT_FAIL, "pages on n3 found 1 problem: block 7");
 }
 END_TEST
 
@@ -47,9 +81,9 @@ START_TEST(budget_exceeded)
 {
     struct run_builder *run = standard();
 
-    json_object_set_new(run_find_where(run, "integrity", "method", "verify"), "error",
+    json_object_set_new(pages_of_primary(run), "error",
                         json_pack("{s:s, s:s}", "code", "timeout", "message", "after 120 s"));
-    expect(run, VERDICT_INCONCLUSIVE, "verify on n2 did not finish: after 120 s");
+    expect(run, VERDICT_INCONCLUSIVE, "pages on n2 did not finish: after 120 s");
 }
 END_TEST
 
@@ -77,7 +111,7 @@ START_TEST(nothing_recorded)
     struct run_builder *run = standard();
 
     run_drop(run, "integrity");
-    expect(run, VERDICT_INCONCLUSIVE, "no base backup of n2");
+    expect(run, VERDICT_INCONCLUSIVE, "the pages of n2 were not checked");
 }
 END_TEST
 
@@ -86,7 +120,7 @@ START_TEST(one_method_is_waived)
     struct run_builder *run = standard();
 
     json_object_set_new(run_find_where(run, "integrity", "method", "amcheck"), "method",
-                        json_string("verify"));
+                        json_string("pages"));
     expect_verdict(run, "integrity", json_pack("{s:b}", "amcheck", 0), VERDICT_PASS, NULL);
 }
 END_TEST
@@ -113,7 +147,7 @@ START_TEST(what_observe_leaves_out_is_told)
     struct run_builder *run = standard();
 
     skip_checksums(run, "n3");
-    expect(run, VERDICT_PASS, "by 3 checks");
+    expect(run, VERDICT_PASS, "only in part, with no problem found by 3 checks");
 }
 END_TEST
 
@@ -177,4 +211,6 @@ TEST_MAIN("check integrity", 30, NULL, NULL, sound, a_bad_block, a_problem_contr
           budget_exceeded, a_standby_is_missing, nothing_examined, nothing_recorded,
           one_method_is_waived, everything_is_waived, what_observe_leaves_out_is_told,
           what_amcheck_cannot_examine_is_not_evaluated, many_databases_were_left_out,
-          nothing_but_what_was_left_out, not_ok_without_a_problem)
+          nothing_but_what_was_left_out, not_ok_without_a_problem,
+          the_base_backups_of_an_earlier_release_are_a_partial_check,
+          a_server_without_checksums_is_a_partial_check)

@@ -40,8 +40,8 @@ check 1 'shop.public.things_pkey' 'scope: all, verify: no, checksums: no'
 sql CHECKPOINT 'SET synchronous_commit = remote_apply' 'CREATE TABLE replayed ()'
 ask db2 shop CHECKPOINT
 file=$(ask db2 shop "SELECT pg_relation_filepath('things')")
-printf damage | dd of="volume/db2/data/$file" bs=1 seek=4000 conv=notrunc status=none
-check 1 'checksums on db2 found 1 problem' 'amcheck: no'
+printf %8192s damage | dd of="volume/db2/data/$file" conv=notrunc status=none
+check 1 'pages on db2 found 1 problem' 'amcheck: no'
 says "$file"
 
 break_index app

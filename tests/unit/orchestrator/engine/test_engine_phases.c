@@ -429,7 +429,7 @@ END_TEST
 START_TEST(missing_evidence_is_no_pass)
 {
     static const char *const methods[] = {"file.list",       "file.read",        "load.stop",
-                                          "postgres.tokens", "postgres.amcheck", "postgres.verify"};
+                                          "postgres.tokens", "postgres.amcheck", "postgres.pages"};
 
     for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
         sim_prepare("", PAUSE "checks: { durability: {}, integrity: {} }\n");
@@ -443,9 +443,20 @@ END_TEST
 START_TEST(a_damaged_page_on_a_standby_fails_the_run)
 {
     sim_prepare("", PAUSE "checks: { integrity: { scope: all } }\n");
-    SIM_RULE(.method = "postgres.verify", .node = "n3", .reply = "{'ok':false, 'text':'block 7'}");
-    ASSERT_RUN(EXIT_FAIL, "block 7");
+    SIM_RULE(.method = "postgres.pages", .node = "n3",
+             .reply = "{'bad':100, 'problems':['block 7']}");
+    ASSERT_RUN(EXIT_FAIL, "100 problems; the first: block 7");
     ASSERT_SENT(1, "postgres.amcheck", "{'params':{'all_databases':true}}");
+}
+END_TEST
+
+START_TEST(pages_that_were_not_verified_are_named)
+{
+    sim_prepare("", PAUSE "checks: { integrity: {} }\n");
+    SIM_RULE(.method = "postgres.pages", .node = "n1", .status = STATUS_UNSUPPORTED);
+    SIM_RULE(.method = "postgres.pages", .node = "n3", .reply = "{'checksums':false}");
+    ASSERT_RUN(EXIT_PASS, "not checked: pages on n1; checksums on n3");
+    ck_assert_ptr_null(strstr(sim_run.output, "no corruption"));
 }
 END_TEST
 
@@ -455,8 +466,8 @@ START_TEST(old_agents_get_no_new_requests)
     SIM_RULE(.method = "hello", .reply = OLD_AGENT);
     sim_execute();
     ASSERT_SENT(0, "postgres.checkpoint", NULL);
-    ASSERT_SENT(1, "postgres.verify", NULL);
-    ck_assert(!values_has((struct values){sim_sent("postgres.verify", NULL)}, "params.stall_ms"));
+    ASSERT_SENT(1, "postgres.pages", NULL);
+    ck_assert(!values_has((struct values){sim_sent("postgres.pages", NULL)}, "params.stall_ms"));
 }
 END_TEST
 
@@ -481,4 +492,4 @@ TEST_MAIN("phases", 60, NULL, sim_remove, a_refused_run_changes_nothing,
           the_load_stops_when_late_answers_hold_up_the_driver_or_the_recovery,
           logs_are_redacted_whatever_the_agent_sends, an_agent_that_does_not_filter_is_named,
           missing_evidence_is_no_pass, a_damaged_page_on_a_standby_fails_the_run,
-          old_agents_get_no_new_requests)
+          pages_that_were_not_verified_are_named, old_agents_get_no_new_requests)
