@@ -12,6 +12,8 @@ void certificate_text(const struct certificate *certificate, struct buffer *out)
 /* Only the verdict, the longest RTO with its conditions, and what was not tested. */
 void certificate_brief(const struct certificate *certificate, struct buffer *out);
 void certificate_html(const struct certificate *certificate, struct buffer *out);
+/* A label, and a text that is wrapped beside it. */
+void certificate_line(struct buffer *out, const char *label, const char *text);
 
 /* "2.013 s", "no outage"; "-" for NULL. */
 const char *rto_text(struct arena *arena, const struct certified_rto *rto);
@@ -19,5 +21,7 @@ const char *rto_text(struct arena *arena, const struct certified_rto *rto);
 const char *loss_text(struct arena *arena, const struct certified_loss *loss);
 /* Of a scenario that has a note. */
 const char *note_text(struct arena *arena, const struct certified_scenario *scenario);
+/* "inconclusive (REASON)", of a member of `unfinished`. */
+const char *attempt_text(struct arena *arena, struct values attempt);
 
 #endif

@@ -8,6 +8,7 @@
 #include "orchestrator/analysis/samples/drive_health.h"
 #include "orchestrator/certificate/description.h"
 #include "orchestrator/certificate/render.h"
+#include "orchestrator/certificate/render_gaps.h"
 #include "orchestrator/reports/conditions_report.h"
 #include "orchestrator/reports/html/page.h"
 
@@ -95,7 +96,7 @@ static void put_conditions(const struct sheet *sheet)
                 conditions_main_text(sheet->arena, longest->conditions));
 }
 
-/* ---- what was tested, and what was not ---- */
+/* ---- what was tested ---- */
 
 static void put_parts(const struct sheet *sheet)
 {
@@ -115,21 +116,6 @@ static void put_parts(const struct sheet *sheet)
                         note_text(sheet->arena, scenario));
 }
 
-static void put_gaps(const struct sheet *sheet)
-{
-    struct buffer *out = sheet->out;
-
-    page_printf(out, "<h2>Not tested</h2>\n<ul id=\"not-tested\">\n");
-    EACH (gap, sheet->certificate->not_tested)
-        page_printf(out, "<li><strong>The %s %s</strong>%s: %s\n", gap->kind, gap->name,
-                    gap->accepted ? " (accepted)" : "", gap->reason);
-    EACH (scenario, sheet->certificate->scenarios)
-        EACH (text, scenario->not_evaluated)
-            page_printf(out, "<li>In %s: %s\n", scenario->name, *text);
-    page_printf(out, "<li>Any other failure, any other load, and what the "
-                     "<a href=\"#limitations\">limitations</a> name.\n</ul>\n");
-}
-
 /* ---- scenarios ---- */
 
 static void put_rto(const struct sheet *sheet, const struct certified_rto *rto)
@@ -141,6 +127,25 @@ static void put_rto(const struct sheet *sheet, const struct certified_rto *rto)
         page_printf(sheet->out, "<td class=\"number\">%.0f s", rto->limit_ms.value / 1000);
     else
         page_printf(sheet->out, "<td class=\"number\">-");
+}
+
+static void put_remark(struct buffer *out, const char *class, const char *message)
+{
+    page_printf(out, "<p class=\"%s\">", class);
+    certificate_message_html(out, message);
+    page_printf(out, "</p>");
+}
+
+static void put_attempts(const struct sheet *sheet, const char *scenario)
+{
+    EACH_KEY (directory, sheet->certificate->unfinished) {
+        const struct values attempt = values_in(sheet->certificate->unfinished, directory);
+
+        if (strcmp(values_text(attempt, "scenario"), scenario) == 0)
+            put_remark(sheet->out, "attempt",
+                       arena_printf(sheet->arena, "Earlier run in `%s`: %s", directory,
+                                    attempt_text(sheet->arena, attempt)));
+    }
 }
 
 static void put_scenario(const struct sheet *sheet, const struct certified_scenario *scenario)
@@ -155,14 +160,18 @@ static void put_scenario(const struct sheet *sheet, const struct certified_scena
     page_printf(out, "<td class=\"number\">%s\n<tr class=\"details\"><td colspan=\"5\">",
                 loss_text(sheet->arena, scenario->rpo));
     if (scenario->verdict != TEST_PASS)
-        page_printf(out, "<p class=\"%s\">%s</p>", scenario->verdict == TEST_FAIL ? "failure" : "",
-                    scenario->reason);
+        put_remark(out, scenario->verdict == TEST_FAIL ? "failure" : "", scenario->reason);
+    put_attempts(sheet, scenario->name);
     EACH (fault, scenario->faults)
         page_printf(out, "<p>%s on %s%s: %s</p>", fault->fault, fault->node,
                     fault->took_effect ? "" : " did not take effect", fault->text);
-    if (scenario->conditions != NULL)
-        EACH (at, scenario->conditions->faults)
-            page_printf(out, "<p>Conditions %s</p>", conditions_fault_text(sheet->arena, at));
+    const char *conditions = scenario->conditions != NULL
+                                 ? conditions_main_text(sheet->arena, scenario->conditions)
+                                 : NULL;
+    if (conditions != NULL && scenario == certificate_longest(sheet->certificate))
+        page_printf(out, "<p>Its conditions are <a href=\"#conditions\">at the top</a>.</p>");
+    else if (conditions != NULL)
+        page_printf(out, "<p>Conditions %s</p>", conditions);
     if (restore != NULL)
         page_printf(out, "<p>Restore from the archive: %.1f s; not archived yet: %s</p>",
                     (double) restore->took_ms / 1000, loss_text(sheet->arena, restore->unarchived));
@@ -276,8 +285,11 @@ static void put_texts(const struct sheet *sheet, struct texts texts, const char 
     if (texts.count == 0)
         return;
     page_printf(sheet->out, "<h2 id=\"%s\">%s</h2>\n<ul class=\"fine\">\n", id, title);
-    EACH (text, texts)
-        page_printf(sheet->out, "<li>%s\n", *text);
+    EACH (text, texts) {
+        page_printf(sheet->out, "<li>");
+        certificate_message_html(sheet->out, *text);
+        page_printf(sheet->out, "\n");
+    }
     page_printf(sheet->out, "</ul>\n");
 }
 
@@ -301,9 +313,6 @@ static void put_evidence(const struct sheet *sheet)
         if (scenario->directory != NULL && scenario->sha256 != NULL)
             page_printf(sheet->out, "<dt><a href=\"%s/report.html\">%s</a><dd><code>%s</code>\n",
                         scenario->directory, scenario->directory, scenario->sha256);
-    EACH_KEY (directory, certificate->unfinished)
-        page_printf(sheet->out, "<dt>%s<dd>did not finish, and does not count: %s\n", directory,
-                    values_text(values_in(certificate->unfinished, directory), "reason"));
     page_printf(
         sheet->out,
         "<dt>Profile<dd><code>%s</code>\n<dt>Topology<dd><code>%s</code>\n"
@@ -332,7 +341,7 @@ void certificate_html(const struct certificate *certificate, struct buffer *out)
     put_conditions(&sheet);
     put_texts(&sheet, warnings_of(&sheet, true), "drives", "Warnings about the drives");
     put_parts(&sheet);
-    put_gaps(&sheet);
+    certificate_gaps_html(certificate, out);
     put_scenarios(&sheet);
     put_texts(&sheet, warnings_of(&sheet, false), "warnings", "Warnings");
     put_cluster(&sheet);

@@ -45,6 +45,19 @@ static void put_indented(struct buffer *out, int indent, const char *label, cons
     wrap_text(out, terminal_plain(arena_strdup(arena, text)), (size_t) indent, WIDTH);
 }
 
+void certificate_line(struct buffer *out, const char *label, const char *text)
+{
+    put_indented(out, LABEL, label, text);
+}
+
+const char *attempt_text(struct arena *arena, struct values attempt)
+{
+    const char *verdict = values_text(attempt, "verdict");
+
+    return arena_printf(arena, "%s (%s)", verdict != NULL ? verdict : "unfinished",
+                        values_text(attempt, "reason"));
+}
+
 static void put_longest(struct arena *arena, const struct certificate *certificate,
                         struct buffer *out)
 {
@@ -52,29 +65,29 @@ static void put_longest(struct arena *arena, const struct certificate *certifica
 
     if (longest == NULL)
         return;
-    put_indented(out, LABEL, "longest RTO",
-                 arena_printf(arena, "%s in %s%s", rto_text(arena, longest->rto), longest->name,
-                              certificate->nearly_idle ? "; " NEARLY_IDLE_TEXT : ""));
+    certificate_line(out, "longest RTO",
+                     arena_printf(arena, "%s in %s%s", rto_text(arena, longest->rto), longest->name,
+                                  certificate->nearly_idle ? "; " NEARLY_IDLE_TEXT : ""));
     if (longest->conditions == NULL) {
-        put_indented(out, LABEL, "conditions", "unknown");
+        certificate_line(out, "conditions", "unknown");
         return;
     }
-    put_indented(out, LABEL, "conditions", conditions_size_text(arena, longest->conditions));
+    certificate_line(out, "conditions", conditions_size_text(arena, longest->conditions));
     const char *at_fault = conditions_main_text(arena, longest->conditions);
     if (at_fault != NULL)
-        put_indented(out, LABEL, "", at_fault);
+        certificate_line(out, "", at_fault);
 }
 
 static void put_summary(const struct certificate *certificate, bool scenarios, struct buffer *out)
 {
     OWNED_ARENA struct arena *arena = arena_new();
 
-    put_indented(out, LABEL, certified_words[certificate->verdict], certificate->reason);
-    put_indented(out, LABEL, "cluster",
-                 arena_printf(arena, "%s, profile %s; tested %.10s, expires %.10s",
-                              certificate->cluster.name, certificate->profile.name,
-                              certificate->started, certificate->expires));
-    put_indented(out, LABEL, "version", arena_printf(arena, "Ordeal %s", certificate->ordeal));
+    certificate_line(out, certified_words[certificate->verdict], certificate->reason);
+    certificate_line(out, "cluster",
+                     arena_printf(arena, "%s, profile %s; tested %.10s, expires %.10s",
+                                  certificate->cluster.name, certificate->profile.name,
+                                  certificate->started, certificate->expires));
+    certificate_line(out, "version", arena_printf(arena, "Ordeal %s", certificate->ordeal));
     if (scenarios) {
         buffer_printf(out, "\n%-32s %-13s %14s  %-24s %s\n", "scenario", "verdict", "RTO", "RPO",
                       "measured");
@@ -92,14 +105,22 @@ static void put_summary(const struct certificate *certificate, bool scenarios, s
     put_longest(arena, certificate, out);
     EACH (warning, certificate->warnings)
         if (is_drive_warning(*warning))
-            put_indented(out, LABEL, "warning", *warning);
+            certificate_line(out, "warning", *warning);
     EACH (scenario, certificate->scenarios)
         if (scenario->note != NULL)
-            put_indented(out, LABEL, "note",
-                         arena_printf(arena, "%s: %s", scenario->name, note_text(arena, scenario)));
+            certificate_line(
+                out, "note",
+                arena_printf(arena, "%s: %s", scenario->name, note_text(arena, scenario)));
+    EACH_KEY (directory, certificate->unfinished) {
+        const struct values attempt = values_in(certificate->unfinished, directory);
+
+        certificate_line(out, "earlier run",
+                         arena_printf(arena, "%s: %s", values_text(attempt, "scenario"),
+                                      attempt_text(arena, attempt)));
+    }
     EACH (gap, certificate->not_tested)
-        put_indented(out, LABEL, "not tested",
-                     arena_printf(arena, "%s %s (%s)", gap->kind, gap->name, gap->reason));
+        certificate_line(out, "not tested",
+                         arena_printf(arena, "%s %s (%s)", gap->kind, gap->name, gap->reason));
 }
 
 void certificate_text(const struct certificate *certificate, struct buffer *out)
