@@ -8,7 +8,9 @@
 #include "lib/base/path.h"
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/certificate/certificate.h"
+#include "orchestrator/certificate/preview.h"
 #include "orchestrator/certificate/render.h"
+#include "orchestrator/certificate/upgrade.h"
 
 enum { SECONDS_PER_DAY = 86400 };
 
@@ -18,8 +20,9 @@ struct certification {
     struct state state;
     struct signer signer;
     struct sequence sequence;
-    struct entries entries; /* one for each run of the sequence */
-    bool not_recovered;     /* the last run */
+    struct entries entries;    /* one for each run of the sequence */
+    const struct facts *facts; /* of the latest examination */
+    bool not_recovered;        /* the last run */
 };
 
 static enum status resumable(enum status status, struct error *err)
@@ -34,12 +37,12 @@ static enum status resumable(enum status status, struct error *err)
 static const char *relative_run(const struct certification *self, size_t index)
 {
     return arena_printf(self->arena, CERTIFICATE_RUNS "/%s",
-                        path_base(sequence_run_folder(&self->sequence, index)));
+                        path_base(self->sequence.parts[index].folder));
 }
 
 static bool has_run(const struct certification *self, size_t index)
 {
-    return access(sequence_run_folder(&self->sequence, index), F_OK) == 0;
+    return access(self->sequence.parts[index].folder, F_OK) == 0;
 }
 
 /* Without a journal, the orchestrator died before it had changed anything. */
@@ -116,6 +119,15 @@ static enum status take_earlier_runs(struct certification *self, struct error *e
 
 /* ---- new runs ---- */
 
+static void plan_run(struct certification *self, size_t index)
+{
+    const struct scenario *scenario = self->sequence.planned[index].scenario;
+
+    self->entries.items[index] = entry_of_scenario(scenario);
+    self->sequence.parts[index] = (struct part){
+        .name = scenario->name, .folder = sequence_run_folder(&self->sequence, index)};
+}
+
 static enum status make_way(struct certification *self, size_t index, struct error *err)
 {
     enum status status = certificate_withdraw(self->state.directory, err);
@@ -124,8 +136,44 @@ static enum status make_way(struct certification *self, size_t index, struct err
                            "the certification did not finish");
     if (status != STATUS_OK || !has_run(self, index))
         return status;
-    return state_set_aside(&self->state, relative_run(self, index), &self->entries.items[index],
-                           err);
+    TRY(state_set_aside(&self->state, relative_run(self, index), &self->entries.items[index], err));
+    plan_run(self, index);
+    return STATUS_OK;
+}
+
+static enum status dry_run(struct certification *self, size_t index, struct dry_run *ret_run,
+                           struct error *err)
+{
+    const struct sequence_options *runs = &self->options->runs;
+    struct engine_options options = {0};
+
+    TRY(runs->prepare(runs->argument, self->sequence.planned[index].scenario, &options, err));
+    options.risk_all_data = true; /* a finished run may have had that option */
+    return engine_dry_run(self->arena, options, self->facts, ret_run, err);
+}
+
+/* A failure stays, whatever has changed. */
+static enum status set_aside_outdated(struct certification *self, struct error *err)
+{
+    bool same_profile = strcmp(self->state.saved.profile, self->state.profile_sha256) == 0;
+
+    for (size_t i = 0; i < self->entries.count; i++) {
+        struct entry *entry = &self->entries.items[i];
+        struct dry_run now = {.scenario = entry->recorded};
+
+        if (!entry_is_final(entry) || entry->state == ENTRY_FAILED)
+            continue;
+        if (!same_profile)
+            TRY(dry_run(self, i, &now, err));
+        if (!entry->old_page_check && upgrade_same_scenario(entry->recorded, now.scenario))
+            continue;
+        entry->reason = arena_printf(self->arena, "the %s has changed since Ordeal %s",
+                                     entry->old_page_check ? "check of the pages" : "scenario",
+                                     self->state.saved.ordeal);
+        fprintf(stderr, "repeating %s: %s\n", entry->name, entry->reason);
+        TRY(make_way(self, i, err));
+    }
+    return state_finish_upgrade(&self->state, err);
 }
 
 /* STATUS_ABORTED or STATUS_REFUSED if no other run may follow. */
@@ -147,36 +195,68 @@ static enum status run_scenario(struct certification *self, size_t index, struct
     return STATUS_OK;
 }
 
+static const char *why_left_out(const struct certification *self, size_t index)
+{
+    if ((self->entries.items[index].aims & self->options->without) != 0)
+        return "left out with --without";
+    return self->options->risk_all_data
+               ? NULL
+               : scenario_data_risk(self->sequence.planned[index].scenario);
+}
+
 static void leave_out(struct certification *self)
 {
     for (size_t i = 0; i < self->entries.count; i++) {
         struct entry *entry = &self->entries.items[i];
-        const char *reason = NULL;
 
-        if ((entry->aims & self->options->without) != 0)
-            reason = "left out with --without";
-        else if (!self->options->risk_all_data)
-            reason = scenario_data_risk(self->sequence.planned[i].scenario);
-        if (entry_is_final(entry) || reason == NULL)
+        if (entry_is_final(entry) || why_left_out(self, i) == NULL)
             continue;
         self->entries.without |= entry->aims & TESTS_FLUSHES;
         entry->state = ENTRY_LEFT_OUT;
-        entry->reason = reason;
+        entry->reason = why_left_out(self, i);
     }
+}
+
+static bool is_due(const struct certification *self, size_t index)
+{
+    const struct entry *entry = &self->entries.items[index];
+
+    return why_left_out(self, index) == NULL &&
+           !(self->options->retry ? entry_has_decided(entry) : entry_is_final(entry));
+}
+
+/* Each run decides for itself later, and records why it was refused. */
+static enum status preview(struct certification *self, struct dry_run *runs, struct error *err)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(REPORT_BYTES);
+
+    for (size_t i = 0; i < self->entries.count; i++) {
+        enum status status = is_due(self, i) ? dry_run(self, i, &runs[i], err) : STATUS_OK;
+
+        if (status == STATUS_ABORTED)
+            return resumable(status, err);
+        if (status != STATUS_OK)
+            runs[i].obstacle = arena_strdup(self->arena, err->message);
+    }
+    preview_text(&self->entries, runs, &text);
+    fputs(buffer_text(&text), stderr);
+    return STATUS_OK;
 }
 
 static enum status run_remaining(struct certification *self, struct error *err)
 {
+    struct dry_run *expected = arena_array(self->arena, self->entries.count + 1, sizeof *expected);
     size_t kept = json_object_size(self->state.runs);
 
     if (self->state.resumed)
         fprintf(stderr, "resuming; %zu of %zu scenarios are finished\n", kept, self->entries.count);
+    TRY(preview(self, expected, err));
     for (size_t i = 0; i < self->entries.count; i++) {
         const struct entry *entry = &self->entries.items[i];
 
         if (engine_take_signals())
             return resumable(error_set(err, STATUS_ABORTED, "interrupted"), err);
-        if (!entry_is_final(entry) && entry->state != ENTRY_LEFT_OUT)
+        if (is_due(self, i) && !(entry_is_final(entry) && expected[i].obstacle != NULL))
             TRY(run_scenario(self, i, err));
     }
     return STATUS_OK;
@@ -189,9 +269,10 @@ static enum status examine(struct certification *self, struct error *err)
     const struct certification_options *options = self->options;
 
     fprintf(stderr, "examining the cluster\n");
-    enum status status = state_take_cluster(
-        &self->state,
-        doctor_examine(self->arena, options->topology, options->session, options->production), err);
+    const struct diagnosis *diagnosis =
+        doctor_examine(self->arena, options->topology, options->session, options->production);
+    enum status status = state_take_cluster(&self->state, diagnosis, err);
+    self->facts = diagnosis->facts;
     self->entries.asynchronous = self->state.saved.at_start.asynchronous;
     self->entries.withholds_promotion =
         ha_may(ha_of(options->topology, false), HA_REPOINT) && !options->topology->ha.allow_loss;
@@ -213,9 +294,7 @@ static void plan(struct certification *self)
 
         for (size_t j = 0; j < scenario->step_count; j++)
             parts_waive(&scenario->steps[j], self->options->without);
-        self->entries.items[i] = entry_of_scenario(scenario);
-        sequence->parts[i] =
-            (struct part){.name = scenario->name, .folder = sequence_run_folder(sequence, i)};
+        plan_run(self, i);
     }
 }
 
@@ -289,9 +368,12 @@ static enum status conduct(struct certification *self, struct certificate *ret_c
     TRY(state_open(self->arena, options->directory, options->topology, options->profile,
                    &self->state, err));
     plan(self);
+    TRY(upgrade_find_runs(&self->sequence, err));
     TRY(prepare_signer(self, err));
     TRY(take_earlier_runs(self, err));
     TRY(examine(self, err));
+    if (self->state.upgrading)
+        TRY(set_aside_outdated(self, err));
     leave_out(self);
     enum status status = run_remaining(self, err);
     if (status == STATUS_OK && !has_failed_run(self))

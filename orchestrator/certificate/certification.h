@@ -14,6 +14,7 @@ struct certification_options {
     unsigned without;    /* conditions, as in parts.h */
     int64_t days;        /* of validity, from the first start */
     bool production, risk_all_data;
+    bool retry; /* scenarios that have neither passed nor failed run again */
     struct sequence_options runs;
     /* STATUS_REFUSED if an orchestrator is still connected; gets `runs.argument`. */
     enum status (*require_idle)(void *argument, const char *run, struct error *err);

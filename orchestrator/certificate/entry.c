@@ -129,6 +129,10 @@ void entry_take(struct arena *arena, struct entry *entry, const struct result *r
 
     entry->state = state_of(result);
     entry->reason = arena_strdup(arena, reason_of(result, entry->state));
+    entry->recorded = json_own(arena, values_member_json(result->run->head.source, "scenario"));
+    RECORD_EACH (result->analysis->record, integrity, check)
+        entry->old_page_check |= check->skipped == NULL && (check->method == INTEGRITY_VERIFY ||
+                                                            check->method == INTEGRITY_CHECKSUMS);
     if (!entry_is_final(entry) || result->verdict == RUN_REFUSED)
         return;
     entry->tested = entry_has_decided(entry) ? parts_tested_by(result) : 0;
@@ -143,7 +147,7 @@ void entry_take(struct arena *arena, struct entry *entry, const struct result *r
             arena_printf(arena, "%s %s", versions->archiver, versions->archiver_version);
 }
 
-json_t *entry_json(const struct entry *entry)
+const char *entry_verdict(const struct entry *entry)
 {
     static const enum test_verdict verdicts[] = {[ENTRY_NOT_RUN] = TEST_NOT_RUN,
                                                  [ENTRY_LEFT_OUT] = TEST_LEFT_OUT,
@@ -152,11 +156,17 @@ json_t *entry_json(const struct entry *entry)
                                                  [ENTRY_INCONCLUSIVE] = TEST_INCONCLUSIVE,
                                                  [ENTRY_PASSED] = TEST_PASS,
                                                  [ENTRY_FAILED] = TEST_FAIL};
+
+    return test_verdict_words[verdicts[entry->state]];
+}
+
+json_t *entry_json(const struct entry *entry)
+{
     json_t *json = json_pack(
         "{s:o, s:o, s:s, s:o, s:s?, s:s?, s:n, s:n, s:s*}", "name", json_lossy_string(entry->name),
-        "title", json_lossy_string(entry->title), "verdict",
-        test_verdict_words[verdicts[entry->state]], "reason", json_lossy_string(entry->reason),
-        "directory", entry->directory, "sha256", entry->sha256, "rto", "rpo", "note", entry->note);
+        "title", json_lossy_string(entry->title), "verdict", entry_verdict(entry), "reason",
+        json_lossy_string(entry->reason), "directory", entry->directory, "sha256", entry->sha256,
+        "rto", "rpo", "note", entry->note);
 
     json_object_update(json, entry->measured);
     return json;

@@ -9,7 +9,7 @@ enum entry_state {
     ENTRY_NOT_RUN,
     ENTRY_LEFT_OUT,   /* by --without, or for lack of --risk-all-data */
     ENTRY_UNFINISHED, /* interrupted, refused or not recovered, without a failure: it is repeated */
-    /* The others are final. */
+    /* The others are final, except for --retry and an upgrade. */
     ENTRY_UNSUPPORTED,
     ENTRY_INCONCLUSIVE,
     ENTRY_PASSED,
@@ -27,6 +27,8 @@ struct entry {
     int64_t lost;                   /* commits */
     const char *archiver;           /* with its version, or NULL */
     json_t *measured, *limitations; /* NULL without a run */
+    json_t *recorded;               /* the scenario, as its run recorded it */
+    bool old_page_check;            /* by a base backup, which accepts most garbage */
 };
 
 struct entry entry_of_scenario(const struct scenario *scenario);
@@ -35,6 +37,7 @@ void entry_take(struct arena *arena, struct entry *entry, const struct result *r
 bool entry_is_final(const struct entry *entry);
 /* It passed or failed. */
 bool entry_has_decided(const struct entry *entry);
+const char *entry_verdict(const struct entry *entry);
 /* An item of `scenarios` in certificate.json; the caller owns it. */
 json_t *entry_json(const struct entry *entry);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/certificate/state.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -35,11 +36,14 @@ static enum status begin_anew(struct error *err)
 static json_t *state_json(const struct state *state, struct values cluster, struct values at_start,
                           json_t *warnings)
 {
+    const char *version = state->upgrading ? state->saved.ordeal : ordeal_version;
+    const char *profile = state->upgrading ? state->saved.profile : state->profile_sha256;
+
     return json_pack("{s:s, s:s, s:I, s:s, s:s, s:o, s:o, s:o, s:O, s:O}", "schema", schema,
-                     "ordeal", ordeal_version, "started_s", (json_int_t) state->started, "topology",
-                     state->topology_sha256, "profile", state->profile_sha256, "cluster",
-                     values_json(cluster), "at_start", values_json(at_start), "warnings", warnings,
-                     "runs", state->runs, "unfinished", state->unfinished);
+                     "ordeal", version, "started_s", (json_int_t) state->started, "topology",
+                     state->topology_sha256, "profile", profile, "cluster", values_json(cluster),
+                     "at_start", values_json(at_start), "warnings", warnings, "runs", state->runs,
+                     "unfinished", state->unfinished);
 }
 
 static enum status save(const struct state *state, struct error *err)
@@ -77,7 +81,8 @@ static enum status load(struct state *state, struct error *err)
     TRY(saved_state_load(state->arena, json, &state->saved, err));
     if (strcmp(saved->topology, state->topology_sha256) != 0)
         return error_set(err, STATUS_REFUSED, "the topology file has changed");
-    if (strcmp(saved->profile, state->profile_sha256) != 0)
+    state->upgrading = strcmp(saved->ordeal, ordeal_version) != 0;
+    if (!state->upgrading && strcmp(saved->profile, state->profile_sha256) != 0)
         return error_set(err, STATUS_REFUSED,
                          "the profile or one of its scenarios has changed since Ordeal %s began it",
                          saved->ordeal);
@@ -279,6 +284,12 @@ enum status state_take_cluster(struct state *state, const struct diagnosis *diag
 
 /* ---- runs ---- */
 
+enum status state_finish_upgrade(struct state *state, struct error *err)
+{
+    state->upgrading = false;
+    return save(state, err);
+}
+
 enum status state_keep_run(struct state *state, const char *run, struct entry *entry,
                            struct error *err)
 {
@@ -308,11 +319,14 @@ enum status state_set_aside(struct state *state, const char *run, const struct e
 {
     const char *place = free_place(state, run), *parent = state_path(state, CERTIFICATE_UNFINISHED);
 
+    assert(entry->state != ENTRY_FAILED);
     if (mkdir(parent, 0755) != 0 && errno != EEXIST)
         return error_system(err, "could not create %s", parent);
     json_object_set_new(state->unfinished, place,
-                        json_pack("{s:o, s:o}", "scenario", json_lossy_string(entry->name),
-                                  "reason", json_lossy_string(entry->reason)));
+                        json_pack("{s:o, s:o, s:s*}", "scenario", json_lossy_string(entry->name),
+                                  "reason", json_lossy_string(entry->reason), "verdict",
+                                  entry_is_final(entry) ? entry_verdict(entry) : NULL));
+    json_object_del(state->runs, run);
     TRY(save(state, err));
     if (rename(state_path(state, run), state_path(state, place)) != 0)
         return error_system(err, "could not move %s", state_path(state, run));

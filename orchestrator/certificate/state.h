@@ -15,7 +15,8 @@
 struct state {
     struct arena *arena;
     const char *directory;
-    bool resumed; /* the file existed */
+    bool resumed;   /* the file existed */
+    bool upgrading; /* another version wrote it, and its runs may be outdated */
     time_t started;
     const char *topology_sha256, *profile_sha256;
     struct saved_state saved; /* as it was loaded, or first saved by state_take_cluster() */
@@ -25,7 +26,8 @@ struct state {
 
 /*
  * Makes or opens the directory, and locks it for as long as the arena lives. STATUS_REFUSED if it
- * holds anything but a certification of this topology and profile, with its runs unchanged.
+ * holds anything but a certification of this topology and profile, with its runs unchanged. The
+ * profile may differ after an upgrade.
  */
 MUST_CHECK enum status state_open(struct arena *arena, const char *directory,
                                   const struct topology *topology, const struct profile *profile,
@@ -40,7 +42,9 @@ MUST_CHECK enum status state_take_cluster(struct state *state, const struct diag
  */
 MUST_CHECK enum status state_keep_run(struct state *state, const char *run, struct entry *entry,
                                       struct error *err);
-/* Moves an unfinished run out of the way of its repetition. */
+/* After all outdated runs were set aside: the file names this version and its profile. */
+MUST_CHECK enum status state_finish_upgrade(struct state *state, struct error *err);
+/* Moves a run that has not failed out of the way of its repetition. */
 MUST_CHECK enum status state_set_aside(struct state *state, const char *run,
                                        const struct entry *entry, struct error *err);
 const char *state_path(const struct state *state, const char *relative);

@@ -50,6 +50,7 @@ static enum status read_flags(const struct invocation *invocation,
         status = parts_parse(list, &options->without, err);
     options->production = invocation_flag(invocation, "production");
     options->risk_all_data = invocation_flag(invocation, "risk-all-data");
+    options->retry = invocation_flag(invocation, "retry");
     options->directory = invocation_option(invocation, "output");
     if (status == STATUS_OK && (options->directory == NULL || options->directory[0] == '\0'))
         return error_set(err, STATUS_USAGE,
@@ -96,6 +97,10 @@ static void print_certificate(const struct certifying *self, const struct certif
         return;
     }
     certificate_text(certificate, &text);
+    if (certificate->verdict == CERTIFIED_INCOMPLETE)
+        certificate_line(&text, "next",
+                         "remove the cause and repeat the command with --retry, or accept a "
+                         "missing part with --without");
     printf("%scertificate %s/" CERTIFICATE_HTML "\n", buffer_text(&text), self->options.directory);
 }
 
@@ -134,6 +139,9 @@ static const struct command_option options[] = {
              "drive-failure, drive-stall, hung-drive or flushes; may be repeated, or a list with "
              "commas"},
     {.name = "days", .value = "N", .help = "days until the certificate expires (default: 90)"},
+    {.name = "retry",
+     .help = "run the inconclusive and unsupported scenarios in DIR again; the certificate shows "
+             "every attempt"},
     OPTION_PRODUCTION,
     OPTION_RISK_ALL_DATA,
     {.name = "json", .help = "print certificate.json instead of the summary"},
@@ -155,7 +163,8 @@ const struct command command_certify = {
             "commits.\n\n"
             "After an interruption, the same command resumes: it keeps the finished scenarios, "
             "including those that failed, and cleans up and repeats the interrupted one. It "
-            "refuses if the cluster, the topology or the profile has changed.",
+            "refuses if the cluster, the topology or the profile has changed. After an upgrade, it "
+            "also repeats the scenarios that have changed.",
     .options = options,
     .run = run_certify,
 };

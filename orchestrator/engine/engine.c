@@ -431,10 +431,10 @@ static void expect_duration(struct engine *engine)
                     engine->options->delay_ms + engine_expected_ms(engine->scenario) + watch_ms);
 }
 
-/* Before anything is changed. Every failure here is a refusal, not an abort. */
-static enum status begin(struct engine *engine, struct error *err)
+enum status engine_preflight(struct engine *engine, struct error *err)
 {
     assert(engine->stage == STAGE_UNTOUCHED && engine->journal != NULL);
+    journal_start(engine);
     expect_duration(engine);
     engine_phase(engine, PHASE_PREFLIGHT);
     actions_warn_of_owed(engine);
@@ -446,7 +446,13 @@ static enum status begin(struct engine *engine, struct error *err)
     }
     TRY(cluster_wait(engine->cluster, clocks_known, engine, deadline_in_ms(CONNECT_MS), err));
     TRY(preflight_run(engine, err));
-    TRY(fit_settings(engine, err));
+    return fit_settings(engine, err);
+}
+
+/* Before anything is changed. Every failure here is a refusal, not an abort. */
+static enum status begin(struct engine *engine, struct error *err)
+{
+    TRY(engine_preflight(engine, err));
     TRY(stop_queries_check(engine, err));
     EACH_PART_WITH (part, engine, confirm)
         TRY(part->confirm(engine, err));
@@ -557,7 +563,6 @@ static enum status run_blocked(const struct engine_options *options,
         engine_free(engine);
         return status;
     }
-    journal_start(engine);
     conduct(engine);
     journal_close(engine->journal);
     engine->journal = NULL;

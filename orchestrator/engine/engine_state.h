@@ -79,6 +79,7 @@ struct engine {
 /* ---- engine.c ---- */
 struct engine *engine_new(const struct engine_options *options);
 void engine_free(struct engine *engine);
+MUST_CHECK enum status engine_preflight(struct engine *engine, struct error *err);
 /* Dials every node, heeds signals; STATUS_OK when all of them answer. */
 MUST_CHECK enum status engine_connect(struct engine *engine, struct error *err);
 void engine_outcome(struct engine *engine, enum run_outcome outcome, const struct error *reason);

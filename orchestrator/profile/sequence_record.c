@@ -222,14 +222,27 @@ static enum status load_unrecorded(struct sequence *sequence, bool rewrite, stru
 
 /* ---- either ---- */
 
+/* A certification may repeat a run after later ones. If it dies there, that run has no result. */
 const char *sequence_last_run(struct arena *arena, const char *folder)
 {
-    struct sequence found = find_runs(arena, folder);
+    OWNED_DIR DIR *directory = has_journal(arena, folder) ? NULL : opendir(folder);
+    const char *last = NULL;
+    size_t highest = 0;
 
-    for (size_t i = has_journal(arena, folder) ? 0 : found.wanted; i > 0; i--)
-        if (has_journal(arena, found.parts[i - 1].folder))
-            return found.parts[i - 1].folder;
-    return NULL;
+    for (struct dirent *entry; directory != NULL && (entry = readdir(directory)) != NULL;) {
+        const char *run = path_in(arena, folder, entry->d_name);
+        size_t rank = number_of(entry->d_name);
+
+        if (rank == 0 || !has_journal(arena, run))
+            continue;
+        if (access(path_in(arena, run, "result.json"), F_OK) != 0)
+            rank += MOST_RUNS;
+        if (rank > highest) {
+            highest = rank;
+            last = run;
+        }
+    }
+    return last;
 }
 
 bool sequence_is_in(const char *folder)

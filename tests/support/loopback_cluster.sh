@@ -7,7 +7,7 @@
 # The script runs again with its own network, /etc/hosts, /tmp and process IDs, so nothing leaves it and everything
 # ends with it. The hosts are db1.test, db2.test and app.test; $primary, $standby and $client may name their nodes.
 # Afterward the working directory is /tmp, which has topology.yaml. With $checksums set, pages have checksums.
-# The servers are in memory, or on the file system of $device.
+# The servers are in memory, or on the file system of $device. $agents may name the programs of an earlier release.
 set -euo pipefail
 programs=$(realpath "$1")
 bin=$(pg_config --bindir)
@@ -106,10 +106,23 @@ sql() {
 }
 
 start_agent() { # NODE HOST
-    mkdir "state-$2"
+    mkdir -p "state-$2"
     printf 'schema: ordeal/policy-1\ntarget: yes\n' >"state-$2/policy.yaml"
-    on_node "$2" "$programs/ordeald" --node "$1" --listen "$2.test:7432" --ca pki/ca.crt \
+    on_node "$2" "${agents:-$programs}/ordeald" --node "$1" --listen "$2.test:7432" --ca pki/ca.crt \
         --certificate "pki/$1.crt" --key "pki/$1.key" --state "$work/state-$2" 2>"$2.log" &
+}
+
+start_agents() {
+    start_agent "$primary" db1
+    start_agent "$standby" db2
+    start_agent "$client" app
+}
+
+upgrade_agents() {
+    local job
+    for job in $(jobs -p); do pkill -P "$job"; done
+    wait
+    agents=$programs start_agents
 }
 
 cat >topology.yaml <<YAML
@@ -133,6 +146,4 @@ YAML
 set_up_host
 start_servers
 expect 0 "pki/$client.crt" pki init pki -t topology.yaml
-start_agent "$primary" db1
-start_agent "$standby" db2
-start_agent "$client" app
+start_agents

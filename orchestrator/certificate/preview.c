@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/certificate/preview.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/certificate/render.h"
+
+/* As if every scenario passed that can run. */
+static struct entries at_best(struct arena *arena, const struct entries *entries,
+                              const struct dry_run *runs)
+{
+    struct entries best = *entries;
+
+    best.items = arena_array(arena, best.count + 1, sizeof *best.items);
+    for (size_t i = 0; i < best.count; i++) {
+        struct entry *entry = &best.items[i];
+
+        *entry = entries->items[i];
+        if (runs[i].obstacle != NULL) {
+            entry->state = ENTRY_UNSUPPORTED;
+            entry->reason = runs[i].obstacle;
+        } else if (runs[i].scenario != NULL) {
+            entry->state = ENTRY_PASSED;
+            entry->tested = entry->aims;
+        }
+    }
+    return best;
+}
+
+static void put_gaps(struct arena *arena, const struct entries *best, struct buffer *out)
+{
+    const struct values gaps =
+        values_in((struct values){json_own(arena, verdict_json(arena, best))}, "not_tested");
+    const char *all = "", *required = "";
+
+    EACH (entry, *best)
+        if (entry->state == ENTRY_UNSUPPORTED)
+            certificate_line(out, "cannot run",
+                             arena_printf(arena, "%s (%s)", entry->name, entry->reason));
+    for (size_t i = 0; i < values_count(gaps); i++) {
+        const struct values gap = values_at(gaps, i);
+
+        if (strcmp(values_text(gap, "kind"), "part") != 0)
+            continue;
+        all = arena_printf(arena, "%s, %s", all, values_text(gap, "name"));
+        if (!values_is_true(gap, "accepted"))
+            required = arena_printf(arena, "%s,%s", required, values_text(gap, "name"));
+    }
+    if (all[0] != '\0')
+        certificate_line(out, "will omit", all + 2);
+    if (required[0] != '\0')
+        certificate_line(
+            out, "warning",
+            arena_printf(arena, "the certificate can pass only with --without %s", required + 1));
+}
+
+void preview_text(const struct entries *entries, const struct dry_run *runs, struct buffer *out)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct entries best = at_best(arena, entries, runs);
+    double minutes = 0, gib = 0;
+    size_t count = 0;
+
+    for (const struct dry_run *run = runs; run < runs + entries->count; run++) {
+        if (run->scenario == NULL || run->obstacle != NULL)
+            continue;
+        count++;
+        minutes += (double) run->expected_ms / 60000;
+        gib += run->wal_mib / 1024;
+    }
+    put_gaps(arena, &best, out);
+    if (count == 0)
+        return;
+    certificate_line(
+        out, "expected",
+        arena_printf(
+            arena, "%zu scenario%s in about %.0f min; %s", count, count == 1 ? "" : "s",
+            ceil(minutes),
+            !isfinite(gib) ? "load.wal-rate in the topology would tell how much WAL they write"
+            : gib > 0      ? arena_printf(arena, "up to about %.1f GiB of WAL", ceil(gib * 10) / 10)
+                           : "no load is stated, so only the scenarios' own workloads write WAL"));
+}

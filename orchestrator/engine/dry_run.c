@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/engine/dry_run.h"
+
+#include <ftw.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/audit/costs.h"
+#include "orchestrator/engine/engine_state.h"
+
+enum { ASK_MS = 15000 };
+
+/* A run asks this only when the step begins. Peers and daemons are chosen then, too. */
+static const char *obstacle_of(struct engine *engine, const struct step *step,
+                               const struct ha_state *state)
+{
+    const struct target_scope scope = {
+        .topology = engine->topology, .state = state, .random = &engine->method.random};
+    struct target_nodes targets = {0};
+    struct error error = {0};
+
+    if (step->kind != STEP_FAULT || step->optional || step->node_count > 0 ||
+        step->fault->executor == EXECUTE_POWER || usage_matters(&step->target) ||
+        target_resolve(engine->arena, &step->target, &scope, &targets, &error) != STATUS_OK)
+        return NULL;
+    for (size_t i = 0; i < targets.count; i++) {
+        const char *node = targets.nodes[i]->name;
+        OWNED_JSON json_t *answer = NULL;
+
+        if (cluster_call(
+                engine->cluster, node,
+                REQUEST_OF(fault_supported, .fault = step->fault->name, .params = {step->params}),
+                ASK_MS, &answer, &error) == STATUS_OK &&
+            fault_check_answer(step->fault, answer, &error) != STATUS_OK)
+            return arena_printf(engine->arena, "%s: %s", node, error.message);
+    }
+    return NULL;
+}
+
+static enum status inspect(struct arena *arena, struct engine *engine, const struct facts *facts,
+                           struct dry_run *ret_run, struct error *err)
+{
+    const struct preflight *preflight = &engine->preflight;
+    enum status status = engine_preflight(engine, err);
+    const struct scenario *scenario = engine->scenario;
+    const char *obstacle = status == STATUS_OK ? NULL : preflight->refusal.message;
+
+    if (status != STATUS_OK &&
+        (preflight->refusals == 0 || preflight->refusals != preflight->refusals_of_scenario))
+        return status;
+    for (size_t i = 0; i < scenario->step_count && obstacle == NULL; i++)
+        obstacle = obstacle_of(engine, &scenario->steps[i], &facts->state);
+    *ret_run = (struct dry_run){.obstacle = obstacle != NULL ? arena_strdup(arena, obstacle) : NULL,
+                                .scenario = json_own(arena, scenario_json(scenario)),
+                                .expected_ms = engine_expected_ms(scenario),
+                                .wal_mib = 0};
+    return STATUS_OK;
+}
+
+static int remove_entry(const char *path, const struct stat *info, int type, struct FTW *walk)
+{
+    (void) info, (void) type, (void) walk;
+    return remove(path);
+}
+
+enum status engine_dry_run(struct arena *arena, struct engine_options options,
+                           const struct facts *facts, struct dry_run *ret_run, struct error *err)
+{
+    const char *parent = getenv("TMPDIR");
+    char *folder = arena_printf(arena, "%s/ordeal-preflight-XXXXXX",
+                                parent != NULL && parent[0] != '\0' ? parent : "/tmp");
+    OWNED_FILE FILE *nowhere = fopen("/dev/null", "we");
+
+    if (nowhere == NULL || mkdtemp(folder) == NULL)
+        return error_system(err, "could not create %s", folder);
+    options.folder = folder;
+    struct engine *engine = engine_new(&options);
+    progress_free(engine->progress);
+    engine->progress =
+        progress_new(nowhere, &(struct progress_options){.scenario = options.scenario->name,
+                                                         .directory = folder});
+    enum status status = journal_open(folder, NULL, NULL, &engine->journal, err);
+    if (status == STATUS_OK) {
+        status = inspect(arena, engine, facts, ret_run, err);
+        engine_close(engine);
+    }
+    if (engine->signals > 0)
+        status = error_set(err, STATUS_ABORTED, "interrupted");
+    engine_free(engine);
+    nftw(folder, remove_entry, 4, FTW_DEPTH | FTW_PHYS);
+    return status;
+}
