@@ -1,9 +1,14 @@
 # SPDX-License-Identifier: MIT
-# The profile `standard`, failures at the worst moment under load, and failures of the drives.
-# Certify with it before a cluster goes into production.
+# The profile `standard`, failures at the worst moment under load, failures of the drives and the
+# DCS, a switchover, and a restore of the cluster's own backup. Certify with it before
+# a cluster goes into production.
 schema: ordeal/profile-1
 title: Full certification
 scenarios:
+  - restore-cluster-backup # first, so that it does not replay the WAL of the others
+  - switchover
+  - dcs-member-loss
+  - primary-dcs-cut
   - standbys-cut-and-primary-kill
   - archive-and-primary-kill
   - power-loss-primary
@@ -18,6 +23,7 @@ scenarios:
   - backup-and-primary-loss
   - disk-stall
   - disk-hung
+  - disk-vanished-wal # before a rebuild can move pg_wal to the data volume
   - disk-vanished
   - flushes # only with --risk-all-data
 # A cluster may lack what any of them needs. A certificate is incomplete if that leaves a part
@@ -26,6 +32,9 @@ optional: [standbys-cut-and-primary-kill, archive-and-primary-kill, power-loss-p
            primary-isolated, both-standbys-loss, memory-to-swap, primary-oom, multixact-sessions,
            connect-storm-fixed-rate, backend-oom-before-checkpoint, replay-behind-and-primary-loss,
            backup-and-primary-loss, disk-stall, disk-hung, disk-vanished, flushes]
+# These do not apply to every cluster. Where one cannot run, it is listed as not tested.
+where-possible: [restore-cluster-backup, switchover, dcs-member-loss, primary-dcs-cut,
+                 disk-vanished-wal]
 checks:
   backup: { max-age: 192h } # allows weekly base backups
   integrity: {} # every page of every member: in primary-oom and flushes

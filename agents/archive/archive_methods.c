@@ -16,6 +16,7 @@
 #include "lib/base/owned.h"
 #include "lib/kernel/proc_work.h"
 #include "lib/os/work.h"
+#include "lib/pg/backup_mark.h"
 #include "lib/pg/wal_segment.h"
 
 enum { MINUTE = 60000, HOUR = 60 * MINUTE, BUSY_MS = 1000, BACKLOG_POLL_MS = 200 };
@@ -175,11 +176,24 @@ static enum status make_backup(const struct method_call *call, struct error *err
     }
 }
 
+/* For the rest of this job's process. */
+static enum status mark_backups(struct error *err)
+{
+    static char variables[][64] = {BACKUP_MARK_VARIABLES};
+
+    for (size_t i = 0; i < sizeof variables / sizeof *variables; i++)
+        if (putenv(variables[i]) != 0)
+            return error_system(err, "could not set %s", variables[i]);
+    return STATUS_OK;
+}
+
 static enum status back_up(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     int64_t begun_ns = clock_boot_ns();
     enum status status = backup_service_begin(call->session, err);
 
+    if (status == STATUS_OK)
+        status = mark_backups(err);
     if (status == STATUS_OK)
         status = make_backup(call, err);
     backup_service_end(call->session);

@@ -21,6 +21,7 @@
 #include "lib/os/owner.h"
 #include "lib/os/process.h"
 #include "lib/os/program_output.h"
+#include "lib/pg/backup_mark.h"
 
 enum { SETTLE_MS = 2000, PACE_MS = 2, REAP_MS = 5000 };
 enum { BOARD_STATE, BOARD_READ_BYTES, BOARD_EXIT_CODE, BOARD_ERROR /* a text */ };
@@ -107,7 +108,9 @@ static enum state watch(const struct undo_record *record, struct process *archiv
 static int back_up(void *argument, struct burden_board *board)
 {
     const struct undo_record *record = *(const struct undo_record **) argument;
-    const struct process_spec spec = {.argv = record->argv.items, .user = record->user};
+    const char *const mark[] = {BACKUP_MARK_VARIABLES, NULL}; /* it may finish before the kill */
+    const struct process_spec spec = {
+        .argv = record->argv.items, .env = mark, .user = record->user};
     struct process archiver;
     struct error failure = {0};
     int output = -1;

@@ -39,14 +39,25 @@ static void not_checked(const struct inquiry *inquiry, const char *what, const c
 static enum status ask_reader(void *argument, struct arena *arena, json_t *argv,
                               const char **ret_text, struct error *err)
 {
-    const struct inquiry *inquiry = argument;
+    const struct facts *facts = argument;
+    struct cluster *cluster = facts->ha->cluster;
     const struct archive_ask_reply *reply = NULL;
 
-    TRY(CLUSTER_CALL(arena, inquiry->cluster, inquiry->reader, archive_ask, ASK_MS + ANSWER_MS,
-                     &reply, err, .run = cluster_run(inquiry->cluster), .timeout_ms = KNOWN(ASK_MS),
-                     .argv = texts_of_json(arena, argv)));
+    TRY(CLUSTER_CALL(arena, cluster, archiver_reader(facts->topology)->name, archive_ask,
+                     ASK_MS + ANSWER_MS, &reply, err, .run = cluster_run(cluster),
+                     .timeout_ms = KNOWN(ASK_MS), .argv = texts_of_json(arena, argv)));
     *ret_text = reply->text;
     return STATUS_OK;
+}
+
+enum status origin_is_marked(struct facts *facts, const char *backup, bool *ret_marked,
+                             struct error *err)
+{
+    struct archive_use use = archiver_use(facts->topology);
+
+    use.backup = backup;
+    return use.archiver->is_marked(&use, &(struct archiver_asker){ask_reader, facts}, ret_marked,
+                                   err);
 }
 
 static void identify(struct inquiry *inquiry, struct values newest)
@@ -57,7 +68,7 @@ static void identify(struct inquiry *inquiry, struct values newest)
     struct error error = {0};
 
     use.backup = values_text(newest, "name");
-    if (use.archiver->identify(&use, &(struct archiver_asker){ask_reader, inquiry}, &system,
+    if (use.archiver->identify(&use, &(struct archiver_asker){ask_reader, inquiry->facts}, &system,
                                &error) != STATUS_OK)
         not_checked(inquiry, "system identifier", error.message);
     if (system.identifier == 0)

@@ -7,6 +7,7 @@
 #include "lib/base/owned.h"
 #include "orchestrator/analysis/expectations.h"
 #include "orchestrator/analysis/outage/outage.h"
+#include "orchestrator/audit/cluster_backup.h"
 #include "orchestrator/certificate/flushes.h"
 
 enum { IO_TIMEOUT_MS = 30000 }; /* Linux's default timeout of an NVMe command */
@@ -32,6 +33,10 @@ static const struct certificate_part parts[] = {
      "kept the primary's drive hung until a failover"},
     {"flushes", "Power loss of all database nodes", TESTS_FLUSHES,
      "cut the power of all nodes under --risk-all-data"},
+    {"wal-drive", "Failure of the primary's separate WAL drive", TESTS_WAL_DRIVE,
+     "caused a failover by failing all I/O of the primary's WAL volume"},
+    {"cluster-backup", "Restore of the cluster's own backup", TESTS_CLUSTER_BACKUP,
+     "restored a base backup that the cluster took itself"},
     {0},
 };
 
@@ -71,6 +76,8 @@ enum status parts_parse(const char *list, unsigned *conditions, struct error *er
         if (part == NULL)
             return unknown_part(list, length, err);
         *conditions |= part->conditions;
+        if (part->conditions == CAUSES_DRIVE_FAILURE) /* then no drive is to be failed */
+            *conditions |= TESTS_WAL_DRIVE;
         list += length;
     } while (*list++ == ',');
     return STATUS_OK;
@@ -98,6 +105,16 @@ static unsigned stall_of(unsigned conditions, bool until_failover, int64_t hold_
     return until_failover ? TESTS_HUNG_DRIVE : hold_ms >= IO_TIMEOUT_MS ? TESTS_DRIVE_STALL : 0;
 }
 
+/* The failure of a separate WAL volume says nothing about that of the data. */
+static unsigned by_volume(unsigned conditions, struct values params)
+{
+    const char *volume = values_text(params, "volume");
+
+    if ((conditions & CAUSES_DRIVE_FAILURE) == 0 || volume == NULL || strcmp(volume, "wal") != 0)
+        return conditions;
+    return (conditions & ~(unsigned) CAUSES_DRIVE_FAILURE) | TESTS_WAL_DRIVE;
+}
+
 static unsigned aimed_at_by_fault(const struct step *step)
 {
     unsigned conditions = conditions_of(step->fault, step->params, NULL);
@@ -105,8 +122,9 @@ static unsigned aimed_at_by_fault(const struct step *step)
     conditions |= stall_of(conditions, step->until_failover, step->hold_ms);
     if (step->risks_all_data && (conditions & CAUSES_POWER_LOSS) != 0)
         conditions |= TESTS_FLUSHES;
-    return target_has_role(&step->target, "primary") ? conditions
-                                                     : conditions & ~(unsigned) TESTS_DRIVE;
+    return target_has_role(&step->target, "primary")
+               ? by_volume(conditions, (struct values){step->params})
+               : conditions & ~(unsigned) TESTS_DRIVE;
 }
 
 /* With all nodes off, no standby can take over. */
@@ -120,7 +138,8 @@ unsigned parts_aimed_at(const struct scenario *scenario)
 {
     const struct values checks = {scenario->checks};
     unsigned conditions = (values_has(checks, "archive") ? TESTS_ARCHIVE : 0) |
-                          (values_has(checks, "restore") ? TESTS_RESTORE : 0);
+                          (values_has(checks, "restore") ? TESTS_RESTORE : 0) |
+                          (cluster_backup_is_required(scenario) ? TESTS_CLUSTER_BACKUP : 0);
 
     for (size_t i = 0; i < scenario->step_count; i++)
         if (scenario->steps[i].kind == STEP_FAULT)
@@ -200,7 +219,8 @@ static unsigned tested_by_fault(const struct result *result, const struct inject
     if (passed_by_undo(result, injected)) /* a drive that has failed does not come back */
         conditions &= ~(unsigned) CAUSES_DRIVE_FAILURE;
     return hit_primary(result, injected) && has_decided(result, "failover-time")
-               ? conditions | tested_stall(result, injected, conditions)
+               ? by_volume(conditions, injected->params) |
+                     tested_stall(result, injected, conditions)
                : conditions & ~(unsigned) (TESTS_NODE_LOSS | TESTS_DRIVE);
 }
 
@@ -219,10 +239,18 @@ static bool met_backlog(const struct result *result)
     return false;
 }
 
+static const char *restored_cluster_backup(const struct result *result)
+{
+    const struct event_backup *backup = RECORD_LAST(result->analysis->record, backup);
+
+    return backup != NULL && has_decided(result, "restore") ? backup->cluster_backup : NULL;
+}
+
 unsigned parts_tested_by(const struct result *result)
 {
     unsigned conditions = (has_decided(result, "archive") ? TESTS_ARCHIVE : 0) |
-                          (has_decided(result, "restore") ? TESTS_RESTORE : 0);
+                          (has_decided(result, "restore") ? TESTS_RESTORE : 0) |
+                          (restored_cluster_backup(result) != NULL ? TESTS_CLUSTER_BACKUP : 0);
 
     EACH (fault, result->faults) {
         conditions |= tested_by_fault(result, fault);
@@ -239,7 +267,9 @@ const char *parts_note(struct arena *arena, const struct result *result, unsigne
     if ((tested & TESTS_FLUSHES) != 0)
         return flushes_note(arena, result);
     if ((tested & (TESTS_DRIVE_STALL | TESTS_HUNG_DRIVE)) == 0)
-        return NULL;
+        return (tested & TESTS_CLUSTER_BACKUP) != 0
+                   ? arena_printf(arena, "from the base backup %s", restored_cluster_backup(result))
+                   : NULL;
     EACH (fault, result->faults)
         reset = reset || fault->reset;
     return arena_printf(arena, "%s%s",

@@ -17,9 +17,13 @@ enum {
     TESTS_DRIVE_STALL = 1 << 21,
     TESTS_HUNG_DRIVE = 1 << 22,
     TESTS_FLUSHES = 1 << 23,
+    TESTS_WAL_DRIVE = 1 << 24,
+    TESTS_CLUSTER_BACKUP = 1 << 25,
     TESTS_DRIVE = CAUSES_DRIVE_FAILURE | TESTS_DRIVE_STALL | TESTS_HUNG_DRIVE,
     /* Required only by a profile that aims at them: */
     TESTS_ON_REQUEST = TESTS_WORST_MOMENT | TESTS_DRIVE | TESTS_FLUSHES,
+    /* Listed only by a profile that aims at them, and required only where they can be tested: */
+    TESTS_WHERE_POSSIBLE = TESTS_WAL_DRIVE | TESTS_CLUSTER_BACKUP,
 };
 
 struct certificate_part {

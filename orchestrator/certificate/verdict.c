@@ -24,6 +24,15 @@ static const struct entry *first_failure(const struct entries *entries, unsigned
 
 /* ---- parts ---- */
 
+static bool is_listed(const struct entries *entries, const struct certificate_part *part)
+{
+    unsigned hidden = TESTS_WHERE_POSSIBLE;
+
+    EACH (entry, *entries)
+        hidden &= ~entry->aims;
+    return (part->conditions & hidden) == 0;
+}
+
 static bool is_tested(const struct entries *entries, const struct certificate_part *part)
 {
     unsigned tested = 0;
@@ -67,12 +76,12 @@ static bool is_waived(const struct entries *entries, const struct certificate_pa
     EACH (entry, *entries)
         unasked &= ~entry->aims;
     /* Profiles from before the storage parts may have optional drive scenarios, but no flushes. */
-    if ((unasked & TESTS_FLUSHES) != 0) {
+    if ((unasked & TESTS_FLUSHES) != 0)
         unasked |= TESTS_DRIVE;
-        EACH (entry, *entries)
-            if (leaves_doubt(entry))
-                unasked &= ~entry->aims;
-    }
+    unasked |= TESTS_WHERE_POSSIBLE;
+    EACH (entry, *entries)
+        if (leaves_doubt(entry))
+            unasked &= ~entry->aims;
     return (entries->without & part->conditions) != 0 || (part->conditions & ~unasked) == 0;
 }
 
@@ -106,7 +115,8 @@ static json_t *parts_json(const struct entries *entries)
     json_t *list = json_array();
 
     for (const struct certificate_part *part = certificate_parts(); part->name != NULL; part++)
-        json_array_append_new(list, part_verdict_json(entries, part));
+        if (is_listed(entries, part))
+            json_array_append_new(list, part_verdict_json(entries, part));
     return list;
 }
 
@@ -143,7 +153,7 @@ static struct gaps find_gaps(struct arena *arena, const struct entries *entries)
     struct gaps gaps = {arena, json_array(), "", ""};
 
     for (const struct certificate_part *part = certificate_parts(); part->name != NULL; part++)
-        if (!is_tested(entries, part))
+        if (is_listed(entries, part) && !is_tested(entries, part))
             add_gap(&gaps, "part", part->name, why_untested(arena, entries, part),
                     is_waived(entries, part));
     EACH (entry, *entries)

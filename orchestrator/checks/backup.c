@@ -8,7 +8,21 @@
 #include "lib/base/units.h"
 #include "orchestrator/checks/check.h"
 
-/* Was that backup the one that the check restore took, and did a server come of it? */
+/* `from: earlier` passes over newer backups that Ordeal took. */
+static bool chose_newest(const struct record *record)
+{
+    const struct event_backup *chosen = RECORD_LAST(record, backup);
+    const struct run_backup *newest = NULL;
+
+    RECORD_EACH (record, backups, listed)
+        EACH (backup, listed->backups)
+            if (newest == NULL || backup->ended_s >= newest->ended_s)
+                newest = backup;
+    return chosen == NULL || chosen->cluster_backup == NULL ||
+           (newest != NULL && strcmp(newest->name, chosen->cluster_backup) == 0);
+}
+
+/* Did a server come of a backup from before the run? */
 static bool was_restored(const struct record *record)
 {
     const char *from = values_text(record->scenario->checks, "restore.from");
@@ -28,13 +42,14 @@ static int64_t age_of_newest_ms(const struct event_backups *event)
     return event->now_s > newest_s ? (event->now_s - newest_s) * 1000 : 0;
 }
 
-static void conclude(const struct event_backups *event, struct values params, bool restored,
-                     struct check_result *result)
+static void conclude(const struct event_backups *event, struct values params,
+                     const struct record *record, struct check_result *result)
 {
     int64_t keep = values_int(params, "keep").value, most_ms = values_int(params, "max-age").value;
     int64_t age_ms = age_of_newest_ms(event);
     size_t count = event->backups.count;
     const char *plural = count == 1 ? "" : "s";
+    bool restored = was_restored(record);
     char age[32], limit[32];
 
     units_duration_text(age_ms, age, sizeof age);
@@ -50,8 +65,11 @@ static void conclude(const struct event_backups *event, struct values params, bo
         check_conclude(result, VERDICT_FAIL, "the newest base backup was %s old, limit %s", age,
                        limit);
     else
-        check_conclude(result, VERDICT_PASS, "%zu base backup%s, the newest %s old%s", count,
-                       plural, age, restored ? "; a server was restored from it" : "");
+        check_conclude(
+            result, VERDICT_PASS, "%zu base backup%s, the newest %s old%s", count, plural, age,
+            !restored              ? ""
+            : chose_newest(record) ? "; a server was restored from it"
+                                   : "; a server was restored from the cluster's own newest");
     if (count > 0 && !restored)
         check_unjudged(result, "whether the newest base backup can be restored; "
                                "`restore: { from: earlier }` tests that");
@@ -71,7 +89,7 @@ static enum status evaluate(struct analysis *analysis, struct values params,
     else if (event->error != NULL)
         check_conclude(result, VERDICT_INCONCLUSIVE, "%s", event->error->message);
     else
-        conclude(event, params, was_restored(analysis->record), result);
+        conclude(event, params, analysis->record, result);
     return STATUS_OK;
 }
 

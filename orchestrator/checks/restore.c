@@ -574,7 +574,7 @@ static const struct param params[] = {
      .type = PARAM_CHOICE,
      .choices = "own|earlier|latest",
      .fallback = "own",
-     .help = "the base backup to restore: the run's (own), the newest from before the run "
+     .help = "the base backup to restore: the run's (own), the newest that Ordeal did not take "
              "(earlier), or the one that the archiver selects (latest)"},
     {.name = "max",
      .type = PARAM_DURATION,

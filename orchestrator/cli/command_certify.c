@@ -136,8 +136,8 @@ static const struct command_option options[] = {
     {.name = "without",
      .value = "PART",
      .help = "do without swap, oom, multixact, connection-storm, node-kill, archive, worst-moment, "
-             "drive-failure, drive-stall, hung-drive or flushes; may be repeated, or a list with "
-             "commas"},
+             "drive-failure, drive-stall, hung-drive, flushes, wal-drive or cluster-backup; may "
+             "be repeated, or a list with commas"},
     {.name = "days", .value = "N", .help = "days until the certificate expires (default: 90)"},
     {.name = "retry",
      .help = "run the inconclusive and unsupported scenarios in DIR again; the certificate shows "

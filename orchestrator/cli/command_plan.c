@@ -4,6 +4,7 @@
 
 #include "lib/base/owned.h"
 #include "orchestrator/audit/capacity.h"
+#include "orchestrator/audit/cluster_backup.h"
 #include "orchestrator/audit/costs.h"
 #include "orchestrator/audit/risk_gate.h"
 #include "orchestrator/cli/access.h"
@@ -28,6 +29,18 @@ static void print_cluster(const struct topology *topology, const struct ha_state
     fputs(buffer_text(&text), stdout);
 }
 
+static void write_backup(struct facts *facts, const struct scenario *scenario, struct buffer *text)
+{
+    const struct cluster_backup found = cluster_backup_find(facts, NULL);
+
+    if (found.name != NULL)
+        buffer_printf(text, "%s\n", found.text);
+    else if (cluster_backup_is_required(scenario) || facts->topology->archive.tool == NULL)
+        buffer_printf(text, "cannot     %s: the run is refused\n", found.text);
+    else
+        buffer_printf(text, "warning: %s; " CLUSTER_BACKUP_SUBSTITUTE "\n", found.text);
+}
+
 static enum status print_plan(struct arena *arena, const struct scenario *written,
                               const struct facts *facts, uint64_t seed, struct error *err)
 {
@@ -48,6 +61,8 @@ static enum status print_plan(struct arena *arena, const struct scenario *writte
     under_driver.ha = &ha;
     if (status == STATUS_OK && ha.topology->url == NULL)
         risk_gate_text(&under_driver, scenario, &text);
+    if (status == STATUS_OK && cluster_backup_is_wanted(scenario))
+        write_backup(&under_driver, scenario, &text);
     const char *costs =
         ha.topology->url != NULL ? NULL : costs_text(facts, (struct values){scenario->checks});
     if (status == STATUS_OK && costs != NULL)

@@ -545,7 +545,9 @@ static bool all_skipped(const struct engine *engine)
 bool engine_unsupported(const struct engine *engine, int exit_code)
 {
     if (exit_code == EXIT_REFUSED)
-        return engine->preflight.refused_lack;
+        return engine->preflight.refused_lack ||
+               (engine->scenario->where_possible && engine->preflight.refusals > 0 &&
+                engine->preflight.refusals == engine->preflight.refusals_of_scenario);
     return exit_code == EXIT_INCONCLUSIVE && all_skipped(engine);
 }
 

@@ -78,7 +78,8 @@ enum status sequence_run_next(struct sequence *sequence, const struct sequence_o
                           part, &result, err);
     if (status == STATUS_OK && result.unsupported &&
         (planned->scenario->optional || result.unrecoverable))
-        status = skip_part(sequence->arena, own.strict, part, err);
+        status =
+            skip_part(sequence->arena, own.strict && !planned->scenario->where_possible, part, err);
     sequence->count += status == STATUS_OK;
     return status;
 }

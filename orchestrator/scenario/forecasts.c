@@ -4,6 +4,7 @@
 
 #include "lib/data/json.h"
 #include "orchestrator/scenario/step_outlook.h"
+#include "orchestrator/scenario/step_possible.h"
 
 enum { ASK_MS = 30000 };
 
@@ -61,6 +62,8 @@ void outlook_ask_hosts(struct arena *arena, struct ha *ha, struct scenario *scen
 
     for (struct step *step = scenario->steps; step < scenario->steps + scenario->step_count;
          step++) {
+        if (step->kind == STEP_FAULT && scenario->where_possible)
+            step->lack = step_obstacle(arena, ha, step);
         if (step->kind != STEP_FAULT || step->fault->forecast == NULL ||
             !ask(arena, cluster, topology, step) || step->without_swap == NULL ||
             !target_lacks_swap(arena, ha, step))

@@ -53,8 +53,11 @@ void owners_ask(struct arena *arena, struct cluster *cluster, const struct topol
             continue;
         }
         const struct node_permits_reply *reply = REPLY_OF(arena, node_permits, result);
+        /* Only a step needs such a node to be a target: a shared DCS member often is none. */
+        size_t usual =
+            scenario->where_possible && (topology->nodes[i].roles & ROLE_DATABASE) == 0 ? 0 : most;
         EACH (refusal, reply->refusals) {
-            size_t index = refusal->fault.known ? (size_t) refusal->fault.value : most;
+            size_t index = refusal->fault.known ? (size_t) refusal->fault.value : usual;
 
             refused(argument,
                     &(struct owner_refusal){node, refusal->message, refusal->hint,

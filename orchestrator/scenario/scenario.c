@@ -12,6 +12,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/scenario/plan.h"
+#include "orchestrator/scenario/profile_names.h"
 #include "orchestrator/scenario/scenario_reading.h"
 #include "orchestrator/scenario/scenario_schema.h"
 
@@ -514,7 +515,7 @@ static struct scenario *read_scenario(struct arena *arena, const char *path,
 
 struct profile_fields {
     const char *schema, *title, *description;
-    const char *const *scenarios, *const *optional;
+    const char *const *scenarios, *const *optional, *const *where_possible;
     const struct yaml_node *checks;
 };
 
@@ -529,6 +530,7 @@ const struct yaml_field profile_file_fields[] = {
     PROFILE("description", YAML_TEXT, description),
     PROFILE("scenarios", YAML_TEXTS, scenarios, .required = true),
     PROFILE("optional", YAML_TEXTS, optional),
+    PROFILE("where-possible", YAML_TEXTS, where_possible),
     PROFILE("checks", YAML_NODE, checks, .schema = scenario_schema_checks),
     {.type = YAML_END},
 };
@@ -561,15 +563,6 @@ static void put_over(struct scenario *scenario, const struct scenario *bounds,
     }
 }
 
-/* The length without .yaml or .yml. */
-static size_t stem_length(const char *name)
-{
-    const char *dot = strrchr(name, '.');
-    bool known = dot != NULL && (strcasecmp(dot, ".yaml") == 0 || strcasecmp(dot, ".yml") == 0);
-
-    return known ? (size_t) (dot - name) : strlen(name);
-}
-
 /* The file PATH.yaml, PATH.yml or PATH; NULL if there is none. */
 static const char *with_ending(struct arena *arena, const char *path)
 {
@@ -591,7 +584,7 @@ static const char *find_part(struct arena *arena, const char *profile, const cha
     int length = name[0] == '/' || slash == NULL ? 0 : (int) (slash - profile) + 1;
     const char *path = arena_printf(arena, "%.*s%s", length, profile, name);
 
-    if (name[stem_length(name)] != '\0')
+    if (name[profile_stem_length(name)] != '\0')
         return path;
     const char *found = with_ending(arena, path);
     if (found == NULL && strchr(name, '/') == NULL)
@@ -632,32 +625,6 @@ static struct scenario *load_part(const struct scenario_reading *reading, const 
     return errors->count == before ? scenario : NULL;
 }
 
-/* "kill.yaml" names the same scenario as "kill". */
-static bool same_scenario(const char *left, const char *right)
-{
-    left = path_base(left);
-    right = path_base(right);
-    return stem_length(left) == stem_length(right) && strncmp(left, right, stem_length(left)) == 0;
-}
-
-static bool is_named(const char *name, const char *const *names)
-{
-    for (; names != NULL && *names != NULL; names++)
-        if (same_scenario(name, *names))
-            return true;
-    return false;
-}
-
-/* A name that is not in the list of scenarios would make nothing optional, without a word. */
-static void check_optional(const struct profile_fields *fields, const struct yaml_node *root,
-                           struct yaml_errors *errors)
-{
-    for (size_t i = 0; fields->optional != NULL && fields->optional[i] != NULL; i++)
-        if (!is_named(fields->optional[i], fields->scenarios))
-            yaml_complain(errors, yaml_get(root, "optional"),
-                          "optional: %s is not among the scenarios", fields->optional[i]);
-}
-
 static bool asks_for(const struct profile *profile, const char *check)
 {
     for (size_t i = 0; i < profile->count; i++)
@@ -682,12 +649,14 @@ static bool check_count(const struct profile_fields *fields, const struct yaml_n
 {
     const struct yaml_node *list = yaml_get(root, "scenarios");
     const struct yaml_node *optional = yaml_get(root, "optional");
+    const struct yaml_node *possible = yaml_get(root, "where-possible");
 
     if (fields->scenarios == NULL)
         return false;
     if (fields->scenarios[0] == NULL)
         yaml_complain(errors, list, "scenarios is empty, so the profile would test nothing");
-    else if (list->count > SCENARIOS_MAX || (optional != NULL && optional->count > SCENARIOS_MAX))
+    else if (list->count > SCENARIOS_MAX || (optional != NULL && optional->count > SCENARIOS_MAX) ||
+             (possible != NULL && possible->count > SCENARIOS_MAX))
         yaml_complain(errors, list, "a profile has at most %d scenarios", SCENARIOS_MAX);
     else
         return true;
@@ -716,7 +685,9 @@ static void read_parts(const struct scenario_reading *bounds, const struct profi
             continue;
         if (bounds->scenario->checks != NULL)
             put_over(scenario, bounds->scenario, fields->checks);
-        scenario->optional = is_named(fields->scenarios[i], fields->optional);
+        scenario->where_possible = profile_lists(fields->scenarios[i], fields->where_possible);
+        scenario->optional =
+            scenario->where_possible || profile_lists(fields->scenarios[i], fields->optional);
         profile->scenarios[profile->count++] = scenario;
     }
 }
@@ -744,7 +715,8 @@ static struct profile *read_profile(struct arena *arena, const char *path,
     read_parts(&reading, &fields, yaml_get(root, "scenarios"), profile);
     if (fields.checks != NULL && errors->count == before)
         check_bounds(profile, yaml_written(fields.checks), errors);
-    check_optional(&fields, root, errors);
+    profile_check_names(root, "optional", fields.optional, fields.scenarios, errors);
+    profile_check_names(root, "where-possible", fields.where_possible, fields.scenarios, errors);
     return profile;
 }
 

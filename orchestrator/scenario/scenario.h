@@ -98,8 +98,9 @@ struct scenario {
     const char *rate_text; /* as written */
     int64_t baseline_ms, settle_ms, recovery_ms;
     struct limit_use recovery, check_max[LIMITED_CHECKS];
-    bool manager_must; /* ha: { acts: no } */
-    bool optional;     /* the profile that it is part of goes on without it */
+    bool manager_must;   /* ha: { acts: no } */
+    bool optional;       /* the profile that it is part of goes on without it */
+    bool where_possible; /* likewise, even if a policy forbids it, or with --strict */
     int64_t minimum_exposure;
     bool has_minimum_exposure;
     size_t steady_count, stop_count, query_count, step_count;

@@ -124,6 +124,9 @@ struct archiver {
     /* Of {stanza}, or else of {backup}, which may be NULL. Runs only `list` or `describe`. */
     enum status (*identify)(const struct archive_use *use, const struct archiver_asker *asker,
                             struct archive_system *system, struct error *err);
+    /* Has {backup} the mark of lib/pg/backup_mark.h? Runs only `list` or `describe`. */
+    enum status (*is_marked)(const struct archive_use *use, const struct archiver_asker *asker,
+                             bool *ret_marked, struct error *err);
     /* argv, on the primary: its own verification; NULL if that reads the whole repository. */
     const char *const *verify;
     /*

@@ -8,6 +8,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/pg/backup_mark.h"
 
 #define CALL "{program} --config={config} {includes} --stanza={stanza} "
 #define CALL_WORDS "{program}", "--config={config}", "{includes}", "--stanza={stanza}"
@@ -137,6 +138,27 @@ static enum status identify(const struct archive_use *use, const struct archiver
     return STATUS_OK;
 }
 
+static enum status is_marked(const struct archive_use *use, const struct archiver_asker *asker,
+                             bool *ret_marked, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *answer = NULL;
+    const char *text = NULL;
+    const json_t *one;
+    size_t i;
+
+    TRY(asker->ask(asker->argument, arena, archiver_argv(list, use), &text, err));
+    TRY(json_parse_text(text, strlen(text), &answer, err));
+    json_array_foreach(json_object_get(json_array_get(answer, 0), "backup"), i, one)
+    {
+        if (strcmp(json_text(one, "label", ""), use->backup) != 0)
+            continue;
+        *ret_marked = json_object_get(json_object_get(one, "annotation"), BACKUP_MARK) != NULL;
+        return STATUS_OK;
+    }
+    return error_set(err, STATUS_NOT_FOUND, "backup %s is no longer listed", use->backup);
+}
+
 static void write_bucket(const struct archive_bucket *bucket, struct buffer *text)
 {
     buffer_printf(text,
@@ -188,6 +210,7 @@ const struct archiver archiver_pgbackrest = {
     .check_list = check_list,
     .list_wal = list_wal,
     .identify = identify,
+    .is_marked = is_marked,
     .s3 = {.bucket = "repo1-s3-bucket",
            .path = "repo1-path",
            .usual_path = "/var/lib/pgbackrest",

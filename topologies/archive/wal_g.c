@@ -8,6 +8,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/timestamp.h"
 #include "lib/data/json.h"
+#include "lib/pg/backup_mark.h"
 #include "topologies/archive/backup_list.h"
 #include "topologies/archive/wal_g_settings.h"
 
@@ -147,6 +148,16 @@ static enum status identify(const struct archive_use *use, const struct archiver
     return STATUS_OK;
 }
 
+static enum status is_marked(const struct archive_use *use, const struct archiver_asker *asker,
+                             bool *ret_marked, struct error *err)
+{
+    OWNED_JSON json_t *sentinel = NULL;
+
+    TRY(read_sentinel(use, asker, &sentinel, err));
+    *ret_marked = json_object_get(json_object_get(sentinel, "UserData"), BACKUP_MARK) != NULL;
+    return STATUS_OK;
+}
+
 /* Only a backup that ended has the file by whose time it is listed. */
 static void read_list(const json_t *answer, json_t *backups)
 {
@@ -255,6 +266,7 @@ const struct archiver archiver_wal_g = {
     .read_list = read_list,
     .list_wal = list_wal,
     .identify = identify,
+    .is_marked = is_marked,
     .verify = verify,
     .read_verify = read_verify,
     .s3 = {.bucket = "WALG_S3_PREFIX",

@@ -78,6 +78,7 @@ enum ha_permission {
  * detail HA_BAD_CANDIDATE if the manager has understood the request, and objects to the members.
  */
 #define HA_BAD_CANDIDATE "candidate"
+#define HA_DENIED "access denied" /* the detail if it accepts no such request from Ordeal */
 typedef void ha_switched(void *argument, const struct topology_node *to, const struct error *error);
 
 struct ha_driver {

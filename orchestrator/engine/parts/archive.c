@@ -211,11 +211,16 @@ static enum status take_earlier(struct engine *engine, const json_t *backups,
                    "Take a base backup, or remove `earlier` from the archive and restore checks.");
         return STATUS_NOT_FOUND;
     }
-    snprintf(archive_of(engine)->oldest, sizeof archive_of(engine)->oldest, "%s",
-             backup_text(backups, wanted, "name"));
+    struct archive_run *archive = archive_of(engine);
+    const struct values oldest = {archiver_newest(backups, wanted)};
+    const char *chosen = archive->earlier.name;
+    bool is_older =
+        chosen != NULL && archive->earlier.ended_s < values_int(oldest, "ended_s").value;
+    snprintf(archive->oldest, sizeof archive->oldest, "%s",
+             is_older ? chosen : values_text(oldest, "name"));
     if (restore_has(engine, "from", "earlier"))
-        snprintf(archive_of(engine)->backup, sizeof archive_of(engine)->backup, "%s",
-                 backup_text(backups, 1, "name"));
+        snprintf(archive->backup, sizeof archive->backup, "%s",
+                 chosen != NULL ? chosen : backup_text(backups, 1, "name"));
     if (looked == 0)
         return STATUS_OK;
     const char *begin = backup_text(backups, looked, "first");
@@ -313,9 +318,9 @@ static const char *serving_backup(const struct engine *engine, const struct ha_m
     for (size_t i = 0; i < engine->scenario->step_count; i++)
         if (needs_own_backup(&engine->scenario->steps[i]))
             return NULL;
-    if (newest == NULL || restore_has(engine, "from", "earlier"))
-        return newest;
-    bool serves = strcmp(newest, archive_of(engine)->shared.name) == 0 &&
+    if (restore_has(engine, "from", "earlier"))
+        return archive_of(engine)->backup;
+    bool serves = newest != NULL && strcmp(newest, archive_of(engine)->shared.name) == 0 &&
                   is_recent(engine, primary) && !values_has(params_of(engine, "restore"), "max");
     return serves ? newest : NULL;
 }
@@ -354,7 +359,8 @@ static enum status back_up(struct engine *engine, const struct archiver *archive
 {
     const char *node = primary->node->name, *serving = serving_backup(engine, primary, earlier);
     const char *timeout_s = primary->answer.settings.archive_timeout;
-    struct event_backup event = {.first = first};
+    struct event_backup event = {.first = first,
+                                 .cluster_backup = archive_of(engine)->earlier.name};
     enum status status = STATUS_OK;
 
     if (serving != NULL && reuse_backup(engine, primary, serving, first))

@@ -5,6 +5,7 @@
 
 #include "lib/pg/pg.h"
 #include "lib/pg/wal_segment.h"
+#include "orchestrator/audit/cluster_backup.h"
 #include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/record/events.h"
 #include "topologies/archive/archiver.h"
@@ -28,9 +29,10 @@ struct archive_run {
     uint64_t lsn;
     char time[40]; /* "": none was seen */
     uint32_t timeline;
-    char backup[128];            /* the one to restore; "": the latest */
-    char oldest[128];            /* of those from before the run that are wanted; "": none is */
-    struct shared_backup shared; /* that this run took, or got from the one before it */
+    char backup[128];              /* the one to restore; "": the latest */
+    char oldest[128];              /* of those from before the run that are wanted; "": none is */
+    struct cluster_backup earlier; /* for `from: earlier`: only its name and time */
+    struct shared_backup shared;   /* that this run took, or got from the one before it */
     uint64_t stalled_lsn; /* of the segment at which a wait for the archiver gave up; 0: none */
     uint64_t late_lsn;    /* from where the restore waited for WAL; 0: it did not */
     int64_t late_ms;

@@ -75,6 +75,26 @@ static void check_origin(struct engine *engine, struct facts *facts)
         preflight_refuse(engine, "archive-mode", NULL, off.hint, "%s", off.message);
 }
 
+static void choose_earlier(struct engine *engine, struct facts *facts)
+{
+    if (!cluster_backup_is_wanted(engine->scenario) || engine->preflight.refusals > 0)
+        return;
+    const struct cluster_backup found = cluster_backup_find(facts, engine->options->folder);
+    if (found.name != NULL) {
+        archive_of(engine)->earlier = (struct cluster_backup){
+            .name = arena_strdup(engine->arena, found.name), .ended_s = found.ended_s};
+        progress_next_is(engine->progress, EVENT_MILESTONE);
+        journal_note(engine->journal, "%s", found.text);
+    } else if (cluster_backup_is_required(engine->scenario)) {
+        engine->preflight.lacks++;
+        preflight_refuse(engine, "no-cluster-backup", NULL, found.hint, "%s", found.text);
+    } else {
+        preflight_warn(engine, "no-cluster-backup", NULL,
+                       arena_printf(facts->arena, "%s; " CLUSTER_BACKUP_SUBSTITUTE, found.text),
+                       found.hint);
+    }
+}
+
 void archive_check(struct engine *engine, struct facts *facts)
 {
     enum { NOTABLE_MIB = 1024 };
@@ -92,4 +112,5 @@ void archive_check(struct engine *engine, struct facts *facts)
         progress_next_is(engine->progress, EVENT_MILESTONE);
         journal_note(engine->journal, "%s", text);
     }
+    choose_earlier(engine, facts);
 }

@@ -4,6 +4,7 @@
  * that the checks accept it as the cause of an outage and of a failover.
  */
 #include "lib/data/json.h"
+#include "orchestrator/base/hint.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/scenario/survey.h"
 
@@ -50,6 +51,9 @@ static void on_switched(void *argument, const struct topology_node *to, const st
     } else if (error->code == STATUS_REFUSED) {
         journal_switchover(switchover, NULL, STATE_ABSENT, error->message);
         run->engine->method.switchovers--;
+        /* Only the request itself shows that, so the preflight could not. */
+        if (run->engine->scenario->where_possible && strcmp(error->detail, HA_DENIED) == 0)
+            step_skip(run, switchover->from->name, error_with_hint(run->engine->arena, error));
     } else {
         journal_switchover(switchover, NULL, STATE_UNKNOWN, error->message);
     }

@@ -130,9 +130,11 @@ const struct topology_node *patroni_switched_to(const struct topology *topology,
               (int) strcspn(text, "\n"), text);
     if (strcmp(text, "Switchover failed") == 0)
         error_detail(err, HA_BAD_CANDIDATE);
-    if (code == HTTP_UNAUTHORIZED || code == HTTP_FORBIDDEN)
+    if (code == HTTP_UNAUTHORIZED || code == HTTP_FORBIDDEN) {
+        error_detail(err, HA_DENIED);
         error_hint(err, "Give ha.user and ha.password-file, or ha.certificate and ha.key, in the "
                         "topology, and check Patroni's restapi.allowlist.");
+    }
     return NULL;
 }
 

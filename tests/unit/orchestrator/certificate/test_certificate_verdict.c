@@ -150,7 +150,22 @@ END_TEST
 
 /* ---- all runs ---- */
 
-enum { SWAP, OOM, MULTIXACT, STORM, NODE, ARCHIVE, WORST, FAILURE, STALL, HUNG, FLUSHES, EXTRA };
+enum {
+    SWAP,
+    OOM,
+    MULTIXACT,
+    STORM,
+    NODE,
+    ARCHIVE,
+    WORST,
+    FAILURE,
+    STALL,
+    HUNG,
+    FLUSHES,
+    WAL,
+    BACKUP,
+    EXTRA
+};
 
 /* A scenario for each part, and all have passed. */
 static struct entries complete(void)
@@ -213,6 +228,22 @@ START_TEST(the_worst_moment_is_required_only_by_a_profile_that_has_it)
 }
 END_TEST
 
+START_TEST(some_parts_are_required_only_where_possible)
+{
+    struct entries entries = complete();
+
+    undecide(&entries.items[WAL], ENTRY_UNSUPPORTED);
+    undecide(&entries.items[BACKUP], ENTRY_UNSUPPORTED);
+    expect(&entries, "PASS", "not tested: wal-drive, cluster-backup");
+    undecide(&entries.items[WAL], ENTRY_INCONCLUSIVE);
+    expect(&entries, "INCOMPLETE", "not tested: wal-drive");
+    ck_assert_int_eq(parts_parse("drive-failure", &entries.without, NULL), STATUS_OK);
+    expect(&entries, "PASS", "not tested: wal-drive");
+    entries.count = WAL;
+    expect(&entries, "PASS", "every part was tested");
+}
+END_TEST
+
 START_TEST(an_archive_without_a_restore_is_untested)
 {
     struct entries entries = complete();
@@ -229,7 +260,7 @@ START_TEST(another_scenario_replaces_only_an_unsupported_one)
 
     *second = entries.items[NODE];
     undecide(second, ENTRY_UNSUPPORTED);
-    ck_assert_str_eq(json_text(expect(&entries, "PASS", "11 scenarios passed"), "kind", ""),
+    ck_assert_str_eq(json_text(expect(&entries, "PASS", "13 scenarios passed"), "kind", ""),
                      "scenario");
     second->state = ENTRY_INCONCLUSIVE;
     expect(&entries, "INCOMPLETE", "not tested: node-kill");
@@ -314,7 +345,7 @@ TEST_MAIN("certificate verdict", 120, setup, teardown, coverage_follows_from_the
           an_interruption_hides_no_failure_and_causes_none, writes_that_never_return_are_a_failure,
           only_a_refusal_of_the_scenario_is_final, an_untested_part_needs_without,
           the_worst_moment_is_required_only_by_a_profile_that_has_it,
-          an_archive_without_a_restore_is_untested,
+          some_parts_are_required_only_where_possible, an_archive_without_a_restore_is_untested,
           another_scenario_replaces_only_an_unsupported_one, a_failure_outranks_all,
           nothing_run_is_no_pass, changes_are_told_from_what_is_unknown,
           the_summary_has_no_control_characters)

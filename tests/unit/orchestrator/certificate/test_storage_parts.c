@@ -68,6 +68,15 @@ START_TEST(only_the_primarys_drive_counts)
 }
 END_TEST
 
+START_TEST(the_wal_volume_does_not_stand_for_the_data_volume)
+{
+    plant("disk.shutdown", true, 7000);
+    json_object_set_new(run_find(run, "fault.injected"), "params",
+                        json_pack("{s:s}", "volume", "wal"));
+    ck_assert_uint_eq(expect_entry(ENTRY_PASSED, 0).tested, TESTS_WAL_DRIVE);
+}
+END_TEST
+
 START_TEST(new_connections_may_return_after_the_undo)
 {
     plant("disk.shutdown", true, 7000);
@@ -169,6 +178,7 @@ START_TEST(the_counters_confirm_only_a_cut_that_every_drive_has_seen)
 END_TEST
 
 TEST_MAIN("storage parts", 120, setup, teardown, only_the_primarys_drive_counts,
+          the_wal_volume_does_not_stand_for_the_data_volume,
           new_connections_may_return_after_the_undo, a_stall_is_long_and_says_whether_reads_stalled,
           the_undo_does_not_pass_a_hung_drive,
           the_counters_confirm_only_a_cut_that_every_drive_has_seen)

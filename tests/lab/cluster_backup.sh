@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# tier: full
+# takes: 90 s
+# Each archiver marks Ordeal's backups, so that the cluster's own is restored. The scenarios of the profile
+# full that need a DCS or a WAL volume change no exit code.
+. tests/support/lab.sh "$1" "t-own-$$"
+. tests/support/certificate.sh
+
+added='restore-cluster-backup, dcs-member-loss, primary-dcs-cut, disk-vanished-wal'
+profile "$added"
+echo "where-possible: [$added]" >>"$work/profile.yaml"
+sed 's/restore: .*/archive: {}/' scenarios/restore-cluster-backup.yaml >"$work/back-up.yaml"
+
+for tool in pgbackrest wal-g; do
+    program=$(command -v $tool) || program=$PWD/tests/doubles/$tool
+    sed "s#tool: auto#tool: $tool, program: $program#" topologies/lab-archive.yaml >"$work/lab.yaml"
+    lab_up -t "$work/lab.yaml"
+    expect 0 "$ordeal" plan full -t "$topology"
+    says 'cannot .*volume.*wal'
+    own=$(grep -oP 'own newest base backup, \K[^,]+' "$work/out")
+    expect 0 "$ordeal" run "$work/back-up.yaml" -t "$topology" -o "$work/ours"
+    rm -r "$work/ours" # only the mark is left to tell
+    if [ $tool = pgbackrest ]; then
+        expect 0 "$ordeal" run "$work/profile.yaml" --strict -t "$topology" -o "$work/runs"
+        grep -rq "\"cluster_backup\":\"$own\"" "$work/runs" || fail "$own was not restored"
+    else
+        certify 2 --profile "$work/profile.yaml" --without swap,oom,multixact,connection-storm,node-kill
+        states 'c["reason"] == "not tested: archive" and p["cluster-backup"]["verdict"] == "pass"'
+        states '[one["verdict"] for one in c["scenarios"]] == ["pass"] + 3 * ["unsupported"]'
+        states "s['restore-cluster-backup']['note'].endswith('$own')"
+    fi
+    expect 0 "$ordeal" lab down --name "$lab"
+done
