@@ -151,13 +151,23 @@ static void check_arrival(struct decision *decision, const struct archived_file 
         decision->origin.watch_s = MAX(watch_s - quiet_s, decision->origin.watch_s);
 }
 
+/*
+ * A standby that follows a promotion may keep the old timeline's last, incomplete segment. Once it
+ * is promoted itself, the checkpoint that would remove that file has it archived.
+ */
 static bool is_in_history(const struct decision *decision, const struct archived_file *file)
 {
+    uint64_t bytes = (uint64_t) MAX(decision->primary->answer.segment_bytes, WAL_SEGMENT_LEAST);
+    size_t later_promotions = decision->primary->server.history.count;
     uint32_t timeline = timeline_of(file);
 
-    EACH (ancestor, decision->primary->server.history)
+    EACH (ancestor, decision->primary->server.history) {
+        bool with_last = --later_promotions > 0 && file->backup == NULL;
+
         if (ancestor->timeline == timeline)
-            return reach_of(decision, file) <= ancestor->lsn;
+            return reach_of(decision, file) <=
+                   (with_last ? roundup(ancestor->lsn, bytes) : ancestor->lsn);
+    }
     return false;
 }
 
