@@ -1,17 +1,25 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * postgres.write-load: updates of random pages bring the server's WAL up to a rate.
+ * postgres.write-load: transfers on random accounts bring the server's WAL up to a rate.
  *
- * The table has one row on each page, so it is filled with little WAL, and redo needs another page
- * for each kilobyte. Every session compares the server's WAL position with the clock, and writes a
- * part of what is missing. That follows full-page images and other writers, and needs no state that
- * a failover could lose.
+ * Redo takes time for each record and for each page that is not cached. So the accounts are those
+ * of pgbench, and a transfer writes about as many records and bytes as a transaction of pgbench's
+ * default script; tests/bench/redo compares them. Many transfers share a statement and a commit.
+ *
+ * Every session compares the server's WAL position with the clock, and writes a part of what is
+ * missing. That follows full-page images and other writers, and needs no state that a failover
+ * could lose.
  */
 #include <inttypes.h>
+#include <string.h>
+#include <sys/param.h>
 
+#include "faults/postgres/kept_table.h"
 #include "faults/postgres/stress.h"
+#include "lib/base/quote.h"
 
-enum { SETTLE_MS = 3000, PAGE_BYTES = 8192, LANES = 16 };
+enum { SETTLE_MS = 3000, LANES = 64, HISTORY_BYTES_MIN = 8 << 20 };
+enum { ACCOUNT_BYTES = 157 }; /* with its index entry */
 
 PARAMS(
     OPTIONAL(
@@ -19,16 +27,18 @@ PARAMS(
         .help =
             "WAL rate of the whole server; by default what the standbys and the archiver follow"),
     DEFAULT(SIZE, size, "128MiB", .minimum = 1 << 20, .maximum = INT64_C(1) << 40,
-            .help = "size of the table"),
+            .help = "size of the table, with its index"),
     DEFAULT(INTEGER, clients, "4", .minimum = 1, .maximum = LANES,
             .help = "sessions that update the table"),
+    DEFAULT(BOOLEAN, keep, "no",
+            .help = "leave the table for the next injection; `ordeal recover` drops it"),
     STORM_TARGET_PARAMS);
 
 enum figure { WRITTEN, TABLE_BYTES, FIGURES };
 
 /*
- * The rows to update now. A segment switch skips the rest of a segment, which therefore counts only
- * as far as the rate explains it. At most two seconds are made up for after a stall.
+ * The transfers to make now. A segment switch skips the rest of a segment, which therefore counts
+ * only as far as the rate explains it. At most two seconds are made up for after a stall.
  */
 static const char paced[] =
     "CREATE FUNCTION paced(rate float8, clients int) RETURNS int LANGUAGE plpgsql AS $$ DECLARE"
@@ -39,7 +49,7 @@ static const char paced[] =
     " rest bigint := segment - was[2]::bigint % segment;"
     " due float8 := rate * (at - was[1]); written float8 := lsn - was[2]; missing float8; BEGIN"
     " IF written >= rest THEN written := written - rest + least(rest, 2 * due); END IF;"
-    " missing := greatest(-rate, least(2 * rate, coalesce(was[3] + due - written, 0)));"
+    " missing := greatest(-rate - 1e5, least(2 * rate, coalesce(was[3] + due - written, 0)));"
     " PERFORM set_config('ordeal.pace', ARRAY[at, lsn, missing]::text, false);"
     " IF missing < rate THEN PERFORM pg_sleep(0.04); END IF;"
     " RETURN greatest(0, least(1000, ceil(missing / clients / 3000))); END $$";
@@ -51,87 +61,142 @@ static const char standbys[] =
 static const char at_start[] =
     "CREATE TABLE at_start AS SELECT application_name, replay_lag > '10s' AS delayed FROM standbys";
 
-/*
- * The same without a rate. It waits for a missing standby, but not for replay that is held. A slot
- * must last 40 s, since an HA manager advances its copies on the standbys only once a cycle.
- */
-static const char followed[] =
-    "CREATE FUNCTION followed(clients int) RETURNS int LANGUAGE plpgsql SECURITY DEFINER"
+/* A missing standby counts as behind, but replay that is held does not. */
+static const char behind[] =
+    "CREATE FUNCTION behind() RETURNS bool LANGUAGE plpgsql SECURITY DEFINER"
     " SET search_path FROM CURRENT AS $$ DECLARE"
     " was float8[] := nullif(current_setting('ordeal.replay', true), '');"
     " at float8 := extract(epoch FROM clock_timestamp());"
-    " keep float8 := pg_size_bytes(current_setting('max_slot_wal_keep_size'));"
     " near float8 := pg_current_wal_lsn() - '0/0' - 16 * 2 ^ 20; s record; BEGIN"
     " SELECT count(*), min(flush_lsn - '0/0') AS flushed, min(replay_lsn - '0/0') FILTER (WHERE"
     " application_name NOT IN (SELECT application_name FROM at_start WHERE delayed)) AS replayed"
     " INTO s FROM standbys;"
     " IF s.replayed IS DISTINCT FROM was[2] THEN was := ARRAY[at, s.replayed];"
     " PERFORM set_config('ordeal.replay', was::text, false); END IF;"
-    " IF s.count < (SELECT count(*) FROM at_start) OR s.flushed < near"
+    " RETURN (s.count < (SELECT count(*) FROM at_start) OR s.flushed < near"
     " OR (s.replayed < near AND at < was[1] + 2)"
-    " OR (SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready') > 2"
-    " THEN PERFORM pg_sleep(0.05); RETURN 0; END IF;"
-    " RETURN CASE WHEN keep > 0 THEN paced(keep / 40, clients) ELSE 200 END; END $$";
+    " OR (SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready') > 2) IS TRUE;"
+    " END $$";
 
-/* An old snapshot keeps every row version. The sessions insert the rows again. */
+/* A slot must last 40 s, since an HA manager advances its copies only once a cycle. */
+#define SLOT_RATE "pg_size_bytes(current_setting('max_slot_wal_keep_size')) / 40.0"
+
+/* Like `paced`, without a rate. */
+static const char followed[] =
+    "CREATE FUNCTION followed(clients int) RETURNS int LANGUAGE plpgsql AS $$ DECLARE"
+    " rate float8 := " SLOT_RATE "; BEGIN"
+    " IF behind() THEN PERFORM pg_sleep(0.05); RETURN 0; END IF;"
+    " RETURN CASE WHEN rate > 0 THEN paced(rate, clients) ELSE 300 END; END $$";
+
+static const char history[] =
+    "CREATE TABLE history (lane int, amount int, account bigint, at timestamptz)"
+    " WITH (autovacuum_enabled = off); CREATE INDEX ON history (lane, at)";
+
+/* A commit that waits for a standby keeps its locks. */
 static const char trimmed[] =
-    "CREATE FUNCTION trimmed(most bigint) RETURNS bigint LANGUAGE plpgsql AS $$ BEGIN"
-    " IF pg_relation_size('pages') > most THEN TRUNCATE pages; END IF;"
-    " RETURN pg_relation_size('pages'); END $$";
+    "CREATE FUNCTION trimmed(most bigint) RETURNS void LANGUAGE plpgsql SET lock_timeout = '2s'"
+    " AS $$ BEGIN IF pg_total_relation_size('history') > most THEN TRUNCATE history; END IF;"
+    " EXCEPTION WHEN lock_not_available THEN END $$";
 
-/* All of it changes: the WAL leaves out a common prefix and suffix. */
-#define FILLER "repeat(md5(random()::text), 32)"
+/* The superuser reads the table, so a schema of this name that is another role's is an error. */
+static const char *create_accounts(struct arena *arena, const char *schema, const char *user)
+{
+    return arena_printf(
+        arena,
+        "DO $$ BEGIN IF NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = '%s'"
+        " AND pg_get_userbyid(nspowner) = current_user) THEN CREATE SCHEMA %s; END IF; END $$;"
+        "GRANT USAGE ON SCHEMA %s TO PUBLIC; SET LOCAL search_path = %s, pg_temp;"
+        "CREATE TABLE IF NOT EXISTS accounts (id bigint PRIMARY KEY, balance int, filler char(84))"
+        " WITH (autovacuum_enabled = off);"
+        "GRANT SELECT ON accounts TO PUBLIC; GRANT UPDATE (balance) ON accounts TO %s",
+        schema, schema, schema, schema, quote_identifier(arena, user));
+}
 
-/* Sessions in different lanes do not wait for each other, and the order rules out a deadlock. */
-static const char *update_of(struct arena *arena, const struct fault_params *params, int64_t rows,
-                             int version)
+/*
+ * Adds the missing rows, 2.2 MB of WAL at a time. It slows down for the standbys, the archiver and
+ * the slots, but never stops. The checkpoint keeps this WAL out of the redo that is measured.
+ */
+static const char *fill_accounts(struct arena *arena, const char *table, int64_t rows)
+{
+    return arena_printf(
+        arena,
+        "DO $$ DECLARE wanted bigint := %" PRId64 "; rate float8 := " SLOT_RATE ";"
+        " done bigint := (SELECT coalesce(max(id) + 1, 0) FROM %s); BEGIN"
+        " IF done >= wanted THEN RETURN; END IF; WHILE done < wanted LOOP"
+        " INSERT INTO %s SELECT generate_series(done, least(done + 10000, wanted) - 1), 0, '';"
+        " IF rate > 0 THEN PERFORM pg_sleep(least(1, 2.2e6 / rate)"
+        " - extract(epoch FROM clock_timestamp() - now())); END IF;"
+        " done := done + 10000; COMMIT;"
+        " FOR i IN 1..10 LOOP EXIT WHEN NOT behind(); PERFORM pg_sleep(0.05); END LOOP;"
+        " END LOOP; CHECKPOINT; END $$",
+        rows, table, table);
+}
+
+/*
+ * Sessions in different lanes do not wait for each other, and the order of the index rules out a
+ * deadlock. The pause comes before the call, so that it holds no lock.
+ */
+static const char *create_transfer(struct arena *arena, const char *table, int64_t rows)
+{
+    return arena_printf(
+        arena,
+        "CREATE FUNCTION transfer(n int) RETURNS void LANGUAGE plpgsql SET enable_seqscan = off"
+        " SET enable_bitmapscan = off SET jit = off SET plan_cache_mode = force_generic_plan"
+        " AS $$ DECLARE own int := floor(random() * %d); delta int := random() * 1e4 - 5e3;"
+        " ids bigint[] := ARRAY(SELECT floor(random() * %" PRId64 ")::bigint * %d + own"
+        " FROM generate_series(1, n)); BEGIN"
+        " WITH changed AS (UPDATE %s SET balance = balance + delta WHERE id = ANY (ids)"
+        " RETURNING id) INSERT INTO history SELECT own, side * delta, id, clock_timestamp()"
+        " FROM changed, (VALUES (1), (-1)) AS sides (side); END $$",
+        LANES, rows / LANES, LANES, table);
+}
+
+static const char *work_of(struct arena *arena, const struct fault_params *params, int version)
 {
     int64_t rate = params->rate.value, clients = params->clients;
 
-    return arena_printf(
-        arena,
-        "INSERT INTO pages SELECT id, " FILLER " FROM (SELECT DISTINCT floor(random() * %" PRId64
-        ")::int * %d + (SELECT floor(random() * %d)::int) AS id FROM generate_series(1, %s)"
-        " ORDER BY 1) AS chosen ON CONFLICT (id) DO UPDATE SET filler = excluded.filler%s",
-        rows / LANES, LANES, LANES,
-        rate == 0 ? arena_printf(arena, "followed(%" PRId64 ")", clients)
-                  : arena_printf(arena, "paced(%" PRId64 ", %" PRId64 ")", rate, clients),
-        version >= 15 ? "; SELECT pg_stat_force_next_flush()" : ""); /* for pg_stat_wal */
+    return arena_printf(arena, "SELECT transfer(%s)%s",
+                        rate == 0
+                            ? arena_printf(arena, "followed(%" PRId64 ")", clients)
+                            : arena_printf(arena, "paced(%" PRId64 ", %" PRId64 ")", rate, clients),
+                        version >= 15 ? ", pg_stat_force_next_flush()" : ""); /* for pg_stat_wal */
 }
 
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
                              const struct fault_params *params)
 {
-    static const char table[] = "CREATE TABLE pages (id int PRIMARY KEY, filler text)"
-                                " WITH (autovacuum_enabled = off, fillfactor = 20)";
-    static const char *const setup[] = {table, paced, standbys, at_start, followed, trimmed, NULL};
-    int64_t size = params->size, rows = size / PAGE_BYTES;
+    const char *schema = params->keep ? KEPT_TABLE_SCHEMA : stress_schema(arena, context);
+    const char *table = arena_printf(arena, "%s.accounts", schema);
+    int64_t rows = params->size / ACCOUNT_BYTES;
+    const char *accounts = create_accounts(arena, schema, context->database->workload.user);
+    const char *transfer = create_transfer(arena, table, rows);
+    /* `behind` is the last function, since the sessions are granted all that exist by then */
+    const char *const setup[] = {accounts, history, paced,    standbys, at_start,
+                                 followed, trimmed, transfer, behind,   NULL};
     const char **fill = arena_array(arena, 2, sizeof *fill);
 
-    fill[0] =
-        arena_printf(/* no faster than the slots allow; see `followed` */
-                     arena,
-                     "DO $$ DECLARE todo int := %" PRId64 "; n int;"
-                     " keep float8 := pg_size_bytes(current_setting('max_slot_wal_keep_size'));"
-                     " BEGIN WHILE todo > 0 LOOP n := least(todo, 1000); todo := todo - n;"
-                     " INSERT INTO pages SELECT id, " FILLER
-                     " FROM generate_series(todo, todo + n - 1) AS id;"
-                     " IF keep > 0 THEN PERFORM pg_sleep(least(1, n * 1200 / (keep / 40))); END "
-                     "IF; END LOOP; END $$",
-                     rows);
+    fill[0] = fill_accounts(arena, table, rows);
     return (struct stress){
         .title = "postgres.write-load",
         .back_off_ms = 2000, /* logins take CPU time from the redo that is measured */
-        .setup = setup,
+        .setup = memcpy(arena_alloc(arena, sizeof setup), setup, sizeof setup),
         .fill = fill,
         .session = "SET default_transaction_isolation = 'read committed'",
         .work_count = 1,
-        .works = {{update_of(arena, params, rows, context->database->version),
-                   (size_t) params->clients}},
-        .sample_sql = arena_printf(
-            arena, "SELECT (pg_current_wal_lsn() - '0/0')::bigint, trimmed(%" PRId64 ")", 2 * size),
+        .works = {{work_of(arena, params, context->database->version), (size_t) params->clients}},
+        .sample_sql = arena_printf(arena,
+                                   "SELECT (pg_current_wal_lsn() - '0/0')::bigint,"
+                                   " pg_total_relation_size('%s') FROM trimmed(%" PRId64 ")",
+                                   table, MAX(params->size / 4, HISTORY_BYTES_MIN)),
         .figure_count = FIGURES,
     };
+}
+
+static void forecast(const struct fault_context *context, const struct fault_params *params,
+                     struct forecast *ret_forecast)
+{
+    (void) context;
+    stress_forecast_fill(params->size * 3 / 2, ret_forecast);
 }
 
 static void describe(const struct fault_params *params, const int64_t *numbers, json_t *json,
@@ -156,6 +221,7 @@ const struct fault fault_postgres_write_load = {
     .summary = "update random pages so that the server writes WAL at a set rate",
     .loses = "nothing; the server stops if the WAL volume fills up",
     .revision = 1,
+    .forecast = forecast,
     .excludes = "postgres-write-load",
     .settle_ms = SETTLE_MS,
     .example = {.target = "c1", .with = "rate=2MiB/s", .hold_ms = 8000},

@@ -159,7 +159,8 @@ static void take_totals(const struct event_user_load_status *last, struct user_l
     load->restarts = (struct opt_int){last->starts > 0 ? last->starts - 1 : 0, true};
     load->failed_exits = (struct opt_int){last->failed_exits, true};
     load->last_error = last->last_error;
-    load->idle = last->transactions.known && last->transactions.value == 0;
+    load->idle = last->transactions.known && last->transactions.value == 0 &&
+                 (!load->start->rare || last->failed_exits > 0 || last->last_error != NULL);
     if (last->timed > 0)
         load->latency_ms = (struct opt_real){last->latency_sum_ms / last->timed, true};
 }
@@ -184,8 +185,8 @@ static void take_statuses(const struct record *record, struct arena *arena, stru
         add_point(record, status, load);
         take_totals(status, load);
     }
-    load->stayed_down = worked_t != 0 && recovered != NULL && worked_t < recovered->head.t &&
-                        RECORD_LAST(record, calm_end) != NULL;
+    load->stayed_down = !load->start->rare && worked_t != 0 && recovered != NULL &&
+                        worked_t < recovered->head.t && RECORD_LAST(record, calm_end) != NULL;
 }
 
 /* From the start of a phase to that of the next one; empty if the run did not reach it. */

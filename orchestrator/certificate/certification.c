@@ -7,10 +7,12 @@
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "orchestrator/base/exit_code.h"
+#include "orchestrator/base/terminal.h"
 #include "orchestrator/certificate/certificate.h"
 #include "orchestrator/certificate/preview.h"
 #include "orchestrator/certificate/render.h"
 #include "orchestrator/certificate/upgrade.h"
+#include "orchestrator/engine/parts/load_table.h"
 
 enum { SECONDS_PER_DAY = 86400 };
 
@@ -383,6 +385,24 @@ static enum status conduct(struct certification *self, struct certificate *ret_c
     return status;
 }
 
+/* An earlier process that was killed between two runs may have left it, too. */
+static void drop_load_table(struct certification *self, bool issued)
+{
+    const struct certification_options *options = self->options;
+    bool kept = self->sequence.kept_table_bytes > 0, generates = false;
+    struct error error = {0};
+
+    for (size_t i = 0; i < options->profile->count; i++)
+        generates |= scenario_generates_wal(options->profile->scenarios[i], options->topology);
+    if (!kept && !(generates && self->state.resumed && (issued || self->sequence.count > 0)))
+        return;
+    if (load_table_connect_and_drop(options->topology, options->session, options->production,
+                                    &error) == STATUS_OK)
+        return;
+    fprintf(stderr, "%s; run `ordeal recover`\n", terminal_plain(error.message));
+    self->not_recovered |= kept;
+}
+
 /* Between runs a signal waits, so that it ends the certification at a known point. */
 enum status certification_run(struct arena *arena, const struct certification_options *options,
                               struct certificate *ret_certificate, int *ret_exit_code,
@@ -392,6 +412,7 @@ enum status certification_run(struct arena *arena, const struct certification_op
 
     engine_block_signals();
     enum status status = conduct(&self, ret_certificate, err);
+    drop_load_table(&self, status == STATUS_OK);
     if (self.not_recovered)
         *ret_exit_code = EXIT_NOT_RECOVERED;
     else if (status == STATUS_OK)

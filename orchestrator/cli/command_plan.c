@@ -8,6 +8,7 @@
 #include "orchestrator/audit/costs.h"
 #include "orchestrator/audit/risk_gate.h"
 #include "orchestrator/cli/access.h"
+#include "orchestrator/engine/parts/load_table.h"
 #include "orchestrator/scenario/plan.h"
 #include "orchestrator/scenario/step_outlook.h"
 #include "topologies/ha/ha.h"
@@ -63,6 +64,9 @@ static enum status print_plan(struct arena *arena, const struct scenario *writte
         risk_gate_text(&under_driver, scenario, &text);
     if (status == STATUS_OK && cluster_backup_is_wanted(scenario))
         write_backup(&under_driver, scenario, &text);
+    if (status == STATUS_OK && ha.topology->url == NULL &&
+        scenario_generates_wal(scenario, ha.topology))
+        buffer_printf(&text, "%s\n", load_table_text(arena, load_table_of(ha.topology, &capacity)));
     const char *costs =
         ha.topology->url != NULL ? NULL : costs_text(facts, (struct values){scenario->checks});
     if (status == STATUS_OK && costs != NULL)

@@ -6,6 +6,7 @@
 
 #include "lib/base/owned.h"
 #include "orchestrator/cli/files.h"
+#include "orchestrator/engine/parts/load_table.h"
 #include "orchestrator/residue/residue_audit.h"
 
 enum { DROP_MS = 65000 };
@@ -175,6 +176,27 @@ static void drop_tables(const struct residue_audit *audit, const struct event_ru
         printf("could NOT drop the workload's tables: %s\n", error.message);
 }
 
+/* Of a certification that was killed. False if it is still there. */
+static bool drop_load_table(const struct residue_audit *audit)
+{
+    struct cluster_request *requests = residue_ask(audit, "node.fingerprint", NULL, NULL);
+    const char *kept = load_table_key(audit->arena, audit->topology), *node = NULL;
+    struct error error = {0};
+
+    for (size_t i = 0; i < audit->topology->node_count; i++) {
+        OWNED_JSON json_t *result = requests[i].result;
+
+        EACH_KEY (key, values_in((struct values){result}, "schemas"))
+            if (strcmp(key, kept) == 0)
+                node = requests[i].node;
+    }
+    if (node == NULL)
+        return true;
+    bool dropped = load_table_drop(audit->cluster, audit->topology, &error) == STATUS_OK;
+    printf("%-12s %s\n", node, dropped ? "the load's table is dropped" : error.message);
+    return dropped;
+}
+
 bool recover_audit(struct arena *arena, const struct topology *topology,
                    const struct event_run_start *finished, bool accept)
 {
@@ -201,10 +223,11 @@ bool recover_audit(struct arena *arena, const struct topology *topology,
         reconnect_standbys(&audit);
     if (finished != NULL)
         drop_tables(&audit, finished);
+    bool dropped = drop_load_table(&audit);
     residue_audit(&audit);
     for (size_t i = 0; i < topology->node_count; i++)
         audit.clean[i] = audit.clean[i] && !unread[i];
-    bool clean = conclude(&audit, accept);
+    bool clean = conclude(&audit, accept) && dropped;
     cluster_free(cluster);
     return clean;
 }

@@ -295,7 +295,7 @@ int64_t method_longest_ms(const struct engine *engine)
         longest += preparation_ms;
     }
     return scenario->baseline_ms + engine->options->delay_ms + longest + scenario->settle_ms +
-           SPARE_MS;
+           stated_load_build_ms(engine) + SPARE_MS;
 }
 
 /* The preflight found the cluster healthy; no fault of this run has been injected since. */

@@ -11,6 +11,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
 #include "lib/data/json.h"
+#include "orchestrator/engine/parts/load_table.h"
 #include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/record/owed_undo.h"
 
@@ -177,6 +178,9 @@ static void settle(struct engine *engine, const struct record *record)
         return;
     if (engine->stage == STAGE_UNTOUCHED) {
         leftovers_discard(engine);
+        if (record->start->certifying && /* an earlier run may have kept it */
+            load_table_drop(engine->cluster, engine->topology, &error) != STATUS_OK)
+            engine_note_unclean(engine, NULL, "%s", error.message);
         return;
     }
     engine->stage = STAGE_CLEANUP;

@@ -7,6 +7,7 @@
 #include "lib/base/buffer.h"
 #include "lib/base/owned.h"
 #include "orchestrator/scenario/scenario.h"
+#include "orchestrator/scenario/scenario_reading.h"
 #include "orchestrator/scenario/scenario_schema.h"
 #include "topologies/lab/lab.h"
 #include "topologies/redfish_file.h"
@@ -22,8 +23,10 @@ static void check_topology(struct input_file *file)
     const struct topology *topology =
         topology_read(file->errors.arena, file->path, file->root, &file->errors);
 
-    if (topology != NULL)
-        file->topology = topology;
+    if (topology == NULL)
+        return;
+    scenario_check_programs(topology, &file->errors);
+    file->topology = topology;
 }
 
 static void check_lab(struct input_file *file)

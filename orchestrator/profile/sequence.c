@@ -72,6 +72,7 @@ enum status sequence_run_next(struct sequence *sequence, const struct sequence_o
     own.position = sequence->count + 1;
     own.count = sequence->wanted;
     own.backup = &sequence->backup;
+    own.kept_table_bytes = own.certifying ? &sequence->kept_table_bytes : NULL;
     own.delay_ms = planned->delay_ms;
     if (status == STATUS_OK)
         status = part_run(sequence->arena, &own, sequence_run_folder(sequence, sequence->count),

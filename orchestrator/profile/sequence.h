@@ -16,6 +16,7 @@
 
 struct sequence {
     struct shared_backup backup;
+    int64_t kept_table_bytes; /* of the load in a certification, which must drop it; or 0 */
     struct arena *arena;
     const char *name, *title, *folder;  /* title may be NULL */
     bool repeats;                       /* of one scenario; else it is a profile */

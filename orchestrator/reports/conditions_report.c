@@ -60,6 +60,16 @@ const char *load_level_text(enum load_level level)
     return level == LEVEL_LOADED ? "under load" : "load unknown";
 }
 
+static const char *source_text(struct arena *arena, const struct fault_conditions *at)
+{
+    if (at->load_source == LOAD_GENERATED)
+        return arena_printf(arena, "generated load on a table of %s, ",
+                            bytes_text(arena, at->load_table_bytes));
+    if (at->load_source == LOAD_OF_PROGRAMS)
+        return "load from the stated programs, ";
+    return at->load_source == LOAD_ALREADY_RUNNING ? "load already running, " : "";
+}
+
 const char *conditions_fault_text(struct arena *arena, const struct fault_conditions *at)
 {
     const char *replay = "";
@@ -71,8 +81,8 @@ const char *conditions_fault_text(struct arena *arena, const struct fault_condit
             arena_printf(arena, "%s%s %s %s", replay, replay[0] == '\0' ? "; replay backlog" : ",",
                          backlog->standby, bytes_text(arena, backlog->bytes));
     return arena_printf(
-        arena, "at %s: %s%s%s, WAL %s%s, since the redo point %s%s; archive backlog %s", at->fault,
-        at->load == LEVEL_NEARLY_IDLE ? "nearly idle, " : "",
+        arena, "at %s: %s%s%s%s, WAL %s%s, since the redo point %s%s; archive backlog %s",
+        at->fault, at->load == LEVEL_NEARLY_IDLE ? "nearly idle, " : "", source_text(arena, at),
         count_text(arena, at->commits_per_second, "commit", "commit rate unknown"),
         at->commits_per_second.known ? "/s" : "", bytes_text(arena, at->wal_bytes_per_second),
         at->wal_bytes_per_second.known ? "/s" : "", bytes_text(arena, at->wal_since_redo_bytes),
@@ -122,13 +132,15 @@ static json_t *at_fault_json(const struct fault_conditions *at)
         json_array_append_new(replay, json_pack("{s:o, s:o}", "standby",
                                                 json_lossy_string(backlog->standby), "bytes",
                                                 number_json(backlog->bytes)));
-    return json_pack("{s:s, s:s, s:b, s:s?, s:o, s:o, s:o, s:o, s:o, s:o}", "step", at->step,
-                     "fault", at->fault, "main", at->main, "primary", at->primary, "load",
-                     level_json(at->load), "commits_per_second",
-                     number_json(at->commits_per_second), "wal_bytes_per_second",
-                     number_json(at->wal_bytes_per_second), "wal_since_redo_bytes",
-                     number_json(at->wal_since_redo_bytes), "replay_backlog", replay,
-                     "archive_backlog_files", number_json(at->archive_backlog_files));
+    return json_pack(
+        "{s:s, s:s, s:b, s:s?, s:o, s:o, s:o, s:o, s:o, s:o, s:s*, s:o*}", "step", at->step,
+        "fault", at->fault, "main", at->main, "primary", at->primary, "load", level_json(at->load),
+        "commits_per_second", number_json(at->commits_per_second), "wal_bytes_per_second",
+        number_json(at->wal_bytes_per_second), "wal_since_redo_bytes",
+        number_json(at->wal_since_redo_bytes), "replay_backlog", replay, "archive_backlog_files",
+        number_json(at->archive_backlog_files), "load_source",
+        at->load_source != load_source_is_absent ? load_source_words[at->load_source] : NULL,
+        "load_table_bytes", at->load_table_bytes.known ? number_json(at->load_table_bytes) : NULL);
 }
 
 json_t *conditions_json(const struct conditions *conditions)

@@ -68,7 +68,7 @@ static void add_user_load(struct result *result, const struct user_load *load)
 
     if (load->problem != NULL || load->idle) /* reasons for the verdict */
         return;
-    if (!load->transactions.known)
+    if (!load->transactions.known || load->transactions.value == 0)
         texts_add(result->arena, warnings,
                   "load %s reported no transactions, so it is unknown whether it did any work",
                   load->name);

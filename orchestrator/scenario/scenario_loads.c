@@ -348,6 +348,13 @@ void scenario_read_loads(struct scenario_reading *reading, const struct yaml_nod
     read_list(reading, reading->scenario->file, loads);
 }
 
+void scenario_check_programs(const struct topology *topology, struct yaml_errors *errors)
+{
+    struct scenario none = {0};
+
+    scenario_read_loads(&(struct scenario_reading){errors->arena, errors, topology, &none}, NULL);
+}
+
 const struct topology_node *scenario_load_node(const json_t *load, const struct topology *topology)
 {
     const char *name = json_text(load, "node", NULL);

@@ -60,7 +60,7 @@ void scenario_wal_text(const struct scenario *scenario, const struct topology *t
             step_wal(&scenario->steps[i], topology, state != NULL ? ha_primary(state) : NULL, rate);
     if (known)
         buffer_printf(text, "load of %.1f MiB/s of WAL, %s\n", rate,
-                      scenario_generates_wal(scenario, topology) ? "from updates of random pages"
+                      scenario_generates_wal(scenario, topology) ? "which Ordeal generates"
                                                                  : "which Ordeal only measures");
     else if (!topology->load.stated)
         buffer_puts(text, "no load is stated: Ordeal writes as fast as the standbys and the "

@@ -184,7 +184,6 @@ static void read_load(struct loading *loading, const struct sections *sections)
     const struct yaml_node *section = sections->load;
     struct error error = {0};
 
-    topology->load.table_bytes = 128 << 20;
     if (section == NULL)
         return;
     yaml_read(section, load_fields, topology, loading->errors);

@@ -219,7 +219,12 @@ static struct fault_conditions at_fault(struct analysis *analysis, const struct 
 {
     struct fault_conditions found = {.step = fault->step, .fault = fault->fault};
     const struct sample_views *primary = find_primary(analysis, fault, &found.primary);
+    const struct event_load_rate *load = RECORD_FIRST(analysis->record, load_rate);
 
+    if (load != NULL) {
+        found.load_source = load->load_source;
+        found.load_table_bytes = load->table_bytes;
+    }
     if (primary == NULL)
         return found;
     if (primary->checkpoint != NULL)

@@ -14,20 +14,33 @@
 
 enum { RECENT_S = 3, REACTION_S = 4 /* until the load has stopped and replay is released */ };
 
-static double written_between(const struct backlog_server *before, const struct backlog_server *now,
-                              double expected)
-{
-    double advanced = (double) (now->lsn - before->lsn);
-    uint64_t segment = (uint64_t) MAX(now->segment_bytes, 1);
-    double rest = (double) (segment - before->lsn % segment);
+enum { WAL_PAGE_BYTES = 8192 };
 
-    if (now->wal_bytes.known && now->wal_bytes.value >= before->wal_bytes.value)
-        return (double) (now->wal_bytes.value - before->wal_bytes.value);
-    return advanced < rest || expected <= 0 ? advanced : advanced - rest + MIN(rest, expected);
+/*
+ * pg_stat_wal lacks the statements that still run, and the LSN also advances over the rest of a
+ * segment at a switch. So this follows the LSN, but omits a rest that is far more than the server
+ * has lately written between two replies.
+ */
+static void count_written(struct backlog *backlog, const struct backlog_server *now)
+{
+    const struct backlog_server *before = &backlog->counted;
+    struct backlog_totals *totals = &backlog->totals;
+    uint64_t segment = (uint64_t) MAX(now->segment_bytes, 1);
+    double advanced = (double) (now->lsn - before->lsn);
+    double rest = (double) (segment - before->lsn % segment);
+    double reported = (double) (now->wal_bytes.value - before->wal_bytes.value);
+    double certain = advanced < rest ? advanced : fmax(advanced - rest, fmin(reported, advanced));
+
+    /* A switch fills the rest page by page. The next reply tells whether this one fell into it. */
+    if (advanced < rest && advanced > 2 * fmax(totals->most_written, reported) &&
+        now->lsn % WAL_PAGE_BYTES == 0 && before->lsn == backlog->last.lsn)
+        return;
+    totals->most_written = fmax(0.95 * totals->most_written, certain);
+    totals->written += rest > 2 * totals->most_written ? certain : advanced;
+    backlog->counted = *now;
 }
 
-void backlog_add(struct backlog *backlog, const struct backlog_server *primary, int64_t at_ns,
-                 double stated_rate)
+void backlog_add(struct backlog *backlog, const struct backlog_server *primary, int64_t at_ns)
 {
     const struct backlog_server *last = &backlog->last;
     double seconds = (double) (at_ns - backlog->at_ns) / NS_PER_SECOND;
@@ -35,12 +48,13 @@ void backlog_add(struct backlog *backlog, const struct backlog_server *primary, 
     if (backlog->at_ns == 0 || primary->checkpointer.value != last->checkpointer.value ||
         primary->lsn < last->lsn) {
         backlog->restarts++;
+        backlog->counted = *primary;
     } else {
         double advanced = (double) (primary->lsn - last->lsn);
 
         backlog->totals.seconds += seconds;
         backlog->totals.advanced += advanced;
-        backlog->totals.written += written_between(last, primary, stated_rate * seconds);
+        count_written(backlog, primary);
         backlog->recent_rate = (backlog->recent_rate * RECENT_S + advanced) / (RECENT_S + seconds);
         if (primary->redo_lsn != last->redo_lsn)
             backlog->peak_bytes = backlog_redo_bytes(backlog);

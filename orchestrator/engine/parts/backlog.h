@@ -6,6 +6,7 @@
 #include "lib/protocol/protocol.h"
 
 struct backlog {
+    struct backlog_server counted; /* up to which totals.written goes */
     struct backlog_server last;
     int64_t at_ns, replayed_ns; /* of that reply, 0 before; when replay last advanced */
     int64_t restarts;           /* and changes of the primary */
@@ -13,12 +14,11 @@ struct backlog {
     double peak_bytes;          /* to replay, just before the last checkpoint ended */
     struct backlog_totals {
         double seconds, written, advanced; /* the position also advances by segment switches */
+        double most_written;               /* between two recent replies, for certain */
     } totals;
 };
 
-/* PostgreSQL 13 does not count WAL bytes: there `stated_rate` limits what a segment switch adds. */
-void backlog_add(struct backlog *backlog, const struct backlog_server *primary, int64_t at_ns,
-                 double stated_rate);
+void backlog_add(struct backlog *backlog, const struct backlog_server *primary, int64_t at_ns);
 double backlog_redo_bytes(const struct backlog *backlog);
 /* The most that the settings allow at the rate so far; NAN before there is a rate. */
 double backlog_worst_bytes(const struct backlog *backlog);

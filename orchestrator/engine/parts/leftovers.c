@@ -8,6 +8,7 @@
  */
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "orchestrator/engine/parts/load_table.h"
 #include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/residue/residue_audit.h"
 
@@ -45,6 +46,16 @@ static struct residue_audit audit_of(struct engine *engine)
 
 /* ---- before ---- */
 
+/* The certification drops it after its last run. */
+static void allow_kept_table(struct engine *engine, json_t *fingerprint)
+{
+    if (engine->options->kept_table_bytes == NULL || !residue_tells_cluster(fingerprint))
+        return;
+    OWNED_JSON json_t *allowed =
+        json_pack("{s:{s:{}}}", "schemas", load_table_key(engine->arena, engine->topology));
+    json_object_update_recursive(fingerprint, allowed);
+}
+
 static enum status take_before(struct engine *engine, const struct cluster_request *request,
                                struct error *err)
 {
@@ -63,7 +74,9 @@ static enum status take_before(struct engine *engine, const struct cluster_reque
                        "and lists any leftovers.");
     json_object_del(request->result, "unaudited");
     json_object_set(fingerprints_of(engine), request->node, request->result);
-    return keep(engine, request->node, "before", request->result, err);
+    TRY(keep(engine, request->node, "before", request->result, err));
+    allow_kept_table(engine, request->result);
+    return STATUS_OK;
 }
 
 static void forget(struct engine *engine, const bool *skip)

@@ -76,6 +76,9 @@ bool guard_watches(const struct step_run *run);
 bool guard_releases(const struct step_run *run);
 void stated_load_require(struct engine *engine); /* as a step begins */
 void stated_load_stop(struct engine *engine);    /* does not block */
+/* Judges the load just before a step acts. True: it needs more time, so ask again soon. */
+bool stated_load_delays(const struct step_run *run, const struct ha_state *state);
+int64_t stated_load_build_ms(const struct engine *engine); /* of its table; an estimate */
 void stated_load_method_ended(struct engine *engine);
 
 extern const struct run_part part_member_errors;

@@ -11,15 +11,12 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/analysis/samples/conditions.h"
+#include "orchestrator/engine/parts/load_table.h"
 #include "orchestrator/engine/parts/user_loads.h"
 
 enum { POLL_MS = 500, CALL_MS = 10000, FILL_MS = 600000, RELEASE_MS = 2000 };
-/* The rate counts after RAMP_MS, for MEASURE_MS; if it falls short, for up to PATIENCE_MS. */
-enum { RAMP_MS = 2000, MEASURE_MS = 8000, PATIENCE_MS = 30000 };
-enum { CLIENT_RATE = 8 << 20, CLIENTS_MIN = 4, CLIENTS_MAX = 16 };
-
-static const double reached_share = 0.85;
+enum { FILL_SLOWDOWN_MAX = 10, FILL_MAX_MS = 12 * 3600000 };
+enum { CLIENT_RATE = 4 << 20, CLIENTS_MIN = 4, CLIENTS_MAX = 64, OLD_CLIENTS_MAX = 16 };
 
 struct backlog_poll {
     struct engine *engine;
@@ -41,19 +38,38 @@ bool stated_load_is_measured(const struct engine *engine)
 
 /* ---- the preflight ---- */
 
-static bool ask_generator(struct engine *engine, const struct topology_node *client,
+/* Of the table that an earlier run has left, or 0. */
+static int64_t kept_bytes(const struct engine *engine)
+{
+    return engine->options->kept_table_bytes != NULL ? *engine->options->kept_table_bytes : 0;
+}
+
+int64_t stated_load_build_ms(const struct engine *engine)
+{
+    if (!scenario_generates_wal(engine->scenario, engine->topology))
+        return 0;
+    return load_table_of(engine->topology, &engine->preflight.capacity).build_ms;
+}
+
+/* An `old` agent, of release 1.1, refuses the parameter `keep`. */
+static bool ask_generator(struct engine *engine, const struct topology_node *client, bool old,
                           int64_t hold_ms, struct error *err)
 {
+    struct stated_load *self = stated_load_of(engine);
     int64_t rate = engine->topology->load.wal_rate;
-    json_t *params = json_pack(
-        "{s:o*, s:I, s:I, s:s}", "rate", rate > 0 ? json_integer(rate) : NULL, "size",
-        (json_int_t) engine->topology->load.table_bytes, "clients",
-        (json_int_t) MIN(CLIENTS_MAX, MAX(CLIENTS_MIN, rate / CLIENT_RATE)), "tls", "topology");
+    int64_t clients = MAX(CLIENTS_MIN, rate / CLIENT_RATE);
+
+    self->keeps_table = !old && engine->options->kept_table_bytes != NULL;
+    json_t *params =
+        json_pack("{s:o*, s:I, s:I, s:s, s:o*}", "rate", rate > 0 ? json_integer(rate) : NULL,
+                  "size", (json_int_t) self->table_bytes, "clients",
+                  (json_int_t) MIN(old ? OLD_CLIENTS_MAX : CLIENTS_MAX, clients), "tls", "topology",
+                  "keep", old ? NULL : json_boolean(self->keeps_table));
     struct injection *generator = injection_new(
         engine_injector(engine), fault_find("postgres.write-load"),
         arena_printf(engine->arena, "%s-load", engine->prefix), client, params, hold_ms);
 
-    stated_load_of(engine)->generator = generator;
+    self->generator = generator;
     injection_ask(generator, true);
     if (injection_await(generator, INJECTION_ASKING, INT64_MAX, err) == STATUS_OK)
         *err = generator->error;
@@ -64,12 +80,23 @@ static bool ask_generator(struct engine *engine, const struct topology_node *cli
 static void prepare_generator(struct engine *engine, const struct topology_node *client)
 {
     enum { DEFAULT_POLICY_MS = 3600000 };
-    int64_t needed_ms = method_longest_ms(engine);
+    int64_t needed_ms = method_longest_ms(engine) - stated_load_build_ms(engine);
     int64_t wanted_ms = MAX(needed_ms + engine->scenario->recovery_ms, DEFAULT_POLICY_MS);
     struct error error = {0};
 
-    if (!ask_generator(engine, client, wanted_ms, &error) &&
-        !ask_generator(engine, client, needed_ms, &error))
+    stated_load_of(engine)->table_bytes =
+        kept_bytes(engine) > 0 ? kept_bytes(engine)
+                               : load_table_of(engine->topology, &engine->preflight.capacity).bytes;
+    if (ask_generator(engine, client, false, wanted_ms, &error) ||
+        ask_generator(engine, client, false, needed_ms, &error))
+        return;
+    if (ask_generator(engine, client, true, wanted_ms, &error) ||
+        ask_generator(engine, client, true, needed_ms, &error))
+        journal_warn(engine->journal,
+                     "the agent on %s is of release 1.1, whose load replays faster than an "
+                     "application's, so an outage can be longer than measured; run `ordeal deploy`",
+                     client->name);
+    else
         preflight_refuse(engine, "load", client->name, error.hint,
                          "the load needs the fault %s: %s",
                          stated_load_of(engine)->generator->fault->name, error.message);
@@ -120,8 +147,9 @@ static void guard(struct engine *engine, const char *node,
 {
     struct stated_load *self = stated_load_of(engine);
     bool unfilled = self->generator != NULL && self->generator->state == INJECTION_READY;
-    const char *danger = backlog_danger(engine->arena, &self->backlog, reply,
-                                        unfilled ? (double) engine->topology->load.table_bytes : 0);
+    const char *danger =
+        backlog_danger(engine->arena, &self->backlog, reply,
+                       unfilled ? (double) (self->table_bytes - kept_bytes(engine)) : 0);
 
     if (danger == NULL)
         return;
@@ -150,6 +178,19 @@ bool guard_releases(const struct step_run *run)
            deadline_passed(self->guard_ns + RELEASE_MS * NS_PER_MS);
 }
 
+static void take_primary(struct engine *engine, const struct backlog_server *server)
+{
+    struct stated_load *self = stated_load_of(engine);
+    int64_t restarts = self->backlog.restarts;
+
+    backlog_add(&self->backlog, server, clock_boot_ns());
+    if (self->samples == NULL)
+        return;
+    if (self->backlog.restarts != restarts || load_stalled(engine))
+        self->disturbed_ns = clock_boot_ns();
+    stated_load_sample(engine);
+}
+
 static void on_backlog(void *argument, enum status status, const json_t *result,
                        const struct error *error)
 {
@@ -165,8 +206,7 @@ static void on_backlog(void *argument, enum status status, const json_t *result,
     const struct postgres_backlog_reply *reply = REPLY_OF(arena, postgres_backlog, result);
     const struct backlog_server *server = reply->server;
     if (server != NULL && server->primary)
-        backlog_add(&self->backlog, server, clock_boot_ns(),
-                    (double) engine->topology->load.wal_rate);
+        take_primary(engine, server);
     else if (server != NULL)
         self->standby_delay_ms = server->standby_delay_ms.known
                                      ? MAX(self->standby_delay_ms, server->standby_delay_ms.value)
@@ -208,8 +248,13 @@ static bool all_answered(void *argument)
 static enum status start_generator(struct engine *engine, struct error *err)
 {
     struct injection *generator = stated_load_of(engine)->generator;
+    int64_t fill_ms = FILL_MS + FILL_SLOWDOWN_MAX * stated_load_build_ms(engine);
 
-    injection_send(generator, 0, FILL_MS);
+    if (kept_bytes(engine) == 0)
+        progress_activity(engine->progress, "building the load's table");
+    if (stated_load_of(engine)->keeps_table)
+        *engine->options->kept_table_bytes = stated_load_of(engine)->table_bytes;
+    injection_send(generator, 0, MIN(fill_ms, FILL_MAX_MS));
     TRY(injection_await(generator, INJECTION_SENT, INT64_MAX, err));
     if (generator->result != NULL || stated_load_of(engine)->guard != NULL)
         return STATUS_OK;
@@ -229,130 +274,10 @@ static enum status stated_load_begin(struct engine *engine, struct error *err)
     self->timer = loop_every(cluster_loop(engine->cluster), POLL_MS, poll_nodes, engine);
     if (self->generator != NULL && self->guard == NULL)
         TRY(start_generator(engine, err));
-    TRY(cluster_pause(engine->cluster, RAMP_MS, err));
-    if (self->guard == NULL)
-        self->backlog.totals = (struct backlog_totals){0};
-    EACH_USER_LOAD (load, engine)
-        load->counted_from = (struct load_mark){load->at_ns, load->transactions};
-    return STATUS_OK;
-}
-
-/* ---- was it reached? ---- */
-
-static double wal_rate(const struct stated_load *self)
-{
-    const struct backlog_totals *totals = &self->backlog.totals;
-
-    return totals->seconds > 0 ? totals->written / totals->seconds : 0;
-}
-
-static const char *program_shortfall(struct engine *engine, const struct user_load_run *load)
-{
-    struct opt_real stated = values_real((struct values){load->spec}, "pgbench.rate");
-    double rate = (double) (load->transactions - load->counted_from.acked) * NS_PER_SECOND /
-                  (double) MAX(1, load->at_ns - load->counted_from.at_ns);
-
-    if (stated.known && rate < reached_share * stated.value)
-        return arena_printf(engine->arena, "%s reached %.0f/s of %.0f/s", load->name, rate,
-                            stated.value);
-    if (rate <= 0 && engine->topology->load.wal_rate == 0)
-        return arena_printf(engine->arena, "%s reported no transaction, and no wal-rate is stated",
-                            load->name);
-    return NULL;
-}
-
-/* NULL if it was reached. */
-static const char *shortfall(struct engine *engine)
-{
-    const struct stated_load *self = stated_load_of(engine);
-    const char *text = NULL;
-    size_t index = 0;
-
-    if (self->guard != NULL && engine->method.started_ns == 0)
-        return self->guard;
-    if (self->backlog.totals.seconds <= 0)
-        return "the primary did not report its WAL position";
-    if (wal_rate(self) < reached_share * (double) engine->topology->load.wal_rate)
-        return "the WAL rate is more than 15% too low";
-    if (self->generator != NULL && engine->topology->load.wal_rate == 0 &&
-        wal_rate(self) < IDLE_WAL_MIB_PER_SECOND * 0x1p20)
-        return "the primary is nearly idle, since the standbys or the archiver do not follow";
-    EACH_USER_LOAD (load, engine)
-        if (index++ < engine->scenario->stated_loads && text == NULL)
-            text = program_shortfall(engine, load);
-    return text;
-}
-
-static void journal_rate(struct engine *engine, const char *problem)
-{
-    double stated = (double) engine->topology->load.wal_rate,
-           rate = wal_rate(stated_load_of(engine));
-    const char *source =
-        stated > 0 ? arena_printf(engine->arena, "%.1f MiB/s are stated", stated / 0x1p20)
-        : engine->topology->load.stated ? "from the stated programs"
-        : stated_load_of(engine)->generator != NULL
-            ? "no load is stated, so as fast as the standbys and the archiver follow"
-            : "no load is stated";
-
-    stated_load_of(engine)->missed |= problem != NULL;
-    JOURNAL(engine->journal, load_rate, .wal_bytes_per_second = rate, .problem = problem,
-            .text = arena_printf(engine->arena, "%.1f MiB/s of WAL (%s)", rate / 0x1p20, source));
-}
-
-void stated_load_evaluate(struct engine *engine)
-{
-    journal_rate(engine, shortfall(engine));
-}
-
-/* After a wait for a backlog, the guard is expected to stop the load just before the fault. */
-void stated_load_require(struct engine *engine)
-{
-    const struct stated_load *self = stated_load_of(engine);
-
-    if (!stated_load_is_measured(engine) || self->missed)
-        return;
-    if (self->guard == NULL && self->generator != NULL &&
-        self->generator->state == INJECTION_UNDONE)
-        journal_rate(engine, "its generator had ended before a step began");
-    else if (self->guard != NULL &&
-             !scenario_waits_for(engine->scenario, BACKLOG_REDO | BACKLOG_REPLAY))
-        journal_rate(engine, "the guard had stopped it before a step began");
-}
-
-/* Without a stated rate, only the generator itself can tell that it does not work. */
-static enum status check_generator(struct engine *engine, const char **problem, struct error *err)
-{
-    struct injection *generator = stated_load_of(engine)->generator;
-
-    if (generator == NULL || generator->state != INJECTION_ACTIVE || *problem != NULL)
-        return STATUS_OK;
-    injection_observe(generator, CALL_MS);
-    TRY(injection_await(generator, INJECTION_OBSERVING, INT64_MAX, err));
-    if (generator->observed == NULL)
-        *problem = "its generator could not be observed";
-    else if (effect_from_name(generator->observed->state) != EFFECT_ACTIVE)
-        *problem = generator->observed->text;
-    return STATUS_OK;
-}
-
-enum status stated_load_await(struct engine *engine, struct error *err)
-{
-    const struct stated_load *self = stated_load_of(engine);
-    int64_t deadline_ns = deadline_in_ms(PATIENCE_MS);
-
-    if (!stated_load_is_measured(engine))
-        return STATUS_OK;
-    progress_activity(engine->progress, "measuring the load");
-    while (self->guard == NULL && !deadline_passed(deadline_ns) &&
-           (self->backlog.totals.seconds * 1000 < MEASURE_MS || shortfall(engine) != NULL))
-        TRY(cluster_pause(engine->cluster, POLL_MS, err));
-    const char *problem = shortfall(engine);
-    TRY(check_generator(engine, &problem, err));
-    journal_rate(engine, problem);
-    if (problem != NULL) {
-        stated_load_stop(engine);
-        steps_give_up(engine, "the load was not reached");
-    }
+    TRY(cluster_pause(engine->cluster, LOAD_RAMP_MS, err));
+    self->backlog.totals = (struct backlog_totals){0}; /* building the table was not the load */
+    self->backlog.peak_bytes = 0;
+    stated_load_sample(engine);
     return STATUS_OK;
 }
 

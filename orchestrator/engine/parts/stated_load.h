@@ -7,7 +7,12 @@
 #include "orchestrator/engine/parts/parts.h"
 
 struct stated_load {
-    struct injection *generator; /* NULL: Ordeal adds no WAL */
+    struct injection *generator;   /* NULL: Ordeal adds no WAL */
+    int64_t table_bytes;           /* of the generator */
+    bool keeps_table;              /* for the next run */
+    struct load_sample *samples;   /* newest first; NULL while the load ramps up */
+    int64_t disturbed_ns;          /* when writes last stalled, or the primary started */
+    const struct step_run *judged; /* the last step before which it was */
     struct backlog backlog;
     struct backlog_poll *polls; /* one for each node */
     loop_handle timer;
@@ -19,7 +24,12 @@ struct stated_load {
 };
 
 struct stated_load *stated_load_of(const struct engine *engine);
-/* Journals whether the load has been reached so far. */
+
+/* ---- stated_load_rate.c ---- */
+
+enum { LOAD_RAMP_MS = 2000 };
+void stated_load_sample(struct engine *engine); /* with each reply of the primary */
+/* Journals whether the load is reached now. */
 void stated_load_evaluate(struct engine *engine);
 
 #endif

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /* The workload's tables, which the primary's agent creates and drops. */
+#include "orchestrator/engine/parts/load_table.h"
 #include "orchestrator/engine/parts/parts.h"
+#include "orchestrator/record/record.h"
 
 enum { PREPARE_MS = 30000 };
 
 struct tables_run {
     bool may_exist;
+    bool drops_kept; /* the load's table too, since its certification has died */
 };
 
 static struct tables_run *state_of(const struct engine *engine)
@@ -42,7 +45,7 @@ static enum status begin_tables(struct engine *engine, struct error *err)
 
 static void resume_tables(struct engine *engine, const struct record *record)
 {
-    (void) record;
+    state_of(engine)->drops_kept = record->start->certifying;
     state_of(engine)->may_exist = true;
 }
 
@@ -50,11 +53,13 @@ static enum status drop_tables(struct engine *engine, struct error *err)
 {
     if (engine->final_primary[0] == '\0')
         return error_set(err, STATUS_NOT_FOUND, "there is no primary");
-    return cluster_call(engine->cluster, engine->final_primary,
-                        REQUEST_OF(load_prepare, .run = engine->run, .drop = true,
-                                   .prefix = engine->prefix,
-                                   .publication = consumer_slot_name(engine)),
-                        PREPARE_MS, NULL, err);
+    TRY(cluster_call(engine->cluster, engine->final_primary,
+                     REQUEST_OF(load_prepare, .run = engine->run, .drop = true,
+                                .prefix = engine->prefix,
+                                .publication = consumer_slot_name(engine)),
+                     PREPARE_MS, NULL, err));
+    return state_of(engine)->drops_kept ? load_table_drop(engine->cluster, engine->topology, err)
+                                        : STATUS_OK;
 }
 
 static void end_tables(struct engine *engine)

@@ -22,6 +22,16 @@ static struct user_loads_run *state_of(const struct engine *engine)
     return run_part_state(engine, &part_user_loads);
 }
 
+double user_load_rate(const struct user_load_run *load)
+{
+    return values_real((struct values){load->spec}, "pgbench.rate").value;
+}
+
+bool user_load_is_rare(const struct user_load_run *load)
+{
+    return user_load_rate(load) > 0 && user_load_rate(load) < USER_LOAD_RATE_MIN;
+}
+
 struct user_load_run *user_loads_first(const struct engine *engine)
 {
     const struct user_loads_run *self = state_of(engine);
@@ -104,7 +114,9 @@ static void user_loads_check(struct engine *engine, struct facts *facts)
 static enum status user_loads_begin(struct engine *engine, struct error *err)
 {
     EACH_USER_LOAD (load, engine) {
-        journal_load(engine, EVENT_user_load_start, load, values_json(load->ready->source));
+        journal_load(engine, EVENT_user_load_start, load,
+                     schema_with(values_json(load->ready->source), "rare",
+                                 json_boolean(user_load_is_rare(load))));
         load->started = load->running = true;
         if (cluster_call(engine->cluster, load->node, "user-load.start", load_params(engine, load),
                          CALL_MS, NULL, err) != STATUS_OK)

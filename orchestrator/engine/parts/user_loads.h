@@ -12,13 +12,16 @@ struct user_load_run {
     const struct user_load_check_reply *ready;
     bool started, running;
     int64_t at_ns, transactions, failed_exits; /* of its last status */
-    struct load_mark counted_from;             /* for the rate of a stated load */
     char last_error[512];
 };
 
 struct user_load_run *user_loads_first(const struct engine *engine); /* NULL if there is none */
 #define EACH_USER_LOAD(each, engine)                                                               \
     for (struct user_load_run *each = user_loads_first(engine); each != NULL; each = each->next)
+
+enum { USER_LOAD_RATE_MIN = 2 }; /* a second; a rarer pgbench may do nothing for seconds */
+double user_load_rate(const struct user_load_run *load); /* as stated; 0 without one */
+bool user_load_is_rare(const struct user_load_run *load);
 
 /* Tells those that are running to stop, and waits for nothing. */
 void user_loads_stop(struct engine *engine);

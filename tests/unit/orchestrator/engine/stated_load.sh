@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 150 s
+# takes: 210 s
 # The topology's load, waits for a backlog, and the guard, on real servers. $CASES chooses among the cases.
 # EXTENT=full: also the waits for redo and replay, programs, and a load that is not stated.
 . tests/support/loopback_cluster.sh "$@"
@@ -57,6 +57,17 @@ case_segment_switches() {
     kill $!
 }
 
+# pg_stat_wal does not count a CALL until it ends, and this one ends at the first crash.
+case_running_call() {
+    local crash='fault: process.kill, target: { role: primary, process: backend }, expect: { writes: return }'
+    sql "CREATE PROCEDURE batches() LANGUAGE plpgsql AS 'BEGIN LOOP
+         PERFORM pg_logical_emit_message(true, ''test'', repeat(''x'', 500000)), pg_sleep(0.2); COMMIT; END LOOP; END'"
+    sql 'CALL batches()' 2>/dev/null &
+    run_under 2 'before step second, the WAL rate' 'wal-rate: 1500kB/s, running: yes' \
+        "{ name: first, $crash }, { pause: 3s }, { pause: until-healthy }, { name: second, $crash }"
+    grep -q 'load already running' run/report.html
+}
+
 case_programs_and_replay() {
     echo 'SELECT 1' >one.sql
     run_under 0 'of the worst case (2 s)' 'replay-delay: 2s, programs: [{ name: app, pgbench: { scripts: one.sql, rate: 50/s } }]' \
@@ -89,8 +100,8 @@ case_remote_apply() {
 }
 
 set_both "max_wal_size = '64MB'"
-cases='segment_switches guard remote_apply'
-[ "${EXTENT-}" != full ] || cases='redo segment_switches programs_and_replay guard no_stated_load remote_apply'
+cases='segment_switches running_call guard remote_apply'
+[ "${EXTENT-}" != full ] || cases='redo segment_switches running_call programs_and_replay guard no_stated_load remote_apply'
 for name in ${CASES:-$cases}; do
     "case_$name"
     echo "ok $name"

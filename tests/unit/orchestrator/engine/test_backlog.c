@@ -13,13 +13,14 @@ enum { MIB = 1 << 20 };
 static void add(struct backlog *backlog, int64_t second, uint64_t mib, uint64_t redo_mib)
 {
     const struct backlog_server server = {.lsn = mib * MIB,
+                                          .wal_bytes = KNOWN(0),
                                           .redo_lsn = redo_mib * MIB,
                                           .segment_bytes = 16 * MIB,
                                           .max_wal_bytes = 1024 * MIB,
                                           .checkpoint_ms = 300000,
                                           .completion = 0.9};
 
-    backlog_add(backlog, &server, second * NS_PER_SECOND, MIB);
+    backlog_add(backlog, &server, second * NS_PER_SECOND);
 }
 
 START_TEST(time_or_size_or_a_late_checkpoint_sets_the_worst_case)
@@ -43,6 +44,21 @@ START_TEST(a_segment_switch_is_no_load)
     add(&backlog, 1, 1, 0);
     add(&backlog, 2, 16, 0);
     ck_assert_double_le(backlog.totals.written, MIB);
+    add(&backlog, 3, 25, 0); /* in the middle of the next switch */
+    add(&backlog, 4, 32, 0);
+    ck_assert_double_le(backlog.totals.written, MIB);
+}
+END_TEST
+
+START_TEST(a_running_statement_is_load)
+{
+    for (uint64_t rate = 2; rate < 100; rate *= 3) {
+        struct backlog backlog = {0};
+
+        for (int second = 1; second <= 31; second++)
+            add(&backlog, second, (uint64_t) second * rate, 0);
+        ck_assert_double_eq_tol(backlog.totals.written / MIB / 30 / (double) rate, 1, 0.1);
+    }
 }
 END_TEST
 
@@ -63,4 +79,5 @@ START_TEST(the_guard_acts_before_a_tenth_is_left)
 END_TEST
 
 TEST_MAIN("backlog", 10, NULL, NULL, time_or_size_or_a_late_checkpoint_sets_the_worst_case,
-          a_segment_switch_is_no_load, the_guard_acts_before_a_tenth_is_left)
+          a_segment_switch_is_no_load, a_running_statement_is_load,
+          the_guard_acts_before_a_tenth_is_left)
