@@ -16,16 +16,17 @@ static const char driver_only[] =
     " tcpKeepAlive tcpNoDelay prepareThreshold preparedStatementCacheQueries preferQueryMode"
     " preparedStatementCacheSizeMiB defaultRowFetchSize reWriteBatchedInserts stringtype autosave"
     " binaryTransfer assumeMinServerVersion loadBalanceHosts hostRecheckSeconds loggerLevel"
-    " logServerErrorDetail readOnly=false ssl=false targetServerType=primary"
-    " targetServerType=master targetServerType=preferPrimary targetServerType=any"
-    " prepared_statement_cache_size async_fallback ";
+    " logServerErrorDetail readOnly=false ssl=false prepared_statement_cache_size async_fallback ";
+static const char server_types[] = " targetServerType=primary targetServerType=master"
+                                   " targetServerType=preferPrimary targetServerType=any ";
 static const char uncertain[] = " sslaccept sslidentity sslfactory sslfactoryarg socketFactory"
                                 " sslhostnameverifier targetServerType readOnly ";
 
 struct translation {
     struct arena *arena;
     bool jdbc, sqlalchemy, prisma;
-    bool in_password; /* the parameter may be the rest of a password that was not escaped */
+    bool seeks_primary; /* by targetServerType */
+    bool in_password;   /* the parameter may be the rest of a password that was not escaped */
     const char *query, *hosts, *ports; /* with a separator before each item */
 };
 
@@ -86,6 +87,8 @@ static enum status take_parameter(struct translation *url, char *item, int place
 
     if (is_listed(arena, prisma_only, name, value)) {
         url->prisma = true;
+    } else if (is_listed(arena, server_types, name, value)) {
+        url->seeks_primary = strcmp(value, "any") != 0;
     } else if ((url->jdbc || url->sqlalchemy) && is_listed(arena, " ssl= ssl=true ", name, value)) {
         /* libpq's ssl=true verifies nothing. It comes first, so that an sslmode overrides it. */
         url->query = arena_printf(arena, "&sslmode=verify-full%s", url->query);
@@ -141,6 +144,9 @@ enum status driver_url_translate(struct arena *arena, const char *text, const ch
 
     strsep(&query, "?");
     TRY(take_query(&url, query, err));
+    /* It comes last, since pgJDBC ignores libpq's parameter and its environment variable. */
+    if (url.jdbc && strchr(rest, ',') != NULL)
+        keep(&url, "target_session_attrs", url.seeks_primary ? "read-write" : "any");
     *ret_text = url.query[0] == '\0'
                     ? arena_printf(arena, "%s://%s", scheme, rest)
                     : arena_printf(arena, "%s://%s?%s", scheme, rest, url.query + 1);

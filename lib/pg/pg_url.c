@@ -117,6 +117,17 @@ bool pg_is_url(const char *text)
     return strpbrk(text, ":=@") != NULL;
 }
 
+/* A service file or the environment may say so, too. The invalid sslmode prevents a connection. */
+static bool seeks_primary(struct arena *arena, const char *text)
+{
+    OWNED_PG PGconn *connection =
+        PQconnectStartParams((const char *const[]){"dbname", "sslmode", NULL},
+                             (const char *const[]){text, "none", NULL}, 1);
+    const char *wanted = pg_option(arena, connection, "target_session_attrs");
+
+    return strcmp(wanted, "read-write") == 0 || strcmp(wanted, "primary") == 0;
+}
+
 /* libpq applies its defaults only to a connection; an invalid option keeps that from starting. */
 enum status pg_url_parse(struct arena *arena, const char *text, struct pg_url *ret_url,
                          struct error *err)
@@ -141,6 +152,7 @@ enum status pg_url_parse(struct arena *arena, const char *text, struct pg_url *r
     redact_learn(pg_option(arena, connection, "password"));
     redact_learn(pg_option(arena, connection, "sslpassword"));
     pg_secrets_learn_passfile(pg_option(arena, connection, "passfile"));
+    url.seeks_primary = seeks_primary(arena, text);
     url.user = pg_option(arena, connection, "user");
     url.database = pg_option(arena, connection, "dbname");
     if (!read_hosts(arena, connection, &url) || (is_uri(text) && strchr(url.database, '@') != NULL))

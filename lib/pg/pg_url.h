@@ -36,6 +36,7 @@ struct pg_url {
     const char *ca_bundle;     /* stands for sslrootcert=system, or NULL */
     const char *run;           /* that an inherited one belongs to */
     const char *user, *database;
+    bool seeks_primary; /* an application would skip the standbys among its hosts */
     size_t count;
     struct pg_host *items;
 };

@@ -74,6 +74,15 @@ static void marked_production(const struct audit *audit)
                     access->production);
 }
 
+static void takes_any_host(const struct audit *audit)
+{
+    const struct pg_url *url = &audit->topology->url->url;
+
+    if (url->count > 1 && !url->seeks_primary)
+        audit_found(audit, "an application with this host list may connect to a standby: set "
+                           "target_session_attrs=read-write, or JDBC's targetServerType=primary");
+}
+
 #define URL_RULE .source = FACT_SERVER, .access = WITH_URL, .preflight = true
 
 const struct audit_rule url_rules[] = {
@@ -89,6 +98,14 @@ const struct audit_rule url_rules[] = {
      .why = "Stresses and failovers affect every client of the server.",
      .fix = "Test a copy, and remove \"ordeal: production\" from the database's comment there.",
      .check = marked_production},
+    {.id = "host-list",
+     URL_RULE,
+     .risk = RISK_OUTAGE,
+     .why =
+         "Ordeal looks for the primary, but by default a driver takes the first host that answers.",
+     .fix =
+         "Change the application's connection string, unless every host is a proxy of the primary.",
+     .check = takes_any_host},
     {.id = "other-schema",
      URL_RULE,
      .why = "Ordeal removes only the schemas of runs that it knows to be dead.",

@@ -85,7 +85,7 @@ START_TEST(the_urls_of_drivers_are_translated_or_the_part_is_named)
 {
     static const char *const cases[][2] = {
         {"jdbc:postgresql://a:1,b/shop?password=x+y=&targetServerType=primary&currentSchema=s",
-         "postgresql://a:1,b/shop?password=x%20y%3D"},
+         "postgresql://a:1,b/shop?password=x%20y%3D&target_session_attrs=read-write"},
         {"jdbc:postgresql:shop?ssl=true", "postgresql://localhost/shop?sslmode=verify-full"},
         {"jdbc:postgresql://db/?sslmode=require&ssl",
          "postgresql://db/?sslmode=verify-full&sslmode=require"},
@@ -124,6 +124,31 @@ START_TEST(the_urls_of_drivers_are_translated_or_the_part_is_named)
         ck_assert_int_eq(pg_url_parse(arena, url.secret, &url, &err), STATUS_OK);
         ck_assert_str_eq(url.secret, cases[i][1]);
     }
+}
+END_TEST
+
+static bool seeks_primary(const char *text)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct pg_url url = {0};
+
+    ck_assert_int_eq(pg_url_parse(arena, text, &url, NULL), STATUS_OK);
+    return url.seeks_primary;
+}
+
+START_TEST(each_driver_has_its_own_way_to_ask_for_the_primary)
+{
+    ck_assert(seeks_primary("postgres://a,b/?target_session_attrs=read-write"));
+    ck_assert(seeks_primary("host=a,b target_session_attrs=primary"));
+    ck_assert(seeks_primary("jdbc:postgresql://a,b/?targetServerType=preferPrimary"));
+    ck_assert(!seeks_primary("postgres://a,b/"));
+    ck_assert(!seeks_primary("host=a,b target_session_attrs=prefer-standby"));
+    ck_assert(!seeks_primary("postgres://a,b/?targetServerType=primary"));
+    ck_assert(!seeks_primary("jdbc:postgresql://a,b/?targetServerType=any"));
+    ck_assert(!seeks_primary("jdbc:postgresql://a,b/?target_session_attrs=read-write"));
+    setenv("PGTARGETSESSIONATTRS", "read-write", 1);
+    ck_assert(seeks_primary("postgres://a,b/"));
+    ck_assert(!seeks_primary("jdbc:postgresql://a,b/"));
 }
 END_TEST
 
@@ -198,5 +223,6 @@ START_TEST(a_member_is_a_host_with_an_optional_port)
 END_TEST
 
 TEST_MAIN("pg_url", 10, setup, NULL, hosts_and_defaults_are_those_of_libpq,
-          no_error_quotes_a_password, the_urls_of_drivers_are_translated_or_the_part_is_named,
+          no_error_quotes_a_password, each_driver_has_its_own_way_to_ask_for_the_primary,
+          the_urls_of_drivers_are_translated_or_the_part_is_named,
           an_option_is_known_or_refused_by_name, a_member_is_a_host_with_an_optional_port)

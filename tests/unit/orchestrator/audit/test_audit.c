@@ -284,6 +284,14 @@ static void marked_production(bool bad)
            " 'production': 'shop'}}");
 }
 
+static void host_list(bool bad)
+{
+    static struct topology_url url = {.url.count = 2};
+
+    url.url.seeks_primary = !bad;
+    topology.url = &url;
+}
+
 static void hidden_catalogs(bool bad)
 {
     use_url(bad);
@@ -554,6 +562,7 @@ static const struct example {
     {"other-schema", "DROP SCHEMA ordeal_x CASCADE;", .change = other_schema},
     {"unreplicated", "fsync is off", .change = unreplicated},
     {"production-database", "shop is marked as production", .change = marked_production},
+    {"host-list", "may connect to a standby", .change = host_list},
     {"hidden-catalogs", "may not use pg_roles", .change = hidden_catalogs},
     {"not-visible", "the hosts and their logs", .change = use_url},
 };
