@@ -14,6 +14,7 @@ method:
     with:
       clients: 50% of cores, at least 8
       updaters: 4
+      pause: 50ms # short, so that a slow update is due to the server
       reach: multixacts
     ramp: { of: clients, to: 100% of free_connections }
     for: 4s

@@ -345,6 +345,21 @@ static const struct fault_plot plots[] = {
     {0},
 };
 
+/*
+ * At worst, all updaters queue for one row, each for its pause. The estimate may be twice that,
+ * since it omits unfinished updates. A level may be too short for one update with a long pause.
+ */
+static bool updates_are_slow(const struct fault_level *level)
+{
+    const json_t *rate = json_object_get(level->numbers, "updates_per_second");
+    double updaters = (double) json_number(level->params, "updaters", 0);
+    double pause_s = (double) json_number(level->params, "pause", 0) / 1000;
+
+    if (rate == NULL || (json_number_value(rate) <= 0 && pause_s > 1))
+        return false;
+    return json_number_value(rate) * (1 + 2 * updaters * pause_s) < updaters;
+}
+
 static void evaluate_clients(struct fault_level *level)
 {
     enum { SLOW_US = 1000000 };
@@ -355,6 +370,8 @@ static void evaluate_clients(struct fault_level *level)
         return;
     if (json_number(level->numbers, "p99_us", 0) > SLOW_US)
         level->gave_way = "row lock p99 over 1 s";
+    else if (updates_are_slow(level))
+        level->gave_way = "updates took over 1 s";
     else if (!level->active)
         level->limited_by = "a fault without effect";
 }

@@ -3,11 +3,89 @@
 #include "orchestrator/checks/limit.h"
 
 #include <ctype.h>
+#include <string.h>
+#include <sys/param.h>
 
+#include "lib/base/clock.h"
 #include "orchestrator/checks/check.h"
 
-const struct server_limit *limit_of(struct arena *arena, const struct record *record)
+/* The injection of a step's level, or NULL. */
+static const struct injected *fault_of(const struct injections *faults, const char *step,
+                                       size_t level)
 {
+    EACH (fault, *faults)
+        if (strcmp(fault->step, step) == 0 && level-- == 0)
+            return fault->placed ? fault : NULL;
+    return NULL;
+}
+
+/* The last outage that began in a level, or between it and the next fault; NULL: none. */
+static const struct outage_span *outage_in(const struct injections *faults,
+                                           const struct injected *level,
+                                           const struct availability *writes)
+{
+    const struct outage_span *last = NULL;
+    int64_t until_ns = INT64_MAX;
+
+    EACH (next, *faults)
+        if (next->placed && next->f0_ns > MAX(level->f0_ns, level->undone_ns))
+            until_ns = MIN(until_ns, next->f0_ns);
+    EACH (span, writes->outages) {
+        /* a span begins with the last write that succeeded, which may precede the level */
+        int64_t began_ns = MIN(span->begin_ns + span->resolution_ns, span->end_ns);
+
+        if (began_ns < until_ns && span->end_ns > level->f0_ns)
+            last = span;
+    }
+    return last;
+}
+
+/* The engine sees only the totals of the commits; the ledgers also show new connections. */
+static void apply_outages(struct arena *arena, const struct injections *faults,
+                          const struct availability *writes, size_t index,
+                          struct event_step_level *level)
+{
+    const struct injected *fault = fault_of(faults, level->step, index);
+    const struct outage_span *span = fault != NULL ? outage_in(faults, fault, writes) : NULL;
+
+    if (span == NULL)
+        return;
+    if (level->outcome == LEVEL_HELD) {
+        level->outcome = LEVEL_GAVE_WAY;
+        level->cause =
+            arena_printf(arena, "an outage of %.1f s", in_ms(span->end_ns - span->begin_ns) / 1000);
+    }
+    if (span->open)
+        level->recovery_ms.known = false;
+    else if (fault->undone_ns != 0)
+        level->recovery_ms.value =
+            MAX(level->recovery_ms.value, (span->end_ns - fault->undone_ns) / NS_PER_MS);
+}
+
+static void add_level(struct arena *arena, struct server_limit *limit,
+                      const struct event_step_level *level)
+{
+    bool bounded = level->outcome == LEVEL_HELD || level->outcome == LEVEL_NOT_REACHED;
+
+    if (limit->gave_way.known) { /* the server must recover from the higher levels, too */
+        limit->recovery_ms.known &= level->recovery_ms.known;
+        return;
+    }
+    if (level->outcome == LEVEL_HELD || level->outcome == LEVEL_GAVE_WAY) {
+        *(bounded ? &limit->held : &limit->gave_way) = (struct opt_real) KNOWN(level->level);
+        LIST_ADD(arena, *limit, level->level, level->p99_us, level->fault_p99_us);
+    }
+    if (level->cause == NULL)
+        return;
+    limit->cause = arena_printf(arena, "%s%s", bounded ? "limited by " : "", level->cause);
+    limit->recovery_ms = level->recovery_ms;
+}
+
+const struct server_limit *limit_of(struct arena *arena, const struct analysis *analysis,
+                                    const struct availability *writes)
+{
+    const struct record *record = analysis->record;
+    size_t index = 0;
     const struct run_ramp *ramp = NULL;
 
     EACH (step, record->scenario->method)
@@ -22,17 +100,11 @@ const struct server_limit *limit_of(struct arena *arena, const struct record *re
         .latency = ramp->latency != NULL ? arena_strdup(arena, ramp->latency) : NULL,
         .cause = "the ramp did not end"};
     RECORD_EACH (record, step_level, event) {
-        bool bounded = event->outcome == LEVEL_HELD || event->outcome == LEVEL_NOT_REACHED;
+        struct event_step_level level = *event;
 
-        if (event->outcome == LEVEL_HELD || event->outcome == LEVEL_GAVE_WAY) {
-            *(bounded ? &limit->held : &limit->gave_way) = (struct opt_real) KNOWN(event->level);
-            LIST_ADD(arena, *limit, event->level, event->p99_us, event->fault_p99_us);
-        }
-        if (event->cause == NULL)
-            continue;
-        limit->cause = arena_printf(arena, "%s%s", bounded ? "limited by " : "", event->cause);
-        limit->measured = event->outcome != LEVEL_UNKNOWN;
-        limit->recovery_ms = event->recovery_ms;
+        apply_outages(arena, &analysis->faults, writes, index++, &level);
+        add_level(arena, limit, &level);
+        limit->measured = event->cause != NULL && event->outcome != LEVEL_UNKNOWN;
     }
     return limit;
 }
@@ -64,7 +136,7 @@ static enum status evaluate(struct analysis *analysis, struct values params,
                             struct check_result *result, struct error *err)
 {
     struct arena *arena = analysis->arena;
-    const struct server_limit *limit = limit_of(arena, analysis->record);
+    const struct server_limit *limit = limit_of(arena, analysis, &result->figures->availability);
 
     (void) params;
     (void) err;

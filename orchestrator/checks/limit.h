@@ -5,6 +5,9 @@
 
 #include "orchestrator/record/record.h"
 
+struct analysis;
+struct availability;
+
 struct limit_level {
     double level;
     struct opt_int p99_us, fault_p99_us;
@@ -20,8 +23,12 @@ struct server_limit {
     const struct limit_level *items;
 };
 
-/* NULL for a run without a ramp. It refers to nothing outside the arena. */
-const struct server_limit *limit_of(struct arena *arena, const struct record *record);
+/*
+ * NULL for a run without a ramp. It refers to nothing outside the arena. `writes` are the figures
+ * of failover-time: a level with one of its outages has not held.
+ */
+const struct server_limit *limit_of(struct arena *arena, const struct analysis *analysis,
+                                    const struct availability *writes);
 json_t *limit_json(const struct server_limit *limit); /* new reference */
 /* "140/s", "512 MiB" */
 const char *limit_level_text(struct arena *arena, double level, const char *unit);

@@ -100,7 +100,7 @@ static void take_context(struct arena *arena, struct part *part, const struct re
         *warnings++ = arena_strdup(arena, *warning);
     if (result->verdict == RUN_REFUSED)
         return;
-    part->limit = limit_of(arena, result->analysis->record);
+    part->limit = limit_of(arena, result->analysis, &result->figures.availability);
     part->conditions.json = json_own(arena, conditions_json(&result->conditions));
     part->conditions.size = conditions_size_text(arena, &result->conditions);
     part->conditions.at_fault = conditions_main_text(arena, &result->conditions);

@@ -99,7 +99,7 @@ void text_availability(const struct text *text)
                    text_seconds(text, writes->new_connections_ns.value));
     if (writes->endpoint_cause != NULL)
         text_entry(text, "endpoint", "%s", writes->endpoint_cause);
-    if (writes->brownout != NULL && !writes->brownout_seen)
+    if (writes->brownout != NULL && (!writes->brownout_seen || text->result->figures.limit != NULL))
         text_entry(text, "brownout", "%s", writes->brownout);
 }
 

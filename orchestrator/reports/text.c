@@ -314,7 +314,8 @@ static void put_time_spent(const struct text *text, const struct availability *w
 
 static void put_brownouts(const struct text *text, const struct availability *writes)
 {
-    if (writes->brownout_seen)
+    /* A ramp has its own limit for the latency, and its own recovery time. */
+    if (writes->brownout_seen && text->result->figures.limit == NULL)
         text_entry(text, "brownout", "%s", writes->brownout);
     EACH (span, writes->outages) {
         if (span->open || span->end_ns - span->begin_ns != writes->outage_ns)

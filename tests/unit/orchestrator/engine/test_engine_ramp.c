@@ -24,8 +24,8 @@ static void prepare(const char *scenario)
 {
     sim_prepare("", scenario);
     SIM_RULE(.method = "postgres.preflight", .reply = "{'memory_bytes':1073741824}");
-    SIM_RULE(.method = "fault.observe",
-             .reply = "{'numbers':{'connections_per_second':500.0, 'open':600}}");
+    SIM_RULE(.method = "fault.observe", .reply = "{'numbers':{'connections_per_second':500.0, "
+                                                 "'updates_per_second':0.8, 'open':600}}");
 }
 
 START_TEST(the_fault_says_what_ended_the_ramp)
@@ -41,6 +41,10 @@ START_TEST(the_fault_says_what_ended_the_ramp)
         {IDLE, "{'numbers':{'open':400, 'lost':390}}", ": 200 held; sessions were lost at 400"},
         {LOCKS, "{'numbers':{'open':450}}", "at least 200 held; limited by the time"},
         {LOCKS, "{'numbers':{'open':500, 'p99_us':2000000}}", "row lock p99 over 1 s at 400"},
+        {LOCKS, "{'numbers':{'open':500, 'updates_per_second':0.2}}",
+         "updates took over 1 s at 400"},
+        {LOCKS, "{'numbers':{'open':500, 'updates_per_second':0.0}}",
+         "updates took over 1 s at 400"},
         {MEMORY, "{'numbers':{'oom_kills':1}}", ": 768 MiB held; OOM kill at 896 MiB"},
     };
 
