@@ -42,7 +42,7 @@ static unsigned backlog_limit(const struct client *client)
     return has_own_backlog(client) ? 1 : client->group->backlog;
 }
 
-static bool may_be_proxied(const struct client *client)
+bool client_may_be_proxied(const struct client *client)
 {
     return client->worker->plan->by_url || client_uses_address(client);
 }
@@ -53,7 +53,7 @@ struct statement_style client_style(const struct client *client)
 
     return (struct statement_style){
         .rollback_first = PQtransactionStatus(client->connection) != PQTRANS_IDLE,
-        .pooled = may_be_proxied(client),
+        .pooled = client_may_be_proxied(client),
         .mark = backlog_limit(client) > 0 ? client->worker->plan->mark + owner : 0};
 }
 
@@ -389,16 +389,16 @@ static void after_transaction(struct client *client, bool lost)
  */
 static bool must_roll_back(const struct client *client)
 {
-    return may_be_proxied(client) && (client->pooled || !keeps_session(client)) &&
+    return client_may_be_proxied(client) && (client->pooled || !keeps_session(client)) &&
            PQtransactionStatus(client->connection) != PQTRANS_IDLE;
 }
 
 /* The outcome is known, or known to be unknown. */
 static void conclude(struct client *client, bool lost)
 {
-    client->misrouted =
-        (client_uses_address(client) || (may_be_proxied(client) && client->group->node < 0)) &&
-        strcmp(client->reply.sqlstate, LEDGER_READ_ONLY) == 0;
+    client->misrouted = (client_uses_address(client) ||
+                         (client_may_be_proxied(client) && client->group->node < 0)) &&
+                        strcmp(client->reply.sqlstate, LEDGER_READ_ONLY) == 0;
 
     record_outcome(client, lost);
     in_flight(client, -1);
@@ -731,7 +731,7 @@ void client_rerouted(struct client *client)
 void client_stop(struct client *client)
 {
     if (client->state <= CLIENT_IDLE &&
-        !(client->state == CLIENT_SETTING_UP && may_be_proxied(client)))
+        !(client->state == CLIENT_SETTING_UP && client_may_be_proxied(client)))
         stop(client);
 }
 

@@ -72,6 +72,8 @@ struct client {
     bool misrouted;       /* its last write through a proxy reached a read-only server */
     bool warnings_hidden; /* in this transaction, whatever the session was set to */
     bool queued;          /* it waits for its turn to log in */
+    bool answered;        /* something has arrived on this connection */
+    bool pinging; /* the connection only asks whether the server answers (agents/load/fresh.h) */
     bool has_start;
     size_t host;                         /* the attempt's place in the endpoint's list */
     struct resolver_addresses addresses; /* of the host, if it has a name */
@@ -138,6 +140,7 @@ void read_rows(struct client *client, const PGresult *result);
 /* A record of this client about its present session. */
 struct ledger_record client_about(const struct client *client, enum ledger_kind kind);
 bool client_uses_address(const struct client *client);
+bool client_may_be_proxied(const struct client *client);
 struct statement_style client_style(const struct client *client);
 void client_arm(struct client *client, int64_t at_ns);
 /* Send a text and forget the reply to the one before; false when the connection is gone. */
@@ -152,6 +155,8 @@ void session_resolved(struct client *client, const struct resolver_answer *answe
 void session_connecting(struct client *client);        /* the socket is ready */
 void session_set_up(struct client *client, bool lost); /* the reply to the set-up is whole */
 void session_set_up_row(struct client *client, const PGresult *result);
+/* Has the login no answer yet, and no connection slot that the server could keep after a close? */
+bool session_is_replaceable(const struct client *client);
 /* The deadline of connecting has come: it is put off, or the host has failed. */
 void session_expired(struct client *client);
 /* This host took too long or said no (sqlstate, or empty): the next one. */

@@ -14,6 +14,7 @@
 #include "agents/load/pool.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/pg/pg_options.h"
 #include "lib/pg/pg_url.h"
 
 enum {
@@ -84,8 +85,14 @@ static void on_notice(void *argument, const PGresult *notice)
 
 /* --- opening --------------------------------------------------------------------------------- */
 
+/* After an orderly close, HAProxy counts a connection against maxconn until its server answers. */
 static void drop_connection(struct client *client)
 {
+    const struct linger reset = {.l_onoff = 1};
+
+    if (!client->answered && PQsocket(client->connection) >= 0)
+        setsockopt(PQsocket(client->connection), SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+    client->answered = client->pinging = false;
     PQfinish(client->connection);
     client->connection = NULL;
     client->generation++; /* events of the old socket that are still on their way are nobody's */
@@ -145,6 +152,32 @@ static void forget_server(struct client *client)
     memset(&client->reply, 0, sizeof(client->reply));
 }
 
+/* Is this the last chance of an attempt, at a host that may lead to another server next time? */
+static bool replaces_logins(const struct client *client)
+{
+    return client->group->pace == LOAD_FRESH && !more_hosts(client) &&
+           client_may_be_proxied(client);
+}
+
+bool session_is_replaceable(const struct client *client)
+{
+    return client->connection != NULL && !client->answered &&
+           PQstatus(client->connection) != CONNECTION_AWAITING_RESPONSE;
+}
+
+/* The host owes an earlier attempt an answer, and libpq would begin with the startup message. */
+static bool needs_ping(const struct client *client)
+{
+    int64_t waiting_ns = client->worker->logins[client->peer].waiting_ns;
+
+    if (!replaces_logins(client) || waiting_ns == 0 || waiting_ns >= client->attempt_ns)
+        return false;
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *mode = pg_option(arena, client->connection, "sslmode");
+    return strcmp(mode, "disable") == 0 || strcmp(mode, "allow") == 0 ||
+           PQhost(client->connection)[0] == '/';
+}
+
 /* To the host's present address. False when not even a beginning could be made. */
 static bool start_connecting(struct client *client)
 {
@@ -158,6 +191,7 @@ static bool start_connecting(struct client *client)
         note_problem(client, target.host, err.message);
         return false;
     }
+    client->pinging = needs_ping(client);
     client_arm(client, deadline_in_ms(CONNECT_MS));
     watch(client, EPOLLOUT);
     return true;
@@ -203,13 +237,36 @@ static bool wait_for_turn(struct client *client, enum login_turn turn)
     return client->queued;
 }
 
+/* One whose host has a further address goes on there, and keeps its place. */
+static void replace_login(struct client *client)
+{
+    drop_connection(client);
+    if (try_addresses(client, client->address + 1))
+        return;
+    end_login(client, LOGIN_UNANSWERED);
+    client_refused(client, LEDGER_REPLACED);
+}
+
+static enum login_turn take_turn(const struct client *client, int host, int64_t now_ns)
+{
+    const struct worker *worker = client->worker;
+    size_t crowd = client->group->role == LEDGER_WORKLOAD ? client->group->clients : 0;
+    int64_t timeout_ms = worker->plan->login_timeout_ms;
+    enum login_turn turn = logins_turn(&worker->logins[host], crowd, timeout_ms, now_ns);
+
+    if (turn != LOGIN_HANGS || !replaces_logins(client))
+        return turn;
+    struct client *other = fresh_replaceable(&worker->fresh, host);
+    if (other != NULL)
+        replace_login(other);
+    return logins_turn(&worker->logins[host], crowd, timeout_ms, now_ns);
+}
+
 static bool start_host(struct client *client, int host)
 {
     struct logins *logins = &client->worker->logins[host];
-    size_t crowd = client->group->role == LEDGER_WORKLOAD ? client->group->clients : 0;
     int64_t now_ns = clock_boot_ns();
-    enum login_turn turn =
-        logins_turn(logins, crowd, client->worker->plan->login_timeout_ms, now_ns);
+    enum login_turn turn = take_turn(client, host, now_ns);
 
     client->peer = (uint16_t) host;
     client->addresses.count = 0;
@@ -417,10 +474,31 @@ static void keep_refusal(const struct client *client, const char *sqlstate)
         reply_keep_message(client, sqlstate, found + strlen(mark));
 }
 
+/* On any answer or error, the login itself begins. */
+static void ping(struct client *client)
+{
+    static const unsigned char ssl_request[] = {0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f};
+
+    if (client->events == EPOLLOUT &&
+        send(client->fd, ssl_request, sizeof ssl_request, MSG_NOSIGNAL) > 0) {
+        watch(client, EPOLLIN);
+        return;
+    }
+    logins_progress(&client->worker->logins[client->peer], clock_boot_ns());
+    drop_connection(client);
+    if (!start_connecting(client))
+        session_host_failed(client, "");
+}
+
 void session_connecting(struct client *client)
 {
     char sqlstate[PG_SQLSTATE_SIZE];
 
+    client->answered |= client->events == EPOLLIN;
+    if (client->pinging) {
+        ping(client);
+        return;
+    }
     if (waits_for_next_turn(client))
         return;
     switch (poll_handshake(client)) {

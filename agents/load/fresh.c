@@ -60,6 +60,19 @@ void fresh_start(struct fresh *fresh, struct client *clients, int64_t begin_ns)
     timer_arm(&clients->worker->timers, &fresh->timer, begin_ns);
 }
 
+struct client *fresh_replaceable(const struct fresh *fresh, int host)
+{
+    struct client *newest = NULL;
+
+    for (size_t i = 0; i < fresh->count; i++) {
+        struct client *client = &fresh->clients[i];
+        if (client->peer == host && session_is_replaceable(client) &&
+            (newest == NULL || client->login_ns > newest->login_ns))
+            newest = client;
+    }
+    return newest;
+}
+
 void fresh_acknowledged(const struct client *client)
 {
     _Atomic int64_t *served_ns = &client->worker->shared->served_ns;

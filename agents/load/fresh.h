@@ -4,6 +4,12 @@
  * group, whatever became of earlier attempts. When no client is free, the oldest attempt is given
  * up, so that the number of sockets is bounded and the schedule is kept.
  *
+ * Logins are bounded too (agents/load/logins.h). While they hang, an address may already lead to
+ * another server, so each attempt replaces the newest login. The oldest stays for a server that is
+ * merely slow. A backend that hangs after the startup message keeps its connection slot, so only a
+ * login that still waits for the answer to its SSLRequest is replaced. Where libpq sends none, the
+ * attempt first pings the server with one.
+ *
  * Beside another client with a fixed rate, a round-robin proxy might send every attempt to the same
  * server. An extra attempt now and then shifts the rotation.
  */
@@ -24,6 +30,8 @@ struct fresh {
 
 /* `clients` are all those of one group with pace LOAD_FRESH. */
 void fresh_start(struct fresh *fresh, struct client *clients, int64_t begin_ns);
+/* Its newest login on that host that may be replaced, or NULL. */
+struct client *fresh_replaceable(const struct fresh *fresh, int host);
 void fresh_acknowledged(const struct client *client);
 
 #endif

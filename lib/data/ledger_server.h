@@ -38,6 +38,8 @@ enum ledger_sync_set {
 #define LEDGER_BACKLOG "OR001"
 /* Ordeal's own: the host name could not be resolved. */
 #define LEDGER_UNRESOLVED "OR002"
+/* Ordeal's own: a login had no answer yet when the next attempt needed its place. */
+#define LEDGER_REPLACED "OR003"
 
 /*
  * If the outcome is a failed first attempt through the endpoint, when that began; else 0. The login

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-# shellcheck shell=bash disable=SC2154,SC2034
+# shellcheck shell=bash disable=SC2154,SC2034,SC2120
 # Real proxies and poolers with their default settings, and an independent client; sourced after url.sh.
 
 reachable() { psql -XAt "$1" -c 'SELECT 1'; } # URL
@@ -31,10 +31,16 @@ with socket.socket(socket.AF_UNIX) as control:
     control.sendall(sys.argv[1].encode() + b"\n")
     sys.exit(control.makefile().read().strip() or 0)
 END
+cat >bin/freeze <<'END'
+#!/bin/sh -e
+postmaster=$(head -1 data1/postmaster.pid)
+kill -STOP "$postmaster"
+pkill -STOP -P "$postmaster"
+END
 chmod a+rx bin/*
 
 # Round robin over pg/s1 and pg/s2, which begins disabled. Sets $proxy, its URL.
-new_haproxy() {
+new_haproxy() { # [LINE...]
     cat >haproxy.cfg <<END
 global
     stats socket $work/haproxy.socket level admin
@@ -45,6 +51,7 @@ listen pg
     timeout server 30m
     server s1 127.0.0.1:5432
     server s2 127.0.0.2:5432 disabled
+$(printf '%s\n' "$@")
 END
     "${user[@]}" /usr/sbin/haproxy -q -f haproxy.cfg &
     proxy=postgres://app:$password@127.0.0.1:5000/app

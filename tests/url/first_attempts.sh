@@ -32,6 +32,7 @@ same_share() { # SHARE-IN-RESULT PERCENTAGE-POINTS
 
 case_clean() {
     url_run 0 hosts failover --url "postgres://app:$password@127.0.0.1,127.0.0.2/app" --action 'failover=switchover 1 2'
+    says 'warning .*this host list may connect to a standby'
     all_answered
     ! grep 'keep succeeding' "$run/journal.ndjson" || fail "a healthy run was prolonged"
 }
@@ -92,13 +93,6 @@ case_stale_pool() {
     no_eviction
 }
 
-cat >bin/freeze <<'END'
-#!/bin/sh -e
-postmaster=$(head -1 data1/postmaster.pid)
-kill -STOP "$postmaster"
-pkill -STOP -P "$postmaster"
-END
-chmod a+rx bin/freeze
 promote='sleep 2; pg_ctl -D data2 -sw promote'
 open_session() { # URL; sets $session, its PID
     echo 'INSERT INTO orders DEFAULT VALUES \watch 0.1' | psql -XAtq "$1" >/dev/null 2>&1 &
@@ -108,7 +102,7 @@ open_session() { # URL; sets $session, its PID
 case_frozen() {
     new_haproxy
     open_session "$proxy"
-    url_run 0 frozen failover --url "$proxy" --action "failover=freeze; $promote; $move"
+    url_run 0 frozen failover --url "$proxy" --watch-for 10s --action "failover=freeze; $promote; $move"
     kill -0 "$session" || fail "psql got an answer"
     says "[2-8] sessions got neither an answer nor a close: set HAProxy's on-marked-down"
 }

@@ -58,6 +58,20 @@ static struct periods read_attempts(const struct probe *probe, struct connection
     return unobserved;
 }
 
+/* An attempt that hangs on the former primary does not observe when its successor takes over. */
+static void add_blind_end(const struct probe *probe, const struct gap *gap,
+                          struct periods *unobserved)
+{
+    const struct connection_attempt *attempts = probe->outage->connections.items;
+    size_t count = probe->outage->connections.count;
+    size_t first = series_lower_bound(attempts, count, sizeof *attempts, gap->begin_ns);
+
+    for (size_t i = first + 1; i < count && attempts[i].from_ns <= gap->end_ns; i++)
+        if (attempts[i].until_ns == gap->end_ns &&
+            attempts[i].from_ns - attempts[i - 1].from_ns > probe->pace_ns * 3 / 2)
+            periods_add(unobserved, attempts[i - 1].from_ns, attempts[i].from_ns);
+}
+
 /* Between two logins that succeeded, the usual pause of the probe is no gap. */
 static void omit_planned_pause(const struct probe *probe, struct gap *gap)
 {
@@ -92,6 +106,8 @@ static struct connection_gap measure(const struct probe *probe, struct gap gap, 
 
     periods_add(&unobserved, gap.begin_ns, gap.begin_ns + probe->pace_ns);
     periods_add(&unobserved, gap.end_ns - probe->pace_ns, gap.end_ns);
+    if (outage_timeline_at(outage, gap.end_ns) != outage_timeline_at(outage, gap.begin_ns))
+        add_blind_end(probe, &gap, &unobserved);
     if (!item.failed)
         omit_planned_pause(probe, &item.gap);
     outage_set_error(outage, &item.gap, unobserved, &outage->connection_stalls);

@@ -135,7 +135,8 @@ static void add_failure(struct outage *outage, const struct walk *walk)
                                      .new_connection = walk->client->role == LEDGER_ENDPOINT_NEW};
 
     failure.first_ns = ledger_first_failure_ns(at, walk->client->role, outage->one_host);
-    memcpy(failure.sqlstate, at->sqlstate, sizeof failure.sqlstate);
+    if (!has_sqlstate(at, LEDGER_REPLACED)) /* a timeout like any other */
+        memcpy(failure.sqlstate, at->sqlstate, sizeof failure.sqlstate);
     ROOM_APPEND(outage->failures, outage->arena, failure);
     observations_add(&outage->missing, outage->arena, begin_of(at),
                      searching ? OUTAGE_ANY_NODE : walk->node);
@@ -152,7 +153,8 @@ static void add_connection(struct outage *outage, const struct ledger_record *at
         .from_ns = connecting && at->sent_ns != 0 ? at->sent_ns : at->scheduled_ns,
         .until_ns = at->done_ns};
 
-    if (at->class != LEDGER_ACKED && !has_sqlstate(at, LEDGER_BACKLOG))
+    if (at->class != LEDGER_ACKED && !has_sqlstate(at, LEDGER_BACKLOG) &&
+        !has_sqlstate(at, LEDGER_REPLACED))
         attempt.refused = at->sqlstate[0] != '\0' ||
                           attempt.until_ns - attempt.from_ns < REFUSED_WITHIN_MS * NS_PER_MS;
     ROOM_APPEND(outage->connections, outage->arena, attempt);

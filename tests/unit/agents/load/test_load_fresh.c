@@ -97,8 +97,7 @@ START_TEST(a_silent_primary_does_not_hide_its_successor)
     await(load_rig_acked(NEW_WORKER) > 0 && deadline_passed(back_ns + 1200 * NS_PER_MS), 10000);
     load_rig_stop_workers(100);
     check_an_attempt_for_each_tick(frozen_ns, back_ns);
-    /* logins that a proxy holds are replaced only once a direct one, a second apart, has written */
-    check_return_is_seen(back_ns, 2 * INTERVAL_MS + (endpoints[_i].address != NULL ? 1000 : 0));
+    check_return_is_seen(back_ns, 2 * INTERVAL_MS);
 }
 END_TEST
 

@@ -529,6 +529,17 @@ START_TEST(the_login_timeout_is_that_of_the_run)
 }
 END_TEST
 
+START_TEST(a_login_that_hangs_on_the_old_primary_does_not_observe_the_new_one)
+{
+    struct run_builder *run = failing_over("yes");
+
+    run_skip(run, RUN_NEW_PROBE, 4950, 9000);
+    run_fail(run, &(struct run_failure){
+                      .from_ms = 4900, .until_ms = 4950, .only_new = true, .took_ms = 4050});
+    expect(run, 3000, VERDICT_INCONCLUSIVE, "possibly over the limit");
+}
+END_TEST
+
 TEST_MAIN(
     "check failover-time, availability", 60, NULL, NULL, the_proxy_leaves_the_old_primary_too_late,
     a_restart_is_no_failover, direct_probes_name_the_primaries, member_events_name_the_primaries,
@@ -543,4 +554,5 @@ TEST_MAIN(
     a_stall_at_its_start_widens_the_failover_time, preparation_is_no_failover_time,
     a_planned_pause_is_no_outage, refusals_in_the_last_second_count, rare_probes_hide_no_gap,
     a_stall_excuses_only_its_own_length, the_time_between_two_probes_is_a_gap_only_if_it_is_long,
-    the_login_timeout_is_that_of_the_run)
+    the_login_timeout_is_that_of_the_run,
+    a_login_that_hangs_on_the_old_primary_does_not_observe_the_new_one)
