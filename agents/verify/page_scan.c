@@ -192,7 +192,10 @@ static enum status fail_unless_dropped(const char *path, struct error *err)
     return error_system(err, "could not open %s", path);
 }
 
-/* "16384", "16384.2", "16384_vm", "16384_fsm.1": the segment's number, -1 for any other file. */
+/*
+ * "16384", "16384.2", "16384_init": the segment's number, -1 for any other file. A crash may tear a
+ * page of a free space map or visibility map, and the server then starts that page anew.
+ */
 static long segment_of(const char *name)
 {
     size_t digits = strspn(name, DIGITS);
@@ -200,13 +203,7 @@ static long segment_of(const char *name)
 
     if (digits == 0)
         return -1;
-    static const char *const forks[] = {"_vm", "_fsm", "_init"};
-    for (size_t i = 0; i < sizeof forks / sizeof forks[0]; i++)
-        if (strncmp(rest, forks[i], strlen(forks[i])) == 0) {
-            rest += strlen(forks[i]);
-            break;
-        }
-    if (*rest == '\0')
+    if (*rest == '\0' || strcmp(rest, "_init") == 0)
         return 0;
     if (*rest != '.' || rest[1] == '\0' || rest[1 + strspn(rest + 1, DIGITS)] != '\0')
         return -1;

@@ -146,6 +146,7 @@ static void expect_damage_found(size_t server, bool checksums)
     const char *path = file_of(server, "public.things");
 
     must_shell("cp %s %s.sound", path, path);
+    change_pages(TEXT("%s_fsm", file_of(server, "pg_description")), 1, flip_bit); /* no finding */
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         bool found = checksums || !kinds[i].needs_checksums;
 
@@ -170,7 +171,7 @@ END_TEST
 START_TEST(unusual_files)
 {
     const char *things = file_of(0, "public.things");
-    const char *path = TEXT("%s/global/99999_vm.1", fixture->servers[0].data);
+    const char *path = TEXT("%s/global/99999.1", fixture->servers[0].data);
 
     query(0, "CREATE UNLOGGED TABLE public.unlogged AS SELECT 1");
     postgres_fixture_stop(fixture, 0, "fast");
@@ -178,7 +179,7 @@ START_TEST(unusual_files)
     change_pages(file_of(0, "public.unlogged"), 1, advance_lsn);
     must_shell("head -c 8192 /dev/zero >>%s; echo partial >>%s", things, things);
     must_shell("head -c 8192 %s >%s; chmod 644 %s", things, path, path);
-    expect(0, 1, "global/99999_vm.1 block 0 has a wrong checksum");
+    expect(0, 1, "global/99999.1 block 0 has a wrong checksum");
     change_pages(path, 1, move_to_second_segment);
     expect(0, 0, "");
 
