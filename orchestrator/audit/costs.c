@@ -67,20 +67,41 @@ static int integrity_passes(const struct facts *facts, struct values check)
            (values_is_true(check, "amcheck") && values_has(check, "scope"));
 }
 
-const char *costs_text(const struct facts *facts, struct values checks)
+/* How often each reads all data. */
+struct passes {
+    int backup, restore, integrity;
+};
+
+static struct passes passes_of(const struct facts *facts, struct values checks)
 {
     const struct values restore = values_in(checks, "restore");
-    const char *from = values_text(restore, "from"), *text = "";
+    const char *from = values_text(restore, "from");
     bool archives =
         facts->topology->archive.tool != NULL && archiver_reader(facts->topology) != NULL;
     bool restores = archives && from != NULL;
     bool backs_up =
         restores ? strcmp(from, "earlier") != 0 : archives && values_has(checks, "archive");
 
-    text = add_work(facts, text, "base backup", backs_up);
-    text = add_work(facts, text, "restore", restores ? 1 + values_is_true(restore, "examine") : 0);
-    text =
-        add_work(facts, text, "integrity", integrity_passes(facts, values_in(checks, "integrity")));
+    return (struct passes){backs_up, restores ? 1 + values_is_true(restore, "examine") : 0,
+                           integrity_passes(facts, values_in(checks, "integrity"))};
+}
+
+int64_t costs_ms(const struct facts *facts, struct values checks)
+{
+    const struct passes passes = passes_of(facts, checks);
+
+    return (passes.backup + passes.restore + passes.integrity) * rebuild_largest_mib(facts) * 1000 /
+           COPY_MIB_PER_SECOND;
+}
+
+const char *costs_text(const struct facts *facts, struct values checks)
+{
+    const struct passes passes = passes_of(facts, checks);
+    const char *text = add_work(facts, "", "base backup", passes.backup);
+    bool restores = passes.restore > 0;
+
+    text = add_work(facts, text, "restore", passes.restore);
+    text = add_work(facts, text, "integrity", passes.integrity);
     if (text[0] == '\0' || rebuild_largest_mib(facts) == 0)
         return NULL;
     return arena_printf(facts->arena, "rough times for %" PRId64 " MiB of data at %d MiB/s: %s%s%s",

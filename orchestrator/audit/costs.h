@@ -13,6 +13,8 @@ struct opt_int costs_spare_mib(const struct facts *facts);
 const char *costs_scratch_text(const struct facts *facts);
 /* NULL if none of the checks reads all data, or its size is unknown. */
 const char *costs_text(const struct facts *facts, struct values checks);
+/* The sum of those times. */
+int64_t costs_ms(const struct facts *facts, struct values checks);
 /* The space that a restore of so much data needs. */
 int64_t costs_restore_mib(int64_t data_mib);
 

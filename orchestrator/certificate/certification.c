@@ -151,6 +151,8 @@ static enum status dry_run(struct certification *self, size_t index, struct dry_
 
     TRY(runs->prepare(runs->argument, self->sequence.planned[index].scenario, &options, err));
     options.risk_all_data = true; /* a finished run may have had that option */
+    options.folder = state_path(&self->state, CERTIFICATE_RUNS "/.preflight");
+    mkdir(self->sequence.folder, 0755); /* a failure shows in the next step */
     return engine_dry_run(self->arena, options, self->facts, ret_run, err);
 }
 

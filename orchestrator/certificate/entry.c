@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/certificate/entry.h"
 
+#include <string.h>
+
 #include "lib/data/json.h"
 #include "orchestrator/certificate/documents.h"
 #include "orchestrator/profile/part.h"
@@ -123,6 +125,19 @@ static const char *reason_of(const struct result *result, enum entry_state state
     return result->reason;
 }
 
+static bool has_old_page_check(const struct record *record)
+{
+    RECORD_EACH (record, integrity, check)
+        if (check->skipped == NULL &&
+            (check->method == INTEGRITY_VERIFY || check->method == INTEGRITY_CHECKSUMS))
+            return true;
+    RECORD_EACH (record, restore, restore)
+        EACH (check, restore->examined)
+            if (strcmp(check->method, "backup") == 0)
+                return true;
+    return false;
+}
+
 void entry_take(struct arena *arena, struct entry *entry, const struct result *result)
 {
     const struct result_versions *versions = &result->versions;
@@ -130,9 +145,7 @@ void entry_take(struct arena *arena, struct entry *entry, const struct result *r
     entry->state = state_of(result);
     entry->reason = arena_strdup(arena, reason_of(result, entry->state));
     entry->recorded = json_own(arena, values_member_json(result->run->head.source, "scenario"));
-    RECORD_EACH (result->analysis->record, integrity, check)
-        entry->old_page_check |= check->skipped == NULL && (check->method == INTEGRITY_VERIFY ||
-                                                            check->method == INTEGRITY_CHECKSUMS);
+    entry->old_page_check = has_old_page_check(result->analysis->record);
     if (!entry_is_final(entry) || result->verdict == RUN_REFUSED)
         return;
     entry->tested = entry_has_decided(entry) ? parts_tested_by(result) : 0;

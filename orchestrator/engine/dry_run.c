@@ -52,7 +52,9 @@ static enum status inspect(struct arena *arena, struct engine *engine, const str
         obstacle = obstacle_of(engine, &scenario->steps[i], &facts->state);
     *ret_run = (struct dry_run){.obstacle = obstacle != NULL ? arena_strdup(arena, obstacle) : NULL,
                                 .scenario = json_own(arena, scenario_json(scenario)),
-                                .expected_ms = engine_expected_ms(scenario),
+                                .expected_ms = engine_expected_ms(scenario) +
+                                               engine->ha.settings.reaction_ms +
+                                               costs_ms(facts, (struct values){scenario->checks}),
                                 .wal_mib = 0};
     return STATUS_OK;
 }
@@ -66,14 +68,12 @@ static int remove_entry(const char *path, const struct stat *info, int type, str
 enum status engine_dry_run(struct arena *arena, struct engine_options options,
                            const struct facts *facts, struct dry_run *ret_run, struct error *err)
 {
-    const char *parent = getenv("TMPDIR");
-    char *folder = arena_printf(arena, "%s/ordeal-preflight-XXXXXX",
-                                parent != NULL && parent[0] != '\0' ? parent : "/tmp");
+    const char *folder = options.folder;
     OWNED_FILE FILE *nowhere = fopen("/dev/null", "we");
 
-    if (nowhere == NULL || mkdtemp(folder) == NULL)
+    nftw(folder, remove_entry, 4, FTW_DEPTH | FTW_PHYS); /* of one that was killed */
+    if (nowhere == NULL || mkdir(folder, 0700) != 0)
         return error_system(err, "could not create %s", folder);
-    options.folder = folder;
     struct engine *engine = engine_new(&options);
     progress_free(engine->progress);
     engine->progress =

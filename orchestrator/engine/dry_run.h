@@ -13,7 +13,7 @@ struct dry_run {
     double wal_mib; /* of the load; infinite if that is unknown */
 };
 
-/* Ignores `options.folder`. A refusal that would meet any scenario is an error. */
+/* Makes and removes `options.folder`. A refusal that would meet any scenario is an error. */
 MUST_CHECK enum status engine_dry_run(struct arena *arena, struct engine_options options,
                                       const struct facts *facts, struct dry_run *ret_run,
                                       struct error *err);
