@@ -7,12 +7,13 @@
 #include "orchestrator/engine/parts/parts.h"
 
 struct stated_load {
-    struct injection *generator;   /* NULL: Ordeal adds no WAL */
-    int64_t table_bytes;           /* of the generator */
-    bool keeps_table;              /* for the next run */
-    struct load_sample *samples;   /* newest first; NULL while the load ramps up */
-    int64_t disturbed_ns;          /* when writes last stalled, or the primary started */
-    const struct step_run *judged; /* the last step before which it was */
+    struct injection *generator;    /* NULL: Ordeal adds no WAL */
+    int64_t table_bytes;            /* of the generator */
+    bool keeps_table;               /* for the next run */
+    struct load_sample *samples;    /* newest first; NULL while the load ramps up */
+    int64_t disturbed_ns;           /* when writes last stalled, or the primary started */
+    const struct step_run *judged;  /* the last step before which it was */
+    const struct step_run *awaited; /* the last step that has met a healthy cluster */
     struct backlog backlog;
     struct backlog_poll *polls; /* one for each node */
     loop_handle timer;

@@ -244,6 +244,17 @@ static int64_t last_action_ns(const struct engine *engine)
     return last_ns;
 }
 
+/* On a busy host a member answers late, which must not spare the load its judgment. */
+static bool seems_healthy(const struct engine *engine, const struct ha_state *state)
+{
+    struct error why = {0};
+
+    for (size_t i = 0; i < state->count; i++)
+        if (state->members[i].late)
+            return !load_stalled(engine);
+    return ha_healthy(state, &why);
+}
+
 /* Any other step has a moment that the scenario or the operator has chosen. */
 static bool may_be_delayed(const struct step_run *run)
 {
@@ -276,14 +287,14 @@ static void judge_step(const struct step_run *run, struct measurement measured)
 bool stated_load_delays(const struct step_run *run, const struct ha_state *state)
 {
     struct engine *engine = run->engine;
-    const struct stated_load *self = stated_load_of(engine);
+    struct stated_load *self = stated_load_of(engine);
     int64_t acted_ns = last_action_ns(engine);
-    struct error why = {0};
 
     if (!stated_load_is_measured(engine) || source_of(engine) == load_source_is_absent ||
         self->missed || self->guard != NULL || self->judged == run || acted_ns == INT64_MAX ||
-        !ha_healthy(state, &why))
+        (self->awaited != run && !seems_healthy(engine, state)))
         return false;
+    self->awaited = run;
     int64_t since_ns =
         acted_ns == 0 ? 0 : MAX(acted_ns, self->disturbed_ns) + LOAD_RAMP_MS * NS_PER_MS;
     const struct measurement measured = measure(engine, since_ns);

@@ -25,6 +25,16 @@ START_TEST(a_load_that_ends_at_the_first_fault_is_missed_at_the_second)
 }
 END_TEST
 
+START_TEST(a_late_member_does_not_hide_a_missed_load)
+{
+    sim_prepare(WITH_LOAD, FIRST "{ pause: 1s }, " SECOND);
+    stop_wal_in_method();
+    SIM_RULE(.method = "postgres.state", .phase = "method", .node = "n3", .skip = 40, .times = 10,
+             .delay_ms = 2000);
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "before step second, the WAL rate");
+}
+END_TEST
+
 START_TEST(a_pause_lasts_until_the_load_is_judged)
 {
     sim_prepare(WITH_LOAD, FIRST "{ pause: 1s }, " SECOND);
@@ -80,6 +90,6 @@ END_TEST
 
 TEST_MAIN("stated load", 60, NULL, sim_remove,
           a_load_that_ends_at_the_first_fault_is_missed_at_the_second,
-          a_pause_lasts_until_the_load_is_judged, a_step_without_a_pause_keeps_its_time,
-          a_rare_program_is_not_judged, an_older_generator_runs_with_a_warning,
-          the_table_fits_the_server)
+          a_late_member_does_not_hide_a_missed_load, a_pause_lasts_until_the_load_is_judged,
+          a_step_without_a_pause_keeps_its_time, a_rare_program_is_not_judged,
+          an_older_generator_runs_with_a_warning, the_table_fits_the_server)
