@@ -54,9 +54,9 @@ static const char *const repairs[] = {
 };
 
 /* The node itself stays as it is. */
-static const char *const serves[] = {"load.start",      "load.route",   "user-load.check",
-                                     "user-load.start", "load.measure", "load.pool",
-                                     "consumers.start", "power",        NULL};
+static const char *const serves[] = {
+    "load.start", "load.route", "user-load.check", "user-load.start", "load.measure",
+    "load.pool",  "load.proxy", "consumers.start", "power",           NULL};
 
 static bool is_in(const char *const *methods, const char *method)
 {

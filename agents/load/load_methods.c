@@ -249,6 +249,40 @@ static enum status yield(const struct method_call *call, json_t **ret_result, st
     return STATUS_OK;
 }
 
+/* --- load.proxy ------------------------------------------------------------------------------- */
+
+enum { LOGIN_MS = 2000, LOGIN_FACTOR = 4, OPENING_MS = 30000 };
+
+/* A full server refuses a login, and a stalled one answers no query. A full proxy does neither. */
+static enum status find_proxy_limit(const struct method_call *call, json_t **ret_result,
+                                    struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct load_proxy_request *request = call->request;
+    const struct pg_url *url = call->session->url;
+    PGconn **open = arena_array(arena, (size_t) request->connections + 1, sizeof(PGconn *));
+    int64_t count = 0, patience_ms = LOGIN_MS, enough_ns = deadline_in_ms(OPENING_MS);
+    enum status status = STATUS_OK;
+
+    if (url == NULL)
+        return error_set(err, STATUS_INVALID, "the session has no connection string");
+    while (status == STATUS_OK && count < request->connections && !deadline_passed(enough_ns)) {
+        int64_t begun_ns = clock_boot_ns();
+
+        status = pg_url_connect(url, "ordeal-control",
+                                count == 0 ? enough_ns : deadline_in_ms(patience_ms), &open[count],
+                                NULL);
+        count += status == STATUS_OK;
+        patience_ms = MAX(patience_ms, LOGIN_FACTOR * (clock_boot_ns() - begun_ns) / NS_PER_MS);
+    }
+    *ret_result = status == STATUS_UNREACHABLE && count > 0 && backend_of(open[0]) != 0
+                      ? json_pack("{s:I}", "admitted", (json_int_t) count)
+                      : json_object();
+    while (count > 0)
+        PQfinish(open[--count]);
+    return STATUS_OK;
+}
+
 extern const struct method load_methods[];
 const struct method load_methods[] = {
     {.name = "load.start", .call = start},
@@ -256,6 +290,7 @@ const struct method load_methods[] = {
     {.name = "load.stop", .call = stop},
     {.name = "load.measure", .timeout_ms = 25000, .call = measure},
     {.name = "load.pool", .timeout_ms = 10000, .call = find_pool},
+    {.name = "load.proxy", .timeout_ms = 60000, .call = find_proxy_limit},
     {.name = "load.yield", .call = yield},
     {0},
 };

@@ -152,6 +152,11 @@ static bool is_own_limit(const int64_t *numbers)
             (cpu_percent >= SATURATED_PERCENT || waits_percent >= WAITS_PERCENT));
 }
 
+static bool is_proxy_full(const struct fault_params *params, const int64_t *numbers)
+{
+    return numbers[STORM_PROXY_FULL] != 0 && numbers[STORM_OPEN] < (int64_t) clients_of(params);
+}
+
 /* Who else tried to get in meanwhile. */
 static json_t *logins_json(const int64_t *numbers)
 {
@@ -199,6 +204,8 @@ static json_t *numbers_json(const struct fault_params *params, const int64_t *nu
         json_object_set_new(json, "server_us_shared",
                             json_boolean(numbers[STORM_SERVER_SHARED] != 0));
     }
+    if (is_proxy_full(params, numbers))
+        json_object_set_new(json, "proxy_full", json_true());
     json_object_update_new(json, more);
     if (pg_url_inherited() == NULL)
         json_object_update_new(json, logins_json(numbers));
@@ -301,6 +308,8 @@ static void describe(const struct fault_params *params, const int64_t *numbers, 
         describe_logins(numbers, text);
     if (is_own_limit(numbers))
         buffer_puts(text, "; limited by the load generator");
+    else if (is_proxy_full(params, numbers))
+        buffer_puts(text, "; limited by the proxy, as by HAProxy's maxconn");
     else if (params->saturate && !is_beyond(params, numbers))
         buffer_puts(text, "; the server keeps up");
 }

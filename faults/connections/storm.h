@@ -109,6 +109,8 @@ const struct storm_counts *storm_counts(const struct storm *storm);
 double storm_queue(const struct storm *storm);
 /* From now on so many clients, at most those of the plan; the last ones leave first. */
 void storm_resize(struct storm *storm, size_t clients);
+/* That host is the primary now. Leaves the others, which may hang or have lost power. */
+void storm_move(struct storm *storm, size_t host);
 /* Nobody begins any more; who has a session keeps it until the server ends it, and says why. */
 void storm_retire(struct storm *storm);
 /*

@@ -209,6 +209,18 @@ void storm_fail(struct storm *storm, struct seat *seat, const struct wire_failur
         storm_part(storm, seat, sequel);
 }
 
+void storm_move(struct storm *storm, size_t host)
+{
+    const struct wire_failure left = {.phase = WIRE_SESSION, .errnum = ECONNABORTED};
+
+    storm->host = host;
+    for (struct seat *seat = storm->seats; seat < storm->seats + storm->plan->clients; seat++) {
+        if (seat->wire != NULL && seat->host != host)
+            storm_fail(storm, seat, &left);
+        seat->tries = 0;
+    }
+}
+
 /* --- a client -------------------------------------------------------------------------------- */
 
 /* True when it goes on at once. */

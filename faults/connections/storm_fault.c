@@ -146,6 +146,8 @@ const char *storm_configured_limit(const json_t *numbers)
         return "the client's ports or files";
     if (json_number(errors, "08P01", 0) > 0)
         return "the pooler";
+    if (json_is_true(json_object_get(numbers, "proxy_full")))
+        return "the proxy's connection limit";
     return json_number(errors, "53300", 0) > 0 ? "a connection limit (53300)" : NULL;
 }
 

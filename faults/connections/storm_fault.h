@@ -17,9 +17,10 @@
             .help = "topology: on if the topology has an ssl-root or pg_hba.conf requires "        \
                     "TLS; direct: TLS without negotiation, PostgreSQL 17 and later"),              \
         OPTIONAL(INTEGER, port, .minimum = 1, .maximum = UINT16_MAX,                               \
-                 .help = "port on the database hosts; by default clients use the endpoint")
+                 .help = "port on the database hosts; by default storms use the endpoint, and "    \
+                         "stress workloads the primary")
 
-#define STORM_ROUTE(params) ((struct storm_route){(params)->tls, (params)->port})
+#define STORM_ROUTE(params) ((struct storm_route){.tls = (params)->tls, .port = (params)->port})
 
 /* Where the undo of a stress drops its schema. */
 STRUCT(stress_database, REQUIRED(TEXT, name, UNDO_NEEDS), REQUIRED(BITS(16), port, UNDO_NEEDS),

@@ -100,7 +100,7 @@ struct storm_target storm_target_read(struct arena *arena, const struct fault_co
 {
     const struct fault_database *database = context->database;
     const struct pg_url *url = pg_url_inherited();
-    bool has_address = database->endpoint_address != NULL;
+    bool has_address = database->endpoint_address != NULL && !route.direct;
     int port = route.port.known ? (int) route.port.value
                : has_address    ? database->endpoint_port
                                 : database->port;

@@ -52,7 +52,9 @@ enum storm_number {
     STORM_SERVER_SHARED,      /* 1: what others' logins used is in it */
     STORM_PROCESSES,          /* of the clients; STORM_CPU_US is their sum */
     STORM_FIRST_ERROR,
-    STORM_NUMBERS = STORM_FIRST_ERROR + STORM_ERROR_NUMBERS
+    /* 1: logins at the endpoint's address do not reach the server, while direct ones succeed */
+    STORM_PROXY_FULL = STORM_FIRST_ERROR + STORM_ERROR_NUMBERS,
+    STORM_NUMBERS
 };
 
 /* Where a storm goes: the servers behind the endpoint, as the workload's user. */
@@ -69,6 +71,7 @@ struct storm_target {
 struct storm_route {
     const char *tls;
     struct opt_int port;
+    bool direct; /* ignore the endpoint's address */
 };
 
 /*

@@ -8,7 +8,8 @@
 
 enum {
     LOOK_EVERY_MS = 500,
-    LOOK_MS = 10000 /* an administrator who waits for longer has not got in */
+    PROXY_FULL_LOOKS = 4, /* in a row */
+    LOOK_MS = 10000       /* an administrator who waits for longer has not got in */
 };
 
 /* --- what a connection costs ----------------------------------------------------------------- */
@@ -73,6 +74,21 @@ static void replicate(struct server_watch *watch, _Atomic int64_t *numbers)
         tell_login(&look, &numbers[STORM_REPLICATION_LOGINS]);
 }
 
+/*
+ * A proxy at its connection limit lets clients wait, without an error. `done` is the number of
+ * completed logins at the previous call.
+ */
+static bool logins_wait_outside(const struct server_look *look, _Atomic int64_t *numbers,
+                                int64_t *done)
+{
+    int64_t before = *done, open = atomic_load(&numbers[STORM_OPEN]);
+
+    *done = atomic_load(&numbers[STORM_DONE]);
+    return *done == before && open > 0 && look->sessions == open &&
+           atomic_load(&numbers[STORM_REFUSED]) == 0 &&
+           atomic_load(&numbers[STORM_STARTED]) > *done + atomic_load(&numbers[STORM_ELSEWHERE]);
+}
+
 int storm_watch(void *argument)
 {
     const struct storm_watching *watching = argument;
@@ -82,7 +98,7 @@ int storm_watch(void *argument)
         .database = target->database, .application = target->application, .pooled = target->pooled};
     struct server_watch replica = {.database = target->database, .replicates = true};
     struct storm_moment first = {.look.ended_us = -1}, now;
-    int64_t looks = 0;
+    int64_t looks = 0, done = 0, waiting = 0;
 
     signal(SIGPIPE, SIG_IGN);
     title_set("ordeal storm, watching");
@@ -94,6 +110,9 @@ int storm_watch(void *argument)
             atomic_load(&numbers[STORM_REFUSED]) + atomic_load(&numbers[STORM_REPLICATION_LOGINS]);
         tell_login(&now.look, &numbers[STORM_LOGINS]);
         atomic_store(&numbers[STORM_SESSIONS], now.look.sessions);
+        waiting = logins_wait_outside(&now.look, numbers, &done) ? waiting + 1 : 0;
+        atomic_store(&numbers[STORM_PROXY_FULL],
+                     target->address != NULL && waiting >= PROXY_FULL_LOOKS);
         /* before the first look it had no pace yet, and statistics may be half a second late */
         if (looks++ > 0)
             tell_cost(&first, &now, target->pooled, numbers);

@@ -53,17 +53,16 @@ const char *stress_privileged(const char *expression)
 
 /* --- where it works -------------------------------------------------------------------------- */
 
-/* Sessions of a stress have settings of their own, so they go past an endpoint that is a pooler. */
+/*
+ * Sessions of a stress go past the endpoint's address, unless `port` names it: a pooler would share
+ * their settings, and they could take all of a proxy's connections.
+ */
 static enum status aim(struct arena *arena, const struct fault_context *context,
                        struct storm_route route, struct storm_target *target,
                        struct storm_plan *plan, struct error *err)
 {
+    route.direct = !route.port.known;
     *target = storm_target_read(arena, context, route);
-    if (target->address != NULL && target->pooled && !route.port.known) {
-        target->address = NULL;
-        target->port = context->database->port;
-        target->pooled = false;
-    }
     plan->kind = STORM_WORK;
     plan->timeout_ms = TIMEOUT_MS;
     plan->retry_ms = RETRY_MS;
@@ -388,6 +387,8 @@ static PGconn *enter(const struct job *job)
             ? stress_execute(connection, job->enter, deadline_in_ms(SAMPLE_MS), &error)
             : error_set(&error, STATUS_UNREACHABLE, "%s", look.refusal);
 
+    if (status == STATUS_OK && !job->standby)
+        atomic_store(&job->numbers[STRESS_PRIMARY], (int64_t) look.host);
     if (succeeded(job, status, &error))
         return connection;
     PQfinish(connection);
@@ -506,7 +507,12 @@ static int work(void *argument, struct burden_board *board)
     int64_t begun_ns = clock_boot_ns();
     if (storm_new(job.plan, &storm, NULL) != STATUS_OK)
         return 1;
-    for (;;) {
+    for (int64_t followed = 0;;) {
+        int64_t primary = atomic_load(&job.numbers[STRESS_PRIMARY]);
+
+        if (primary != followed && !job.plan->routed)
+            storm_move(storm, (size_t) primary);
+        followed = primary;
         storm_turn(storm, deadline_in_ms(PUBLISH_MS));
         publish_counts(&job, storm, begun_ns);
     }

@@ -108,9 +108,10 @@ struct scenario {
     struct prometheus_query *queries; /* the stop conditions that are no probes */
     struct step *steps;
     /* Through a connection string: */
-    int64_t connections; /* the most that it uses */
-    const char *reduced; /* what was lowered for that, or NULL */
-    json_t *checks;      /* name -> parameters, complete */
+    int64_t connections;      /* the most that it uses */
+    int64_t peak_connections; /* of those, what the load and the faults need; 0 without a fault */
+    const char *reduced;      /* what was lowered for that, or NULL */
+    json_t *checks;           /* name -> parameters, complete */
 };
 
 struct profile {

@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
+#include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/base/hint.h"
 #include "orchestrator/scenario/plan.h"
@@ -97,6 +98,19 @@ static void fit_fault(struct arena *arena, struct scenario *scenario, struct ste
     }
 }
 
+/* The fewest connections, up to `most`, with which its parameters stay as they are. */
+static int64_t needed_by(const struct step *step, int64_t most)
+{
+    for (int64_t count = 1; count < most; count++) {
+        OWNED_JSON json_t *params = json_deep_copy(step->params);
+
+        if (fault_fit_url(step->fault, params, count, NULL) == STATUS_OK &&
+            json_equal(params, step->params))
+            return count;
+    }
+    return most;
+}
+
 /* Without a promise the outage is only reported. */
 static void fit_checks(struct arena *arena, const struct topology *topology,
                        struct scenario *scenario)
@@ -127,11 +141,19 @@ void scenario_fit_url(struct arena *arena, const struct topology *topology,
     if (!has_fault || plan_spans(arena, scenario, &spans, NULL) != STATUS_OK)
         return;
     int64_t left = MAX(topology->url->connections - scenario->connections, 0);
+    for (size_t i = 0; i < scenario->step_count; i++) {
+        struct step *step = &scenario->steps[i];
+        int64_t faults = faults_beside(scenario, spans, i);
+
+        if (step->kind != STEP_FAULT)
+            continue;
+        fit_fault(arena, scenario, step, left / faults);
+        int64_t needed = step->lack != NULL
+                             ? 0
+                             : scenario->connections + faults * needed_by(step, left / faults);
+        scenario->peak_connections = MAX(scenario->peak_connections, needed);
+    }
     scenario->connections += left;
-    for (size_t i = 0; i < scenario->step_count; i++)
-        if (scenario->steps[i].kind == STEP_FAULT)
-            fit_fault(arena, scenario, &scenario->steps[i],
-                      left / faults_beside(scenario, spans, i));
 }
 
 double scenario_writes_per_second(const struct scenario *scenario, const struct topology_url *url)

@@ -11,7 +11,7 @@
 #include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/engine/workload/workload_state.h"
 
-enum { DROP_MS = 30000 };
+enum { DROP_MS = 30000, PROXY_MS = 65000 };
 
 struct url_run {
     const struct preflight_access *access;
@@ -37,6 +37,36 @@ static void refuse_missing_parts(struct engine *engine)
         preflight_refuse(engine, "no-agents", NULL, NULL, "measuring the WAL needs agents");
 }
 
+static const struct scenario *fit_scenario(struct engine *engine)
+{
+    return scenario_resolve_for(engine->arena, engine->options->scenario, engine->topology, NULL,
+                                &engine->preflight.capacity);
+}
+
+/* A fault that fills a proxy would keep new connections out, and the server would get the blame. */
+static void fit_proxy(struct engine *engine)
+{
+    struct topology_url *url = engine->topology->url;
+    int64_t wanted = fit_scenario(engine)->peak_connections;
+    const struct load_proxy_reply *proxy = NULL;
+    struct error error = {0};
+
+    if (wanted == 0)
+        return;
+    if (CLUSTER_CALL(engine->arena, engine->cluster, TOPOLOGY_URL_NODE, load_proxy, PROXY_MS,
+                     &proxy, &error, .run = engine->run,
+                     .connections = wanted - 1 /* the agent's own */) != STATUS_OK) {
+        preflight_refuse(engine, "connections", NULL, error.hint,
+                         "could not try the connections: %s", error.message);
+    } else if (proxy->admitted.known) {
+        url->connections = MIN(url->connections, proxy->admitted.value / 2);
+        journal_warn(engine->journal,
+                     "a proxy admitted only %" PRId64 " connections, so Ordeal uses %" PRId64
+                     "; raise its limit, such as HAProxy's maxconn, or connect to the server",
+                     proxy->admitted.value, url->connections);
+    }
+}
+
 /* The limit that the user was shown can only fall. */
 static void check_connections(struct engine *engine, struct facts *facts)
 {
@@ -53,9 +83,9 @@ static void check_connections(struct engine *engine, struct facts *facts)
     state_of(engine)->access = server->access;
     if (url->max_connections == 0)
         url->connections = MIN(url->connections, server->access->free_connections / 2);
-    const struct scenario *fitted =
-        scenario_resolve_for(engine->arena, engine->options->scenario, engine->topology, NULL,
-                             &engine->preflight.capacity);
+    if (!server->access->pooler && engine->preflight.refusals == 0)
+        fit_proxy(engine);
+    const struct scenario *fitted = fit_scenario(engine);
     if (fitted->connections > url->connections)
         preflight_refuse(engine, "connections", NULL, "Allow more with --max-connections.",
                          "the run needs %" PRId64 " connections, but may use only %" PRId64

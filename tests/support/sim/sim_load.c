@@ -368,6 +368,7 @@ const struct sim_method sim_load_methods[] = {
     {"user-load.start", .serve = start_user_load},
     {"user-load.stop", .serve = stop_user_load},
     {.name = "load.pool"},
+    {.name = "load.proxy"},
     {.name = "load.yield"},
     {.name = "logs.mark"},
     {.name = "sample.keep"},

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: full */
-/* Storms and stresses go through the endpoint's address, unless that cannot work. */
+/* Storms go through the endpoint's address, and stresses past it. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -86,7 +86,8 @@ static const struct {
 START_TEST(the_target_follows_from_endpoint_and_port)
 {
     for (size_t i = 0; i < sizeof targets / sizeof targets[0]; i++) {
-        const struct storm_route route = {"off", {targets[i].asked, targets[i].asked != 0}};
+        const struct storm_route route = {.tls = "off",
+                                          .port = {targets[i].asked, targets[i].asked != 0}};
         use_endpoint(targets[i].endpoint);
         struct storm_target target = storm_target_read(arena, &context, route);
         ck_assert_msg((target.address != NULL) == targets[i].routed &&
@@ -113,14 +114,14 @@ START_TEST(a_storm_goes_where_the_endpoint_leads)
 END_TEST
 
 /* The endpoint leads to the standby: only sessions that go past it reach n1. */
-START_TEST(a_stress_goes_through_a_proxy_and_past_a_pooler)
+START_TEST(a_stress_goes_past_the_endpoint_unless_port_names_it)
 {
-    bool pooler = _i == 1;
+    bool pooler = _i == 1, named = _i == 2;
 
     use_endpoint(pooler ? RIG_PGBOUNCER_PORT : RIG_HAPROXY_PORT);
     endpoint_rig_route(RIG_STANDBY_PORT);
-    json_t *record = inject("postgres.long-transaction", "{}");
-    if (!pooler) {
+    json_t *record = inject("postgres.long-transaction", named ? "{'port': 5000}" : "{}");
+    if (named) {
         await(observed(record, "open") == 0 &&
                   deadline_passed(context.deadline_ns - 59 * NS_PER_SECOND),
               10000);
@@ -137,7 +138,7 @@ static void add(TCase *cases)
 {
     tcase_add_test(cases, the_target_follows_from_endpoint_and_port);
     tcase_add_loop_test(cases, a_storm_goes_where_the_endpoint_leads, 0, 2);
-    tcase_add_loop_test(cases, a_stress_goes_through_a_proxy_and_past_a_pooler, 0, 2);
+    tcase_add_loop_test(cases, a_stress_goes_past_the_endpoint_unless_port_names_it, 0, 3);
 }
 
 int main(void)
