@@ -9,6 +9,7 @@
  */
 #include <string.h>
 
+#include "faults/common/local_server.h"
 #include "faults/common/needs.h"
 #include "faults/common/process_set.h"
 #include "faults/common/tcp_probe.h"
@@ -20,6 +21,7 @@
 #include "lib/os/cgroup.h"
 
 enum { WITNESS_MS = 500 };
+enum { FROZEN_QUERY_MS = 1000, THAWED_QUERY_MS = 3000, REFREEZES = 3 };
 
 PARAMS(
     REQUIRED(
@@ -151,6 +153,35 @@ static enum status freeze_read(struct arena *arena, const struct undo_record *re
 
 /* --- inject and undo ------------------------------------------------------------------------- */
 
+/* What HA managers and the agent ask a standby. False only if it hangs. */
+static bool answers(const struct fault_context *context, int64_t within_ms)
+{
+    static const char sql[] = "SELECT pg_last_wal_replay_lsn(), pg_last_wal_receive_lsn(),"
+                              " pg_control_checkpoint(), count(*) FROM pg_stat_wal_receiver";
+    const struct local_server server = local_server_of(context);
+    int64_t deadline_ns = deadline_within_ms(context->deadline_ns, within_ms);
+    OWNED_PG PGconn *connection = NULL;
+    enum status status = local_server_connect(&server, deadline_ns, &connection, NULL);
+
+    if (status == STATUS_OK)
+        status = pg_query(connection, sql, deadline_ns, NULL, NULL);
+    return status == STATUS_OK || !deadline_passed(deadline_ns);
+}
+
+/* A startup process that stops with a lock held blocks queries, which lagging replay does not. */
+static enum status free_queries(const struct fault_context *context, const struct freeze *freeze,
+                                struct error *err)
+{
+    bool helps = true;
+
+    for (int i = 0; i < REFREEZES && helps && !answers(context, FROZEN_QUERY_MS); i++) {
+        TRY(freeze_release(freeze, context->deadline_ns, err));
+        helps = answers(context, THAWED_QUERY_MS);
+        TRY(freeze_apply(freeze, context->deadline_ns, err));
+    }
+    return STATUS_OK;
+}
+
 static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
@@ -159,6 +190,8 @@ static enum status inject(const struct fault_context *context, const struct undo
 
     TRY(freeze_read(arena, record, &freeze, err));
     TRY(freeze_apply(&freeze, context->deadline_ns, err));
+    if (strcmp(freeze.process, "startup") == 0)
+        TRY(free_queries(context, &freeze, err));
     if (context->ret_silenced_ns != NULL && strcmp(freeze.process, PROCESS_EVERYTHING) == 0)
         *context->ret_silenced_ns = clock_boot_ns();
     return STATUS_OK;
