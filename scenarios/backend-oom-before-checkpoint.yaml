@@ -10,12 +10,21 @@ steady-state:
   - probe: writes.available
   - probe: replication.as-promised
 method:
+  # The kernel drops the page cache before it kills, and a large one would outlast the checkpoint.
+  - name: small-cache
+    fault: memory.cache
+    target: { role: primary }
+    for: checkpoint-limit + 1m
+    until: backlog
+    optional: yes
   - name: backlog
-    pause: 30m
+    at: small-cache + 10ms
+    pause: checkpoint-limit
     wait-for: { probe: backlog.redo, at-least: 90%, at-most: 100% }
   - name: oom
     fault: memory.oom
     target: { role: primary, process: backend }
+    after: small-cache
     expect: { writes: return }
 recovery: { timeout: recovery-limit + 5m, settle: 3s }
 stop-conditions:

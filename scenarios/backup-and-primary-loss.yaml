@@ -13,11 +13,11 @@ method:
   - name: backup
     fault: postgres.base-backup
     target: { role: primary }
-    for: 31m
+    for: checkpoint-limit + 1m
     until: kill
   - name: checkpoint
     at: backup + 2s
-    pause: 30m
+    pause: checkpoint-limit
     wait-for: { probe: backlog.redo, at-least: 85%, at-most: 100% }
   # A running HA manager would restart PostgreSQL in place, but this scenario needs a failover.
   - name: freeze-manager

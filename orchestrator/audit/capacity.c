@@ -2,6 +2,7 @@
 #include "orchestrator/audit/capacity.h"
 
 #include <math.h>
+#include <stdlib.h>
 
 #include "lib/base/units.h"
 
@@ -55,6 +56,18 @@ static void add_primary(const struct postgres_preflight_reply *server,
     lower_to(&of[SHARE_RECYCLED_WAL], server->recycled_wal_bytes);
 }
 
+static void add_checkpoints(const struct postgres_preflight_reply *server,
+                            struct capacity *capacity)
+{
+    const char *target = server->settings.checkpoint_completion_target;
+
+    if (target == NULL)
+        return;
+    capacity->redo_ms = 1000 * (double) setting(server->settings.checkpoint_timeout).value *
+                        (1 + strtod(target, NULL));
+    capacity->redo_bytes = 0x1p20 * (double) setting(server->settings.max_wal_size).value;
+}
+
 struct capacity capacity_of(const struct facts *facts, const struct scenario *scenario)
 {
     struct capacity capacity = {0};
@@ -70,8 +83,10 @@ struct capacity capacity_of(const struct facts *facts, const struct scenario *sc
         if (server != NULL && server->volumes.count > 0) /* the first has the data directory */
             lower(&capacity.of[SHARE_FREE_SPACE], true,
                   (double) server->volumes.items[0].free_bytes);
-        if (server != NULL && node == facts->state.primary)
+        if (server != NULL && node == facts->state.primary) {
             add_primary(server, scenario, capacity.of);
+            add_checkpoints(server, &capacity);
+        }
     }
     return capacity;
 }

@@ -251,12 +251,14 @@ unsigned parts_tested_by(const struct result *result)
     unsigned conditions = (has_decided(result, "archive") ? TESTS_ARCHIVE : 0) |
                           (has_decided(result, "restore") ? TESTS_RESTORE : 0) |
                           (restored_cluster_backup(result) != NULL ? TESTS_CLUSTER_BACKUP : 0);
+    bool struck = false;
 
     EACH (fault, result->faults) {
         conditions |= tested_by_fault(result, fault);
-        if (fault->effective && hit_primary(result, fault) && met_backlog(result))
-            conditions |= worst_moment_of(tested_by_fault(result, fault));
+        struck = struck || (fault->effective && hit_primary(result, fault));
     }
+    if (struck && met_backlog(result))
+        conditions |= worst_moment_of(conditions);
     return without_overlap(conditions | (flushes_step(result) != NULL ? TESTS_FLUSHES : 0));
 }
 

@@ -22,6 +22,21 @@ enum { USUAL_WAIT_MS = 120000 }; /* a `wait-for` rarely lasts until its time lim
 
 /* ---- scheduling ---- */
 
+/* For `after`. A hold that was skipped still lasts until its `until` step, if that is under way. */
+static int64_t end_ns(const struct engine *engine, const struct step_run *run)
+{
+    bool skipped = run->ended_ns != 0 && run->effective_ns == 0;
+
+    for (size_t i = 0; skipped && run->step->until != NULL && i < engine->scenario->step_count;
+         i++) {
+        const struct step_run *last = &engine->method.steps[i];
+
+        if (strcmp(last->step->name, run->step->until) == 0 && last->state != STEP_IDLE)
+            return last->ended_ns == 0 ? 0 : MAX(last->ended_ns, run->ended_ns);
+    }
+    return run->ended_ns;
+}
+
 /* Instant at which a step may start; 0: not known yet. */
 static int64_t due_ns(const struct engine *engine, const struct step_run *run)
 {
@@ -37,7 +52,7 @@ static int64_t due_ns(const struct engine *engine, const struct step_run *run)
     if (step->timing == STEP_AT_START)
         return engine->method.started_ns + step->offset_ms * NS_PER_MS;
     if (step->timing == STEP_AFTER)
-        return other->ended_ns == 0 ? 0 : other->ended_ns + step->offset_ms * NS_PER_MS;
+        return end_ns(engine, other) == 0 ? 0 : end_ns(engine, other) + step->offset_ms * NS_PER_MS;
     /* so long into its effect: what has to be prepared first is not in it */
     int64_t from_ns =
         step->offset_ms == 0 || (other->state == STEP_ENDED && other->effective_ns == 0)
@@ -259,18 +274,25 @@ static enum status attend_steps(struct engine *engine, struct error *err)
 int64_t method_planned_ms(const struct scenario *scenario)
 {
     OWNED_ARENA struct arena *arena = arena_new();
+    struct scenario usual = *scenario;
     struct plan_span *spans;
     int64_t end_ms = 0;
 
-    if (plan_spans(arena, scenario, &spans, NULL) != STATUS_OK)
+    usual.steps = arena_array(arena, scenario->step_count + 1, sizeof *usual.steps);
+    for (size_t i = 0; i < scenario->step_count; i++) {
+        struct step *step = &usual.steps[i];
+
+        *step = scenario->steps[i];
+        if (step->wait.probe != NULL)
+            step->pause_ms =
+                step->expected_ms > 0 ? step->expected_ms : MIN(step->pause_ms, USUAL_WAIT_MS);
+        if (step->until != NULL)
+            step->hold_ms = 0;
+    }
+    if (plan_spans(arena, &usual, &spans, NULL) != STATUS_OK)
         return 0; /* the preflight refuses such a scenario */
     for (size_t i = 0; i < scenario->step_count; i++)
-        if (spans[i].end_ms > end_ms && scenario->steps[i].until == NULL)
-            end_ms = spans[i].end_ms;
-    for (size_t i = 0; i < scenario->step_count; i++)
-        if (scenario->steps[i].wait.probe != NULL && scenario->steps[i].pause_ms > USUAL_WAIT_MS &&
-            end_ms >= scenario->steps[i].pause_ms)
-            end_ms -= scenario->steps[i].pause_ms - USUAL_WAIT_MS;
+        end_ms = MAX(end_ms, spans[i].end_ms);
     return end_ms + scenario->settle_ms;
 }
 
@@ -278,12 +300,16 @@ int64_t method_longest_ms(const struct engine *engine)
 {
     enum { SPARE_MS = 600000 };
     const struct scenario *scenario = engine->scenario;
+    /* the preflight asks before the engine's scenario has this server's durations */
+    const struct scenario *resolved =
+        scenario_resolve_for(engine->arena, engine->options->scenario, engine->topology,
+                             &engine->ha.settings, &engine->preflight.capacity);
     int64_t longest = 0;
     struct plan_span *spans = NULL;
     struct error error = {0};
 
-    if (plan_spans(engine->arena, scenario, &spans, &error) == STATUS_OK)
-        for (size_t i = 0; i < scenario->step_count; i++)
+    if (plan_spans(engine->arena, resolved, &spans, &error) == STATUS_OK)
+        for (size_t i = 0; i < resolved->step_count; i++)
             longest = spans[i].end_ms > longest ? spans[i].end_ms : longest;
     for (size_t i = 0; i < scenario->step_count; i++) {
         int64_t preparation_ms = 0;

@@ -372,6 +372,10 @@ static void write_action(struct writing *writing, const struct step *step,
                                          step->wait.probe->name)
                           : "",
                       units_duration_text(step->pause_ms, words, sizeof words));
+        if (step->expected_ms > 0)
+            buffer_printf(writing->text,
+                          "  takes    about %" PRId64 " min, from a checkpoint at its start\n",
+                          (step->expected_ms + 59999) / 60000);
     } else if (step->kind == STEP_POWER) {
         buffer_puts(writing->text, "  power    on, ");
         write_target(writing, step, nodes);

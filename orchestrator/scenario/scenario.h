@@ -65,6 +65,7 @@ struct step {
     bool until_failover;     /* hold_ms is the longest hold */
     bool until_healthy;      /* pause_ms is the longest pause */
     struct probe_use wait;   /* with a probe: likewise */
+    int64_t expected_ms;     /* of a wait for the WAL to replay; 0: unknown */
     bool rolling;            /* scenario_resolve() makes it one step for each standby */
     const char *until;       /* the step with whose end the hold ends early, or NULL */
     int64_t settle_ms;       /* that its fault needs to take effect */

@@ -2,6 +2,7 @@
 #include "orchestrator/scenario/scenario_limits.h"
 
 #include <ctype.h>
+#include <math.h>
 #include <string.h>
 
 #include "lib/base/units.h"
@@ -15,8 +16,12 @@ enum {
     SERVICE_MS = 600000, /* instead, for a managed service that promises nothing */
 };
 
+enum { MINUTE_MS = 60000, CHECKPOINT_LEAST_MS = 30 * MINUTE_MS };
+enum { LEAST_WAL_RATE = 1 << 20, USUAL_WAL_RATE = 16 << 20 }; /* where none is stated */
+
 static const char *const names[] = {
-    "promise", "failover-limit", "recovery-limit", "manager-cycle", "boot-time", "staleness", NULL};
+    "promise",   "failover-limit", "recovery-limit",   "manager-cycle",
+    "boot-time", "staleness",      "checkpoint-limit", NULL};
 
 static int64_t failover_ms(const struct topology *topology, const struct ha_settings *settings,
                            int64_t promise_ms)
@@ -43,16 +48,45 @@ struct limits limits_of(const struct topology *topology, const struct ha_setting
         .recovery_ms = recovery_ms + (settings != NULL ? settings->rejoin_ms : 0) +
                        (topology != NULL ? topology->ha.rebuild_ms : 0),
         .staleness_ms = topology != NULL ? topology->consumers.staleness_ms : 0,
+        .checkpoint_ms = CHECKPOINT_LEAST_MS,
         .boot_ms = topology != NULL ? topology->boot_ms : TOPOLOGY_BOOT_MS,
         .cycle_ms = settings != NULL && settings->cycle_ms > 0 ? settings->cycle_ms : CYCLE_MS};
 }
 
+/* By checkpoint_timeout, or by max_wal_size at that many bytes a second. */
+static double redo_peak_ms(const struct capacity *capacity, double rate)
+{
+    return capacity != NULL ? fmin(capacity->redo_ms, 1000 * capacity->redo_bytes / rate) : 0;
+}
+
+int64_t limits_redo_peak_ms(const struct topology *topology, const struct capacity *capacity)
+{
+    double stated = (double) topology->load.wal_rate;
+
+    return (int64_t) redo_peak_ms(capacity, stated > 0 ? stated : USUAL_WAL_RATE);
+}
+
+struct limits limits_for(const struct topology *topology, const struct ha_settings *settings,
+                         const struct capacity *capacity)
+{
+    struct limits limits = limits_of(topology, settings);
+    double stated = (double) topology->load.wal_rate;
+    double slowest = stated > 0 ? 0.85 * stated : LEAST_WAL_RATE; /* that counts as reached */
+    double minutes = round(redo_peak_ms(capacity, slowest) / MINUTE_MS) + 1;
+
+    limits.checkpoint_ms = (int64_t) fmax(CHECKPOINT_LEAST_MS, minutes * MINUTE_MS);
+    return limits;
+}
+
 int64_t limit_ms(const struct limits *limits, struct limit_use use, int64_t written_ms)
 {
-    const int64_t values[] = {
-        [LIMIT_PROMISE] = limits->promise_ms,   [LIMIT_FAILOVER] = limits->failover_ms,
-        [LIMIT_RECOVERY] = limits->recovery_ms, [LIMIT_CYCLE] = limits->cycle_ms,
-        [LIMIT_BOOT] = limits->boot_ms,         [LIMIT_STALENESS] = limits->staleness_ms};
+    const int64_t values[] = {[LIMIT_PROMISE] = limits->promise_ms,
+                              [LIMIT_FAILOVER] = limits->failover_ms,
+                              [LIMIT_RECOVERY] = limits->recovery_ms,
+                              [LIMIT_CYCLE] = limits->cycle_ms,
+                              [LIMIT_BOOT] = limits->boot_ms,
+                              [LIMIT_STALENESS] = limits->staleness_ms,
+                              [LIMIT_CHECKPOINT] = limits->checkpoint_ms};
 
     return use.name == LIMIT_NONE ? written_ms : values[use.name] + use.plus_ms;
 }
@@ -70,7 +104,8 @@ static enum status parse_named(struct arena *arena, const char *text, struct lim
     if (use->name == LIMIT_NONE)
         return error_set(err, STATUS_INVALID,
                          "%s is neither a duration such as 30s nor one of promise, "
-                         "failover-limit, recovery-limit, manager-cycle, boot-time and staleness",
+                         "failover-limit, recovery-limit, manager-cycle, boot-time, staleness "
+                         "and checkpoint-limit",
                          name);
     rest += strspn(rest, " ");
     if (*rest == '\0')

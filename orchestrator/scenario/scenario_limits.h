@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "lib/data/yaml.h"
+#include "orchestrator/scenario/share.h"
 #include "topologies/ha/ha.h"
 
 enum limit_name {
@@ -19,11 +20,12 @@ enum limit_name {
     LIMIT_RECOVERY,
     LIMIT_CYCLE,
     LIMIT_BOOT,
-    LIMIT_STALENESS
+    LIMIT_STALENESS,
+    LIMIT_CHECKPOINT
 };
 
 struct limits {
-    int64_t promise_ms, failover_ms, recovery_ms, cycle_ms, boot_ms, staleness_ms;
+    int64_t promise_ms, failover_ms, recovery_ms, cycle_ms, boot_ms, staleness_ms, checkpoint_ms;
 };
 
 /* Where a duration came from. LIMIT_NONE: it was written as a number. */
@@ -37,6 +39,11 @@ struct limit_use {
  * the least that its answer can lead to.
  */
 struct limits limits_of(const struct topology *topology, const struct ha_settings *settings);
+/* The same with `checkpoint-limit` for this server. `capacity` may be NULL. */
+struct limits limits_for(const struct topology *topology, const struct ha_settings *settings,
+                         const struct capacity *capacity);
+/* The expected time from a checkpoint to the most WAL to replay; 0: unknown. */
+int64_t limits_redo_peak_ms(const struct topology *topology, const struct capacity *capacity);
 /* The value of a named duration; `written_ms` for LIMIT_NONE. */
 int64_t limit_ms(const struct limits *limits, struct limit_use use, int64_t written_ms);
 

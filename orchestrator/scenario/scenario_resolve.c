@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* A scenario as it runs on one cluster: named durations have values, `only-if` is decided. */
 #include <string.h>
+#include <sys/param.h>
 
 #include "orchestrator/base/hint.h"
 #include "orchestrator/scenario/data_risk.h"
@@ -135,6 +136,19 @@ int64_t scenario_hold_ms(const struct step *step, const struct limits *limits)
     return hold_ms;
 }
 
+/* A fault that ends by itself after `takes`, as a base backup does, must outlast the wait. */
+static void fit_checkpoints(struct arena *arena, int64_t peak_ms, struct step *step)
+{
+    struct opt_int takes = values_int((struct values){step->params}, "takes");
+
+    if (step->wait.probe != NULL && step->wait.probe->backlog == BACKLOG_REDO)
+        step->expected_ms = MIN(peak_ms, step->pause_ms);
+    if (step->length.name != LIMIT_CHECKPOINT || !takes.known || takes.value >= step->hold_ms)
+        return;
+    step->params = scenario_own(arena, json_deep_copy(step->params));
+    json_object_set_new(step->params, "takes", json_integer(step->hold_ms));
+}
+
 static void resolve_checks(struct arena *arena, const struct limits *limits,
                            struct scenario *scenario)
 {
@@ -194,7 +208,7 @@ struct scenario *scenario_resolve_for(struct arena *arena, const struct scenario
                                       const struct ha_settings *settings,
                                       const struct capacity *capacity)
 {
-    const struct limits limits = limits_of(topology, settings);
+    const struct limits limits = limits_for(topology, settings, capacity);
     struct scenario *scenario = copy_of(arena, written, 1, sizeof *written);
 
     scenario->steps = copy_of(arena, written->steps, written->step_count, sizeof *written->steps);
@@ -214,6 +228,7 @@ struct scenario *scenario_resolve_for(struct arena *arena, const struct scenario
             step->pause_ms = limit_ms(&limits, step->length, step->pause_ms);
         else
             step->hold_ms = scenario_hold_ms(step, &limits);
+        fit_checkpoints(arena, limits_redo_peak_ms(topology, capacity), step);
         if (capacity != NULL && (step->shares != NULL || step->ramp.of != NULL) &&
             scenario_resolve_sizes(arena, &limits, capacity, step, &why) != STATUS_OK)
             step->lack = error_with_hint(arena, &why);

@@ -23,6 +23,8 @@ enum share_base {
 
 struct capacity {
     struct opt_real of[SHARE_BASES];
+    /* From the start of a checkpoint to the end of the next one, at most; 0: unknown. */
+    double redo_ms, redo_bytes;
 };
 
 /* A small server, which stands in until the preflight. */

@@ -34,6 +34,8 @@ static double step_wal(const struct step *step, const struct topology *topology,
 
     if (backlog == 0 && isinf(rate))
         return 0;
+    if (step->expected_ms > 0)
+        ms = step->expected_ms;
     if (backlog == BACKLOG_REDO && max_wal != NULL)
         most = 2 * strtod(max_wal, NULL);
     if (backlog == BACKLOG_REPLAY) {

@@ -56,7 +56,7 @@ void backlog_add(struct backlog *backlog, const struct backlog_server *primary, 
         backlog->totals.advanced += advanced;
         count_written(backlog, primary);
         backlog->recent_rate = (backlog->recent_rate * RECENT_S + advanced) / (RECENT_S + seconds);
-        if (primary->redo_lsn != last->redo_lsn)
+        if (primary->redo_lsn != last->redo_lsn && last->redo_lsn >= backlog->from_lsn)
             backlog->peak_bytes = backlog_redo_bytes(backlog);
     }
     if (!primary->replay_lsn.known || primary->replay_lsn.value != last->replay_lsn.value ||

@@ -12,6 +12,7 @@ struct backlog {
     int64_t restarts;           /* and changes of the primary */
     double recent_rate;         /* bytes a second, over the last few seconds */
     double peak_bytes;          /* to replay, just before the last checkpoint ended */
+    uint64_t from_lsn;          /* an earlier redo point is not of the load, and gives no peak */
     struct backlog_totals {
         double seconds, written, advanced; /* the position also advances by segment switches */
         double most_written;               /* between two recent replies, for certain */

@@ -211,6 +211,8 @@ static void on_backlog(void *argument, enum status status, const json_t *result,
         self->standby_delay_ms = server->standby_delay_ms.known
                                      ? MAX(self->standby_delay_ms, server->standby_delay_ms.value)
                                      : INT64_MAX;
+    if (server != NULL && server->primary)
+        self->primary = poll->node;
     if (self->guard == NULL)
         guard(engine, poll->node, reply);
     waits_poll(engine, NULL);

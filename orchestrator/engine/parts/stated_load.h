@@ -17,6 +17,7 @@ struct stated_load {
     struct backlog backlog;
     struct backlog_poll *polls; /* one for each node */
     loop_handle timer;
+    const char *primary;      /* the node that `backlog` is from, or NULL */
     int64_t standby_delay_ms; /* the largest max_standby_streaming_delay; INT64_MAX: no limit */
     const char *guard;        /* why the guard has stopped the load, or NULL */
     int64_t guard_ns;

@@ -3,6 +3,8 @@
  * A pause with `wait-for`. It ends when its probe holds, at its time limit, or by the guard. The
  * next fault takes a while, and a checkpoint that ends meanwhile turns the worst moment into the
  * best. So the WAL to replay is projected a little ahead, and followed until that fault is there.
+ *
+ * That wait begins with a checkpoint, so that the load fills the very next checkpoint cycle.
  */
 #include <math.h>
 #include <sys/param.h>
@@ -15,7 +17,7 @@ struct wait {
     double value;           /* NAN: unknown */
     struct backlog backlog; /* when that was measured */
     const char *ended_by;   /* NULL while it waits */
-    bool overtaken, journaled;
+    bool checkpointing, overtaken, journaled;
 };
 
 static double replay_delay_s(const struct engine *engine)
@@ -124,12 +126,49 @@ static void on_limit(void *argument)
     end_wait(argument, "; the time limit ended the wait");
 }
 
+static void on_checkpoint(void *argument, enum status status, const json_t *result,
+                          const struct error *error)
+{
+    struct step_run *run = argument;
+
+    (void) result;
+    run->wait->checkpointing = false;
+    if (status == STATUS_OK || run->state != STEP_RUNNING)
+        return;
+    stated_load_of(run->engine)->backlog.from_lsn = 0;
+    journal_warn(run->engine->journal, "step %s could not begin with a checkpoint: %s",
+                 run->step->name, error->message);
+}
+
+static void request_checkpoint(struct step_run *run)
+{
+    struct stated_load *load = stated_load_of(run->engine);
+
+    if (load->primary == NULL)
+        return;
+    load->backlog.from_lsn = load->backlog.last.lsn;
+    load->backlog.peak_bytes = 0;
+    run->wait->checkpointing = true;
+    cluster_post(run->engine->cluster, load->primary, "postgres.checkpoint", NULL,
+                 run->step->pause_ms, on_checkpoint, run);
+}
+
+static bool awaits_checkpoint(const struct step_run *run)
+{
+    const struct wait *wait = run->wait;
+
+    return run->step->wait.probe->backlog == BACKLOG_REDO &&
+           (wait->checkpointing || wait->backlog.last.redo_lsn < wait->backlog.from_lsn);
+}
+
 void wait_begin(struct step_run *run)
 {
     run->wait = arena_alloc(run->engine->arena, sizeof *run->wait);
     measure(run, NULL);
     run->timer = loop_at(cluster_loop(run->engine->cluster), deadline_in_ms(run->step->pause_ms),
                          on_limit, run);
+    if (run->step->wait.probe->backlog == BACKLOG_REDO)
+        request_checkpoint(run);
 }
 
 static void poll_wait(struct step_run *run, const struct ha_state *state)
@@ -137,7 +176,7 @@ static void poll_wait(struct step_run *run, const struct ha_state *state)
     double ahead;
 
     measure(run, state);
-    if (holds(run, state, LEAD_S, &ahead))
+    if (!awaits_checkpoint(run) && holds(run, state, LEAD_S, &ahead))
         end_wait(run, "");
     else if (run->step->wait.probe->backlog != 0 && stated_load_of(run->engine)->guard != NULL)
         end_wait(run, "; the guard ended the wait");

@@ -452,18 +452,25 @@ static void preflight(struct sim_message *request)
             sim_json("{'free_connections':200, 'reads_statistics':true}"));
 }
 
-/* No checkpoint ever ends. */
+static void checkpoint(struct sim_message *request)
+{
+    struct model_node *node = sim_server(request->agent);
+
+    node->redo_lsn = node->lsn;
+}
+
+/* Only a requested checkpoint ends. */
 static void report_backlog(struct sim_message *request)
 {
     const struct model_node *node = sim_server(request->agent);
     bool held = sim_open_fault("process.freeze", "{'process':'startup'}") != NULL;
 
-    request->reply =
-        sim_json("{" VOLUMES ", 'server':{'primary':%s, 'lsn':'%s', 'redo_lsn':'%s',"
-                 "'replay_lsn':'%s', 'segment_bytes':%d, 'max_wal_bytes':268435456,"
-                 "'checkpoint_ms':300000, 'completion':0.9, 'standby_delay_ms':5000}}",
-                 node->standby ? "false" : "true", model_lsn(node->lsn), model_lsn(FIRST_LSN),
-                 model_lsn(held ? FIRST_LSN : node->lsn), MODEL_SEGMENT_BYTES);
+    request->reply = sim_json("{" VOLUMES ", 'server':{'primary':%s, 'lsn':'%s', 'redo_lsn':'%s',"
+                              "'replay_lsn':'%s', 'segment_bytes':%d, 'max_wal_bytes':268435456,"
+                              "'checkpoint_ms':300000, 'completion':0.9, 'standby_delay_ms':5000}}",
+                              node->standby ? "false" : "true", model_lsn(node->lsn),
+                              model_lsn(node->redo_lsn != 0 ? node->redo_lsn : FIRST_LSN),
+                              model_lsn(held ? FIRST_LSN : node->lsn), MODEL_SEGMENT_BYTES);
 }
 
 const struct sim_method sim_postgres_methods[] = {
@@ -483,7 +490,7 @@ const struct sim_method sim_postgres_methods[] = {
     {"postgres.amcheck", SIM_PRIMARY, .reply = "{'relations':12, 'unchecked_databases':[]}"},
     {"postgres.pages", SIM_SERVER, .reply = "{'blocks':4000, 'bad':0, 'checksums':true}"},
     {.name = "postgres.verify"},
-    {.name = "postgres.checkpoint"},
+    {"postgres.checkpoint", .serve = checkpoint},
     {.name = "postgres.checksums"},
     {.name = "postgres.promoted"},
     {0},

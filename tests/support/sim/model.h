@@ -17,8 +17,9 @@ struct model_node {
     bool bare;         /* the receive position was lost by a restart */
     bool stuck;        /* it never becomes consistent, until it is rebuilt */
     int64_t copy_ms, sync_until_ns, replay_until_ns, checkpoint_ns; /* parts of a crash recovery */
-    int orphans;    /* children that outlived the postmaster */
-    int room_bytes; /* 0: not known */
+    int orphans;       /* children that outlived the postmaster */
+    int room_bytes;    /* 0: not known */
+    uint64_t redo_lsn; /* 0: no checkpoint was requested */
     int restoring_ms, hung_writes;
     uint32_t timeline;
     uint64_t lsn;

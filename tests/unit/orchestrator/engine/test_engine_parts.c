@@ -101,6 +101,23 @@ START_TEST(a_step_waits_for_the_most_wal_to_replay)
 }
 END_TEST
 
+START_TEST(a_step_after_a_skipped_hold_still_follows_the_wait)
+{
+    sim_prepare(WITH_LOAD, "method:\n"
+                           "  - { name: cache, fault: memory.cache, target: n1, for: 6m,\n"
+                           "      until: most, optional: yes }\n"
+                           "  - { name: most, at: cache + 10ms, pause: 5m,\n"
+                           "      wait-for: { probe: backlog.redo, at-least: 90% } }\n"
+                           "  - " FREEZE_STANDBY("for: 1s, after: cache") "\n");
+    SIM_RULE(.method = "fault.supported", .params = "{'fault':'memory.cache'}",
+             .reply = "{'supported':false, 'reason':'no cgroup'}");
+    ASSERT_PASSES();
+    ASSERT_EVENTS(1, "step.skipped", NULL);
+    ck_assert_int_gt(
+        sim_ms(sim_sent("postgres.checkpoint", NULL), sim_event("fault.injected", NULL)), 15000);
+}
+END_TEST
+
 START_TEST(replay_is_held_until_it_is_as_far_behind_as_it_may_be)
 {
     sim_prepare(WITH_LOAD, "method:\n"
@@ -351,6 +368,7 @@ TEST_MAIN("parts", 60, NULL, sim_remove, settings_are_observed_and_undone_on_eac
           a_user_load_that_cannot_start_is_refused,
           a_stated_load_that_is_not_reached_skips_the_steps,
           the_guard_stops_the_load_before_a_volume_is_full, a_step_waits_for_the_most_wal_to_replay,
+          a_step_after_a_skipped_hold_still_follows_the_wait,
           replay_is_held_until_it_is_as_far_behind_as_it_may_be,
           the_workload_is_reduced_for_a_slow_member,
           a_slot_that_cannot_be_removed_is_named_with_its_remedy,
