@@ -222,6 +222,9 @@ void preflight_check_revisions(struct engine *engine)
             cluster_explain_version(engine->cluster, node->name, &old);
             preflight_not_permitted(
                 engine, &(struct owner_refusal){node->name, old.message, old.hint, step});
+            if (step->optional) /* an agent that lacks the fault would fail the step */
+                LIST_ADD(engine->arena, engine->method.vetoes, .step = step->name,
+                         .reason = arena_printf(engine->arena, "%s: %s", node->name, old.message));
         }
     }
 }

@@ -8,7 +8,7 @@
 printf '%s\n' global ' maxconn 40' 'listen primary' ' bind 127.0.0.13:5000' ' timeout connect 4s' \
     ' timeout client 30m' ' timeout server 30m' ' server db1 127.0.0.11:5432' >haproxy.cfg
 /usr/sbin/haproxy -D -f haproxy.cfg
-sed -i 's/^endpoint: {/& address: app.test, port: 5000,/' topology.yaml
+sed -i 's/^endpoint:.*/endpoint: { address: app.test, port: 5000 }/' topology.yaml
 
 scenario() { # STEP CHECK
     cat >scenario.yaml <<YAML

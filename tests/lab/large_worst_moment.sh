@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 150 s
+# takes: 170 s
 # alone: on a busy host the OOM killer takes more than one victim
 # The worst moment with a long checkpoint_timeout and a large page cache. $CASES chooses among the cases.
 oom=$(<scenarios/backend-oom-before-checkpoint.yaml) backup=$(<scenarios/backup-and-primary-loss.yaml)
@@ -12,7 +12,8 @@ echo "$backup" >backup.yaml
 
 prepare() { # CHECKPOINT_TIMEOUT MAX_WAL_SIZE WAL-RATE
     sql "ALTER SYSTEM SET checkpoint_timeout = '$1'" "ALTER SYSTEM SET max_wal_size = '$2'" \
-        'ALTER SYSTEM SET checkpoint_completion_target = 0.9' 'SELECT pg_reload_conf()' CHECKPOINT
+        'ALTER SYSTEM SET checkpoint_completion_target = 0.9' 'ALTER SYSTEM SET log_checkpoints = on' \
+        'SELECT pg_reload_conf()' CHECKPOINT
     { cat topology.yaml; echo "load: { table-size: 8MB, wal-rate: $3 }"; } >loaded.yaml
     rm -rf run
 }
@@ -30,20 +31,24 @@ case_long_interval() {
     says 'about 65.3 GiB of WAL'
     expect 4 "raise 'longest'" run oom.yaml -t loaded.yaml -o run
     prepare 1h 640GB 20MB/s
-    expect 0 'takes=116m' plan backup.yaml -t loaded.yaml
+    expect 0 'takes 116m' plan backup.yaml -t loaded.yaml
     prepare 30min 1GB 20MB/s
     expect 0 'at most 30m takes about 1 min' plan oom.yaml -t loaded.yaml
 }
 
-# The load begins in the middle of a checkpoint interval, and the time limit allows for one cycle.
+requested_checkpoints() { grep -c 'checkpoint starting:.* force wait' volume/db1/log; }
+
+# The wait begins with a checkpoint, so a time limit of one cycle is enough.
 case_one_cycle() {
+    local requested
     prepare 30s 1GB 1MB/s
-    sleep 20
+    requested=$(requested_checkpoints)
     sed '/^method:/,$d' oom.yaml >wait.yaml
     printf '%s\n' 'method: [{ pause: 57s, wait-for: { probe: backlog.redo, at-least: 90%, at-most: 100% } }]' \
         'checks: { durability: {} }' >>wait.yaml
     expect 0 'of the worst case' run wait.yaml -t loaded.yaml -o run
     grep -q '"step.waited".*"met":true' run/journal.ndjson || { cat out; exit 1; }
+    [ "$(requested_checkpoints)" -gt "$requested" ] || { echo 'the wait began without a checkpoint'; exit 1; }
 }
 
 fill_cache() { # FILE: a hole is read without a disk

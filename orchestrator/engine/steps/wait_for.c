@@ -149,8 +149,9 @@ static void request_checkpoint(struct step_run *run)
     load->backlog.from_lsn = load->backlog.last.lsn;
     load->backlog.peak_bytes = 0;
     run->wait->checkpointing = true;
-    cluster_post(run->engine->cluster, load->primary, "postgres.checkpoint", NULL,
-                 run->step->pause_ms, on_checkpoint, run);
+    cluster_post(run->engine->cluster, load->primary,
+                 REQUEST_OF(postgres_checkpoint, .run = run->engine->run), run->step->pause_ms,
+                 on_checkpoint, run);
 }
 
 static bool awaits_checkpoint(const struct step_run *run)
