@@ -316,7 +316,8 @@ static bool asks_role(const char *params)
     OWNED_JSON json_t *values = drive_params(fault, params);
     struct storm_target target = storm_target_read(
         arena, &context,
-        (struct storm_route){"topology", values_int((struct values){values}, "port")});
+        (struct storm_route){.tls = "topology",
+                             .port = values_int((struct values){values}, "port")});
     struct storm_plan plan = {0};
 
     ck_assert_int_eq(storm_aim(arena, &target, &plan, NULL), STATUS_OK);
