@@ -169,10 +169,7 @@ const char *scenario_find(struct arena *arena, const char *name);
 /* The whole resolved scenario for the journal. */
 json_t *scenario_json(const struct scenario *scenario);
 
-/*
- * A scenario file that reads as the recorded one (what scenario_json() gave), without its method:
- * for the replay of a run. New reference.
- */
+/* For a replay: what scenario_json() gave, as a file without the method. New reference. */
 json_t *scenario_file_json(const json_t *recorded);
 /* A duration as a scenario file has it. New reference. */
 json_t *scenario_duration(int64_t ms);

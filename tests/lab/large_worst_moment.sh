@@ -79,6 +79,7 @@ case_page_cache() {
         sleep 0.2
     done
     wait $!
+    if grep 'could not be judged' out; then exit 1; fi
     echo "table: $cached MiB of page cache were left for the OOM kill to drop"
     [ "$cached" -le 1024 ]
     [ "$(<"$group/memory.limit_in_bytes")" = "$(<"$group/../memory.limit_in_bytes")" ]

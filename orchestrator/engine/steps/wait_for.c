@@ -98,8 +98,10 @@ static void end_wait(struct step_run *run, const char *by)
 {
     loop_remove(cluster_loop(run->engine->cluster), run->timer);
     run->wait->ended_by = by;
-    if (run->step->wait.probe->backlog != 0)
+    if (run->step->wait.probe->backlog != 0) {
         stated_load_evaluate(run->engine);
+        stated_load_of(run->engine)->judged = &run[1]; /* the fault that it has waited for */
+    }
     if (run->step->wait.probe->backlog != BACKLOG_REDO)
         journal_wait(run);
     step_ended(run);
