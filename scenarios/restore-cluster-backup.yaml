@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # A disaster is recovered from the backups that the cluster's own schedule takes. The newest of them
-# is restored on a separate server, with all WAL since. No fault is injected.
+# is restored on a separate server, with all WAL since. It has no fault and no generated load.
 schema: ordeal/scenario-1
 title: Restore the cluster's own newest base backup
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }

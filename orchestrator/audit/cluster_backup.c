@@ -35,15 +35,6 @@ bool cluster_backup_is_wanted(const struct scenario *scenario)
     return from != NULL && strcmp(from, "earlier") == 0;
 }
 
-bool cluster_backup_is_required(const struct scenario *scenario)
-{
-    for (size_t i = 0; i < scenario->step_count; i++)
-        if (scenario->steps[i].kind != STEP_PAUSE)
-            return false;
-    return cluster_backup_is_wanted(scenario) &&
-           !values_has((struct values){scenario->checks}, "archive");
-}
-
 /* ---- backups of earlier runs ---- */
 
 static bool was_listed(const struct event_backups *before, const char *name)

@@ -16,8 +16,6 @@ struct cluster_backup {
 };
 
 bool cluster_backup_is_wanted(const struct scenario *scenario);
-/* The scenario tests nothing else, so a backup that Ordeal took is no substitute. */
-bool cluster_backup_is_required(const struct scenario *scenario);
 /*
  * After the members, the servers and the scratch space were asked for. The runs beside
  * `run_directory`, which may be NULL, and those in the default directories tell of unmarked

@@ -6,6 +6,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
+#include "lib/base/version.h"
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/base/terminal.h"
 #include "orchestrator/certificate/certificate.h"
@@ -156,7 +157,19 @@ static enum status dry_run(struct certification *self, size_t index, struct dry_
     return engine_dry_run(self->arena, options, self->facts, ret_run, err);
 }
 
-/* A failure stays, whatever has changed. */
+static bool agents_are_upgraded(const struct facts *facts)
+{
+    for (size_t i = 0; i < facts->topology->node_count; i++) {
+        const char *version =
+            values_text((struct values){facts->nodes[i].facts[FACT_GREETING].json}, "version");
+
+        if (version == NULL || strcmp(version, ordeal_version) != 0)
+            return false;
+    }
+    return true;
+}
+
+/* A failure stays, whatever has changed, and so does a run that cannot be repeated yet. */
 static enum status set_aside_outdated(struct certification *self, struct error *err)
 {
     bool same_profile = strcmp(self->state.saved.profile, self->state.profile_sha256) == 0;
@@ -167,17 +180,24 @@ static enum status set_aside_outdated(struct certification *self, struct error *
 
         if (!entry_is_final(entry) || entry->state == ENTRY_FAILED)
             continue;
-        if (!same_profile)
+        if (!same_profile || entry->old_page_check)
             TRY(dry_run(self, i, &now, err));
         if (!entry->old_page_check && upgrade_same_scenario(entry->recorded, now.scenario))
             continue;
+        if (entry->old_page_check && !agents_are_upgraded(self->facts))
+            now.obstacle = "the new check of the pages needs `ordeal deploy`";
+        if (now.obstacle != NULL) {
+            fprintf(stderr, "warning: keeping the earlier run of %s: %s\n", entry->name,
+                    now.obstacle);
+            continue;
+        }
         entry->reason = arena_printf(self->arena, "the %s has changed since Ordeal %s",
                                      entry->old_page_check ? "check of the pages" : "scenario",
                                      self->state.saved.ordeal);
         fprintf(stderr, "repeating %s: %s\n", entry->name, entry->reason);
         TRY(make_way(self, i, err));
     }
-    return state_finish_upgrade(&self->state, err);
+    return STATUS_OK;
 }
 
 /* STATUS_ABORTED or STATUS_REFUSED if no other run may follow. */
@@ -237,10 +257,12 @@ static enum status preview(struct certification *self, struct dry_run *runs, str
     for (size_t i = 0; i < self->entries.count; i++) {
         enum status status = is_due(self, i) ? dry_run(self, i, &runs[i], err) : STATUS_OK;
 
-        if (status == STATUS_ABORTED)
-            return resumable(status, err);
-        if (status != STATUS_OK)
-            runs[i].obstacle = arena_strdup(self->arena, err->message);
+        if (status == STATUS_OK)
+            continue;
+        error_context(err, "%s", self->entries.items[i].name);
+        if (status != STATUS_ABORTED)
+            err->code = STATUS_REFUSED;
+        return err->hint[0] != '\0' ? err->code : resumable(err->code, err);
     }
     preview_text(&self->entries, runs, &text);
     fputs(buffer_text(&text), stderr);
@@ -253,7 +275,8 @@ static enum status run_remaining(struct certification *self, struct error *err)
     size_t kept = json_object_size(self->state.runs);
 
     if (self->state.resumed)
-        fprintf(stderr, "resuming; %zu of %zu scenarios are finished\n", kept, self->entries.count);
+        fprintf(stderr, "resuming; %zu of %zu scenarios of the profile %s are finished\n", kept,
+                self->entries.count, self->sequence.name);
     TRY(preview(self, expected, err));
     for (size_t i = 0; i < self->entries.count; i++) {
         const struct entry *entry = &self->entries.items[i];

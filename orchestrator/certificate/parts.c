@@ -7,8 +7,8 @@
 #include "lib/base/owned.h"
 #include "orchestrator/analysis/expectations.h"
 #include "orchestrator/analysis/outage/outage.h"
-#include "orchestrator/audit/cluster_backup.h"
 #include "orchestrator/certificate/flushes.h"
+#include "orchestrator/scenario/wal_plan.h"
 
 enum { IO_TIMEOUT_MS = 30000 }; /* Linux's default timeout of an NVMe command */
 
@@ -139,7 +139,7 @@ unsigned parts_aimed_at(const struct scenario *scenario)
     const struct values checks = {scenario->checks};
     unsigned conditions = (values_has(checks, "archive") ? TESTS_ARCHIVE : 0) |
                           (values_has(checks, "restore") ? TESTS_RESTORE : 0) |
-                          (cluster_backup_is_required(scenario) ? TESTS_CLUSTER_BACKUP : 0);
+                          (scenario_only_restores(scenario) ? TESTS_CLUSTER_BACKUP : 0);
 
     for (size_t i = 0; i < scenario->step_count; i++)
         if (scenario->steps[i].kind == STEP_FAULT)

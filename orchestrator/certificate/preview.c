@@ -39,7 +39,7 @@ static void put_gaps(struct arena *arena, const struct entries *best, struct buf
     EACH (entry, *best)
         if (entry->state == ENTRY_UNSUPPORTED)
             certificate_line(out, "cannot run",
-                             arena_printf(arena, "%s (%s)", entry->name, entry->reason));
+                             arena_printf(arena, "%s: %s", entry->name, entry->reason));
     for (size_t i = 0; i < values_count(gaps); i++) {
         const struct values gap = values_at(gaps, i);
 
@@ -62,15 +62,19 @@ void preview_text(const struct entries *entries, const struct dry_run *runs, str
     OWNED_ARENA struct arena *arena = arena_new();
     const struct entries best = at_best(arena, entries, runs);
     double minutes = 0, gib = 0;
+    struct load_table table = {0};
     size_t count = 0;
 
     for (const struct dry_run *run = runs; run < runs + entries->count; run++) {
         if (run->scenario == NULL || run->obstacle != NULL)
             continue;
         count++;
+        table = table.bytes > 0 ? table : run->table;
         minutes += (double) run->expected_ms / 60000;
         gib += run->wal_mib / 1024;
     }
+    minutes += (double) table.build_ms / 60000;
+    gib += (double) table.wal_bytes / 0x1p30;
     put_gaps(arena, &best, out);
     if (count == 0)
         return;

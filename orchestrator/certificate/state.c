@@ -284,12 +284,6 @@ enum status state_take_cluster(struct state *state, const struct diagnosis *diag
 
 /* ---- runs ---- */
 
-enum status state_finish_upgrade(struct state *state, struct error *err)
-{
-    state->upgrading = false;
-    return save(state, err);
-}
-
 enum status state_keep_run(struct state *state, const char *run, struct entry *entry,
                            struct error *err)
 {

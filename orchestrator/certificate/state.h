@@ -16,7 +16,7 @@ struct state {
     struct arena *arena;
     const char *directory;
     bool resumed;   /* the file existed */
-    bool upgrading; /* another version wrote it, and its runs may be outdated */
+    bool upgrading; /* another version began it, and its runs may be outdated */
     time_t started;
     const char *topology_sha256, *profile_sha256;
     struct saved_state saved; /* as it was loaded, or first saved by state_take_cluster() */
@@ -42,8 +42,6 @@ MUST_CHECK enum status state_take_cluster(struct state *state, const struct diag
  */
 MUST_CHECK enum status state_keep_run(struct state *state, const char *run, struct entry *entry,
                                       struct error *err);
-/* After all outdated runs were set aside: the file names this version and its profile. */
-MUST_CHECK enum status state_finish_upgrade(struct state *state, struct error *err);
 /* Moves a run that has not failed out of the way of its repetition. */
 MUST_CHECK enum status state_set_aside(struct state *state, const char *run,
                                        const struct entry *entry, struct error *err);

@@ -11,6 +11,7 @@
 #include "orchestrator/engine/parts/load_table.h"
 #include "orchestrator/scenario/plan.h"
 #include "orchestrator/scenario/step_outlook.h"
+#include "orchestrator/scenario/wal_plan.h"
 #include "topologies/ha/ha.h"
 
 /* A plan has no journal. */
@@ -36,7 +37,7 @@ static void write_backup(struct facts *facts, const struct scenario *scenario, s
 
     if (found.name != NULL)
         buffer_printf(text, "%s\n", found.text);
-    else if (cluster_backup_is_required(scenario) || facts->topology->archive.tool == NULL)
+    else if (scenario_only_restores(scenario) || facts->topology->archive.tool == NULL)
         buffer_printf(text, "cannot     %s: the run is refused\n", found.text);
     else
         buffer_printf(text, "warning: %s; " CLUSTER_BACKUP_SUBSTITUTE "\n", found.text);

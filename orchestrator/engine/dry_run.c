@@ -6,7 +6,9 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/audit/costs.h"
+#include "orchestrator/base/hint.h"
 #include "orchestrator/engine/engine_state.h"
+#include "orchestrator/scenario/wal_plan.h"
 
 enum { ASK_MS = 15000 };
 
@@ -32,7 +34,8 @@ static const char *obstacle_of(struct engine *engine, const struct step *step,
                 REQUEST_OF(fault_supported, .fault = step->fault->name, .params = {step->params}),
                 ASK_MS, &answer, &error) == STATUS_OK &&
             fault_check_answer(step->fault, answer, &error) != STATUS_OK)
-            return arena_printf(engine->arena, "%s: %s", node, error.message);
+            return arena_printf(engine->arena, "%s: %s", node,
+                                error_with_hint(engine->arena, &error));
     }
     return NULL;
 }
@@ -43,19 +46,20 @@ static enum status inspect(struct arena *arena, struct engine *engine, const str
     const struct preflight *preflight = &engine->preflight;
     enum status status = engine_preflight(engine, err);
     const struct scenario *scenario = engine->scenario;
-    const char *obstacle = status == STATUS_OK ? NULL : preflight->refusal.message;
+    const char *obstacle = status == STATUS_OK ? NULL : error_with_hint(arena, &preflight->refusal);
 
     if (status != STATUS_OK &&
         (preflight->refusals == 0 || preflight->refusals != preflight->refusals_of_scenario))
         return status;
     for (size_t i = 0; i < scenario->step_count && obstacle == NULL; i++)
         obstacle = obstacle_of(engine, &scenario->steps[i], &facts->state);
-    *ret_run = (struct dry_run){.obstacle = obstacle != NULL ? arena_strdup(arena, obstacle) : NULL,
-                                .scenario = json_own(arena, scenario_json(scenario)),
-                                .expected_ms = engine_expected_ms(scenario) +
-                                               engine->ha.settings.reaction_ms +
-                                               costs_ms(facts, (struct values){scenario->checks}),
-                                .wal_mib = 0};
+    *ret_run = (struct dry_run){
+        .obstacle = obstacle != NULL ? arena_strdup(arena, obstacle) : NULL,
+        .scenario = json_own(arena, scenario_json(scenario)),
+        .expected_ms = engine_expected_ms(scenario) + engine->ha.settings.reaction_ms +
+                       costs_ms(facts, (struct values){scenario->checks}),
+        .wal_mib = scenario_wal_mib(scenario, engine->topology, &facts->state),
+        .table = stated_load_new_table(engine)};
     return STATUS_OK;
 }
 

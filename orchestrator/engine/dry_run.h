@@ -5,12 +5,14 @@
 
 #include "orchestrator/audit/facts.h"
 #include "orchestrator/engine/engine.h"
+#include "orchestrator/engine/parts/load_table.h"
 
 struct dry_run {
     const char *obstacle; /* why this cluster cannot run the scenario, or NULL */
     json_t *scenario;     /* as the run would record it */
     int64_t expected_ms;
-    double wal_mib; /* of the load; infinite if that is unknown */
+    double wal_mib;          /* of the load; infinite if that is unknown */
+    struct load_table table; /* to be built first, which the two above leave out */
 };
 
 /* Makes and removes `options.folder`. A refusal that would meet any scenario is an error. */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* The WAL that a scenario writes under the topology's `load`, or without one. */
+#include "orchestrator/scenario/wal_plan.h"
+
 #include <math.h>
 #include <stdlib.h>
-
-#include "orchestrator/scenario/scenario.h"
+#include <string.h>
 
 enum { AROUND_S = 60 }; /* assumed for measuring the load, a failover and the recovery */
 
@@ -16,10 +16,26 @@ bool scenario_waits_for(const struct scenario *scenario, unsigned backlogs)
     return false;
 }
 
+bool scenario_only_restores(const struct scenario *scenario)
+{
+    const struct values checks = {scenario->checks};
+    const char *from = values_text(checks, "restore.from");
+
+    for (size_t i = 0; i < scenario->step_count; i++)
+        if (scenario->steps[i].kind != STEP_PAUSE)
+            return false;
+    return from != NULL && strcmp(from, "earlier") == 0 && !values_has(checks, "archive");
+}
+
+bool scenario_has_load(const struct scenario *scenario, const struct topology *topology)
+{
+    return scenario->needs_load || (topology->load.stated && !scenario_only_restores(scenario));
+}
+
 bool scenario_generates_wal(const struct scenario *scenario, const struct topology *topology)
 {
-    return topology->load.stated ? !topology->load.running && topology->load.programs == NULL
-                                 : scenario->needs_load;
+    return scenario_has_load(scenario, topology) && !topology->load.running &&
+           topology->load.programs == NULL;
 }
 
 /* In MiB, with `rate` in MiB/s. Either is infinite where it is unknown. */
@@ -47,19 +63,31 @@ static double step_wal(const struct step *step, const struct topology *topology,
     return fmin(most, rate * (double) ms / 1000);
 }
 
-void scenario_wal_text(const struct scenario *scenario, const struct topology *topology,
-                       const struct ha_state *state, struct buffer *text)
+double scenario_wal_mib(const struct scenario *scenario, const struct topology *topology,
+                        const struct ha_state *state)
 {
-    if (topology == NULL || (!topology->load.stated && !scenario->needs_load))
-        return;
+    if (!scenario_has_load(scenario, topology))
+        return 0;
     bool known = topology->load.wal_rate > 0;
     double rate = known ? (double) topology->load.wal_rate / 0x1p20 : (double) INFINITY;
     double mib = known ? rate * (AROUND_S + (double) scenario->baseline_ms / 1000) : 0;
-    const char *where = topology->archive.tool != NULL ? "the archive" : "the archive, if any";
 
     for (size_t i = 0; i < scenario->step_count; i++)
         mib +=
             step_wal(&scenario->steps[i], topology, state != NULL ? ha_primary(state) : NULL, rate);
+    return mib > 0 ? mib : (double) INFINITY;
+}
+
+void scenario_wal_text(const struct scenario *scenario, const struct topology *topology,
+                       const struct ha_state *state, struct buffer *text)
+{
+    if (topology == NULL || !scenario_has_load(scenario, topology))
+        return;
+    bool known = topology->load.wal_rate > 0;
+    double rate = (double) topology->load.wal_rate / 0x1p20,
+           mib = scenario_wal_mib(scenario, topology, state);
+    const char *where = topology->archive.tool != NULL ? "the archive" : "the archive, if any";
+
     if (known)
         buffer_printf(text, "load of %.1f MiB/s of WAL, %s\n", rate,
                       scenario_generates_wal(scenario, topology) ? "which Ordeal generates"
@@ -67,7 +95,7 @@ void scenario_wal_text(const struct scenario *scenario, const struct topology *t
     else if (!topology->load.stated)
         buffer_puts(text, "no load is stated: Ordeal writes as fast as the standbys and the "
                           "archiver follow\n");
-    if (mib > 0 && isfinite(mib))
+    if (isfinite(mib))
         buffer_printf(text, "up to about %.1f GiB of WAL will go into %s%s\n", mib / 1024, where,
                       known ? "" : ", and a minute of that load");
     else

@@ -7,6 +7,8 @@
 #include "orchestrator/audit/origin_facts.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/engine/parts/archive.h"
+#include "orchestrator/engine/parts/load_table.h"
+#include "orchestrator/scenario/wal_plan.h"
 
 static void check_archive(struct engine *engine)
 {
@@ -85,7 +87,7 @@ static void choose_earlier(struct engine *engine, struct facts *facts)
             .name = arena_strdup(engine->arena, found.name), .ended_s = found.ended_s};
         progress_next_is(engine->progress, EVENT_MILESTONE);
         journal_note(engine->journal, "%s", found.text);
-    } else if (cluster_backup_is_required(engine->scenario)) {
+    } else if (scenario_only_restores(engine->scenario)) {
         engine->preflight.lacks++;
         preflight_refuse(engine, "no-cluster-backup", NULL, found.hint, "%s", found.text);
     } else {
@@ -105,9 +107,15 @@ void archive_check(struct engine *engine, struct facts *facts)
         facts_ask_scratch(facts);
     const char *text = costs_text(facts, checks);
     archive_of(engine)->spare_mib = costs_spare_mib(facts);
+    long long table_mib = stated_load_new_table(engine).bytes >> 20;
+    if (archive_of(engine)->spare_mib.known)
+        archive_of(engine)->spare_mib.value -= table_mib;
     if (archive_of(engine)->spare_mib.value < 0) {
-        preflight_refuse(engine, "no-scratch", NULL, COSTS_SCRATCH_HINT, "%s",
-                         costs_scratch_text(facts));
+        preflight_refuse(engine, "no-scratch", NULL, COSTS_SCRATCH_HINT, "%s%s",
+                         costs_scratch_text(facts),
+                         table_mib > 0 ? arena_printf(facts->arena,
+                                                      "; the load's table adds %lld MiB", table_mib)
+                                       : "");
     } else if (text != NULL && engine->preflight.data_mib >= NOTABLE_MIB) {
         progress_next_is(engine->progress, EVENT_MILESTONE);
         journal_note(engine->journal, "%s", text);

@@ -15,6 +15,9 @@ struct load_table {
 
 struct load_table load_table_of(const struct topology *topology, const struct capacity *capacity);
 const char *load_table_text(struct arena *arena, struct load_table table); /* for the plan */
+struct engine;
+/* What this run has to build; zeroed if it has no table, or an earlier run has left it. */
+struct load_table stated_load_new_table(const struct engine *engine);
 /* The kept table's key among the `schemas` of a fingerprint. */
 const char *load_table_key(struct arena *arena, const struct topology *topology);
 

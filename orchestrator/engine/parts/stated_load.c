@@ -13,6 +13,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/engine/parts/load_table.h"
 #include "orchestrator/engine/parts/user_loads.h"
+#include "orchestrator/scenario/wal_plan.h"
 
 enum { POLL_MS = 500, CALL_MS = 10000, FILL_MS = 600000, RELEASE_MS = 2000 };
 enum { FILL_SLOWDOWN_MAX = 10, FILL_MAX_MS = 12 * 3600000 };
@@ -44,11 +45,16 @@ static int64_t kept_bytes(const struct engine *engine)
     return engine->options->kept_table_bytes != NULL ? *engine->options->kept_table_bytes : 0;
 }
 
+struct load_table stated_load_new_table(const struct engine *engine)
+{
+    if (!scenario_generates_wal(engine->scenario, engine->topology) || kept_bytes(engine) > 0)
+        return (struct load_table){0};
+    return load_table_of(engine->topology, &engine->preflight.capacity);
+}
+
 int64_t stated_load_build_ms(const struct engine *engine)
 {
-    if (!scenario_generates_wal(engine->scenario, engine->topology))
-        return 0;
-    return load_table_of(engine->topology, &engine->preflight.capacity).build_ms;
+    return stated_load_new_table(engine).build_ms;
 }
 
 /* An `old` agent, of release 1.1, refuses the parameter `keep`. */
@@ -90,6 +96,9 @@ static void prepare_generator(struct engine *engine, const struct topology_node 
     if (ask_generator(engine, client, false, wanted_ms, &error) ||
         ask_generator(engine, client, false, needed_ms, &error))
         return;
+    /* an old agent fills its table in every run, in one transaction */
+    stated_load_of(engine)->table_bytes =
+        load_table_of(engine->topology, &(struct capacity){0}).bytes;
     if (ask_generator(engine, client, true, wanted_ms, &error) ||
         ask_generator(engine, client, true, needed_ms, &error))
         journal_warn(engine->journal,
@@ -104,7 +113,7 @@ static void prepare_generator(struct engine *engine, const struct topology_node 
 
 bool stated_load_is_needed(const struct engine *engine)
 {
-    return engine->topology->load.stated || engine->scenario->needs_load ||
+    return scenario_has_load(engine->scenario, engine->topology) ||
            scenario_waits_for(engine->scenario, BACKLOG_REDO | BACKLOG_REPLAY);
 }
 
@@ -250,7 +259,9 @@ static bool all_answered(void *argument)
 static enum status start_generator(struct engine *engine, struct error *err)
 {
     struct injection *generator = stated_load_of(engine)->generator;
-    int64_t fill_ms = FILL_MS + FILL_SLOWDOWN_MAX * stated_load_build_ms(engine);
+    int64_t fill_ms =
+        FILL_MS +
+        FILL_SLOWDOWN_MAX * load_table_of(engine->topology, &engine->preflight.capacity).build_ms;
 
     if (kept_bytes(engine) == 0)
         progress_activity(engine->progress, "building the load's table");

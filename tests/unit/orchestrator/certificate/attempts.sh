@@ -24,6 +24,7 @@ scenario changed '{ pause: 1s }'
 scenario pages '{ pause: 1s }' 'integrity: {}'
 profile 'same, changed, pages'
 programs=$agents certify 0 PASS "${without[@]}"
+certify 0 'keeping the earlier run of pages' "${without[@]}"
 upgrade_agents
 
 profile 'same, pages'
