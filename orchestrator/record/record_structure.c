@@ -97,10 +97,22 @@ static void check_members(struct record *record)
     }
 }
 
+/* As scenario_only_restores(). */
+static bool only_restores(const struct run_scenario *scenario)
+{
+    const char *from = values_text(scenario->checks, "restore.from");
+
+    EACH (step, scenario->method)
+        if (!step->pause.known)
+            return false;
+    return from != NULL && strcmp(from, "earlier") == 0 && !values_has(scenario->checks, "archive");
+}
+
 static void check_user_loads(struct record *record)
 {
-    if ((record->topology->promise.load != NULL || record->scenario->needs_load) &&
-        RECORD_LAST(record, load_rate) == NULL)
+    bool stated = record->topology->promise.load != NULL && !only_restores(record->scenario);
+
+    if ((stated || record->scenario->needs_load) && RECORD_LAST(record, load_rate) == NULL)
         record_defect(record, "journal.ndjson does not say whether the load was reached");
     EACH (load, record->scenario->loads) {
         require(record, EVENT_user_load_start, "load", load->name);

@@ -166,6 +166,15 @@ START_TEST(a_marked_backup_is_passed_over)
 }
 END_TEST
 
+START_TEST(that_restore_gets_no_generated_load)
+{
+    prepare(WITH_ARCHIVE "load: { wal-rate: 2MB/s }\n", ONLY_RESTORE);
+    sim.backups = 1;
+    ASSERT_PASSES();
+    ASSERT_SENT(0, "fault.inject", NULL);
+}
+END_TEST
+
 /* As if that run had begun its backup when the first simulated one ended. */
 static void write_journal(const json_t *events)
 {
@@ -203,4 +212,4 @@ END_TEST
 TEST_MAIN("where possible", 60, NULL, sim_remove, they_stand_for_no_other_part,
           what_a_host_cannot_or_may_not_do_is_unsupported, a_dcs_member_must_be_spare_and_a_target,
           a_switchover_needs_a_manager_that_accepts_it, a_marked_backup_is_passed_over,
-          an_unmarked_backup_is_known_by_its_run)
+          that_restore_gets_no_generated_load, an_unmarked_backup_is_known_by_its_run)

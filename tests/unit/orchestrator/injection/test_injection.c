@@ -188,6 +188,14 @@ enum status cluster_call(struct cluster *cluster, const char *node, const char *
     ck_abort_msg("an injection only posts, here %s to %s", method, node);
 }
 
+enum status cluster_call_typed(struct arena *arena, struct cluster *cluster, const char *node,
+                               const struct protocol_method *method, json_t *params,
+                               int64_t timeout_ms, void *ret_reply, struct error *err)
+{
+    (void) arena, (void) ret_reply;
+    return cluster_call(cluster, node, method->name, params, timeout_ms, NULL, err);
+}
+
 void cluster_call_all(struct cluster *cluster, struct cluster_request *requests, size_t count)
 {
     (void) cluster, (void) requests, (void) count;
