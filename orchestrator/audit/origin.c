@@ -153,7 +153,8 @@ static void check_arrival(struct decision *decision, const struct archived_file 
 
 /*
  * A standby that follows a promotion may keep the old timeline's last, incomplete segment. Once it
- * is promoted itself, the checkpoint that would remove that file has it archived.
+ * is promoted itself, the checkpoint that would remove that file has it archived. If the fork is at
+ * the start of a segment, the promoted server keeps an unused file of that name, too.
  */
 static bool is_in_history(const struct decision *decision, const struct archived_file *file)
 {
@@ -162,11 +163,12 @@ static bool is_in_history(const struct decision *decision, const struct archived
     uint32_t timeline = timeline_of(file);
 
     EACH (ancestor, decision->primary->server.history) {
-        bool with_last = --later_promotions > 0 && file->backup == NULL;
+        bool with_last =
+            (--later_promotions > 0 || ancestor->lsn % bytes == 0) && file->backup == NULL;
 
         if (ancestor->timeline == timeline)
             return reach_of(decision, file) <=
-                   (with_last ? roundup(ancestor->lsn, bytes) : ancestor->lsn);
+                   (with_last ? roundup(ancestor->lsn + 1, bytes) : ancestor->lsn);
     }
     return false;
 }

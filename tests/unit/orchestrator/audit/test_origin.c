@@ -136,6 +136,16 @@ START_TEST(a_later_primary_may_archive_the_segment_of_a_fork)
 }
 END_TEST
 
+START_TEST(a_fork_at_the_start_of_a_segment_leaves_that_file)
+{
+    members[0].server.history.items[0].lsn = 0x10000000;
+    add(WAL(1, 10), NOW);
+    ASSERT_ORIGIN(ORIGIN_OWN);
+    add(WAL(1, 11), NOW);
+    ASSERT_ORIGIN(ORIGIN_FOREIGN);
+}
+END_TEST
+
 START_TEST(a_silent_member_may_be_on_the_old_timeline)
 {
     members[1].server.started = NULL;
@@ -183,6 +193,7 @@ TEST_MAIN("origin", 10, setup, teardown, one_file_decides_and_only_a_doubt_can_b
           the_old_cluster_may_archive_between_initdb_and_pg_upgrade,
           a_primary_that_was_removed_archived_until_the_promotion,
           a_later_primary_may_archive_the_segment_of_a_fork,
+          a_fork_at_the_start_of_a_segment_leaves_that_file,
           a_silent_member_may_be_on_the_old_timeline,
           only_a_timeline_that_was_just_abandoned_is_watched,
           another_system_identifier_needs_an_upgrade)
