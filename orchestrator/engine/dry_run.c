@@ -8,37 +8,8 @@
 #include "orchestrator/audit/costs.h"
 #include "orchestrator/base/hint.h"
 #include "orchestrator/engine/engine_state.h"
+#include "orchestrator/scenario/step_possible.h"
 #include "orchestrator/scenario/wal_plan.h"
-
-enum { ASK_MS = 15000 };
-
-/* A run asks this only when the step begins. Peers and daemons are chosen then, too. */
-static const char *obstacle_of(struct engine *engine, const struct step *step,
-                               const struct ha_state *state)
-{
-    const struct target_scope scope = {
-        .topology = engine->topology, .state = state, .random = &engine->method.random};
-    struct target_nodes targets = {0};
-    struct error error = {0};
-
-    if (step->kind != STEP_FAULT || step->optional || step->node_count > 0 ||
-        step->fault->executor == EXECUTE_POWER || usage_matters(&step->target) ||
-        target_resolve(engine->arena, &step->target, &scope, &targets, &error) != STATUS_OK)
-        return NULL;
-    for (size_t i = 0; i < targets.count; i++) {
-        const char *node = targets.nodes[i]->name;
-        OWNED_JSON json_t *answer = NULL;
-
-        if (cluster_call(
-                engine->cluster, node,
-                REQUEST_OF(fault_supported, .fault = step->fault->name, .params = {step->params}),
-                ASK_MS, &answer, &error) == STATUS_OK &&
-            fault_check_answer(step->fault, answer, &error) != STATUS_OK)
-            return arena_printf(engine->arena, "%s: %s", node,
-                                error_with_hint(engine->arena, &error));
-    }
-    return NULL;
-}
 
 static enum status inspect(struct arena *arena, struct engine *engine, const struct facts *facts,
                            struct dry_run *ret_run, struct error *err)
@@ -52,7 +23,8 @@ static enum status inspect(struct arena *arena, struct engine *engine, const str
         (preflight->refusals == 0 || preflight->refusals != preflight->refusals_of_scenario))
         return status;
     for (size_t i = 0; i < scenario->step_count && obstacle == NULL; i++)
-        obstacle = obstacle_of(engine, &scenario->steps[i], &facts->state);
+        if (scenario->steps[i].kind == STEP_FAULT && !scenario->steps[i].optional)
+            obstacle = step_obstacle(engine->arena, &engine->ha, &scenario->steps[i]);
     *ret_run = (struct dry_run){
         .obstacle = obstacle != NULL ? arena_strdup(arena, obstacle) : NULL,
         .scenario = json_own(arena, scenario_json(scenario)),

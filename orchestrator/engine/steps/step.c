@@ -499,10 +499,12 @@ void step_surveyed(void *argument, const struct ha_state *state)
     if ((engine->method.injections == NULL || run->step->risks_all_data) &&
         ha_awaits_answer(state) && survey_again(run, state))
         return;
+    if (run->ramp == NULL && lack == NULL && stated_load_delays(run, state)) {
+        survey_soon(run);
+        return;
+    }
     if (run->ramp != NULL) { /* its later levels stay on the node of the first */
         ramp_inject(run, NULL, state);
-    } else if (lack == NULL && stated_load_delays(run, state)) {
-        survey_soon(run);
     } else if (run->step->kind == STEP_ACTION && !outlook_has_own_target(run->step)) {
         act(run, NULL, state);
     } else if (target_resolve(engine->arena, &run->step->target, &scope, &nodes, &error) !=

@@ -75,7 +75,7 @@ static void add_sample(struct run_builder *run, const struct scene *scene, int64
     OWNED_JSON json_t *views =
         json_pack("{s:[], s:{}, s:{s:b, s:o, s:s, s:I, s:i, s:i}}", "standbys", "slots", "server",
                   "recovery", false, "lsn", lsn_json(ms), "sync_set", scene->names, "identity",
-                  (json_int_t) (SERVER + scene->other_server), "session",
+                  (json_int_t) SERVER + scene->other_server, "session",
                   scene->sessions != NULL ? scene->sessions[i] : 0, "reloaded",
                   scene->reloads != NULL ? scene->reloads[i] : 0);
 
