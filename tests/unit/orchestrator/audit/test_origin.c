@@ -138,7 +138,8 @@ END_TEST
 
 START_TEST(a_fork_at_the_start_of_a_segment_leaves_that_file)
 {
-    members[0].server.history.items[0].lsn = 0x10000000;
+    members[0].server.history.count = 0;
+    LIST_ADD(arena, members[0].server.history, .timeline = 1, .lsn = 0x10000000);
     add(WAL(1, 10), NOW);
     ASSERT_ORIGIN(ORIGIN_OWN);
     add(WAL(1, 11), NOW);
