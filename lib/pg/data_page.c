@@ -33,7 +33,8 @@ static inline void mix_row(lane_vector lanes[VECTORS], const unsigned char *row)
 
         memcpy(&mixed, row + i * sizeof mixed, sizeof mixed);
         mixed ^= lanes[i];
-        lanes[i] = mixed * 16777619U ^ mixed >> (lane_vector){17, 17, 17, 17};
+        /* the analyzer of gcc 12 misreads the shift of a vector */
+        lanes[i] = mixed * 16777619U ^ mixed / (1U << 17);
     }
 }
 
