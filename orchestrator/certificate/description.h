@@ -29,5 +29,11 @@ json_t *description_flatten(struct arena *arena, struct values description);
 const char *description_text(struct arena *arena, struct values object, const char *key);
 /* "a; b", or "none". */
 const char *description_list(struct arena *arena, struct texts items);
+/*
+ * description_compare() without what the tests themselves can change: loads add data, and a member
+ * that was rebuilt may have lost its WAL volume. Such members are added to `moved_wal`.
+ */
+struct description_changes description_compare_tested(struct arena *arena, struct values before,
+                                                      struct values now, struct texts *moved_wal);
 
 #endif

@@ -117,17 +117,18 @@ static void compare_data(struct values before, struct values now, json_t *change
                                                     was.value, is.value));
 }
 
-struct description_changes description_compare(struct arena *arena, struct values before,
-                                               struct values now)
+static struct description_changes compare(struct arena *arena, struct values before,
+                                          struct values now, json_t *skipped)
 {
     const struct values old = {description_flatten(arena, before)},
                         new = {description_flatten(arena, now)};
     json_t *changed = json_own(arena, json_array()), *unknown = json_own(arena, json_array());
-    json_t *skipped = json_own(arena, json_object()), *all = description_flatten(arena, before);
+    json_t *all = description_flatten(arena, before);
 
     compare_nodes(arena, now, before, "added", changed, skipped);
     compare_nodes(arena, before, now, "removed", changed, skipped);
-    compare_data(before, now, changed, skipped);
+    if (!is_within("data_mib", (struct values){skipped}))
+        compare_data(before, now, changed, skipped);
     EACH_KEY (path, new) {
         if (!json_equal(json_own(arena, values_member_json(new, path)), json_null()) ||
             !is_recorded(old, path))
@@ -146,4 +147,26 @@ struct description_changes description_compare(struct arena *arena, struct value
     }
     return (struct description_changes){{json_array_size(changed), json_argv(arena, changed)},
                                         {json_array_size(unknown), json_argv(arena, unknown)}};
+}
+
+struct description_changes description_compare(struct arena *arena, struct values before,
+                                               struct values now)
+{
+    return compare(arena, before, now, json_own(arena, json_object()));
+}
+
+struct description_changes description_compare_tested(struct arena *arena, struct values before,
+                                                      struct values now, struct texts *moved_wal)
+{
+    const struct values then = values_in(before, "nodes"), nodes = values_in(now, "nodes");
+    json_t *skipped = json_own(arena, json_pack("{s:b}", "data_mib", true));
+
+    EACH_KEY (name, nodes) {
+        if (!values_has(values_in(then, name), "host.wal") ||
+            values_has(values_in(nodes, name), "host.wal"))
+            continue;
+        json_object_set_new(skipped, arena_printf(arena, "nodes.%s.host.wal", name), json_true());
+        LIST_ADD(arena, *moved_wal, name);
+    }
+    return compare(arena, before, now, skipped);
 }

@@ -209,26 +209,27 @@ static bool is_of_drives(const struct audit_finding *finding)
     return strcmp(finding->rule->id, DRIVE_HEALTH_RULE) == 0 && finding->node != NULL;
 }
 
+static enum status add_warning(struct state *state, const char *text, struct error *err)
+{
+    EACH (warning, state->saved.warnings)
+        if (strcmp(*warning, text) == 0)
+            return STATUS_OK;
+    json_t *list = json_from_argv(state->saved.warnings.items);
+    json_array_append_new(list, json_lossy_string(text));
+    state->saved.warnings = texts_of_json(state->arena, list);
+    return save(state, err);
+}
+
 /* At every examination, since a drive can also fail between the samples of two runs. */
 static enum status add_drive_warnings(struct state *state, const struct diagnosis *diagnosis,
                                       struct error *err)
 {
-    json_t *list = json_from_argv(state->saved.warnings.items);
-
-    EACH (finding, diagnosis->findings) {
-        if (!is_of_drives(finding))
-            continue;
-        const char *text =
-            drive_warning(state->arena, finding->node, finding->checked, finding->text);
-        bool known = false;
-        EACH (warning, state->saved.warnings)
-            known = known || strcmp(*warning, text) == 0;
-        if (!known)
-            json_array_append_new(list, json_lossy_string(text));
-    }
-    bool added = json_array_size(list) > state->saved.warnings.count;
-    state->saved.warnings = texts_of_json(state->arena, list);
-    return added ? save(state, err) : STATUS_OK;
+    EACH (finding, diagnosis->findings)
+        if (is_of_drives(finding))
+            TRY(add_warning(
+                state, drive_warning(state->arena, finding->node, finding->checked, finding->text),
+                err));
+    return STATUS_OK;
 }
 
 static json_t *warnings_json(const struct diagnosis *diagnosis)
@@ -264,8 +265,9 @@ enum status state_take_cluster(struct state *state, const struct diagnosis *diag
 {
     const struct values cluster = {json_own(state->arena, description_of(diagnosis->facts))};
     bool begun = state->saved.description.json != NULL;
-    const struct description_changes changes =
-        description_compare(state->arena, begun ? state->saved.description : cluster, cluster);
+    struct texts moved_wal = {0};
+    const struct description_changes changes = description_compare_tested(
+        state->arena, begun ? state->saved.description : cluster, cluster, &moved_wal);
 
     TRY(check_ready(diagnosis, err));
     if (changes.unknown.count > 0)
@@ -274,6 +276,13 @@ enum status state_take_cluster(struct state *state, const struct diagnosis *diag
     if (changes.changed.count == 0) {
         if (!begun)
             TRY(begin(state, diagnosis, cluster, err));
+        EACH (node, moved_wal)
+            TRY(add_warning(
+                state,
+                drive_warning(state->arena, *node, true,
+                              "pg_wal has moved to the data volume during the tests, as after a "
+                              "rebuild without the option waldir; move it back"),
+                err));
         return add_drive_warnings(state, diagnosis, err);
     }
     error_set(err, STATUS_REFUSED, "the cluster has changed since the certification in %s began",

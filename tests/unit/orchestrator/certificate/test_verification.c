@@ -11,6 +11,7 @@
 #include "lib/rpc/pem.h"
 #include "lib/rpc/pki_proxy.h"
 #include "orchestrator/certificate/certificate.h"
+#include "orchestrator/certificate/description.h"
 #include "orchestrator/certificate/documents.h"
 #include "orchestrator/certificate/render.h"
 #include "orchestrator/certificate/verification.h"
@@ -345,8 +346,31 @@ START_TEST(markup_stays_text)
 }
 END_TEST
 
+static struct values described(int mib, const char *mount, const char *wal)
+{
+    return (struct values){
+        json_own(arena, json_pack("{s:i, s:{s:{s:{s:{s:s}, s:o*}}}}", "data_mib", mib, "nodes",
+                                  "n1", "host", "data", "mount", mount, "wal",
+                                  wal != NULL ? json_pack("{s:s}", "mount", wal) : NULL))};
+}
+
+START_TEST(what_the_tests_change_counts_only_for_verify)
+{
+    const struct values before = described(28, "/a", "/b"), after = described(159, "/a", NULL);
+    struct texts moved = {0};
+
+    ck_assert_uint_eq(description_compare(arena, before, after).changed.count, 2);
+    ck_assert_uint_eq(
+        description_compare_tested(arena, before, described(28, "/c", "/d"), &moved).changed.count,
+        2);
+    ck_assert_uint_eq(description_compare_tested(arena, before, after, &moved).changed.count, 0);
+    ck_assert_uint_eq(moved.count, 1);
+}
+END_TEST
+
 TEST_MAIN("verification", 120, setup, teardown, a_changed_file_is_refused,
           a_missing_file_or_a_link_is_refused, an_added_file_is_refused,
           logs_may_be_withheld_but_not_changed, a_signed_certificate_needs_every_required_field,
           another_ca_and_a_later_date_are_refused, it_expires_with_the_orchestrator_at_the_latest,
-          an_agent_cannot_sign, an_earlier_pki_signs_and_openssl_agrees, markup_stays_text)
+          an_agent_cannot_sign, an_earlier_pki_signs_and_openssl_agrees, markup_stays_text,
+          what_the_tests_change_counts_only_for_verify)
