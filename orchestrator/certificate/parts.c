@@ -270,7 +270,8 @@ const char *parts_note(struct arena *arena, const struct result *result, unsigne
         return flushes_note(arena, result);
     if ((tested & (TESTS_DRIVE_STALL | TESTS_HUNG_DRIVE)) == 0)
         return (tested & TESTS_CLUSTER_BACKUP) != 0
-                   ? arena_printf(arena, "from the base backup %s", restored_cluster_backup(result))
+                   ? arena_printf(arena, "the base backup %s was restored",
+                                  restored_cluster_backup(result))
                    : NULL;
     EACH (fault, result->faults)
         reset = reset || fault->reset;
