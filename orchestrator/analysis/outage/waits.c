@@ -95,7 +95,7 @@ static struct sample_cursor samples_of(const struct tally *tally, struct record_
         (struct sample_range){spans[0].from_ns, spans[tally->phases->spans.count - 1].to_ns, 0});
 }
 
-/* The types Activity and Client mean that a process has nothing to do. */
+/* The types Activity and Client, and pg_sleep(), mean that a process has nothing to do. */
 static const char *sampled_event(struct tally *tally, struct record_stream *stream,
                                  const char *process)
 {
@@ -104,7 +104,8 @@ static const char *sampled_event(struct tally *tally, struct record_stream *stre
             const char *type = group->wait_event_type;
 
             if (equals(group->backend_type, process) && type != NULL && group->wait_event != NULL &&
-                !equals(type, "Activity") && !equals(type, "Client"))
+                !equals(type, "Activity") && !equals(type, "Client") &&
+                !equals(group->wait_event, "PgSleep"))
                 count(tally, arena_printf(tally->arena, "%s:%s", type, group->wait_event), at.ns);
         }
     return take_prevailing(tally, stream);

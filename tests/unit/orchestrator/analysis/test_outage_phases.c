@@ -80,6 +80,7 @@ static const struct {
     {"wwwfffffwwwwwwwwwwwwwwwwwwwwwwwwwwwww", "Activity", "", 0, "promotion 3.4 s, ", NULL},
     {IDLE, "IPC", "RecoveryConflictSnapshot", 0, "for a recovery conflict)",
      DELAY ", hot_standby_feedback"},
+    {IDLE, "Timeout", "PgSleep", 0, "promotion 3.4 s, ", NULL},
     {BUSY, "IO", "DataFileRead", 500, "MiB/s, n2 waited for IO:DataFileRead)", DELAY},
     {BUSY, "Activity", "", 0, "MiB/s)", NULL}};
 
