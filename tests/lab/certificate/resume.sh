@@ -76,7 +76,7 @@ certify 4 "${tiny[@]}"
 says 'the cluster has changed'
 set_timeout 'RESET wal_sender_timeout'
 certify 4 --profile smoke
-says 'the profile or one of its scenarios has changed'
+says 'the profile smoke has no scenario for the run'
 sed 's/failover: 30s/failover: 60s/' "$topology" >"$work/topology.yaml"
 certify 4 "${tiny[@]}" -t "$work/topology.yaml"
 says 'the topology file has changed'
