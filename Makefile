@@ -355,7 +355,7 @@ lint: lint-tools
 	@tests/lint/run
 
 lint-advance: lint-tools
-	@tests/lint/advance
+	@tests/lint/base advance
 
 .PHONY: actionlint release-check
 actionlint:
