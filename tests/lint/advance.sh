@@ -20,7 +20,8 @@ advance_checks() { # SOURCES WHEN
 }
 
 git init -q
-touch .clang-{format,tidy} tests/lint/{packed,clean-commit} inner.h apart.c
+touch .clang-{format,tidy} tests/lint/{packed,clean-commit} inner.h
+echo first >apart.c
 echo '#include "inner.h"' >outer.h
 echo '#include "outer.h"' | tee {1..12}.c >/dev/null
 cat >tests/lint/run <<'END'
