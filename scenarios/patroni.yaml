@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
-# A switchover, and failures of Patroni, its DCS and its proxy. topologies/lab-patroni.yaml can run
-# every scenario.
+# A switchover, and failures of Patroni, its DCS and its proxy. Every scenario passes on
+# topologies/lab-patroni-watchdog.yaml. Without a watchdog, patroni-freeze can lose commits.
 schema: ordeal/profile-1
 title: Patroni, etcd and HAProxy
 scenarios:

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
-# Lab for the profile `patroni`: Patroni in strict quorum mode on three database nodes, with three
-# etcd members and HAProxy. `make patroni` installs these programs.
+# Patroni in strict quorum mode on three database nodes, with three etcd members and HAProxy.
+# `make patroni` installs these programs. For the profile `patroni`, use lab-patroni-watchdog.yaml.
 schema: ordeal/lab-1
 name: patroni
 

@@ -33,8 +33,7 @@ patroni() {
 }
 
 remedy() {
-    sed 's/watchdog: no/watchdog: yes/' topologies/lab-patroni.yaml >"$work/lab.yaml"
-    lab_up -t "$work/lab.yaml"
+    lab_up -t topologies/lab-patroni-watchdog.yaml
     start_drive_probes
     profile 'disk-stall, disk-hung, disk-vanished'
     certify_storage 0
