@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 170 s
+# takes: 110 s
 # alone: on a busy host the OOM killer takes more than one victim
 # The worst moment with a long checkpoint_timeout and a large page cache. $CASES chooses among the cases.
+# EXTENT=full: also a wait that is limited to one checkpoint cycle.
 oom=$(<scenarios/backend-oom-before-checkpoint.yaml) backup=$(<scenarios/backup-and-primary-loss.yaml)
 . tests/support/loopback_cluster.sh "$@"
 
@@ -79,13 +80,16 @@ case_page_cache() {
         sleep 0.2
     done
     wait $!
+    grep -q '"step.waited".*"met":true' run/journal.ndjson || { cat out; exit 1; }
     if grep 'could not be judged' out; then exit 1; fi
     echo "table: $cached MiB of page cache were left for the OOM kill to drop"
     [ "$cached" -le 1024 ]
     [ "$(<"$group/memory.limit_in_bytes")" = "$(<"$group/../memory.limit_in_bytes")" ]
 }
 
-for name in ${CASES:-long_interval one_cycle page_cache}; do
+cases='long_interval page_cache'
+[ "${EXTENT-}" != full ] || cases='long_interval one_cycle page_cache'
+for name in ${CASES:-$cases}; do
     "case_$name"
     echo "ok $name"
 done

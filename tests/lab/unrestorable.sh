@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 300 s
+# takes: 150 s
 # limit: 1800 s
 # `disaster` erases nothing while the members could not restore their archive, although c1 can. Once they can, it passes,
-# with a tablespace and the WAL on another volume.
+# with a tablespace and the WAL on another volume. The archiver is WAL-G if it is installed, and otherwise pgBackRest.
+# EXTENT=full: both.
 #
 # usage: tests/lab/unrestorable.sh BUILD [TOOL...]
 . tests/support/lab.sh "$1" "t-unrestorable-$$"
@@ -51,7 +52,10 @@ set_restore_command() { # VALUE
 
 sed 's/for: 20s/for: 2s/; s|300/s|50/s|; /^  restore:/d' scenarios/disaster.yaml >"$work/scenario.yaml"
 tools=("${@:2}")
-[ $# -gt 1 ] || tools=(pgbackrest wal-g)
+if [ $# -eq 1 ]; then
+    tools=(pgbackrest wal-g)
+    if ! in_full && command -v wal-g >/dev/null; then tools=(wal-g); fi
+fi
 for tool in "${tools[@]}"; do
     program=$(command -v "$tool") || {
         echo "not run: $tool: it is not installed"

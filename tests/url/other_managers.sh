@@ -1,12 +1,24 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: soak
-# takes: 180 s
-# alone: it compares measured times
-# Failovers by Debian's repmgr and pg_auto_failover, with their default timing. Ordeal knows neither.
+# tier: full
+# takes: 110 s
+# Failovers by Debian's repmgr and pg_auto_failover. Ordeal knows neither.
+#
+# usage: tests/url/other_managers.sh BUILD [timed]    timed: see other_managers_timed.sh
 [ $$ -eq 1 ] || make --silent managers || exit
 . tests/support/url.sh "$1"
 client_table='CREATE TABLE independent(); GRANT INSERT ON independent TO app'
+timed=${2-}
+
+fails_over() { # URL NAME ARGUMENT...
+    if [ -n "$timed" ]; then
+        beside_client "$@"
+    else
+        url_run 0 "${@:2}" --url "$1"
+        holds "f['happened'] and f['outage_ms'] > 0"
+        nothing_lost "$run"
+    fi
+}
 
 new_server 2
 sed -i '1i host all,replication repmgr all trust' data2/pg_hba.conf
@@ -17,6 +29,7 @@ for n in 2 3; do
     printf '%s\n' "node_id=$n" "node_name='n$n'" "conninfo='host=127.0.0.$n user=repmgr'" "failover='automatic'" \
         "data_directory='$work/data$n'" "promote_command='repmgr -f $work/n$n.conf standby promote'" \
         "follow_command='repmgr -f $work/n$n.conf standby follow'" >"n$n.conf"
+    [ -n "$timed" ] || echo reconnect_interval=1 >>"n$n.conf" # by default, repmgrd tries for a minute
 done
 expect 0 as_user repmgr -f n2.conf primary register
 expect 0 as_user repmgr -f n3.conf -h 127.0.0.2 -U repmgr -d repmgr standby clone --fast-checkpoint
@@ -24,7 +37,7 @@ as_user start 3
 expect 0 as_user repmgr -f n3.conf standby register --wait-sync
 as_user repmgrd -f n3.conf --daemonize=false --no-pid-file >repmgrd.log 2>&1 &
 until_ok 30 grep -q 'monitoring connection to upstream' repmgrd.log
-beside_client "postgres://app:$password@127.0.0.2,127.0.0.3/app?target_session_attrs=read-write" repmgr \
+fails_over "postgres://app:$password@127.0.0.2,127.0.0.3/app?target_session_attrs=read-write" repmgr \
     failover --action 'failover=stop 2 fast'
 says 'then server 2 \(127.0.0.3:5432, timeline 2\)'
 
@@ -45,6 +58,6 @@ until_ok 60 states_are '{single}'
 psql -Xq postgres://nobody@127.0.0.1:6001/app -c "CREATE USER app; GRANT CREATE ON DATABASE app TO app; $client_table" -c CHECKPOINT
 autoctl auto2 postgres 6002 --monitor "$monitor" --dbname app
 until_ok 90 states_are '{primary,secondary}'
-beside_client 'postgres://app@127.0.0.1:6001,127.0.0.1:6002/app?target_session_attrs=read-write' pg_auto_failover \
+fails_over 'postgres://app@127.0.0.1:6001,127.0.0.1:6002/app?target_session_attrs=read-write' pg_auto_failover \
     failover --action "failover=pg_autoctl perform failover --monitor $monitor"
 says 'then server [0-9] \(127.0.0.1:6002, timeline 2\)'

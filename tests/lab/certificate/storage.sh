@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: soak
-# takes: 200 s
+# tier: full
+# takes: 70 s
 # limit: 1800 s
-# The storage parts of a certificate pass with the built-in failover.
-# EXTENT=full: also under Patroni, which fails only the hung drive, and passes it with the documented probe.
+# A failed drive and the power loss of all nodes are certified with the built-in failover.
+# EXTENT=full: also a stalled and a hung drive; and Patroni, which passes the hung one only with the documented probe.
 #
 # usage: tests/lab/certificate/storage.sh BUILD [CASES]
 . tests/support/lab.sh "$1" "t-storage-$$"
@@ -20,8 +20,9 @@ patroni() {
     lab_up -t topologies/lab-patroni.yaml
     profile 'disk-stall, disk-hung, disk-vanished, flushes'
     expect 0 "$ordeal" plan "$work/profile.yaml" -t "$topology"
-    says "policy must allow disk.shutdown"
-    says 'can destroy every copy'
+    says "caution +can cost a member's copy"
+    says 'needs +another healthy member'
+    says 'caution +can cost every copy'
     certify_storage 0 --without hung-drive
     says 'part flushes .*needs --risk-all-data'
     states 's["flushes"]["verdict"] == s["disk-hung"]["verdict"] == "left-out"'
@@ -43,8 +44,12 @@ remedy() {
 manual() {
     lab_up
     profile 'disk-stall, disk-hung, disk-vanished, flushes'
-    certify_storage 0 --risk-all-data
+    local without=(--without 'drive-stall,hung-drive')
+    ! in_full || without=()
+    certify_storage 0 --risk-all-data "${without[@]}"
     says 'longest RTO .* in disk-'
+    states 'p["drive-failure"]["verdict"] == p["flushes"]["verdict"] == "pass"'
+    verify 0
 }
 
 cases=manual

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: soak
-# takes: 120 s
+# tier: full
+# takes: 70 s
 # limit: 1200 s
-# rolling-upgrade from 17.9 to 17.10, and rolling-restart.
-# EXTENT=full: also under Patroni.
+# rolling-upgrade from 17.9 to 17.10. It stops after an upgrade that fails.
+# EXTENT=full: also rolling-restart, and the upgrade under Patroni.
 . tests/support/lab.sh "$1" "t-rolling-$$"
 . tests/support/consumers.sh
 installed postgresql-17.9 postgresql-17.10
@@ -22,7 +22,7 @@ upgrades() { # MANAGER
 
 case_manual() {
     upgrades manual
-    run_expecting 0 restart rolling-restart
+    if in_full; then run_expecting 0 restart rolling-restart; fi
     expect 2 "$ordeal" run rolling-upgrade -t "$topology" -o "$work/failed" --action upgrade=false
     says 'action upgrade failed'
     ! grep -q '"event": *"switchover"' "$work/failed/journal.ndjson" || fail "it went on after a failed upgrade"

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 120 s
 # With asynchronous replication, the cluster of certify.sh fails for lost commits.
+# It is a variant of tests/lab/certificate/asynchronous.sh.
 . tests/support/containers.sh "$1" spilo
 . tests/support/certificate.sh
 certificate=$root/runner/certificate

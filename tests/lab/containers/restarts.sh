@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 150 s
 # A container under Podman is restarted during a partition and during a memory limit, and then
 # ordeal is killed. Independent clients confirm the partition, and nothing remains of either fault.
+# It is a variant of the restart in docker.sh.
 . tests/support/containers.sh "$1" spilo
 
 has_limit() { [ "$(inside pg-02 cat /sys/fs/cgroup/memory/memory.limit_in_bytes)" = $(($1 << 20)) ]; } # MIB

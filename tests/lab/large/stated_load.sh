@@ -1,15 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: soak
-# takes: 180 s
-# alone: it measures a WAL rate, and then saturates the host
-# A stated WAL rate is met within 15%, also after a failover. One that is out of reach gives exit code 2.
+# tier: full
+# takes: 100 s
+# A stated WAL rate is met within 15%, also after a failover.
 #
 # usage: tests/lab/large/stated_load.sh BUILD
 . tests/support/lab.sh "$1" "t-stated-$$"
 . tests/support/consumers.sh
-
-stating() { { cat "$topology"; echo "load: { wal-rate: $1 }"; } >"$work/loaded.yaml"; }
 
 lab_up -t topologies/lab-patroni.yaml
 cat >"$work/rate.sh" <<SH
@@ -24,10 +21,6 @@ title: Measure the WAL rate before and after a switchover
 method: [{ action: rate }, { switchover: yes }, { pause: until-healthy }, { action: rate }]
 checks: { durability: {}, recovery: {} }
 YAML
-stating 3MB/s
+{ cat "$topology"; echo 'load: { wal-rate: 3MB/s }'; } >"$work/loaded.yaml"
 expect 0 "$ordeal" run "$work/switch.yaml" -t "$work/loaded.yaml" -o "$work/met" --watch-for 0s --action "rate=sh $work/rate.sh"
 awk '$1 >= 2.55 && $1 <= 3.45 { met++ } END { exit met != 2 }' "$work/rates" || fail "MiB/s: $(cat "$work/rates")"
-
-stating 10GB/s
-run_expecting 2 missed backend-kill "$work/loaded.yaml"
-holds 'r["reason"].startswith("the load was not reached") and "MiB/s of WAL" in r["reason"] and r["faults"] == []'

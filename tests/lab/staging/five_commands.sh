@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: soak
+# tier: full
 # takes: 110 s
 # limit: 1800 s
 # From an SSH login to a verdict: init, deploy, doctor, run and undeploy on a Patroni cluster that has nothing of
