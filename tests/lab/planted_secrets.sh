@@ -30,10 +30,11 @@ method: [{ name: a, action: talk }]
 recovery: { settle: 0s }
 checks: { durability: {} }
 END
+# The log filter keeps a line of the form "program: text" even after an omitted one.
 cat >"$work/talk" <<END
 echo "action \$ACTION_TOKEN"
 "$ordeal" lab exec --name $lab n1 -- psql -X -U ordeal_admin -d postgres \
-    -c "COPY (SELECT WHERE false) TO PROGRAM 'echo server $admin sesame-archiver radiussecrets=sesame-server >&2'"
+    -c "COPY (SELECT WHERE false) TO PROGRAM 'echo server: $admin sesame-archiver radiussecrets=sesame-server >&2'"
 END
 # shellcheck disable=SC2016 # for the action's shell
 ACTION_TOKEN=sesame-action UNDO_KEY=sesame-undo expect 0 "$ordeal" run "$work/talk.yaml" -t "$topology" \
@@ -44,7 +45,7 @@ arrived run/actions/a.log 'undo .redacted.'
 arrived run/logs/c1-load-app.log 'load .redacted.'
 arrived run/logs/c1-load-app.log 'ordeal_load:.redacted.'
 arrived run/journal.ndjson '"--token",".redacted."'
-arrived run/logs/n1-postgresql.log 'server .redacted. .redacted. radiussecrets=.redacted.'
+arrived run/logs/n1-postgresql.log 'server: .redacted. .redacted. radiussecrets=.redacted.'
 for report in summary.txt report.html result.json junit.xml; do arrived "run/$report" durability; done
 
 sed -i 's/^method:.*/method: []/' "$work/talk.yaml"
