@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 165 s
+# takes: 120 s
 # An archive is followed through a failover and restored from: with a stand-in for WAL-G, whose primary dies with segments that it
-# has not archived; with pgBackRest, to the moment right after it; and, where it is installed, with WAL-G itself, to a time. A
-# segment that the stand-in or WAL-G wrote is read by the other.
+# has not archived; and with pgBackRest, to the moment right after it.
 # An archive_command that lies is found out.
-# EXTENT=full: the example on the page of archive.command is run.
+# EXTENT=full: also with WAL-G itself, to a time, and each of it and the stand-in reads a segment of the other.
+# The example on the page of archive.command is run, too.
 . tests/support/lab.sh "$1" "t-archive-$$"
 
 . tests/support/archive.sh
@@ -46,6 +46,7 @@ at=method unseen=yes
 from=earlier earlier=1 failover pgbackrest "$(command -v pgbackrest)" pgbackrest "$kill"
 reported "$work/pgbackrest" '; a server was restored from it'
 expect 0 "$ordeal" lab down --name "$lab"
+in_full || exit 0
 
 real=$(command -v wal-g) || {
     echo "not run: WAL-G itself: it is not installed"

@@ -1,15 +1,18 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 70 s
-# Two archivers fill a bucket on a node of its own, by TLS. No other node sees it as a folder: it is followed through a failover by
+# takes: 35 s
+# pgBackRest fills a bucket on a node of its own, by TLS. No other node sees it as a folder: it is followed through a failover by
 # the reader for S3.
+# EXTENT=full: also WAL-G, as in the profile store.
 . tests/support/lab.sh "$1" "t-s3-$$"
 [ -x /var/cache/ordeal/bin/versitygw ] || command -v versitygw >/dev/null || skip "versitygw is not installed: make s3 builds it"
 . tests/support/archive.sh
 sed -i 's/PROGRAM }/PROGRAM, storage: s3 }/; s/^  - { name: p1/  - { name: a1, zone: b, roles: [archive], volumes: { system: 1GiB } }\n&/' "$work/lab.yaml"
 
-for tool in pgbackrest wal-g; do
+tools=(pgbackrest)
+! in_full || tools+=(wal-g)
+for tool in "${tools[@]}"; do
     program=$(command -v $tool) || { echo "not run: $tool: it is not installed" && continue; }
     rate=8MiB/s failover $tool "$program" $tool "$kill"
     reported "$work/$tool" 'MiB at a limited rate'

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 90 s
-# Each archiver marks Ordeal's backups, so that the cluster's own is restored. The scenarios of the profile
+# takes: 45 s
+# The archiver marks Ordeal's backups, so that the cluster's own is restored. The scenarios of the profile
 # full that need a DCS or a WAL volume change no exit code.
+# EXTENT=full: also with pgBackRest, and `run --strict` instead of `certify`.
 . tests/support/lab.sh "$1" "t-own-$$"
 . tests/support/certificate.sh
 
@@ -12,7 +13,9 @@ profile "$added"
 echo "where-possible: [$added]" >>"$work/profile.yaml"
 sed 's/restore: .*/archive: {}/' scenarios/restore-cluster-backup.yaml >"$work/back-up.yaml"
 
-for tool in pgbackrest wal-g; do
+tools=(wal-g)
+! in_full || tools+=(pgbackrest)
+for tool in "${tools[@]}"; do
     program=$(command -v $tool) || program=$PWD/tests/doubles/$tool
     sed "s#tool: auto#tool: $tool, program: $program#" topologies/lab-archive.yaml >"$work/lab.yaml"
     lab_up -t "$work/lab.yaml"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 150 s
+# takes: 75 s
 # The lab shares its archive with a copy on c1, which stands for production. First the lab is a promoted clone whose original goes
 # on archiving; then the copy is 25 segments ahead on the same timeline. Ordeal must refuse, and leave the archive as it is.
+# EXTENT=full: also with pgBackRest.
 #
 # usage: tests/lab/foreign_archive.sh BUILD [TOOL...]
 . tests/support/lab.sh "$1" "t-foreign-$$"
@@ -62,8 +63,9 @@ accepted() {
 
 scenario "$kill"
 sed 's/^checks:.*/checks: { durability: {} }/; s/settle: 8s/settle: 3s/' "$work/scenario.yaml" >"$work/failover.yaml"
-tools=("${@:2}")
-[ $# -gt 1 ] || tools=(pgbackrest wal-g)
+tools=(wal-g)
+! in_full || tools+=(pgbackrest)
+[ $# -eq 1 ] || tools=("${@:2}")
 for tool in "${tools[@]}"; do
     program=$(command -v "$tool") || {
         echo "not run: WAL-G itself: it is not installed"

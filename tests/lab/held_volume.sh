@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 60 s
+# takes: 30 s
 # A `tail -f` on the primary's volume would keep it from being mounted again. The faults that unmount
 # it are refused with the name of that process, and every member keeps its data.
+# EXTENT=full: without that process the scenario passes, as in the profile node.
 . tests/support/lab.sh "$1" "t-held-$$"
 
 lab_up
@@ -27,4 +28,5 @@ for node in n1 n2 n3; do
 done
 
 on n1 kill "$pid"
+in_full || exit 0
 expect 0 "$ordeal" run disk-vanished -t "$topology" -o "$work/free"

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 260 s
+# takes: 180 s
 # limit: 1800 s
 # Defects of a Patroni cluster and its proxy are found and named; beside each, what must pass.
-# EXTENT=full: every case, not only three.
+# EXTENT=full: every case, not only two.
 . tests/support/lab.sh "$1" "t-defects-$$"
 . tests/support/patroni.sh
 
@@ -182,7 +182,7 @@ keepalives_lost() {
 }
 
 lab_up -t topologies/lab-patroni.yaml
-cases='state_unknown proxy_rotates asynchronous'
+cases='state_unknown asynchronous'
 ! in_full || cases='state_unknown proxy_down proxy_stale proxy_rotates proxy_keeps_sessions unlisted_dcs
     standby_follows_late not_strict asynchronous watchdog keepalives_lost'
 for case in ${2-$cases}; do "$case"; done

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 200 s
-# Under Patroni, a disk fault needs a layout that can be rebuilt, and a rebuild is awaited through a spread checkpoint.
+# takes: 70 s
+# Under Patroni, a disk fault needs a layout that can be rebuilt, and an erased member returns.
+# EXTENT=full: the rebuild is awaited through a spread checkpoint.
 . tests/support/lab.sh "$1" "t-rebuild-$$"
 . tests/support/patroni.sh
 
@@ -16,11 +17,6 @@ expect 4 "$ordeal" inject disk.shutdown --target n1 --for 1s -t "$topology"
 says 'unreadable cannot be read'
 on n2 rm "$pg_data/unreadable"
 
-# Patroni's default.
-on n3 sed -i 's/"fast"/"spread"/' /var/lib/ordeal/patroni/patroni.yml
-patronictl reload --force "$(patronictl list -f tsv | awk 'NR == 2 { print $1 }')" n3 >/dev/null
-sql n1 CHECKPOINT
-sql n1 'CREATE TABLE dirty (n int); INSERT INTO dirty SELECT generate_series(1, 400000)'
 cat >"$work/erase.yaml" <<END
 schema: ordeal/scenario-1
 title: Erase a standby
@@ -30,6 +26,16 @@ method: [{ fault: node.erase, target: n3 }]
 recovery: { timeout: recovery-limit, settle: 1s }
 checks: { durability: {} }
 END
+if ! in_full; then
+    run_expecting 0 fast "$work/erase.yaml"
+    exit 0
+fi
+
+# Patroni's default.
+on n3 sed -i 's/"fast"/"spread"/' /var/lib/ordeal/patroni/patroni.yml
+patronictl reload --force "$(patronictl list -f tsv | awk 'NR == 2 { print $1 }')" n3 >/dev/null
+sql n1 CHECKPOINT
+sql n1 'CREATE TABLE dirty (n int); INSERT INTO dirty SELECT generate_series(1, 400000)'
 # The member returns, and the limit still judges how long that took.
 run_expecting 1 spread "$work/erase.yaml"
 says 'all members recovered in .* over the limit'

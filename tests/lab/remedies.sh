@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 150 s
 # limit: 1800 s
 # The commands in hints that need Patroni, a lab or deployed agents, each run as it was printed.
 # tests/unit/orchestrator/cli/remedies.sh has the others.
+# A variant of that script; patroni_defects.sh, run_residue.sh and staging/failures.sh cause the same errors.
 # shellcheck disable=SC2016 # the backquotes are those of the messages
 . tests/support/staging.sh "$1"
 lab=t-remedies-$$

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 60 s
 # A run that is asked to end in any of its phases undoes everything, leaves nothing behind and never passes: SIGINT,
 # SIGTERM, two of them.
+# A variant of run_interrupt.sh, in further phases.
 #
 # Every other phase, with one signal.
 # EXTENT=full: every signal in every phase.

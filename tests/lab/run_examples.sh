@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 120 s
 # The example of each fault takes effect and is undone. test_fault_docs checks that the fault's page shows the same
 # command. The server is under load, because a CPU limit or a torn page has no effect on an idle one.
+# A variant of tests/contract/test_contract and the kill table, which inject and undo each fault.
 #
 # usage: tests/lab/run_examples.sh BUILD [--list]   --list: print the commands in order, without a lab
 # Runs the examples that last less than 5 s.

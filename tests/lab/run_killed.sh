@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 80 s
+# takes: 45 s
 # An orchestrator that is killed in any phase of a run leaves nothing behind: the nodes are clean by themselves, the report
 # judges what there is and never passes, and `ordeal recover RUN` ends the run.
 #
-# The phases that run_ended.sh leaves out, and a fault that holds.
+# At an injection, while a fault holds, and before the checks.
 # EXTENT=full: every phase.
 . tests/support/phases.sh "$1" "t-killed-$$"
 
@@ -49,7 +49,7 @@ forgotten() { # PHASE
     until_ok 20 nothing_left
 }
 
-in_full || phases=(prepare inject undo collect audit)
+in_full || phases=(inject collect)
 for phase in "${phases[@]}"; do
     [ "$phase" = hold ] || killed "$phase"
 done
