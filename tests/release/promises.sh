@@ -10,8 +10,8 @@ named=$(sed -n '/^## Promises$/,/^## /{/^|/p}' tests/release/README.md | grep -o
     { echo "FAIL: tests/release/README.md names no test under Promises" && exit 1; }
 status=0
 for test in $named; do
-    [ -f "tests/$test" ] && grep -qwF "tests/$test" <<<"$released" && continue
-    echo "FAIL: tests/$test tests a promise of the README, but is not in the release check"
+    [ -f "$test" ] && grep -qwF "$test" <<<"$released" && continue
+    echo "FAIL: $test tests a promise of the README, but is not in the release check"
     status=1
 done
 exit $status
