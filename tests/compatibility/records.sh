@@ -4,6 +4,8 @@
 # takes: 70 s
 # A certificate of release 1.0 is still genuine, and its run, with the files of a consumer and of
 # readers, still passes. So does the same run of today's orchestrator with that release's agents.
+#
+# EXTENT=full: also 1.1, of which tests/lab/staging/upgrade.sh checks a certificate and a run.
 . tests/support/lab.sh "$1" "t-records-$$"
 . tests/support/consumers.sh
 . tests/support/certificate.sh
@@ -11,20 +13,23 @@
 scenario='consumer-lag-and-primary-kill'
 
 installed postgresql-18
-build_release 1db0f6c6
-ordeal=$released lab_up -t "$release_tree/topologies/lab-consumers.yaml"
-profile "$scenario"
-ordeal=$released certify 2 --profile "$work/profile.yaml"
-verify 2 -t "$topology"
-says 'the cluster is unchanged'
-evaluates_as_recorded "$certificate/runs/01-$scenario" durability change-stream reads
-verify 2
-cp -r "$certificate/runs/01-$scenario" "$work/recorded"
-echo >>"$certificate/runs/01-$scenario/ledger/consumer.changes"
-verify 4
-says 'consumer.changes'
+for commit in 1db0f6c6 $(in_full && echo c409a125); do
+    build_release "$commit"
+    ordeal=$released lab_up -t "$release_tree/topologies/lab-consumers.yaml"
+    profile "$scenario"
+    ordeal=$released certify 2 --profile "$work/profile.yaml"
+    verify 2 -t "$topology"
+    says 'the cluster is unchanged'
+    evaluates_as_recorded "$certificate/runs/01-$scenario" durability change-stream reads
+    verify 2
+    cp -r "$certificate/runs/01-$scenario" "$work/recorded"
+    echo >>"$certificate/runs/01-$scenario/ledger/consumer.changes"
+    verify 4
+    says 'consumer.changes'
 
-run_expecting 0 today "$release_tree/scenarios/$scenario.yaml"
-check_holds change-stream 'c["verdict"] == "pass"'
-expect 0 "$ordeal" report "$run" --baseline "$work/recorded"
-lab_down
+    run_expecting 0 "today-$commit" "$release_tree/scenarios/$scenario.yaml"
+    check_holds change-stream 'c["verdict"] == "pass"'
+    expect 0 "$ordeal" report "$run" --baseline "$work/recorded"
+    lab_down
+    rm -r "$certificate" "$work/recorded"
+done

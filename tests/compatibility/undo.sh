@@ -3,18 +3,19 @@
 # tier: full
 # takes: 100 s
 # alone: a busy host takes more OOM victims than one
-# Release 1.0 prepares and injects each of its faults, and today's code observes and undoes it. The release's faults are
+# Release 1.1 prepares and injects each of its faults, and today's code observes and undoes it. The release's faults are
 # built as a library, which the existing tests load; see tests/support/faults/fault_drive.h.
 #
+# EXTENT=full: 1.0 instead. A second argument names the commit.
 # SAVE_RECORDS=FILE keeps the records, from which tests/fixtures/undo-records.json is chosen.
 export TMPDIR=/var/tmp # the test programs mount their own /tmp
 . tests/support/lab.sh "$1" unused
 
-commit=1db0f6c6
+commit=${2-$(in_full && echo 1db0f6c6 || echo c409a125)}
 [ "$(id -u)" -eq 0 ] || skip "it needs root"
 git cat-file -e "$commit" 2>/dev/null || skip "this clone does not have the commit $commit"
-expect 0 tests/support/prebuild "$1" released-faults
-cp "$1/released-faults.so" "$work/release.so"
+expect 0 tests/support/prebuild "$1" "faults-$commit"
+cp "$1/faults-$commit.so" "$work/release.so"
 
 export RELEASE_FAULTS=$work/release.so SAVE_RECORDS=${SAVE_RECORDS:-$work/records}
 export ONLY_TESTS="it_is_taken_off_the_bus_and_found_again a_store_that_refuses an_object_in_a_bucket

@@ -1,14 +1,17 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 700 s
+# takes: 300 s
 # limit: 1800 s
 # What earlier releases have deployed can be removed, and can be upgraded with its own topology,
 # policies and certificates. A second argument names one release.
+#
+# EXTENT=full: longer runs after the upgrade; removal without an upgrade, and --renew, also before 1.1.
 . tests/support/staging.sh "$1"
 . tests/support/releases.sh
 
-declare -A scenarios=([6f6187e4]=standby-loss [1db0f6c6]=primary-kill [c409a125]=ci)
+declare -A scenarios=([6f6187e4]=baseline [1db0f6c6]=baseline [c409a125]=primary-kill)
+! in_full || scenarios=([6f6187e4]=standby-loss [1db0f6c6]=primary-kill [c409a125]=ci)
 
 offer_tls() {
     local host key=/var/lib/postgresql/server.pem
@@ -32,11 +35,13 @@ rules_without_tls() {
 }
 
 run_and_certify() {
-    expect 0 site run baseline -o results-before
+    ! in_full || expect 0 site run baseline -o results-before
     printf 'schema: ordeal/profile-1\ntitle: Short\nscenarios: [primary-kill]\n' >"$root/runner/short.yaml"
     expect 0 site certify --profile short.yaml -o certificate \
         --without swap,oom,multixact,connection-storm,node-kill,archive
 }
+
+with_all_steps() { in_full || [ "$commit" = c409a125 ]; }
 
 staging_up
 offer_tls
@@ -44,9 +49,11 @@ snapshot before
 for commit in ${2-6f6187e4 1db0f6c6 c409a125}; do
     build_release "$commit"
     ordeal=$released init_site
-    ordeal=$released expect 0 site deploy --yes
-    expect 0 site undeploy --yes
-    is_as before
+    if with_all_steps; then
+        ordeal=$released expect 0 site deploy --yes
+        expect 0 site undeploy --yes
+        is_as before
+    fi
 
     ordeal=$released expect 0 site deploy --yes
     [ "$commit" != c409a125 ] || ordeal=$released run_and_certify
@@ -59,8 +66,11 @@ for commit in ${2-6f6187e4 1db0f6c6 c409a125}; do
     done
     [ "$(owned_by_workload)" = 0 ] || fail "the workload's role still owns something"
     [ "$(rules_without_tls)" = 0 ] || fail "a rule does not require TLS"
-    [ "$commit" != c409a125 ] || expect 0 site verify certificate
-    expect 0 site deploy --yes --renew
+    if [ "$commit" = c409a125 ]; then
+        expect 0 site verify certificate
+        evaluates_as_recorded "$root/runner/certificate/runs/01-primary-kill" durability failover-time
+    fi
+    ! with_all_steps || expect 0 site deploy --yes --renew
     expect 0 site run "${scenarios[$commit]}" -o "results-$commit"
     expect 0 site undeploy --yes
     is_as before
