@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Input: what an archiver prints. Every archiver reads it as each of its kinds of output. */
-/* Reaches: seconds_of read_integrity */
+/* Reaches: timestamp_parse read_integrity */
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "tests/fuzz/harness.h"
