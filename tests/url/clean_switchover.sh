@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 75 s
+# takes: 25 s
 # alone: it limits the time of a login
 # A clean switchover passes behind each kind of endpoint, ROUNDS times (default 1), and harms nobody.
-# EXTENT=full: also a host list and a session pool, and two rounds of each.
+# EXTENT=full: also HAProxy, Pgpool-II, a host list and a session pool, and two rounds of each.
 [ $$ -eq 1 ] || make --silent pgpool || exit
-. tests/support/url_cases.sh "$1" haproxy transaction pgpool + direct session -- "${@:2}"
+. tests/support/url_cases.sh "$1" transaction + haproxy pgpool direct session -- "${@:2}"
 
 # The numbers of free connections vary.
 diagnosis() { # URL

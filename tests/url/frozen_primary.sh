@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 80 s
+# takes: 40 s
 # alone: it limits the resolution of an outage
 # Logins hang behind HAProxy without shutdown-sessions. Ordeal keeps trying, and fills nothing up.
+# EXTENT=full: also a long freeze, with sslmode=disable.
 # usage: frozen_primary.sh BUILD [CASE...]
-. tests/support/url_cases.sh "$1" short long locked -- "${@:2}"
+. tests/support/url_cases.sh "$1" short locked + long -- "${@:2}"
 
 move='pg_ctl -D data2 -sw promote; tell-haproxy "disable server pg/s1; enable server pg/s2"'
 

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 110 s
+# takes: 80 s
 # alone: it compares measured times
 # Patroni behind HAProxy, as an ordinary user with an ordinary role; then actions beside agents.
-# EXTENT=full: also the loss of commits without synchronous replication.
+# EXTENT=full: also a switchover without agents, and the loss of commits without synchronous replication.
 . tests/support/lab.sh "$1" "t-url-$$"
 . tests/support/patroni.sh
 . tests/support/unprivileged.sh
@@ -25,8 +25,10 @@ on_request() { # COMMAND...
 power() { "$ordeal" lab power --name "$lab" "$@"; }
 has_standbys() { [ "$(patronictl list -f tsv | grep -cP "\t$1\tstreaming")" = 2 ]; } # ROLE
 
-on_request patronictl switchover --force
-beside_client "$url" switchover "${request[@]}"
+if in_full; then
+    on_request patronictl switchover --force
+    beside_client "$url" switchover "${request[@]}"
+fi
 until_ok 60 has_standbys 'Quorum Standby'
 
 lost=$(leader)

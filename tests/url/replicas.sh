@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 200 s
+# takes: 150 s
 # Streaming replication behind a connection string: several hosts, members, lost commits, two
 # writers; and `watch`, `gameday` and `compare-servers`.
-# EXTENT=full: also the write rate of `watch`, `compare-servers`, and former primaries that stay reachable.
+# EXTENT=full: also an allowed loss, two writers at the endpoint, the write rate of `watch`,
+# `compare-servers`, and former primaries that stay reachable.
 . tests/support/url.sh "$1"
 
 new_server 2
@@ -32,19 +33,22 @@ lose() { echo "failover=stop $2; sleep 1; stop $1; start $2; pg_ctl -D data$2 pr
 new_standby 2 3
 url_run 1 lost failover --url "$both" --action "$(lose 3 2)"
 says '^FAIL +durability: lost .*synchronous_standby_names was empty'
-new_standby 3 2
-url_run 0 allowed failover --url "$both" --action "$(lose 2 3)" --durability local
-holds "r['ledger']['lost'] > 50"
+if in_full; then
+    new_standby 3 2
+    url_run 0 allowed failover --url "$both" --action "$(lose 2 3)" --durability local
+    holds "r['ledger']['lost'] > 50"
 
-# Old connections stay with the old primary, while new ones reach the other.
-new_standby 2 3
-as_user point 3
-url_run 1 in-turn failover --url "$url" --wait-for-failover 5s --action 'failover=pg_ctl -D data2 promote; point 2'
-! grep -q 'no failover began' "$run/journal.ndjson" || fail "the run did not notice the second writer in time"
-says '^FAIL +single-writer: two writers .*server 1 .* while server 2'
+    # Old connections stay with the old primary, while new ones reach the other.
+    new_standby 2 3
+    as_user point 3
+    url_run 1 in-turn failover --url "$url" --wait-for-failover 5s --action 'failover=pg_ctl -D data2 promote; point 2'
+    ! grep -q 'no failover began' "$run/journal.ndjson" || fail "the run did not notice the second writer in time"
+    says '^FAIL +single-writer: two writers .*server 1 .* while server 2'
+    as_user stop 3
+fi
 
 # The endpoint never leads to the second writer.
-as_user stop 3
+as_user point 2
 new_standby 3 2
 url_run 1 hidden failover --url "$url" --member 127.0.0.2 --member 127.0.0.3 --wait-for-failover 3s \
     --action 'failover=pg_ctl -D data3 promote'

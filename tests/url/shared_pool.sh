@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 70 s
+# takes: 55 s
 # alone: it limits the time of a login
 # Ordeal leaves room in a pool that the application uses.
-# EXTENT=full: also a limit on clients, a pool that is full from the start, and an aborted run.
+# EXTENT=full: also a limit on clients, a PgBouncer that is full or nearly so from the start, and an aborted run.
 [ $$ -eq 1 ] || make --silent pgpool || exit
-. tests/support/url_cases.sh "$1" half-full nearly-full fills-up pgpool + client-limit full aborted -- "${@:2}"
+. tests/support/url_cases.sh "$1" half-full fills-up pgpool + nearly-full client-limit full aborted -- "${@:2}"
 
 sessions() { admin 1 "SELECT count(*) FROM pg_stat_activity WHERE $1"; } # CONDITION
 held=0

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 60 s
+# takes: 35 s
 # A whole run on real servers and agents that have host names, long node names with capitals, an
 # application name of their own and no data checksums.
+# EXTENT=full: also `recover` and `halt` with a host name that does not resolve.
 long=$(printf 'x%.0s' {1..56})
 primary=PG_1.a-$long standby=PG_2.a-$long client=_C.1.a-$long
 . tests/support/loopback_cluster.sh "$@"
@@ -13,13 +14,15 @@ sed 's/db1.test/typo.test/' topology.yaml >typo.yaml
 sed 's/app.test/192.0.2.1/' topology.yaml >mixed.yaml
 
 expect 0 'agent answers' status -t topology.yaml
-expect 0 "not checked: checksums on $primary" run "$scenario" -t topology.yaml -o run
-says 'data checksums are off'
+expect 0 'data checksums are off' run "$scenario" -t topology.yaml -o run
+expect 0 'checked only in part' report run --verbose
+says "not checked: checksums on $primary"
 
 expect 0 typo.yaml validate typo.yaml
 expect 0 'not resolve host name typo.test' status -t typo.yaml
 [ "$(grep -c 'agent answers' out)" -eq 2 ] || { cat out; exit 1; }
 expect 4 "$primary at typo.test:7432: could not resolve host name" run "$scenario" -t typo.yaml -o refused
 expect 4 'resolves to the loopback address 127.0.0.1' run "$scenario" -t mixed.yaml -o mixed
+in_full || exit 0
 expect 5 'could not resolve host name typo.test' recover -t typo.yaml
 expect 5 '2 of 3 nodes' halt -t typo.yaml

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 90 s
+# takes: 75 s
 # A certification builds the table of its load once, and leaves nothing however it ends.
+# EXTENT=full: also after SIGTERM.
 . tests/support/loopback_cluster.sh "$@"
 
 ask() { "$bin/psql" -XAt -h db1.test -U "${2:-postgres}" app -c "$1"; }
@@ -49,8 +50,10 @@ grep -q 'generated load on a table of 8.0 MiB' whole/certificate.html
 nothing_left
 [ $(($(builds) - before)) -eq 1 ] || { echo "the table was built $(($(builds) - before)) times"; exit 1; }
 
-signal_under_load TERM
-nothing_left
+if in_full; then
+    signal_under_load TERM
+    nothing_left
+fi
 signal_under_load KILL
 expect 3 '' recover KILL/runs -t topology.yaml
 nothing_left

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 100 s
+# takes: 70 s
 # Runs are broken in several ways, and the command that Ordeal then names is run as it was printed.
 # tests/lab/remedies.sh has the commands that need a lab, and test_fingerprint_* those for leftovers.
+# EXTENT=full: also after the death of the orchestrator, which ci_clean_up.sh recovers from too.
 # shellcheck disable=SC2016 # the backquotes are those of the messages
 . tests/support/loopback_cluster.sh "$@"
 PATH=$programs:$bin:$PATH
@@ -157,8 +158,11 @@ a_report_could_not_be_written() {
 }
 
 until_ok is_synchronous
-for case in ${CASES:-all_servers_were_down the_orchestrator_died the_emergency_stop_was_used a_fault_is_still_active \
-    replay_is_paused the_saved_state_is_damaged a_report_could_not_be_written}; do
+cases=(all_servers_were_down)
+! in_full || cases+=(the_orchestrator_died)
+cases+=(the_emergency_stop_was_used a_fault_is_still_active replay_is_paused the_saved_state_is_damaged
+    a_report_could_not_be_written)
+for case in ${CASES:-${cases[*]}}; do
     "$case"
     echo "ok: $case"
 done

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 90 s
+# takes: 35 s
 # The phases of outages of real servers. This script acts as their HA manager.
+# EXTENT=full: also redo in single-user mode, and before a promotion.
 verify=$(<tests/support/time_spent.py)
 . tests/support/loopback_cluster.sh "$@"
 
@@ -59,6 +60,7 @@ spent file_sync
 spent redo volume/db1/log
 says 'largest phase: redo'
 says 'with max_wal_size = 1GB, checkpoint_timeout = 5min'
+in_full || exit 0
 
 write_wal
 run_killing everything recover_single 2m

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 35 s
 # Each user of the life cycle takes a fault from its injection to its undo, against real agents.
+# A variant of tests/lab/run_killed.sh and of remedies.sh and ci_clean_up.sh in ../cli.
 . tests/support/loopback_cluster.sh "$@"
 
 fail() {

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 90 s
 # How commands reach agents through SSH: the choice of the way, failed logins, and lost connections.
 # One sshd and two agents run in namespaces of this script; there is no database.
+# A variant of tests/lab/staging/ssh_only.sh, with the failed logins of ../ssh/hosts.sh and keys.sh.
 [ "$$" -eq 1 ] || exec unshare --net --mount --pid --fork --kill-child --mount-proc "$0" "$@"
 . tests/support/lab.sh "$1" unused
 trap 'status=$?; rm -rf "$work"; exit $status' EXIT
