@@ -18,8 +18,7 @@ stock() {
 }
 
 remedy() {
-    sed 's/watchdog: no/watchdog: yes/' topologies/lab-patroni.yaml >"$work/lab.yaml"
-    lab_up -t "$work/lab.yaml"
+    lab_up -t topologies/lab-patroni-watchdog.yaml
     start_drive_probes
     certify 0 --profile full --without archive --risk-all-data
     untested archive wal-drive cluster-backup

@@ -4,7 +4,7 @@
 #
 # usage: tests/soak/limits.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-limits-$$"
-. tests/support/consumers.sh
+. tests/support/outcomes.sh
 
 lab_with() { # SED-SCRIPT [LAB]
     sed "$1" "topologies/lab-${2-quorum}.yaml" >"$work/lab.yaml"
@@ -62,11 +62,10 @@ YAML
 }
 
 case_profile() {
-    lab_up
-    expect 0 "$ordeal" run limits -t "$topology" -o "$work/profile"
+    run_as_documented limits
     cat "$work/out"
     says 'idle connections +at least [0-9]+ .* limited by max_connections'
-    [ "$(grep -c '<svg' "$work/profile/report.html")" -ge 4 ] || fail "a plot is missing"
+    [ "$(grep -c '<svg' "$run/report.html")" -ge 4 ] || fail "a plot is missing"
 }
 
 case_server_swap() {

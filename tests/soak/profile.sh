@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# A shipped profile on the shipped lab that is made for it: all of it must pass.
+# A shipped profile on the lab that scenarios/README.md names: all of it must pass.
 #
 # usage: tests/soak/profile.sh BUILD PROFILE [FOLDER [ARCHIVER]]
 #        ARCHIVER, for profile archive: wal-g (on S3), its double, or pgbackrest; else what the lab finds
 # environment: MANAGER   the lab's HA manager instead of the lab file's, such as patroni
 . tests/support/lab.sh "$1" "t-profile-$$"
+. tests/support/outcomes.sh
 profile=$2 run=${3:-$work/run} archiver=${4-}
-declare -A made_for=([node]=node [connections]=pooler [contention]=contention [archive]=archive [store]=archive-s3)
-file=topologies/lab-${made_for[$profile]}.yaml
+file=topologies/lab-$(tests/support/outcomes.py lab "$profile").yaml
 tool=auto
 
 case $archiver in
@@ -22,9 +22,13 @@ esac
 if grep -q 'storage: s3' "$file"; then
     PATH=$PATH:/var/cache/ordeal/bin command -v versitygw >/dev/null || skip "versitygw is not installed: make s3 builds it"
 fi
-sed "s#tool: auto#tool: $tool#" "$file" >"$work/lab.yaml"
-lab_up -t "$work/lab.yaml" ${MANAGER:+--manager "$MANAGER"}
-expect 0 "$ordeal" run "scenarios/$profile.yaml" -t "$labs/$lab/topology.yaml" -o "$run"
+if [ -z "$archiver${MANAGER-}" ]; then
+    documented_run=$run run_as_documented "$profile"
+else
+    sed "s#tool: auto#tool: $tool#" "$file" >"$work/lab.yaml"
+    lab_up -t "$work/lab.yaml" ${MANAGER:+--manager "$MANAGER"}
+    expect 0 "$ordeal" run "scenarios/$profile.yaml" -t "$topology" -o "$run"
+fi
 cat "$work/out"
 
 # What the contention is named for, and how soon.
