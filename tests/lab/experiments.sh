@@ -7,12 +7,7 @@
 #
 # usage: tests/lab/experiments.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-experiments-$$"
-. tests/support/consumers.sh
-
-experiment() { # LAB SCENARIO
-    lab_up -t "topologies/lab-$1.yaml"
-    expect 0 "$ordeal" run -v "$2" -t "$topology" -o "$work/$2"
-}
+. tests/support/outcomes.sh
 
 # shows LABEL CONDITION: in awk, about that row of the printed table; a and b are its first two steps
 shows() {
@@ -26,35 +21,36 @@ shows() {
 version_from() { [ "$(sql n1 'SHOW server_version_num')" -ge "${1}0000" ]; }
 
 case_pooler() {
-    experiment pooler pooled-connection-memory
+    run_as_documented pooled-connection-memory -v
     shows 'private memory per connection (MiB)' 'b > 0 && a > 4 * b'
 }
 
 case_update_latency() {
-    experiment contention multixact-contention
+    documented_lab_up contention
+    expect 0 "$ordeal" run -v multixact-contention -t "$topology" -o "$work/multixacts"
     shows 'estimated update latency (s)' 'a >= 50'
     shows 'member page reads (1/s)' 'a > 0'
 }
 
 case_parallel_join() {
-    experiment contention parallel-query-memory
+    run_as_documented parallel-query-memory -v
     shows 'memory of all sessions (MiB)' 'a > 0 && b > 2 * a'
 }
 
 case_many_tables() {
-    experiment contention vacuum-many-tables
+    run_as_documented vacuum-many-tables -v
     ! version_from 14 || shows 'catalog cache (MiB)' 'a > 2'
     ! version_from 15 || shows 'freed but retained for statistics (MiB)' 'a >= 0.3'
 }
 
 case_slow_disk() {
-    experiment contention slow-disk-checkpoints
+    run_as_documented slow-disk-checkpoints -v
     shows 'time per checkpoint (ms)' 'a > 0 && b > 2 * a'
     shows 'updates (1/s)' 'b > 0 && a > 2 * b'
 }
 
 case_index_passes() {
-    experiment contention vacuum-index-passes
+    run_as_documented vacuum-index-passes -v
     if version_from 17; then
         shows 'index passes' 'a == 1 && b == 1'
     else

@@ -7,7 +7,7 @@
 # patroni-freeze can really lose commits (standby_follows_late in patroni_defects.sh).
 # EXTENT=full: also the profile smoke.
 . tests/support/lab.sh "$1" "t-profiles-$$"
-. tests/support/patroni.sh
+. tests/support/outcomes.sh
 
 but_watchdog() { grep -vE '^ *(#|name:|watchdog:)' "topologies/$1"; }
 diff <(but_watchdog lab-patroni.yaml) <(but_watchdog lab-patroni-watchdog.yaml) || fail "the labs differ in more than the watchdog"
@@ -15,8 +15,13 @@ diff <(but_watchdog lab-patroni.yaml) <(but_watchdog lab-patroni-watchdog.yaml) 
 profiles=patroni
 ! in_full || profiles='smoke patroni'
 for profile in ${2-$profiles}; do
-    lab_up -t topologies/lab-patroni-watchdog.yaml
-    run_expecting 0 "$profile" "$profile"
+    if [ "$profile" = patroni ]; then
+        run_as_documented patroni
+        junit_agrees "$run" 0
+    else
+        lab_up -t topologies/lab-patroni-watchdog.yaml
+        run_expecting 0 "$profile" "$profile"
+    fi
     sed 's/^/table: /' "$work/out"
     expect 0 "$ordeal" lab down --name "$lab"
 done

@@ -6,22 +6,27 @@
 # The profile `consumers` passes with failover slots.
 # EXTENT=full: also with Patroni's permanent slots.
 . tests/support/lab.sh "$1" "t-consumers-$$"
-. tests/support/consumers.sh
+. tests/support/outcomes.sh
 installed postgresql-18
 
-profile_passes() { # LAB
-    lab_up -t "$1"
-    expect 0 "$ordeal" doctor -t "$topology"
-    expect 0 "$ordeal" run consumers -t "$topology" -o "$work/$1"
+all_passed() {
     [ "$(grep -cE '^[a-z-]+ +pass ' "$work/out")" = 6 ] || fail "a scenario was skipped"
     no_logical_slots || fail "a slot is left"
-    grep -hA1 '^  change-stream\|^  reads' "$work/$1"/*/summary.txt
+    grep -hA1 '^  change-stream\|^  reads' "$run"/*/summary.txt
 }
 
-case_native() { profile_passes consumers; }
+case_native() {
+    documented_lab_up consumers
+    expect 0 "$ordeal" doctor -t "$topology"
+    run_as_documented consumers
+    all_passed
+}
 
 case_patroni() {
-    profile_passes consumers-patroni
+    lab_up -t consumers-patroni
+    expect 0 "$ordeal" doctor -t "$topology"
+    run_expecting 0 patroni consumers
+    all_passed
     ! patronictl show-config | grep 'ordeal_\|^slots' || fail "Patroni's entry is left"
 }
 

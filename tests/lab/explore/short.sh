@@ -6,9 +6,9 @@
 # correct.sh explores for longer.
 . tests/support/lab.sh "$1" "t-short-$$"
 . tests/support/explore.sh
+. tests/support/outcomes.sh
 
-lab_up -t topologies/lab-quorum.yaml
-expect 0 "$ordeal" run degraded -t "$topology" -o "$work/degraded"
+run_as_documented degraded
 for seed in 1 2 3 4; do
     explore 0 "seed-$seed" --for 1s --seed "$seed" # the first schedule always runs to its end
     explored 'e["passed"] == e["schedules"] == 1'

@@ -9,6 +9,7 @@
 #
 # usage: tests/lab/wal-g/profile.sh BUILD [SCENARIO]
 . tests/support/lab.sh "$1" "t-walg-profile-$$"
+. tests/support/outcomes.sh
 
 kinds=plain
 if command -v wal-g >/dev/null; then
@@ -19,12 +20,17 @@ else
 fi
 
 for kind in $kinds; do
-    lab_up -t topologies/lab-archive.yaml
+    documented_lab_up archive
     if [ "$kind" = encrypted ]; then
         prepare_wal_g n1 n2 n3 c1
         configure 'n1 n2 n3 c1' "$pgp"
     fi
-    expect 0 "$ordeal" run "scenarios/${2:-archive}.yaml" -t "$labs/$lab/topology.yaml" -o "$work/$kind"
+    documented_run=$work/$kind
+    if [ -z "${2-}" ]; then
+        run_as_documented archive
+    else
+        run_expecting 0 "$kind" "scenarios/$2.yaml"
+    fi
     [ -n "$(find "$work/$kind" -name archive.jsonl)" ] || fail "$kind: no archive was read"
     grep -rqE --include=journal.ndjson '"through": ?"wal-g"' "$work/$kind" && read=encrypted || read=plain
     [ $read = "$kind" ] || fail "the $kind archive was read like one that is $read"
