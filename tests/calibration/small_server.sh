@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 65 s
+# takes: 45 s
 # alone: it compares measured times
 # Ordeal does not cause the outage that it measures. The reference is one client that logs in and
 # writes once a second: on a server with half a core, and on one whose logins take a second.
-# EXTENT=full: also the slow logins.
+# EXTENT=full: also a crash restart, and the slow logins.
 #
 # usage: tests/calibration/small_server.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "small-$$"
@@ -122,8 +122,8 @@ the_topology
 behind n1 'CREATE TABLE other (n int); GRANT INSERT ON other TO ordeal_load'
 cases=("${@:2}")
 if [ "${#cases[@]}" -eq 0 ]; then
-    cases=(hang crash_restart)
-    ! in_full || cases+=(delayed_logins starved_logins)
+    cases=(hang)
+    ! in_full || cases+=(crash_restart delayed_logins starved_logins)
 fi
 for case in "${cases[@]}"; do
     "$case"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 240 s
+# takes: 170 s
 # The proof that a fault bites, turned off on purpose: injections do nothing and report that all is well. Then every
 # registered fault is inconclusive, and so is a run; with nothing turned off the same commands say that it bit.
+# EXTENT=full: all stress workloads of the client node, not only two.
 . tests/support/lab.sh "$1/variants/kill" "t-noeffect-$$"
 
 . tests/support/faults/examples.sh
@@ -27,6 +28,7 @@ tests/support/faults/list_examples "$ordeal" quick_command >"$work/examples"
 skip_injections
 while read -ru 3 fault target _ _ needs command; do
     reason=$(unmet_need "$needs") && echo "not run: $fault: $reason" && continue
+    in_full || [[ $target != c1 || $fault == postgres.@(connect-storm|write-load) ]] || continue
     # shellcheck disable=SC2086
     expect 2 "$ordeal" $command -t "$topology"
     says "$target: $fault: absent"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 50 s
 # The installed orchestrator tests a remote cluster as the user nobody, without a home directory,
 # unable to lock memory or raise its priority, and with nothing writable but its working directory.
+# It is a variant of the ordinary user's failover in tarball.sh.
 . tests/support/lab.sh "$1" unused
 root=$(mktemp -d -p /var/tmp)
 cluster=$PWD/tests/support/external/cluster.sh

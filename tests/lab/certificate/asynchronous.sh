@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 130 s
+# takes: 100 s
 # A cluster with asynchronous replication loses commits and fails, whatever its topology promises.
-# EXTENT=full: also under Patroni.
+# EXTENT=full: also with the promise `quorum`, and under Patroni.
 #
 # usage: tests/lab/certificate/asynchronous.sh BUILD [MANAGER]
 . tests/support/lab.sh "$1" "t-certify-async-$$"
@@ -31,7 +31,7 @@ manual() {
         sql $node "ALTER SYSTEM SET synchronous_standby_names = ''"
         sql $node 'SELECT pg_reload_conf()' >/dev/null
     done
-    loses_under quorum 's/promote: safe/promote: allow-loss/'
+    ! in_full || loses_under quorum 's/promote: safe/promote: allow-loss/'
     loses_under local 's/promote: safe/promote: allow-loss/'
     verify 1
     says '^FAIL'

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 170 s
+# takes: 125 s
 # limit: 1200 s
 # Clusters on which change-stream and reads must fail.
+# EXTENT=full: change-stream also fails for gaps.
 . tests/support/lab.sh "$1" "t-findings-$$"
 . tests/support/consumers.sh
 
@@ -67,4 +68,6 @@ case_stale_endpoint() {
     head -n 2 "$work/out"
 }
 
-run_cases slot-created-anew phantom stale-endpoint -- "${@:2}"
+cases=(phantom stale-endpoint)
+! in_full || cases+=(slot-created-anew)
+run_cases "${cases[@]}" -- "${@:2}"

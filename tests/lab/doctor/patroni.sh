@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 90 s
 # `ordeal doctor` on the Patroni lab: as it is, then with real defects.
+# It is a variant of quorum.sh with another manager.
 . tests/support/lab.sh "$1" "t-doctor-patroni-$$"
 . tests/support/patroni.sh
 . tests/support/doctor.sh

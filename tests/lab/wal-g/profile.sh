@@ -2,10 +2,10 @@
 # SPDX-License-Identifier: MIT
 # tier: full
 # alone: WAL-G needs two cores to fetch segments much faster than the lab archives them
-# takes: 300 s
+# takes: 190 s
 # limit: 3600 s
-# The profile `archive` passes with the real WAL-G or, if that is not installed, with pgBackRest.
-# EXTENT=full: also with WAL-G's PGP encryption.
+# Four scenarios of the profile `archive` pass with the real WAL-G or, if that is not installed, with pgBackRest.
+# EXTENT=full: the whole profile, with its other two failovers and the hung archiver; also with WAL-G's PGP encryption.
 #
 # usage: tests/lab/wal-g/profile.sh BUILD [SCENARIO]
 . tests/support/lab.sh "$1" "t-walg-profile-$$"
@@ -26,10 +26,14 @@ for kind in $kinds; do
         configure 'n1 n2 n3 c1' "$pgp"
     fi
     documented_run=$work/$kind
-    if [ -z "${2-}" ]; then
+    if [ -n "${2-}" ]; then
+        run_expecting 0 "$kind" "scenarios/$2.yaml"
+    elif in_full; then
         run_as_documented archive
     else
-        run_expecting 0 "$kind" "scenarios/$2.yaml"
+        grep -vE -e '- archive-(hang|.*primary-kill)$' scenarios/archive.yaml >"$work/part.yaml"
+        run_expecting 0 "$kind" "$work/part.yaml"
+        says '^disaster +pass'
     fi
     [ -n "$(find "$work/$kind" -name archive.jsonl)" ] || fail "$kind: no archive was read"
     grep -rqE --include=journal.ndjson '"through": ?"wal-g"' "$work/$kind" && read=encrypted || read=plain
