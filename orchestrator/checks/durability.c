@@ -480,9 +480,7 @@ static void name_doubts(struct durability *d)
                     "fault, minimum %" PRId64,
                     count_text(d->arena, d->exposure.at_stake, "commit"), d->minimum_exposure);
     else if (d->exposure.silent_ns > 0 && d->exposure.at_stake > 0)
-        reasons_add(&d->doubtful,
-                    "only probes wrote: the workload committed nothing in the %.1f s before the "
-                    "fault",
+        reasons_add(&d->doubtful, "the workload committed nothing in the %.1f s before the fault",
                     in_ms(d->exposure.silent_ns) / 1000);
 }
 

@@ -564,7 +564,7 @@ static const struct calibration rows[] = {
      UNCLEAR("too little load: 0 commits")},
     {.planted = "workload stopped 1.2 s before the fault, probes went on",
      .plant = only_probes_write,
-     UNCLEAR("only probes wrote")},
+     UNCLEAR("the workload committed nothing in the 1.0 s")},
     {.planted = "less at stake than the scenario asks for",
      .plant = ten_thousand_at_stake,
      UNCLEAR("minimum 10000")},

@@ -2,6 +2,10 @@
 /*
  * The faults' start times are sorted before the pass. For each acknowledgment, a binary search
  * finds the next fault, and the commit counts for every fault that starts within a second of it.
+ *
+ * The workload itself must have committed before the first fault that takes the primary. A fault
+ * that is still active then, such as a partition from the standbys, may have stopped the commits,
+ * so those before it count too. If no fault takes the primary, those before any fault count.
  */
 #include "orchestrator/analysis/ledger/exposure.h"
 
@@ -16,9 +20,10 @@
 struct counting {
     struct exposure exposure;
     enum ledger_level promised;
-    int64_t window_ns;   /* see workload_window_ns() */
-    struct series times; /* at which the faults start, sorted */
-    uint64_t *acked;     /* for each of those */
+    int64_t window_ns;        /* see workload_window_ns() */
+    struct series times;      /* at which the faults start, sorted */
+    uint64_t *acked;          /* for each of those */
+    struct series needs_load; /* the workload must commit before one of these times */
 };
 
 static uint64_t best_of_step(const struct exposure *exposure, const char *step)
@@ -46,6 +51,43 @@ static uint64_t at_stake(const struct record *record, const struct exposure *exp
     return least == UINT64_MAX ? best_of_step(exposure, NULL) : least;
 }
 
+static bool takes_primary(const struct record *record, const struct injected *fault)
+{
+    struct run_expect expect = step_expects(record, fault->step);
+
+    return fault->switchover || expect.failover == FAILOVER_YES || expect.writes == WRITES_RETURN;
+}
+
+static int64_t active_until_ns(const struct injected *fault)
+{
+    if (!fault->holds)
+        return fault->f1_ns;
+    return fault->undone_ns != 0 ? fault->undone_ns : INT64_MAX;
+}
+
+static struct series times_that_need_load(const struct analysis *analysis, int64_t window_ns)
+{
+    struct series times = {.arena = analysis->arena};
+    int64_t taken_ns = INT64_MAX;
+
+    EACH (fault, analysis->faults)
+        if (fault->placed && fault->f0_ns < taken_ns && takes_primary(analysis->record, fault))
+            taken_ns = fault->f0_ns;
+    EACH (fault, analysis->faults)
+        if (fault->placed && fault->f0_ns <= taken_ns &&
+            (taken_ns == INT64_MAX || active_until_ns(fault) > taken_ns - window_ns))
+            series_add(&times, fault->f0_ns);
+    series_sort(&times);
+    return times;
+}
+
+static bool is_shortly_before(const struct series *times, int64_t at_ns, int64_t window_ns)
+{
+    size_t next = series_find(times, at_ns);
+
+    return next < times->count && at_ns > times->values[next] - window_ns;
+}
+
 static void *begin_pass(struct analysis *analysis)
 {
     struct arena *arena = analysis->arena;
@@ -66,6 +108,7 @@ static void *begin_pass(struct analysis *analysis)
             series_add(&counting->times, fault->f0_ns);
         }
     series_sort(&counting->times);
+    counting->needs_load = times_that_need_load(analysis, counting->window_ns);
     return counting;
 }
 
@@ -79,8 +122,8 @@ static void add_outcome(void *state, const struct walk *walk)
         walk->client->role == LEDGER_DIRECT)
         return;
     size_t next = series_find(times, done_ns);
-    if (walk->client->role == LEDGER_WORKLOAD && next < times->count &&
-        done_ns > times->values[next] - counting->window_ns)
+    if (walk->client->role == LEDGER_WORKLOAD && counting->exposure.silent_ns > 0 &&
+        is_shortly_before(&counting->needs_load, done_ns, counting->window_ns))
         counting->exposure.silent_ns = 0;
     if (walk->client->level >= counting->promised)
         for (size_t i = next; i < times->count && times->values[i] - done_ns < NS_PER_SECOND; i++)

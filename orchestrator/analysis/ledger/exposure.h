@@ -18,7 +18,7 @@ struct exposure {
      * and then the least of these.
      */
     uint64_t at_stake;
-    /* The workload had no commit for this long before every fault; 0: it had one, or no clients. */
+    /* No workload commit for this long before the faults that need one; 0: one, or no clients. */
     int64_t silent_ns;
 };
 

@@ -553,18 +553,62 @@ START_TEST(each_failover_has_its_own_exposure)
 }
 END_TEST
 
-START_TEST(the_workload_may_pause_before_one_fault)
+enum { SECOND_MS = 8500 };
+
+/* What two steps expect of the writes, and the fault before which only the probes commit. */
+static struct run_builder *paused(const char *first, const char *second, int64_t before_ms)
 {
-    struct run_builder *run = run_standard(&(struct run_plan){.second_ms = 8500});
+    struct run_builder *run = run_standard(
+        &(struct run_plan){.second_ms = SECOND_MS,
+                           .expect = first == NULL ? NULL : json_pack("{s:s}", "writes", first),
+                           .second_expect = json_pack("{s:s}", "writes", second)});
 
     for (size_t i = 0; i < run->ledgers[0].count; i++) {
         struct ledger_record *at = &run->ledgers[0].records[i];
 
         if (at->kind == LEDGER_OUTCOME && at->client <= RUN_WORKLOAD &&
-            at->done_ns <= run_client_ns(RUN_FAULT_MS))
+            at->done_ns > run_client_ns(before_ms - 1100) &&
+            at->done_ns <= run_client_ns(before_ms))
             at->class = LEDGER_IN_DOUBT;
     }
-    expect(run, VERDICT_PASS, NULL);
+    return run;
+}
+
+START_TEST(the_workload_must_commit_before_the_primary_is_taken)
+{
+    const char *reason = "the workload committed nothing in the 1.0 s before the fault";
+
+    expect(paused(NULL, "any", RUN_FAULT_MS), VERDICT_INCONCLUSIVE, reason); /* failover: yes */
+    expect(paused("return", "return", RUN_FAULT_MS), VERDICT_INCONCLUSIVE, reason);
+    expect(paused("any", "return", SECOND_MS), VERDICT_INCONCLUSIVE, reason);
+}
+END_TEST
+
+START_TEST(the_workload_may_pause_before_other_faults)
+{
+    expect(paused("any", "return", RUN_FAULT_MS), VERDICT_PASS, NULL);
+    expect(paused("return", "return", SECOND_MS), VERDICT_PASS, NULL);
+    expect(paused("any", "any", RUN_FAULT_MS), VERDICT_PASS, NULL);
+}
+END_TEST
+
+static struct run_builder *paused_by_a_fault(int64_t undone_ms)
+{
+    struct run_builder *run = paused("any", "return", SECOND_MS);
+
+    json_object_set_new(run_find_where(run, "fault.injected", "uid", "kill-n1"), "holds",
+                        json_true());
+    json_object_set_new(run_find_where(run, "fault.undone", "uid", "kill-n1"), "undone_ns",
+                        json_integer(run_node_ns("n1", undone_ms)));
+    return run;
+}
+
+/* As in standbys-cut-and-primary-kill. */
+START_TEST(an_active_fault_may_stop_the_workload)
+{
+    expect(paused_by_a_fault(SECOND_MS + 500), VERDICT_PASS, NULL);
+    expect(paused_by_a_fault(SECOND_MS - 500), VERDICT_PASS, NULL);
+    expect(paused_by_a_fault(SECOND_MS - 1500), VERDICT_INCONCLUSIVE, "committed nothing");
 }
 END_TEST
 
@@ -640,5 +684,7 @@ TEST_MAIN("check durability", 60, NULL, NULL, whole_run_passes, lost_tail, a_tai
           asynchronous_tail_of_a_restart, lost_on_a_branch, lost_without_a_position,
           recovery_point_is_that_of_the_oldest_loss, below_a_local_promise,
           nothing_was_acknowledged, exposure_at_the_minimum, each_failover_has_its_own_exposure,
-          the_workload_may_pause_before_one_fault, probes_of_standbys_are_not_aborted_commits,
-          a_rejected_write_must_be_absent, figures_say_what_was_verified)
+          the_workload_must_commit_before_the_primary_is_taken,
+          the_workload_may_pause_before_other_faults, an_active_fault_may_stop_the_workload,
+          probes_of_standbys_are_not_aborted_commits, a_rejected_write_must_be_absent,
+          figures_say_what_was_verified)
