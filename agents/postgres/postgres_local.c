@@ -18,6 +18,7 @@
 #include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "lib/os/container.h"
+#include "lib/os/container_data.h"
 #include "lib/os/owner.h"
 #include "lib/pg/conninfo.h"
 #include "lib/pg/slot_name.h"
@@ -140,9 +141,7 @@ const char *postgres_command(struct arena *arena, const char *command, const cha
 
 const char *postgres_inner_data(const struct session *session)
 {
-    const struct session_database *database = &session->database;
-
-    return database->container_data != NULL ? database->container_data : database->data;
+    return container_inner_data(session->database.data, session->database.container_data);
 }
 
 const char *postgres_path(struct arena *arena, const struct session *session, const char *path)

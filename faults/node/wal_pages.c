@@ -11,6 +11,7 @@
 #include "lib/base/owned.h"
 #include "lib/kernel/proc.h"
 #include "lib/os/container.h"
+#include "lib/os/container_data.h"
 #include "lib/os/owner.h"
 #include "lib/os/process.h"
 #include "lib/pg/pg_processes.h"
@@ -33,7 +34,7 @@ enum status wal_programs(struct arena *arena, const char *data_directory, const 
 
 static const char *inner_data(const struct fault_context *context)
 {
-    return context->container_data != NULL ? context->container_data : context->data_directory;
+    return container_inner_data(context->data_directory, context->container_data);
 }
 
 static enum status run(const char *const *argv, const struct fault_context *context,

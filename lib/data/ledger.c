@@ -8,8 +8,7 @@
 
 #include "lib/base/crc32c.h"
 #include "lib/base/owned.h"
-
-enum { READ_AHEAD = 32 }; /* records */
+#include "lib/data/ledger_prefetch.h"
 
 static const char magic[16] = "ordeal-ledger-1\n";
 
@@ -215,8 +214,7 @@ static enum status scan(const char *path, struct ledger *ledger, ledger_visitor 
         const struct ledger_record *record = &ledger->records[ledger->count];
         if (ledger->count % LEDGER_BLOCK == 0)
             ledger_release(ledger, ledger->count);
-        if (ledger->count + READ_AHEAD < room) /* hardware prefetch stays within a page */
-            __builtin_prefetch(record + READ_AHEAD);
+        ledger_prefetch(record, room - ledger->count);
         if (ledger_crc(record) != record->crc)
             break;
         if (!in_range(record, ledger->header.node_count))

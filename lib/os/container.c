@@ -28,6 +28,7 @@
 #include "lib/data/array.h"
 #include "lib/kernel/mounts.h"
 #include "lib/kernel/proc.h"
+#include "lib/os/container_data.h"
 #include "lib/os/owner.h"
 
 enum { STATUS_SIZE = 16384, NAME_SIZE = 64, ID_DIGITS = 64 };
@@ -241,7 +242,7 @@ const char *container_inner_path(struct arena *arena, pid_t container, const cha
 const char *container_server_path(struct arena *arena, const char *data_directory,
                                   const char *container_data, const char *path)
 {
-    const char *base = container_data != NULL ? container_data : data_directory;
+    const char *base = container_inner_data(data_directory, container_data);
     const char *joined = path[0] == '/' ? path : arena_printf(arena, "%s/%s", base, path);
 
     if (container_data == NULL)

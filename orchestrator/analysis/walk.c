@@ -3,7 +3,9 @@
 
 #include <string.h>
 
-enum { FIRST_TABLE = 256, FIRST_CLIENTS = 64, READ_AHEAD = 32 };
+#include "lib/data/ledger_prefetch.h"
+
+enum { FIRST_TABLE = 256, FIRST_CLIENTS = 64 };
 
 static unsigned walks;
 
@@ -173,8 +175,7 @@ static void read_record(struct walk *walk)
     const struct record_ledger *file = &walk->record->ledgers[walk->file];
     const struct ledger_record *stored = &file->ledger.records[walk->next++];
 
-    if (walk->next + READ_AHEAD < walk->block_end) /* hardware prefetch stays within a page */
-        __builtin_prefetch(stored + READ_AHEAD);
+    ledger_prefetch(stored, walk->block_end - walk->next);
     walk->at = stored;
     if (file->shift_ns == 0)
         return;

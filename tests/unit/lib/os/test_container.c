@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "lib/os/container.h"
+#include "lib/os/container_data.h"
 #include "tests/support/commands.h"
 #include "tests/support/container.h"
 #include "tests/support/suite.h"
@@ -138,8 +139,16 @@ START_TEST(a_command_has_the_user_and_environment_of_the_container)
     ck_assert_str_eq(run_in(-1, "id"), "the container of PostgreSQL is not running");
 }
 END_TEST
+START_TEST(a_server_names_its_data_directory_from_inside)
+{
+    ck_assert_str_eq(container_inner_data("/srv/data", "/volume/data"), "/volume/data");
+    ck_assert_str_eq(container_inner_data("/srv/data", NULL), "/srv/data");
+}
+END_TEST
+
 TEST_MAIN("container", 60, setup, teardown, a_container_is_found_anew_by_its_data_directory,
           another_container_with_the_volume_is_not_the_member,
           a_server_on_the_host_is_in_no_container, a_pod_is_not_supported,
           the_monitor_is_the_nearest_ancestor_on_the_host, pids_are_translated,
-          links_stay_within_the_container, a_command_has_the_user_and_environment_of_the_container)
+          links_stay_within_the_container, a_command_has_the_user_and_environment_of_the_container,
+          a_server_names_its_data_directory_from_inside)
