@@ -103,7 +103,7 @@ enum status stress_supported(const struct fault_context *context, const struct f
     struct stress stress = plan(arena, context, params);
     if (stress.unsupported != NULL) {
         error_set(err, STATUS_UNSUPPORTED, "%s", stress.unsupported);
-        error_hint(err, "Remove the step, or mark it as optional.");
+        error_hint(err, "Choose another test, or mark the step as optional in your own scenario.");
         return STATUS_UNSUPPORTED;
     }
     storm.clients = count_clients(&stress);

@@ -30,7 +30,8 @@ static const struct run_part *const agent_parts[] = {
 static const struct run_access through_agents = {
     .parts = agent_parts,
     .names_members = true,
-    .lack_hint = "Use a topology that has what the step needs, or remove the step.",
+    .lack_hint =
+        "Use a topology that has what the step needs, or another test from `ordeal scenarios`.",
     .survey = step_survey,
     .fit_load = load_fit_to_topology,
 };

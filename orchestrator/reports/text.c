@@ -417,9 +417,7 @@ void text_figures(const struct text *text)
     if (figures->availability.measured)
         put_outage(text, &figures->availability);
     RECORD_EACH (result->analysis->record, action_watched, watched)
-        text_entry(text, "watched",
-                   "%.1f s after the last action, the last %.1f s without an outage",
-                   (double) watched->ms / 1000, (double) watched->quiet_ms / 1000);
+        text_entry(text, "watched", "%.1f s after the last action", (double) watched->ms / 1000);
     put_time_spent(text, &figures->availability);
     put_brownouts(text, &figures->availability);
     if (figures->commits.counted)

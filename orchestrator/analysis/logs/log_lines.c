@@ -71,15 +71,15 @@ static size_t choose(const struct record *record, struct log_index *index, size_
 static const char *text_of(struct arena *arena, int fd, const struct log_entry *entry)
 {
     size_t length = entry->length < LOG_LINE_BYTES ? entry->length : LOG_LINE_BYTES;
-    char *text = arena_alloc(arena, length + 1);
-    ssize_t got = pread(fd, text, length, entry->offset);
+    char shown[LOG_LINE_BYTES + 1];
+    char line[LOG_LINE_BYTES + 2] = ""; /* one byte more than fits shows that the line goes on */
+    ssize_t got = pread(fd, line, length + (length < entry->length), entry->offset);
 
     for (ssize_t i = 0; i < got; i++)
-        if (iscntrl((unsigned char) text[i]))
-            text[i] = ' ';
-    if (length < entry->length)
-        memset(text + length - 3, '.', 3);
-    return utf8_repair(text);
+        if (iscntrl((unsigned char) line[i]))
+            line[i] = ' ';
+    utf8_print(shown, sizeof shown, "%s", line);
+    return arena_strdup(arena, shown);
 }
 
 /* --- one file --------------------------------------------------------------------------------- */

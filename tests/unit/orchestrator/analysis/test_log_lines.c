@@ -190,8 +190,22 @@ START_TEST(statements_that_differ_in_literals_are_repeats)
 }
 END_TEST
 
+START_TEST(a_long_line_is_cut_after_a_word)
+{
+    const char *start = arena_printf(arena, "LOG: %0*d", LOG_LINE_BYTES - 16, 0);
+
+    write_log("n1-postgresql.log",
+              arena_printf(arena, "%s checkpoint\n%s checkpoints\n", start, start));
+    const struct log_file *log = read_logs().items;
+
+    ck_assert_uint_eq(log->count, 2);
+    ck_assert_str_eq(log->items[0].text + strlen(start), " checkpoint");
+    ck_assert_str_eq(log->items[1].text + strlen(start), " ...");
+}
+END_TEST
+
 TEST_MAIN("log lines", 60, setup, teardown, every_format_and_zone_gives_the_time_of_the_run,
           a_wall_clock_that_is_ahead_is_corrected, the_kernel_of_a_lab_is_shown_once,
           an_oom_kill_shows_its_cause_and_its_victim, links_and_pipes_are_not_read,
           a_long_log_keeps_what_is_severe_rare_or_near_a_fault,
-          statements_that_differ_in_literals_are_repeats)
+          statements_that_differ_in_literals_are_repeats, a_long_line_is_cut_after_a_word)

@@ -87,6 +87,7 @@ START_TEST(a_dcs_member_must_be_spare_and_a_target)
 {
     prepare("", FREEZE_DCS);
     expect_unsupported("no node with the role dcs");
+    ASSERT_SAYS("or another test from `ordeal scenarios`");
     prepare(OBSERVED "power:\n" SIM_NODES(DCS(1)), FREEZE_DCS);
     expect_unsupported("knows of no DCS");
     prepare(OBSERVED "power:\n" SIM_NODES(DCS(1)), FREEZE_DCS);

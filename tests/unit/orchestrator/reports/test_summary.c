@@ -161,8 +161,17 @@ START_TEST(every_format_is_written)
 }
 END_TEST
 
+START_TEST(the_watch_does_not_deny_short_outages)
+{
+    run_event_in_time(run, 9000, "action.watched",
+                      json_pack("{s:i, s:i}", "ms", 4000, "quiet_ms", 2200));
+    ck_assert_ptr_nonnull(strstr(summary(), " 4.0 s after the last action\n"));
+}
+END_TEST
+
 TEST_MAIN("summary", 60, setup, teardown, a_pass_lists_only_the_checks_that_count,
           a_baseline_has_no_outage_and_nothing_aborted, a_failure_leads_with_its_reason,
           a_refusal_lists_no_check, a_run_that_was_cut_off_has_its_figures,
           a_leftover_has_its_remedy, a_skipped_step_is_named, it_fits_however_much_went_wrong,
-          the_full_report_has_the_evidence, color_for_a_terminal, every_format_is_written)
+          the_full_report_has_the_evidence, color_for_a_terminal, every_format_is_written,
+          the_watch_does_not_deny_short_outages)
