@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: soak
+# tier: full
 # takes: 25 s
 # alone: it measures the time from a death to the undo
 # A fault never outlives its lease: the orchestrator killed, the agent killed, the guardian killed, and the power cut
 # while a fault holds. Each time the node comes back clean by itself.
-# A variant of tests/contract/kill_table.sh, with the regular build.
 . tests/support/lab.sh "$1" "t-lease-$$"
 
 topology=$labs/$lab/topology.yaml

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 140 s
+# takes: 190 s
 # Writes that keep failing or hanging behind HAProxy and PgBouncer, beside an independent client.
-# EXTENT=full: also a rotation, more pools and hangs, a distant server, and stand-ins for Aurora and RDS Proxy.
+# EXTENT=full: also more pools and hangs, a distant server, and stand-ins for Aurora and RDS Proxy.
 # usage: first_attempts.sh BUILD [CASE...]
-. tests/support/url_cases.sh "$1" clean mixed-pool frozen \
-    + rotation stale-pool poisoned-pool frozen-closed distant-rotation silent-host forwarding pinning -- "${@:2}"
+. tests/support/url_cases.sh "$1" clean rotation mixed-pool frozen \
+    + stale-pool poisoned-pool frozen-closed distant-rotation silent-host forwarding pinning -- "${@:2}"
 
 move='tell-haproxy "disable server pg/s1; enable server pg/s2"'
 attempts='f["first_attempts"]'
