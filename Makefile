@@ -365,7 +365,7 @@ actionlint:
 
 # The parts of release-check and soak run side by side, so none of them may have to install or link.
 .PHONY: suite-setup
-suite-setup: patroni pgpool lint-tools s3 $(addprefix postgresql-,$(POSTGRES_VERSIONS) 17.9 17.10)
+suite-setup: patroni managers pgpool lint-tools s3 $(addprefix postgresql-,$(POSTGRES_VERSIONS) 17.9 17.10)
 	@PACKAGES="$(PACKAGES_TEST) $(PACKAGES_VM) $(PACKAGES_DEB) $(PACKAGES_LINTIAN) $(PACKAGES_ARM64) $(PACKAGES_FUZZ)" \
 		tests/install-packages
 	@tests/support/prebuild $(BUILD) roots
