@@ -28,7 +28,6 @@
 #include "lib/pg/pg_processes.h"
 #include "tests/support/postgres/postgres_version.h"
 
-#define TEMPLATE "/tmp/ordeal-template"
 #define NAME "ordeal-throwaway-"
 
 static void must_run(const char *const *argv, const char *user)
@@ -175,11 +174,19 @@ static void configure(const struct throwaway *server)
             THROWAWAY_PORT, server->folder);
 }
 
-/* initdb once a program and version, since /tmp is its own; its tests begin with copies. */
+/* tests/run gives all its programs one directory. /tmp is a program's own. */
+static const char *templates(void)
+{
+    const char *shared = getenv("TEST_TEMPLATES");
+
+    return shared != NULL && access(shared, W_OK) == 0 ? shared : "/tmp";
+}
+
+/* initdb once for each version; tests begin with copies. Another program may be first. */
 static void make_template(const struct passwd *owner, const char *template)
 {
     const char *initdb = test_postgres_program("initdb");
-    const char *data = TEMPLATE "/new";
+    char data[PATH_MAX];
     const char *checksums = test_postgres_version() >= 18 ? "--no-data-checksums" : NULL;
     const char *argv[] = {initdb,
                           "--no-sync",
@@ -194,10 +201,11 @@ static void make_template(const struct passwd *owner, const char *template)
 
     if (access(template, F_OK) == 0)
         return;
-    ck_assert(mkdir(TEMPLATE, 0755) == 0 || errno == EEXIST);
-    ck_assert_int_eq(chown(TEMPLATE, owner->pw_uid, owner->pw_gid), 0);
+    snprintf(data, sizeof data, "%s/initdb-XXXXXX", templates());
+    ck_assert_ptr_nonnull(mkdtemp(data));
+    ck_assert_int_eq(chown(data, owner->pw_uid, owner->pw_gid), 0);
     must_run(argv, "postgres");
-    ck_assert_int_eq(rename(TEMPLATE "/new", template), 0);
+    ck_assert(rename(data, template) == 0 || errno == ENOTEMPTY || errno == EEXIST);
 }
 
 /* Of a test that failed: its teardown did not run, and its server has the port. */
@@ -223,9 +231,10 @@ void throwaway_start(struct throwaway *server)
 void throwaway_start_in(struct throwaway *server, const char *folder)
 {
     const struct passwd *owner = getpwnam("postgres");
-    char path[sizeof server->folder], template[48];
+    char path[sizeof server->folder], template[PATH_MAX];
 
-    snprintf(template, sizeof template, TEMPLATE "/%d", test_postgres_version());
+    snprintf(template, sizeof template, "%s/ordeal-template-%d", templates(),
+             test_postgres_version());
     make_template(owner, template);
     snprintf(path, sizeof path, "%s/" NAME "XXXXXX", folder);
     ck_assert_ptr_nonnull(mkdtemp(path));
