@@ -9,14 +9,16 @@
 # and a second, seen from outside and by the agent. What is not synced when the power goes is really gone.
 #
 # usage: tests/contract/kill_table.sh BUILD [PATTERN]   PATTERN: only cells whose "fault, moment, victim" contains it
-#        without one: each fault while it is active, and inside its injection and its undo
-#        TIER=fast: only process.freeze
+#        without one: each fault while it is active, and inside its injection and its undo; all of process.freeze
+#        TIER=fast: only process.freeze, at those moments
 . tests/support/lab.sh "$1/variants/kill" "t-kill-$$"
 
 pattern=${2-}
-[ -n "$pattern" ] || [ "${TIER-}" != fast ] || pattern=process.freeze
-if [ -z "$pattern" ] && ! in_full; then
-    pattern=$(printf '%s|' {holding,'inside inject','inside undo'}', '{agent,power} 'holding, both' 'after inject, agent')'inside mkfs'
+cells=({holding,'inside inject','inside undo'}', '{agent,power} 'holding, both' 'after inject, agent')
+if [[ -z $pattern && ${TIER-} == fast ]]; then
+    pattern=$(printf 'process.freeze, %s|' "${cells[@]}")'process.freeze, holding'
+elif [ -z "$pattern" ] && ! in_full; then
+    pattern=$(printf '%s|' "${cells[@]}")'inside mkfs|process.freeze'
 fi
 
 lab_up -t tests/kill/lab.yaml
