@@ -321,7 +321,6 @@ unit: private SELECTION := TIER=unit LINT=
 unit:
 	$(run_tests)
 
-# The Debian root is that of the staging cluster's client host.
 check: private SELECTION := $(if $(T),TIER= LINT=,TIER=fast LINT=$(if $(COVERAGE),,changed))
 check-full: private SELECTION := TIER= EXTENT=full LINT=$(if $(T),,all)
 check-full: private ALSO := $(if $(T),,bench-programs)
@@ -331,7 +330,6 @@ check check-full:
 		tests/install-packages
 	@tests/install-venv $(PATRONI_FOLDER) '$(PATRONI)'
 	@$(if $(T),,$(INSTALL_FORMATTER))
-	@$(if $(T)$(filter no,$(DEPS)),,tests/support/external/bare-root openssh-server sudo >/dev/null)
 	$(run_tests)
 
 # The table is printed even if a test fails.

@@ -19,13 +19,16 @@ keep() { cat "$work/out" "$work/err" >>"$work/printed"; }
 started=$SECONDS
 init_site && keep
 expect 0 site deploy <<<yes && keep
-says 'app-01: ready'
+for host in "${hosts[@]}"; do says "$host: ready"; done
 says '^  - password-file: "/etc/ordeal/admin.pass"'
 expect 0 site doctor && keep
 ! grep no-allow-list "$work/out" || fail "deploy wrote no list"
 echo "table: init, deploy and doctor took $((SECONDS - started)) s"
 [ $((SECONDS - started)) -lt 60 ] || fail "the first three commands took a minute or more"
 staging on pg-02 grep -q '^# Consent given by runner@.* at the prompt' /var/lib/ordeal/policy.yaml || fail "no consent"
+expect 0 site status && keep
+says '^pg-01 .*primary'
+! same_as before >/dev/null || fail "the snapshot does not see the agents"
 
 expect 0 site run "$(in_full && echo smoke || echo primary-kill)" -o results && keep
 sed 's/^/table: /' "$work/out"

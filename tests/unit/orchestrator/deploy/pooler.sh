@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: fast
 # takes: 20 s
 # HAProxy leads to PgBouncer on the primary, which has its own lists and uses the server's socket.
 # shellcheck disable=SC2317 # cases are called through check
