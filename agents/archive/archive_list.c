@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * archive.list: reduces the names and times of all WAL files to three for each timeline. It reads
- * no file, so it needs no key of an encrypted archive.
+ * archive.list: reduces the names and times of all WAL files to three for each timeline, and omits
+ * the timelines that ended before since_s. It reads no file, so it needs no key of an encrypted
+ * archive.
  */
 #include <fcntl.h>
 #include <fts.h>
 #include <limits.h>
+#include <search.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -15,7 +17,6 @@
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/base/timestamp.h"
-#include "lib/data/array.h"
 #include "lib/os/container.h"
 #include "lib/os/own_process.h"
 #include "lib/os/program_output.h"
@@ -38,8 +39,8 @@ struct timeline {
 struct summary {
     struct arena *arena;
     int64_t since_s;
-    struct timeline *items;
-    size_t count;
+    void *timelines; /* a tree of tsearch() */
+    json_t *files;
 };
 
 /* Without the archiver's suffixes; 0 unless it is a complete segment or a history file. */
@@ -57,14 +58,31 @@ static size_t name_length(const char *base)
     return digits == WAL_NAME_SIZE - 1 ? digits : 0;
 }
 
+static int by_timeline(const void *left, const void *right)
+{
+    const struct timeline *a = left, *b = right;
+
+    return memcmp(a->oldest.name, b->oldest.name, TIMELINE_DIGITS);
+}
+
 static struct timeline *timeline_of(struct summary *summary, const struct wal_file *file)
 {
-    for (size_t i = summary->count; i-- > 0;)
-        if (memcmp(summary->items[i].oldest.name, file->name, TIMELINE_DIGITS) == 0)
-            return &summary->items[i];
-    const struct timeline added = {.oldest = *file, .newest = *file};
-    ARRAY_APPEND(summary->arena, summary->items, summary->count, added);
-    return &summary->items[summary->count - 1];
+    const struct timeline wanted = {.oldest = *file, .newest = *file};
+    struct timeline **known = tfind(&wanted, &summary->timelines, by_timeline);
+
+    if (known != NULL)
+        return *known;
+    struct timeline *added = arena_alloc(summary->arena, sizeof *added);
+    *added = wanted;
+    if (tsearch(added, &summary->timelines, by_timeline) == NULL)
+        abort(); /* out of memory, as in an arena */
+    return added;
+}
+
+static void free_tree(struct summary *summary)
+{
+    while (summary->timelines != NULL)
+        tdelete(*(void **) summary->timelines, &summary->timelines, by_timeline);
 }
 
 static void consider(struct summary *summary, const char *object, int64_t written_s)
@@ -91,6 +109,18 @@ static void append(json_t *files, const struct wal_file *file)
     if (file->name[0] != '\0')
         json_array_append_new(
             files, JSON_OF(listed_wal, .name = file->name, .written_s = file->written_s));
+}
+
+static void append_timeline(const void *node, VISIT visit, void *argument)
+{
+    const struct timeline *timeline = *(struct timeline *const *) node;
+    const struct summary *summary = argument;
+
+    if ((visit != postorder && visit != leaf) || timeline->newest.written_s < summary->since_s)
+        return;
+    append(summary->files, &timeline->oldest);
+    append(summary->files, &timeline->newest);
+    append(summary->files, &timeline->highest);
 }
 
 /* --- a program's listing ---------------------------------------------------------------------- */
@@ -199,7 +229,8 @@ enum status archive_list(const struct method_call *call, json_t **ret_result, st
     const struct archive_list_request *request = call->request;
     const struct session_database *database = &call->session->database;
     OWNED_ARENA struct arena *arena = arena_new();
-    struct summary summary = {.arena = arena, .since_s = request->since_s};
+    __attribute__((cleanup(free_tree))) struct summary summary = {.arena = arena,
+                                                                  .since_s = request->since_s};
 
     if (request->argv.count > 0)
         TRY(list_by(call, request->argv.items,
@@ -211,12 +242,8 @@ enum status archive_list(const struct method_call *call, json_t **ret_result, st
         TRY(list_directory(request->folder, &summary, err));
     else
         return error_set(err, STATUS_INVALID, "archive.list: argv, store or folder is required");
-    json_t *files = json_array();
-    EACH (timeline, summary) {
-        append(files, &timeline->oldest);
-        append(files, &timeline->newest);
-        append(files, &timeline->highest);
-    }
-    *ret_result = json_pack("{s:o}", "files", files);
+    summary.files = json_array();
+    twalk_r(summary.timelines, append_timeline, &summary);
+    *ret_result = json_pack("{s:o}", "files", summary.files);
     return STATUS_OK;
 }

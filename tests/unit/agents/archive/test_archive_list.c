@@ -76,6 +76,14 @@ START_TEST(a_listing_may_be_large)
 }
 END_TEST
 
+START_TEST(timelines_before_the_cluster_are_omitted)
+{
+    ck_assert_str_eq(summary_by("seq -f 'obj 1 1970-01-01T00:00:19Z %08.0f.history' 100000;"
+                                "echo obj 1 1970-01-01T00:00:20Z 00000007.history"),
+                     "00000007.history@19 00000007.history@20 ");
+}
+END_TEST
+
 START_TEST(a_failure_is_not_an_empty_archive)
 {
     ck_assert_str_eq(summary_by("true"), "");
@@ -86,4 +94,4 @@ START_TEST(a_failure_is_not_an_empty_archive)
 END_TEST
 
 TEST_MAIN("archive_list", 60, setup, teardown, all_ways_agree, a_listing_may_be_large,
-          a_failure_is_not_an_empty_archive)
+          timelines_before_the_cluster_are_omitted, a_failure_is_not_an_empty_archive)
