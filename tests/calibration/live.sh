@@ -15,8 +15,8 @@ for file in tests/calibration/live/*.sh; do
     . "$file"
 done
 
-few=(control clocks_apart dead_rule deleted_row cancelled_commits weak_role two_writers)
-others=(aborted_row cancelled_waits wal_panic killed_worker refused_settings weak_database weak_trigger hidden_warnings hidden_in_trigger two_writers_swapped starved_client freed_volume
+few=(control clocks_apart dead_rule aborted_row deleted_row cancelled_commits weak_role two_writers)
+others=(cancelled_waits wal_panic killed_worker refused_settings weak_database weak_trigger hidden_warnings hidden_in_trigger two_writers_swapped starved_client freed_volume
     forgotten_prepared autovacuum_off no_multixacts torn_for_good torn_repaired fsync_off no_failover)
 cases=("${@:2}")
 if [ "${#cases[@]}" -eq 0 ]; then

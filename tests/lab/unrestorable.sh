@@ -4,8 +4,8 @@
 # takes: 150 s
 # limit: 1800 s
 # `disaster` erases nothing while the members could not restore their archive, although c1 can. Once they can, it passes,
-# with a tablespace and the WAL on another volume. The archiver is WAL-G if it is installed, and otherwise pgBackRest.
-# EXTENT=full: both.
+# with a tablespace and the WAL on another volume. The archiver is pgBackRest.
+# EXTENT=full: also WAL-G.
 #
 # usage: tests/lab/unrestorable.sh BUILD [TOOL...]
 . tests/support/lab.sh "$1" "t-unrestorable-$$"
@@ -53,8 +53,8 @@ set_restore_command() { # VALUE
 sed 's/for: 20s/for: 2s/; s|300/s|50/s|; /^  restore:/d' scenarios/disaster.yaml >"$work/scenario.yaml"
 tools=("${@:2}")
 if [ $# -eq 1 ]; then
-    tools=(pgbackrest wal-g)
-    if ! in_full && command -v wal-g >/dev/null; then tools=(wal-g); fi
+    tools=(pgbackrest)
+    ! in_full || tools+=(wal-g)
 fi
 for tool in "${tools[@]}"; do
     program=$(command -v "$tool") || {

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: MIT
 # tier: full
 # takes: 100 s
+# alone: it measures a WAL rate
 # A stated WAL rate is met within 15%, also after a failover.
 #
 # usage: tests/lab/large/stated_load.sh BUILD

@@ -5,7 +5,7 @@
 # takes: 190 s
 # limit: 3600 s
 # Four scenarios of the profile `archive` pass with the real WAL-G or, if that is not installed, with pgBackRest.
-# EXTENT=full: the whole profile, with its other two failovers and the hung archiver; also with WAL-G's PGP encryption.
+# EXTENT=full: the whole profile, with its other two failovers and the failing archiver; also with WAL-G's PGP encryption.
 #
 # usage: tests/lab/wal-g/profile.sh BUILD [SCENARIO]
 . tests/support/lab.sh "$1" "t-walg-profile-$$"
@@ -31,7 +31,7 @@ for kind in $kinds; do
     elif in_full; then
         run_as_documented archive
     else
-        grep -vE -e '- archive-(hang|.*primary-kill)$' scenarios/archive.yaml >"$work/part.yaml"
+        grep -vE -e '- archive-(outage|.*primary-kill)$' scenarios/archive.yaml >"$work/part.yaml"
         run_expecting 0 "$kind" "$work/part.yaml"
         says '^disaster +pass'
     fi
