@@ -46,7 +46,7 @@ enum {
 #define ROBBED 0.1 /* of one processor */
 
 /* Who takes a cell: a client, nodes, the power node, and nodes when all others are done. */
-enum queue { CLIENT_QUEUE, NODE_QUEUE, POWER_QUEUE, LAST_QUEUE, QUEUES };
+enum queue { CLIENT_QUEUE, NODE_QUEUE, POWER_QUEUE, LAST_QUEUE };
 
 /* Needs that this lab cannot meet. Each such fault counts as skipped; see tests/expected-skips. */
 static const struct {
@@ -84,7 +84,7 @@ enum outcome { NOT_RUN, CLEAN, LATE, WRONG };
 
 /* Shared by the workers. */
 struct board {
-    atomic_size_t next[QUEUES];
+    atomic_bool taken[CELLS_MAX];
     atomic_int again; /* cells that were late and were measured again */
     size_t count;
     struct cell cells[CELLS_MAX];
@@ -150,6 +150,15 @@ static enum queue queue_for(const struct rig *rig)
     if ((rig->node->roles & ROLE_CLIENT) != 0)
         return CLIENT_QUEUE;
     return rig->place.power ? POWER_QUEUE : rig->without_server ? LAST_QUEUE : NODE_QUEUE;
+}
+
+/* A primary's clean shutdown would wait for a standby whose power another worker has cut. */
+static bool takes(const struct rig *rig, const struct fault *fault)
+{
+    bool primary = rig->node == topology_first(rig->topology, ROLE_DATABASE);
+
+    return queue_of(fault) == queue_for(rig) &&
+           !(primary && fault == fault_find("postgres.restart"));
 }
 
 /* --- the cells ------------------------------------------------------------------------------- */
@@ -313,15 +322,13 @@ static int learn(struct rig *rig)
 static int work(void *argument)
 {
     struct rig *rig = argument;
-    enum queue queue = queue_for(rig);
     int wrong = 0; /* a node that does not come back would only be waited for again and again */
 
     if (learn(rig) != 0)
         return 1;
-    for (size_t index;
-         wrong < WRONG_MAX && (index = atomic_fetch_add(&board->next[queue], 1)) < board->count;)
-        if (queue_of(board->cells[index].fault) == queue)
-            wrong += run_one(rig, index) == WRONG;
+    for (size_t i = 0; wrong < WRONG_MAX && i < board->count; i++)
+        if (takes(rig, board->cells[i].fault) && !atomic_exchange(&board->taken[i], true))
+            wrong += run_one(rig, i) == WRONG;
     rig_forget(rig);
     return wrong;
 }
@@ -359,12 +366,10 @@ static enum outcome run_alone(struct rig *rig, size_t index)
 static int work_again(void *argument)
 {
     struct rig *rig = argument;
-    enum queue queue = queue_for(rig);
     bool learnt = false;
 
     for (size_t i = 0; i < board->count; i++) {
-        if (queue_of(board->cells[i].fault) != queue ||
-            atomic_load(&board->results[i].outcome) != LATE)
+        if (!takes(rig, board->cells[i].fault) || atomic_load(&board->results[i].outcome) != LATE)
             continue;
         if (!learnt && learn(rig) != 0)
             return 1;
