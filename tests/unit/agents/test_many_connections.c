@@ -24,6 +24,7 @@
 #include "tests/support/suite.h"
 
 #define DATA "/tmp/data"
+#define PROGRAM "/tmp/postgres"
 
 enum { BACKENDS = 5000, LEASE_MS = 60000, WAIT_MS = 40000, USUAL_OPEN_FILES = 1024 };
 
@@ -43,8 +44,8 @@ static int be_backend(void *number)
     return 0;
 }
 
-/* The backends share the postmaster's memory, which makes them cheap, and so its title. */
-static _Noreturn void serve(unsigned backends, int ready)
+/* The backends share their memory, which makes them cheap. A postmaster has no such title. */
+static _Noreturn void serve(unsigned backends)
 {
     static struct {
         _Alignas(16) char stack[16384];
@@ -62,24 +63,17 @@ static _Noreturn void serve(unsigned backends, int ready)
                   &all[i].number) < 0)
             _exit(1);
     }
-    close(ready);
-    for (;;)
-        pause();
+    execl(PROGRAM, PROGRAM, "infinity", (char *) NULL);
+    _exit(1);
 }
 
 static void start_server(unsigned backends)
 {
-    int ready[2];
-    char nothing;
-
-    must_shell("mkdir -p " DATA);
-    ck_assert_int_eq(pipe(ready), 0);
+    must_shell("mkdir -p " DATA " && cp -f /bin/sleep " PROGRAM);
     postmaster = fork();
     if (postmaster == 0)
-        serve(backends, ready[1]);
-    close(ready[1]);
-    ck_assert_int_eq(read(ready[0], &nothing, 1), 0);
-    close(ready[0]);
+        serve(backends);
+    must_shell("until [ /proc/%d/exe -ef " PROGRAM " ]; do sleep 0.05; done", (int) postmaster);
     must_shell("echo %d >" DATA "/postmaster.pid", (int) postmaster);
     json_decref(agent_call(peer, "session.open", agent_session("run-1", LEASE_MS, DATA)));
 }
