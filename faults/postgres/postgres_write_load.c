@@ -30,8 +30,9 @@ PARAMS(
             .help = "size of the table, with its index"),
     DEFAULT(INTEGER, clients, "4", .minimum = 1, .maximum = LANES,
             .help = "sessions that update the table"),
-    DEFAULT(BOOLEAN, keep, "no",
-            .help = "leave the table for the next injection; `ordeal recover` drops it"),
+    /* A default would be sent to agents of 1.1, which refuse it. */
+    OPTIONAL(BOOLEAN, keep,
+             .help = "leave the table for the next injection; `ordeal recover` drops it"),
     STORM_TARGET_PARAMS);
 
 enum figure { WRITTEN, TABLE_BYTES, FIGURES };
