@@ -31,7 +31,7 @@ for tool in "${tools[@]}"; do
         certify 2 --profile "$work/profile.yaml" --without swap,oom,multixact,connection-storm,node-kill
         states 'c["reason"] == "not tested: archive" and p["cluster-backup"]["verdict"] == "pass"'
         states '[one["verdict"] for one in c["scenarios"]] == ["pass"] + 3 * ["unsupported"]'
-        states "s['restore-cluster-backup']['note'].endswith('$own')"
+        states "s['restore-cluster-backup']['note'] == 'the base backup $own was restored'"
     fi
     expect 0 "$ordeal" lab down --name "$lab"
 done
