@@ -56,7 +56,7 @@ grep -q '^.SS ordeal run' "$root/share/man/man1/ordeal.1" || fail "run is not in
 . "$root/share/bash-completion/completions/ordeal"
 expect 0 '<lab>' completes la
 expect 0 '<down exec power status up>' completes lab ''
-expect 0 '<patroni>' completes lab up -t patr
+expect 0 '<patroni patroni-watchdog>' completes lab up -t patr
 expect 0 '<smoke>' completes run smo
 expect 0 '<--seed>' completes run smoke --see
 expect 0 '<Makefile>' completes run smoke -t Makef
