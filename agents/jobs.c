@@ -186,9 +186,20 @@ static void set_timer(struct job *job, int64_t ms)
     job->timer = loop_at(job->agent->loop, deadline_in_ms(ms), on_deadline, job);
 }
 
-static void send_progress(struct job *job)
+static void send_progress(struct job *job, const char *text)
 {
-    notify(job, "job.progress", json_pack("{s:o}", "text", json_lossy_string(job->progress)));
+    notify(job, "job.progress", json_pack("{s:o}", "text", json_lossy_string(text)));
+}
+
+/* A warning is passed on, but is no progress. */
+static void take_report(struct job *job, const char *text)
+{
+    send_progress(job, text);
+    if (strncmp(text, WORK_WARNING, strlen(WORK_WARNING)) == 0)
+        return;
+    snprintf(job->progress, sizeof job->progress, "%s", text);
+    if (job->stall_ms > 0)
+        set_timer(job, job->stall_ms);
 }
 
 /* Compact JSON has no line breaks. */
@@ -196,12 +207,8 @@ static void take_output(struct job *job, const char *data, const char *end)
 {
     for (const char *line_end; (line_end = memchr(data, '\n', (size_t) (end - data))) != NULL;) {
         buffer_append(&job->said, data, (size_t) (line_end - data));
-        if (!job->told && !job->stalled) {
-            snprintf(job->progress, sizeof job->progress, "%s", buffer_text(&job->said));
-            send_progress(job);
-            if (job->stall_ms > 0)
-                set_timer(job, job->stall_ms);
-        }
+        if (!job->told && !job->stalled)
+            take_report(job, buffer_text(&job->said));
         buffer_reset(&job->said);
         data = line_end + 1;
     }
@@ -262,7 +269,7 @@ static void on_deadline(void *argument)
     if (job->stall_ms > 0 && !job->stalled) {
         job->stalled = true;
         kill(job->process.pid, SIGURG);
-        send_progress(job); /* so that the caller waits for the error */
+        send_progress(job, job->progress); /* so that the caller waits for the error */
         set_timer(job, MIN(job->stall_ms, STALLED_GRACE_MS));
         return;
     }
