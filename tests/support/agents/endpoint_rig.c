@@ -171,9 +171,24 @@ void endpoint_rig_route(int port)
     ck_assert_msg(strstr(answer, "port changed") != NULL, "HAProxy: %s", answer);
 }
 
+static bool is_logging_in(PGconn *console)
+{
+    OWNED_PG_RESULT PGresult *pools = PQexec(console, "SHOW POOLS");
+    int column = PQfnumber(pools, "sv_login");
+
+    ck_assert_msg(column >= 0, "%s", PQerrorMessage(console));
+    for (int row = 0; row < PQntuples(pools); row++)
+        if (strcmp(PQgetvalue(pools, row, column), "0") != 0)
+            return true;
+    return false;
+}
+
+/* PgBouncer counts a server login that PAUSE interrupts as failed, and tries none for 15 s. */
 void endpoint_rig_repool(void)
 {
     OWNED_PG PGconn *console = PQconnectdb("host=127.0.0.1 port=6432 dbname=pgbouncer user=app");
+
+    await(!is_logging_in(console), 10000);
     OWNED_PG_RESULT PGresult *paused = PQexec(console, "PAUSE");
     OWNED_PG_RESULT PGresult *resumed = PQexec(console, "RESUME");
 
