@@ -34,12 +34,16 @@ static json_t *record;
 
 /* --- the engine ------------------------------------------------------------------------------ */
 
-/* The postmaster is pid 1. */
+/*
+ * The postmaster is pid 1. The WAL buffers make the server larger than this program is with the
+ * address sanitizer; otherwise memory.oom needs CAP_SYS_RESOURCE to choose its victim.
+ */
 static const char *command(void)
 {
     return arena_printf(arena,
                         "%s -D /volume/data -h '' -k /volume -c shared_buffers=8MB -c fsync=off"
-                        " -c dynamic_shared_memory_type=mmap -c log_min_messages=fatal",
+                        " -c dynamic_shared_memory_type=mmap -c log_min_messages=fatal"
+                        " -c wal_buffers=40MB",
                         test_postgres_program("postgres"));
 }
 
