@@ -62,6 +62,9 @@ case_failover() {
     xargs kill -STOP <"/proc/$postmaster/task/$postmaster/children"
     "$bin/psql" -qX -h db2.test -U postgres -c 'SELECT pg_promote()' >/dev/null
     generates_on db2.test
+    kill $! # the undo removes the load's cgroups from this host
+    wait $! || true
+    says undone
 }
 
 for name in ${CASES:-agents url limit failover}; do
