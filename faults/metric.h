@@ -6,6 +6,8 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+#include "lib/base/arena.h"
+
 #define METRIC_MIB (1.0 / (1 << 20)) /* the scale from bytes to MiB */
 
 struct fault_metric {
@@ -20,12 +22,24 @@ struct fault_metric {
     bool higher_is_better;
 };
 
+/* What a stress did to the server. Its numbers may come from an agent of any release. */
+struct fault_outcome {
+    struct arena *arena;
+    const json_t *params, *numbers; /* of the observation that counts */
+    int version;                    /* PostgreSQL's major version */
+    bool cpu_saturated;             /* the primary's, for most of the stress */
+    /* Result: one sentence without its period, or NULL. The report adds a crash or an outage. */
+    const char *text;
+    const char *warning; /* result: what to change, only if the numbers point to it; or NULL */
+};
+
 /* Reports also list the object `errors` of the numbers, which has a count for each error. */
 struct fault_metrics {
     const char *const *params; /* the parameters that tell its steps apart; ends with NULL */
     const struct fault_metric *totals;
     const char *series; /* key of an array of objects, each with a `phase`; or NULL */
     const struct fault_metric *columns; /* of the series */
+    void (*summarize)(struct fault_outcome *outcome); /* optional and pure */
 };
 
 enum { PLOT_LINES = 4 };
