@@ -193,7 +193,7 @@ static bool read_text(int fd, char text[STAT_SIZE])
 }
 
 /* False when it has ended; *ret_ran: it has run since the last time, or nobody can tell. */
-static bool look_at_run(struct tracked *item, bool *ret_ran)
+static bool look_at_run(struct processes *processes, struct tracked *item, bool *ret_ran)
 {
     char text[STAT_SIZE];
     const char *at = text;
@@ -205,7 +205,12 @@ static bool look_at_run(struct tracked *item, bool *ret_ran)
         return false;
     int64_t run_ns = parse_number(&at);
     *ret_ran = run_ns != item->run_ns;
+    at += *at == ' ';
+    int64_t wait_ns = parse_number(&at);
+    processes->run_us += run_ns / 1000 - item->run_ns / 1000;
+    processes->wait_us += wait_ns / 1000 - item->wait_ns / 1000;
     item->run_ns = run_ns;
+    item->wait_ns = wait_ns;
     return true;
 }
 
@@ -248,7 +253,7 @@ static bool look_at(struct processes *processes, struct tracked *item, bool with
 {
     bool ran = false;
 
-    if (!look_at_run(item, &ran))
+    if (!look_at_run(processes, item, &ran))
         return false;
     item->idle = ran ? 0 : item->idle + 1;
     return (!ran && !with_stat && item->rss_pages >= 0) || look_at_stat(processes, item, line);
@@ -374,6 +379,10 @@ void processes_sample(struct processes *processes, struct kernel *kernel, struct
     put_processes(processes, line, sums);
     put_gone(processes, line);
     put_classes(processes, sums, line);
+    if (processes->run_us > 0) {
+        line_pair(line, "pg_run_us", processes->run_us);
+        line_pair(line, "pg_wait_us", processes->wait_us);
+    }
     if (searched_ns != 0 && clock_boot_ns() - searched_ns < STALE_MS * NS_PER_MS)
         put_startup(processes, line);
     if (sums[PG_POSTMASTER].count == 0 && searched_ns != 0)

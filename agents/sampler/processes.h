@@ -37,10 +37,11 @@ struct tracked {
     int stat, run; /* /proc/PID/stat, schedstat; run -1: the kernel has none */
     enum pg_class class;
     unsigned serial;
-    bool listed;    /* samples name it; the others are only in the sums of their class */
-    unsigned looks; /* at its title, while it has none that says what it is */
-    unsigned idle;  /* looks since it last ran */
-    int64_t run_ns; /* time on a processor */
+    bool listed;     /* samples name it; the others are only in the sums of their class */
+    unsigned looks;  /* at its title, while it has none that says what it is */
+    unsigned idle;   /* looks since it last ran */
+    int64_t run_ns;  /* time on a processor */
+    int64_t wait_ns; /* time in which it was runnable, and waited for one */
     int64_t cpu_us, rss_pages;
 };
 
@@ -62,6 +63,7 @@ struct processes {
     struct tracked *items; /* by pid */
     pid_t *pids;
     int64_t cpu_us[PG_CLASSES]; /* sum over all that ever were there */
+    int64_t run_us, wait_us;    /* likewise */
     int64_t tick_us;
     size_t turn;     /* of the reading of stat */
     unsigned serial; /* of the last process that was found */
@@ -70,7 +72,7 @@ struct processes {
 void processes_open(struct processes *processes, struct arena *arena, const char *data);
 /* Looks for the postmaster. A thread of its own calls this, with a struct processes. */
 void processes_search(void *argument);
-/* Puts members pg, new, p, gone, startup, redo_position, and searched_us without a postmaster. */
+/* Puts pg, pg_*_us, new, p, gone, startup, redo_position, and searched_us without a postmaster. */
 void processes_sample(struct processes *processes, struct kernel *kernel, struct line *line);
 
 void roster_open(struct roster *roster, struct arena *arena);
