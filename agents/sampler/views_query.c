@@ -34,12 +34,12 @@ static const struct part parts[] = {
      " 'identity', " LEDGER_SERVER_IDENTITY ", 'session', pg_backend_pid(),"
      " 'reloaded', (date_part('epoch', pg_conf_load_time()) * 1e6)::bigint)",
      0},
-    /* those that orchestrator/analysis/outage/phases.c names */
+    /* those that orchestrator/analysis/outage/phase_settings.c names */
     {"outage_settings",
-     "SELECT jsonb_agg(name || ' = ' || value) FROM unnest('{checkpoint_timeout,huge_pages,"
+     "SELECT jsonb_agg(name || ' = ' || value) FROM unnest('{archive_library,checkpoint_timeout,"
      "hot_standby_feedback,max_standby_streaming_delay,max_wal_size,recovery_init_sync_method,"
-     "recovery_prefetch,restart_after_crash,shared_buffers,synchronous_standby_names,"
-     "wal_retrieve_retry_interval}'::text[]) name, current_setting(name, true) value"
+     "recovery_prefetch,wal_retrieve_retry_interval}'::text[]) name, current_setting(name, true) "
+     "value"
      " WHERE value <> ''",
      0},
     {"activity",

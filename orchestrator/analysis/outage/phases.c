@@ -6,52 +6,37 @@
  */
 #include "orchestrator/analysis/outage/phases.h"
 
-#include <inttypes.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "lib/base/clock.h"
-#include "orchestrator/analysis/outage/waits.h"
+#include "orchestrator/analysis/outage/phase_settings.h"
 #include "orchestrator/analysis/samples/samples.h"
 
-enum { SLICES = 4096, SHOWN = 3, MOST_SETTINGS = 4, MIB = 1024 * 1024 };
+enum { SLICES = 4096, SHOWN = 3, MIB = 1024 * 1024 };
 /* How long a sample holds, and how long if the next agrees: a thinned file has one in 10 s. */
 enum { HOLDS_MS = 1000, AGREED_MS = 11000 };
 enum { OPEN = OUTAGE_PHASES, ANY }; /* besides the phases: a primary that runs; any slice */
 
-/* The HA driver records its manager's settings, and agents/sampler/views_query.c the server's. */
 static const struct {
     const char *key, *label;
-    const char *settings[MOST_SETTINGS], *in_failover[MOST_SETTINGS]; /* if they differ */
     const char *waiter; /* the backend_type whose waits explain it, or NULL */
 } kinds[OUTAGE_PHASES] = {
-    [OUTAGE_UNATTRIBUTED] = {"unattributed", .label = "unattributed", .waiter = "client backend"},
-    [OUTAGE_MANAGER] = {"manager",
-                        "waiting for the manager",
-                        {"loop_wait", "primary_start_timeout", "restart_after_crash"},
-                        .in_failover = {"ttl", "loop_wait", "primary_start_timeout"}},
-    [OUTAGE_RESTART] = {"restart", "stopping and starting",
-                        .settings = {"shared_buffers", "huge_pages"}},
-    [OUTAGE_FILE_SYNC] = {"file_sync", "syncing files", .settings = {"recovery_init_sync_method"}},
-    [OUTAGE_REDO] = {"redo",
-                     "redo",
-                     {"max_wal_size", "checkpoint_timeout", "recovery_prefetch"},
-                     {"max_standby_streaming_delay", "hot_standby_feedback", "recovery_prefetch"},
-                     "startup"},
-    [OUTAGE_CHECKPOINT] = {"checkpoint", "end-of-recovery checkpoint",
-                           .settings = {"shared_buffers", "max_wal_size"}},
-    [OUTAGE_PROMOTION] = {"promotion", "promotion", .waiter = "startup"},
-    [OUTAGE_STANDBY] = {"standby", "waiting for a synchronous standby",
-                        .settings = {"synchronous_standby_names", "wal_retrieve_retry_interval",
-                                     "max_standby_streaming_delay", "loop_wait"},
-                        .waiter = "startup"},
-    [OUTAGE_ROUTING] = {"routing", .label = "routing"}};
+    [OUTAGE_UNATTRIBUTED] = {"unattributed", "unattributed", "client backend"},
+    [OUTAGE_MANAGER] = {"manager", "waiting for the manager", NULL},
+    [OUTAGE_RESTART] = {"restart", "stopping and starting", "postmaster"},
+    [OUTAGE_FILE_SYNC] = {"file_sync", "syncing files", NULL},
+    [OUTAGE_REDO] = {"redo", "redo", "startup"},
+    [OUTAGE_CHECKPOINT] = {"checkpoint", "end-of-recovery checkpoint", NULL},
+    [OUTAGE_PROMOTION] = {"promotion", "promotion", "startup"},
+    [OUTAGE_STANDBY] = {"standby", "waiting for a synchronous standby", "startup"},
+    [OUTAGE_ROUTING] = {"routing", "routing", NULL}};
 
 struct division {
     struct analysis *analysis;
     const struct gap *gap;
     const char *node; /* the primary after the outage */
-    bool failover, restored, synchronous;
+    bool failover, restarted, restored, synchronous;
     int64_t elected_ns;    /* 0: not seen */
     struct texts settings; /* of that node: "name = value" */
     int64_t redo_from, redo_to;
@@ -134,11 +119,6 @@ static void read_settings(struct division *d)
     }
 }
 
-static bool runs(const struct sample_class *class)
-{
-    return class != NULL && class->processes > 0;
-}
-
 static bool is_doing(const struct kernel_sample *sample, const char *activity)
 {
     return sample->startup != NULL && strcmp(sample->startup, activity) == 0;
@@ -147,8 +127,8 @@ static bool is_doing(const struct kernel_sample *sample, const char *activity)
 /* Only a primary has a WAL writer. */
 static int phase_of(const struct division *d, const struct kernel_sample *sample, int64_t ns)
 {
-    if (sample->pg != NULL && runs(sample->pg->walwriter))
-        return d->synchronous && !runs(sample->pg->walsender) ? OUTAGE_STANDBY : OPEN;
+    if (sample->pg != NULL && sample_class_runs(sample->pg->walwriter))
+        return d->synchronous && !sample_class_runs(sample->pg->walsender) ? OUTAGE_STANDBY : OPEN;
     if (sample->startup == NULL)
         return OUTAGE_UNATTRIBUTED;
     if (is_doing(sample, "redo"))
@@ -187,6 +167,8 @@ static void mark_server(struct division *d)
                    (!is_doing(at.kernel, "restoring") && !is_doing(at.kernel, "other"))) {
             redo_ns = 0;
         }
+        d->restarted |= at.ns >= d->gap->begin_ns && phase != OPEN && phase != OUTAGE_STANDBY &&
+                        phase != OUTAGE_UNATTRIBUTED;
         last = phase;
         last_ns = at.ns;
     }
@@ -229,7 +211,6 @@ static void mark_open(struct division *d, const struct primaries *primaries)
 struct cause {
     const char *node; /* that waited */
     struct phase_wait wait;
-    enum replay_state replay;
 };
 
 /* The other members show why no standby connects, but not why a connected one is slow. */
@@ -245,8 +226,6 @@ static struct cause cause_of(const struct division *d, const struct outage_phase
          node++) {
         if ((strcmp(*node, d->node) == 0) == (phase == OUTAGE_STANDBY))
             continue;
-        enum replay_state replay = wait_replay_state(analysis, d->gap, *node);
-        cause.replay = MAX(cause.replay, replay);
         if (cause.wait.text == NULL &&
             (phase != OUTAGE_STANDBY || d->alone_ns >= phases->ns[phase] / 2)) {
             cause.node = *node;
@@ -258,25 +237,6 @@ static struct cause cause_of(const struct division *d, const struct outage_phase
 
 /* --- the result ------------------------------------------------------------------------------- */
 
-static const char *setting_text(const struct division *d, const char *name)
-{
-    const char *start = arena_printf(d->analysis->arena, "%s = ", name);
-    struct opt_int value = {0};
-
-    EACH (setting, d->settings)
-        if (strncmp(*setting, start, strlen(start)) == 0)
-            return *setting;
-    RECORD_EACH (d->analysis->record, ha_settings, manager)
-        value = values_int(manager->values, name);
-    EACH (fault, d->analysis->faults) { /* the manager's were read before the first step */
-        const char *changed = values_text(fault->params, "settings");
-
-        if (changed != NULL && strstr(changed, name) != NULL)
-            return NULL;
-    }
-    return value.known ? arena_printf(d->analysis->arena, "%s%" PRId64, start, value.value) : NULL;
-}
-
 static const char *joined(struct arena *arena, const char *list, const char *item)
 {
     if (list == NULL || item == NULL)
@@ -284,31 +244,19 @@ static const char *joined(struct arena *arena, const char *list, const char *ite
     return arena_printf(arena, "%s, %s", list, item);
 }
 
-/* These two only decide how far replay falls behind. */
-static bool is_ruled_out(const struct cause *cause, const char *name)
+/* A standby's backlog comes from what held up its replay before the outage. */
+static const char *settings_text(const struct division *d, const struct outage_phases *phases,
+                                 struct phase_wait wait)
 {
-    return cause->replay == REPLAY_CAUGHT_UP && (strcmp(name, "max_standby_streaming_delay") == 0 ||
-                                                 strcmp(name, "hot_standby_feedback") == 0);
-}
+    if (!d->failover && !d->restarted)
+        return NULL;
+    if (d->failover && phases->largest == OUTAGE_REDO) {
+        struct phase_wait earlier = wait_before(d->analysis, d->gap, d->node);
 
-/* Those of the wait come first. A command may hold a secret, so its value is not sampled. */
-static const char *settings_text(const struct division *d, enum outage_phase phase,
-                                 const struct cause *cause)
-{
-    const char *const *names = d->failover && kinds[phase].in_failover[0] != NULL
-                                   ? kinds[phase].in_failover
-                                   : kinds[phase].settings;
-    const char *list = NULL;
-
-    for (size_t i = 0; i < WAIT_SETTINGS && cause->wait.settings[i] != NULL; i++) {
-        const char *name = cause->wait.settings[i], *text = setting_text(d, name);
-
-        list = joined(d->analysis->arena, list, text != NULL ? text : name);
+        wait = earlier.settings[0] != NULL ? earlier : wait;
     }
-    for (size_t i = 0; i < MOST_SETTINGS && names[i] != NULL; i++)
-        if (!is_ruled_out(cause, names[i]) && (list == NULL || strstr(list, names[i]) == NULL))
-            list = joined(d->analysis->arena, list, setting_text(d, names[i]));
-    return list;
+    return phase_settings(
+        &(struct phase_evidence){d->analysis, d->gap, phases, d->failover, d->settings, wait});
 }
 
 static const char *phase_text(struct arena *arena, const struct outage_phases *phases,
@@ -347,7 +295,7 @@ static void describe(const struct division *d, struct outage_phases *phases)
         if (rank == 0) {
             phases->largest = next;
             phases->largest_text = phases->text;
-            phases->settings = settings_text(d, next, &cause);
+            phases->settings = settings_text(d, phases, cause.wait);
         }
     }
 }

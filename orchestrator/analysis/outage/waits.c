@@ -7,16 +7,12 @@
 #include "lib/base/owned.h"
 #include "orchestrator/analysis/samples/samples.h"
 
-enum { LEAST_SAMPLES = 2 };
-enum { BACKLOG_BYTES = 1024 * 1024 }; /* less is replayed at once, or is an incomplete record */
+enum { LEAST_SAMPLES = 2, BEFORE_MS = 4000 };
 
 #define RESTORING "IPC:RestoreCommand"
 #define CONFLICT                                                                                   \
     {                                                                                              \
-        "a recovery conflict",                                                                     \
-        {                                                                                          \
-            "max_standby_streaming_delay", "hot_standby_feedback"                                  \
-        }                                                                                          \
+        "a recovery conflict", {"max_standby_streaming_delay", "hot_standby_feedback"}, NULL       \
     }
 
 /* Wait events of the startup process, by how "type:event" begins. */
@@ -24,14 +20,15 @@ static const struct {
     const char *start;
     struct phase_wait wait;
 } known[] = {
-    {RESTORING, {"restore_command", {"restore_command"}}},
-    {"IPC:RecoveryEndCommand", {"recovery_end_command", {"recovery_end_command"}}},
+    {RESTORING, {"restore_command", .settings = {"restore_command"}}},
+    {"IPC:RecoveryEndCommand", {"recovery_end_command", .settings = {"recovery_end_command"}}},
     {"IPC:RecoveryConflict", CONFLICT},
     {"BufferPin:", CONFLICT},
-    {"Lock:", CONFLICT},
-    {"Timeout:RecoveryApplyDelay", {"its apply delay", {"recovery_min_apply_delay"}}},
+    {"Lock:", {"a recovery conflict", .settings = {"max_standby_streaming_delay"}}},
+    {"IO:DataFileRead", {"IO:DataFileRead", {"recovery_prefetch"}, "off"}},
+    {"Timeout:RecoveryApplyDelay", {"its apply delay", .settings = {"recovery_min_apply_delay"}}},
     {"Timeout:RecoveryRetrieveRetryInterval",
-     {"its next attempt to get WAL", {"wal_retrieve_retry_interval"}}},
+     {"its next attempt to get WAL", .settings = {"wal_retrieve_retry_interval"}}},
 };
 
 struct seen {
@@ -120,11 +117,28 @@ static const char *sampled_child(struct tally *tally, struct record_stream *stre
     return take_prevailing(tally, stream);
 }
 
+/* The checkpointer exits after the shutdown checkpoint, and the archiver when it has caught up. */
+static struct phase_wait shutdown_wait(struct tally *tally, struct record_stream *stream)
+{
+    for (struct sample_cursor at = samples_of(tally, stream); samples_next(&at);) {
+        const struct sample_classes *pg = at.kernel->pg;
+
+        if (pg != NULL && sample_class_runs(pg->archiver) && !sample_class_runs(pg->checkpointer) &&
+            !sample_class_runs(pg->startup))
+            count(tally, "the archiver before it shut down", at.ns);
+    }
+    const char *text = take_prevailing(tally, stream);
+    return (struct phase_wait){text, .settings = {text != NULL ? "archive_command" : NULL}};
+}
+
 struct phase_wait wait_in_phase(struct analysis *analysis, const struct outage_phases *phases,
                                 enum outage_phase phase, const char *node, const char *process)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct tally tally = {.arena = arena, .phases = phases, .phase = phase};
+
+    if (equals(process, "postmaster"))
+        return shutdown_wait(&tally, samples_stream(analysis, node, "kernel"));
     const char *event = sampled_event(&tally, samples_stream(analysis, node, "postgres"), process);
     bool startup = equals(process, "startup");
 
@@ -138,21 +152,11 @@ struct phase_wait wait_in_phase(struct analysis *analysis, const struct outage_p
     return (struct phase_wait){.text = arena_strdup(analysis->arena, event)};
 }
 
-enum replay_state wait_replay_state(struct analysis *analysis, const struct gap *gap,
-                                    const char *node)
+struct phase_wait wait_before(struct analysis *analysis, const struct gap *gap, const char *node)
 {
-    struct sample_cursor at =
-        samples_in(samples_stream(analysis, node, "postgres"),
-                   (struct sample_range){gap->begin_ns - NS_PER_SECOND, gap->end_ns, 0});
-    enum replay_state state = REPLAY_UNSEEN;
+    struct phase_span span = {OUTAGE_REDO, gap->begin_ns - BEFORE_MS * NS_PER_MS, gap->begin_ns};
+    struct outage_phases before = {.spans = {.count = 1, .items = &span},
+                                   .ns[OUTAGE_REDO] = BEFORE_MS * NS_PER_MS};
 
-    while (state != REPLAY_BEHIND && samples_next(&at)) {
-        const struct sample_server *server = &at.postgres->views.server;
-
-        if (server->receive_lsn.known && server->lsn.known)
-            state = server->receive_lsn.value > server->lsn.value + BACKLOG_BYTES
-                        ? REPLAY_BEHIND
-                        : REPLAY_CAUGHT_UP;
-    }
-    return state;
+    return wait_in_phase(analysis, &before, OUTAGE_REDO, node, "startup");
 }

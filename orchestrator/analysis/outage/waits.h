@@ -10,15 +10,14 @@ enum { WAIT_SETTINGS = 2 };
 struct phase_wait {
     const char *text; /* "restore_command", "IO:WALSync"; NULL: nothing for half of the phase */
     const char *settings[WAIT_SETTINGS]; /* that govern it */
+    const char *only_value;              /* not NULL: they do only with this value */
 };
 
-/* `process` is a backend_type of pg_stat_activity. */
+/* `process` is a backend_type of pg_stat_activity, or "postmaster". */
 struct phase_wait wait_in_phase(struct analysis *analysis, const struct outage_phases *phases,
                                 enum outage_phase phase, const char *node, const char *process);
 
-enum replay_state { REPLAY_UNSEEN, REPLAY_CAUGHT_UP, REPLAY_BEHIND };
-/* Whether a standby had streamed WAL left to replay, at the start of an outage or during it. */
-enum replay_state wait_replay_state(struct analysis *analysis, const struct gap *gap,
-                                    const char *node);
+/* What a standby's startup process waited for in the last seconds before an outage. */
+struct phase_wait wait_before(struct analysis *analysis, const struct gap *gap, const char *node);
 
 #endif

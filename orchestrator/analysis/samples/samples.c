@@ -67,11 +67,16 @@ struct opt_int sample_cgroup_swap(const struct kernel_sample *sample)
     return cgroup->swap;
 }
 
+bool sample_class_runs(const struct sample_class *class)
+{
+    return class != NULL && class->processes > 0;
+}
+
 struct opt_int sample_connections(const struct kernel_sample *sample)
 {
     const struct sample_classes *pg = sample->pg;
 
-    if (pg == NULL || pg->postmaster == NULL || pg->postmaster->processes == 0)
+    if (pg == NULL || !sample_class_runs(pg->postmaster))
         return (struct opt_int){0};
     return (struct opt_int){pg->backend == NULL ? 0 : pg->backend->processes, true};
 }

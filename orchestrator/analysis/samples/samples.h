@@ -30,6 +30,8 @@ struct sample_cursor samples_of_views(struct analysis *analysis, const char *che
 struct opt_int sample_node_swap(const struct kernel_sample *sample);
 /* With cgroup v1 this is the difference of two readings, and may be slightly negative. */
 struct opt_int sample_cgroup_swap(const struct kernel_sample *sample);
+/* Whether a class of PostgreSQL's processes, which may be NULL, has any. */
+bool sample_class_runs(const struct sample_class *class);
 /* The number of client backends; unknown when PostgreSQL is not running. */
 struct opt_int sample_connections(const struct kernel_sample *sample);
 /* The pages that these SLRU caches have read; unknown when all of them are NULL. */

@@ -19,7 +19,7 @@ static const struct {
     double manager_ms, redo_ms, promotion_ms, unattributed_ms;
     const char *reason;
 } cases[] = {
-    {"wwwwwwwwwwwwwwwwwwwwwwwwwwwwwwwwwwwww", 3400, 0, 200, 0, "manager 3.4 s with ttl = 20;"},
+    {"wwwwwwwwwwwwwwwwwwwwwwwwwwwwwwwwwwwww", 3400, 0, 200, 0, "manager 3.4 s with ttl = 4;"},
     {"rrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrww", 0, 3500, 100, 0, "largest phase: redo 3.5 s (5"},
     {"rrfffffrfffffffffrffffffffffffffffrww", 0, 3500, 100, 0, "largest phase: redo 3.5 s"},
     {"rrrrrrrrrwwwwwwwwwwwwwwwwwwwwwwwwwwww", 3400, 0, 200, 0, "manager 3.4 s"},
@@ -48,7 +48,9 @@ START_TEST(time_is_attributed_to_what_delayed_the_failover)
         struct run_builder *run = run_standard(&(struct run_plan){.outage_ms = 3600});
 
         add_samples(run, cases[i].samples);
-        run_event_in_time(run, 100, "ha.settings", json_pack("{s:{s:i}}", "values", "ttl", 20));
+        run_event_in_time(run, 100, "ha.settings",
+                          json_pack("{s:{s:i, s:i, s:i}}", "values", "ttl", 4, "loop_wait", 1,
+                                    "primary_start_timeout", 300));
         struct judged judged = run_judge(run, "failover-time", json_pack("{s:i}", "max", 1000));
         const int64_t *ns = judged.result.figures->availability.outages.items[0].phases->ns;
         ck_assert_msg(strstr(judged.result.text, cases[i].reason) != NULL, "%zu: %s", i,
@@ -81,7 +83,8 @@ static const struct {
     {IDLE, "IPC", "RecoveryConflictSnapshot", 0, "for a recovery conflict)",
      DELAY ", hot_standby_feedback"},
     {IDLE, "Timeout", "PgSleep", 0, "promotion 3.4 s, ", NULL},
-    {BUSY, "IO", "DataFileRead", 500, "MiB/s, n2 waited for IO:DataFileRead)", DELAY},
+    {BUSY, "IO", "DataFileRead", 500, "MiB/s, n2 waited for IO:DataFileRead)", NULL},
+    {BUSY, "Lock", "relation", 500, "for a recovery conflict)", DELAY},
     {BUSY, "Activity", "", 0, "MiB/s)", NULL}};
 
 static void add_views(struct run_builder *run, size_t i)
@@ -122,6 +125,64 @@ START_TEST(a_phase_names_its_wait_and_no_setting_that_is_ruled_out)
 }
 END_TEST
 
+#define OPEN_ALONE "\"pg\":{\"walwriter\":[1]}"
+#define STOPPING "\"startup\":\"other\",\"pg\":{\"archiver\":[1]"
+#define REDO "\"startup\":\"redo\""
+
+/* What n1 does throughout an outage without a failover. */
+static const struct {
+    const char *sample;
+    long ms, redo_mib;
+    const char *text, *settings;
+} in_place[] = {
+    {OPEN_ALONE, 3000, 0, "waiting for a synchronous standby", NULL},
+    {STOPPING "}", 3000, 0, "(n1 waited for the archiver before it shut down)", "archive_command"},
+    {STOPPING ",\"checkpointer\":[1]}", 3000, 0, "stopping and starting", NULL},
+    {"\"startup\":\"down\"", 3000, 0, "waiting for the manager", NULL},
+    {"\"startup\":\"syncing\"", 3000, 0, "syncing", "recovery_init_sync_method = fsync"},
+    {REDO, 3000, 600, "redo", "max_wal_size = 1GB"},
+    {REDO, 3000, 120, "redo", "checkpoint_timeout"},
+    {REDO, 3000, 30, "redo", NULL},
+    {REDO, 700, 600, "redo", NULL}};
+
+static void add_in_place(struct run_builder *run, size_t i)
+{
+    char text[200];
+
+    run_memory(run, &(struct run_memory){.node = "n1", .end_ms = 4900});
+    for (long ms = 0; ms <= in_place[i].ms + 100; ms += 100) {
+        snprintf(text, sizeof text, "%s,\"redo_position\":%ld", in_place[i].sample,
+                 (in_place[i].redo_mib << 20) * ms / in_place[i].ms);
+        run_sample(run, "n1", "kernel", 5000 + ms, text);
+    }
+    run_sample(run, "n1", "postgres", 0,
+               "\"samples\":1,\"stream\":\"postgres\",\"node\":\"n1\",\"period_ms\":1000");
+    run_sample(run, "n1", "postgres", 9500,
+               "\"took_us\":1,\"views\":{\"standbys\":null,\"server\":{\"recovery\":false,"
+               "\"sync_set\":\"n2\"},\"outage_settings\":[\"max_wal_size = 1GB\","
+               "\"shared_buffers = 1GB\",\"synchronous_standby_names = n2\","
+               "\"restart_after_crash = on\",\"recovery_init_sync_method = fsync\"]}");
+}
+
+START_TEST(a_setting_needs_evidence)
+{
+    for (size_t i = 0; i < sizeof in_place / sizeof in_place[0]; i++) {
+        struct run_builder *run =
+            run_standard(&(struct run_plan){.outage_ms = in_place[i].ms, .no_failover = true});
+
+        add_in_place(run, i);
+        struct judged judged = run_judge(run, "failover-time", NULL);
+        const struct outage_phases *phases =
+            judged.result.figures->availability.outages.items[0].phases;
+        ck_assert_msg(strstr(phases->largest_text, in_place[i].text) != NULL, "%zu: %s", i,
+                      phases->text);
+        ck_assert_pstr_eq(phases->settings, in_place[i].settings);
+        judged_free(&judged);
+        run_free(run);
+    }
+}
+END_TEST
+
 /* 100 transactions a second, but none from 5 to 15 s. */
 START_TEST(brownout_of_a_user_load)
 {
@@ -141,4 +202,5 @@ START_TEST(brownout_of_a_user_load)
 END_TEST
 
 TEST_MAIN("outage phases", 60, NULL, NULL, time_is_attributed_to_what_delayed_the_failover,
-          a_phase_names_its_wait_and_no_setting_that_is_ruled_out, brownout_of_a_user_load)
+          a_phase_names_its_wait_and_no_setting_that_is_ruled_out, a_setting_needs_evidence,
+          brownout_of_a_user_load)

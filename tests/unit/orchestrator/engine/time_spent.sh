@@ -59,7 +59,8 @@ run_killing backend true 2m
 spent file_sync
 spent redo volume/db1/log
 says 'largest phase: redo'
-says 'with max_wal_size = 1GB, checkpoint_timeout = 5min'
+# The redo was far below max_wal_size, which therefore did not govern it.
+if grep max_wal_size out; then exit 1; fi
 in_full || exit 0
 
 write_wal
