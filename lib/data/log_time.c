@@ -78,13 +78,17 @@ static const char *take_zone(const char *text, struct log_time *time)
 struct log_time log_time_of(const char *line)
 {
     static const char pattern[] = "9999-99-99T99:99:99";
+    static const char prompt[] = "backend> "; /* `postgres --single` does not end its line */
+    const char *start = line;
 
-    for (const char *at = line; *at != '\0' && at <= line + LATEST_START; at++) {
+    while (matches(start, prompt))
+        start += strlen(prompt);
+    for (const char *at = start; *at != '\0' && at <= start + LATEST_START; at++) {
         if (!matches(at, pattern))
             continue;
         struct log_time time = {.found = true, .ms = seconds_of(at) * 1000};
         const char *end = take_zone(take_fraction(at + strlen(pattern), &time), &time);
-        time.prefix = at == line ? (size_t) (end - line) + (*end == ' ') : 0;
+        time.prefix = at == start ? (size_t) (end - line) + (*end == ' ') : 0;
         return time;
     }
     return (struct log_time){0};

@@ -81,7 +81,8 @@ START_TEST(every_format_and_zone_gives_the_time_of_the_run)
     write_log("n1-kernel.log", "[ordeal] /dev/kmsg\n2026-12-26T23:59:59.500Z oom\n\nCall Trace:");
     write_log("n1-patroni.log", "2026-12-27 05:30:01,250 INFO: local time in India\n");
     write_log("n2-postgresql.log", "before\n2026-12-27 01:00:02.007 CET [7] LOG:  a\n"
-                                   "2020-01-01 00:00:00 UTC is a value\n");
+                                   "2020-01-01 00:00:00 UTC is a value\n"
+                                   "backend> backend> backend> 2026-12-27 00:00:08 UTC starting\n");
     write_log("n3-postgresql.log", "2026-12-26T20:30:03.123456-0330 host b\n"
                                    "{\"timestamp\":\"2026-12-27 03:00:04 +03\"}\n");
     write_log("ordeal.log", "no time \xFF\t.\n");
@@ -91,6 +92,7 @@ START_TEST(every_format_and_zone_gives_the_time_of_the_run)
                                 "n2/postgresql 4007 before\n"
                                 "n2/postgresql 4007 CET [7] LOG:  a\n"
                                 "n2/postgresql 4007 2020-01-01 00:00:00 UTC is a value\n"
+                                "n2/postgresql 10000 starting\n"
                                 "n3/postgresql 5123 host b\n"
                                 "n3/postgresql 6000 {\"timestamp\":\"2026-12-27 03:00:04 +03\"}\n"
                                 "-/ordeal -1 no time ? .\n");
