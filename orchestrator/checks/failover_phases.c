@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* Where the time of a failover went, and the window that the HA driver predicted for it. */
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/clock.h"
+#include "orchestrator/analysis/outage/phases.h"
 #include "orchestrator/checks/failover.h"
 
 /* A phase ends with its event. */
@@ -14,7 +16,8 @@ static const struct {
               {EVENT_ha_expire, "expire", 1000},   {EVENT_ha_elect, "elect", 1000},
               {EVENT_ha_promote, "promote", 5000}, {EVENT_ha_sync, "sync", 1000},
               {EVENT_ha_route, "route", 5000}};
-enum { DETECT = 0, EXPIRE = 2, PHASES = sizeof phases / sizeof phases[0] };
+enum { DETECT = 0, EXPIRE = 2, PROMOTE = 4, SYNC, ROUTE };
+enum { PHASES = sizeof phases / sizeof phases[0] };
 
 /*
  * The first such event in [after, until], else the last one in [from, after); 0 without one. A
@@ -39,6 +42,29 @@ static int64_t find_event(const struct record *record, enum event_kind kind, int
     return found_ns;
 }
 
+static int64_t standby_wait_ns(const struct outage_phases *spent, int64_t from_ns, int64_t to_ns)
+{
+    int64_t ns = 0;
+
+    EACH (span, spent->spans)
+        if (span->phase == OUTAGE_STANDBY)
+            ns += MAX(MIN(span->to_ns, to_ns) - MAX(span->from_ns, from_ns), 0);
+    return ns;
+}
+
+/* What the samples show as a wait for a synchronous standby is neither `route` nor `reconnect`. */
+static void extend_sync(const struct outage_phases *spent, int64_t back_ns, int64_t ends_ns[PHASES])
+{
+    int64_t from_ns = MAX(ends_ns[PROMOTE], ends_ns[SYNC]);
+    int64_t ns = spent != NULL && from_ns != 0 ? standby_wait_ns(spent, from_ns, back_ns) : 0;
+
+    if (ns == 0)
+        return;
+    ends_ns[SYNC] = from_ns + ns;
+    if (ends_ns[ROUTE] != 0)
+        ends_ns[ROUTE] += standby_wait_ns(spent, ends_ns[ROUTE], back_ns);
+}
+
 /* Events are seen late, never early: a phase had ended by the time that a later one was seen to. */
 void failover_set_phases(const struct failover *f, struct availability *figures)
 {
@@ -57,6 +83,7 @@ void failover_set_phases(const struct failover *f, struct availability *figures)
     for (size_t i = PHASES; i-- > 0;)
         if (ends_ns[i] != 0)
             next_ns = ends_ns[i] = ends_ns[i] < next_ns ? ends_ns[i] : next_ns;
+    extend_sync(f->failover->phases, back_ns, ends_ns);
     last_ns = from_ns;
     for (size_t i = 0; i < PHASES; i++) {
         if (ends_ns[i] == 0)

@@ -183,6 +183,29 @@ START_TEST(a_setting_needs_evidence)
 }
 END_TEST
 
+/* n2 is promoted at 8.5 s, and has no WAL sender until the endpoint routes to it. */
+START_TEST(the_wait_for_a_standby_is_not_called_route)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){.outage_ms = 3600});
+
+    add_samples(run, "wwwwwwwwwwwwwwwwwwwwwwwwwwwwwwwwwww");
+    run_sample(run, "n2", "kernel", 8500, OPEN_ALONE);
+    run_sample(run, "n2", "kernel", 8700, OPEN_ALONE);
+    run_empty_sync_set(run, "n2", 0, 0);
+    struct judged judged = run_judge(run, "failover-time", NULL);
+    const struct availability *writes = &judged.result.figures->availability;
+    double waited_ms = in_ms(writes->outages.items[0].phases->ns[OUTAGE_STANDBY]), sync_ms = 0;
+    EACH (phase, writes->phases) {
+        ck_assert_int_ge(phase->ns, 0);
+        sync_ms += strcmp(phase->name, "sync") == 0 ? in_ms(phase->ns) : 0;
+    }
+    ck_assert_double_gt(waited_ms, 20);
+    ck_assert_double_eq_tol(sync_ms, waited_ms, 2);
+    judged_free(&judged);
+    run_free(run);
+}
+END_TEST
+
 /* 100 transactions a second, but none from 5 to 15 s. */
 START_TEST(brownout_of_a_user_load)
 {
@@ -203,4 +226,4 @@ END_TEST
 
 TEST_MAIN("outage phases", 60, NULL, NULL, time_is_attributed_to_what_delayed_the_failover,
           a_phase_names_its_wait_and_no_setting_that_is_ruled_out, a_setting_needs_evidence,
-          brownout_of_a_user_load)
+          the_wait_for_a_standby_is_not_called_route, brownout_of_a_user_load)
