@@ -63,6 +63,14 @@ const char *load_level_text(enum load_level level)
     return level == LEVEL_LOADED ? "under load" : "load unknown";
 }
 
+/* The level counts only commits and WAL, of which a stress may cause few. */
+static const char *activity_text(struct arena *arena, const struct fault_conditions *at)
+{
+    if (at->during != NULL)
+        return arena_printf(arena, "during %s, ", at->during);
+    return at->load == LEVEL_NEARLY_IDLE ? "nearly idle, " : "";
+}
+
 static const char *source_text(struct arena *arena, const struct fault_conditions *at)
 {
     if (at->load_source == LOAD_GENERATED)
@@ -101,7 +109,7 @@ const char *conditions_fault_text(struct arena *arena, const struct fault_condit
         return arena_printf(arena, "at %s: unknown, no primary was sampled", at->fault);
     return arena_printf(
         arena, "at %s: %s%s%s%s, WAL %s%s; %s of WAL since the last checkpoint%s; %s", at->fault,
-        at->load == LEVEL_NEARLY_IDLE ? "nearly idle, " : "", source_text(arena, at),
+        activity_text(arena, at), source_text(arena, at),
         count_text(arena, at->commits_per_second, "commit", "commit rate unknown"),
         at->commits_per_second.known ? "/s" : "", bytes_text(arena, at->wal_bytes_per_second),
         at->wal_bytes_per_second.known ? "/s" : "",
@@ -154,14 +162,15 @@ static json_t *at_fault_json(const struct fault_conditions *at)
                                                 json_lossy_string(backlog->standby), "bytes",
                                                 number_json(backlog->bytes)));
     return json_pack(
-        "{s:s, s:s, s:b, s:s?, s:o, s:o, s:o, s:o, s:o, s:o, s:s*, s:o*}", "step", at->step,
+        "{s:s, s:s, s:b, s:s?, s:o, s:o, s:o, s:o, s:o, s:o, s:s*, s:o*, s:s*}", "step", at->step,
         "fault", at->fault, "main", at->main, "primary", at->primary, "load", level_json(at->load),
         "commits_per_second", number_json(at->commits_per_second), "wal_bytes_per_second",
         number_json(at->wal_bytes_per_second), "wal_since_redo_bytes",
         number_json(at->wal_since_redo_bytes), "replay_backlog", replay, "archive_backlog_files",
         number_json(at->archive_backlog_files), "load_source",
         at->load_source != load_source_is_absent ? load_source_words[at->load_source] : NULL,
-        "load_table_bytes", at->load_table_bytes.known ? number_json(at->load_table_bytes) : NULL);
+        "load_table_bytes", at->load_table_bytes.known ? number_json(at->load_table_bytes) : NULL,
+        "during", at->during);
 }
 
 json_t *conditions_json(const struct conditions *conditions)

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "faults/fault.h"
 #include "lib/base/clock.h"
 #include "orchestrator/analysis/samples/samples.h"
 
@@ -215,9 +216,29 @@ static void find_replay_backlogs(struct analysis *analysis, const struct injecte
     found->replay_backlog.count = count;
 }
 
+bool conditions_is_stress(const struct injected *fault)
+{
+    const struct fault *kind = fault_find(fault->fault);
+
+    return fault->holds && kind != NULL && (kind->metrics != NULL || fault_builds_up(kind));
+}
+
+/* The one that began last, or NULL. */
+static const char *stress_at(const struct analysis *analysis, const struct injected *fault)
+{
+    const char *found = NULL;
+
+    EACH (other, analysis->faults)
+        if (conditions_is_stress(other) && other->placed && strcmp(other->step, fault->step) != 0 &&
+            other->f0_ns < fault->f0_ns && (other->undo == NULL || other->held_ns > fault->f0_ns))
+            found = other->fault;
+    return found;
+}
+
 static struct fault_conditions at_fault(struct analysis *analysis, const struct injected *fault)
 {
-    struct fault_conditions found = {.step = fault->step, .fault = fault->fault};
+    struct fault_conditions found = {
+        .step = fault->step, .fault = fault->fault, .during = stress_at(analysis, fault)};
     const struct sample_views *primary = find_primary(analysis, fault, &found.primary);
     const struct event_load_rate *load = RECORD_FIRST(analysis->record, load_rate);
 

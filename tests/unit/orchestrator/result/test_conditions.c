@@ -166,6 +166,25 @@ START_TEST(the_reports_have_them)
 }
 END_TEST
 
+START_TEST(a_server_under_a_stress_is_not_called_idle)
+{
+    sample_primary((struct writes){.commits = 350, .bytes = KIB});
+    struct analysis *analysis = run_result(arena, run)->analysis;
+    struct injected faults[] = {analysis->faults.items[0], analysis->faults.items[0]};
+
+    faults[0].step = "storm";
+    faults[0].fault = "postgres.connect-storm";
+    faults[0].holds = true;
+    faults[0].f0_ns = run_client_ns(2000);
+    analysis->faults = (struct injections){2, faults};
+    for (int over = 0; over < 2; over++) {
+        faults[0].held_ns = run_client_ns(over ? 4000 : 8000);
+        expect_words(conditions_fault_text(arena, &conditions_find(analysis, 0).faults.items[1]),
+                     over ? "kill: nearly idle, 350" : "kill: during postgres.connect-storm, 350");
+    }
+}
+END_TEST
+
 START_TEST(unknown_is_not_idle)
 {
     expect_words(run_report(run_result(arena, run), &report_summary), "at process.kill: unknown");
@@ -183,4 +202,5 @@ END_TEST
 
 TEST_MAIN("conditions", 30, setup, teardown, a_short_redo_shows_that_a_checkpoint_came_first,
           a_segment_switch_is_no_load, commits_or_wal_are_load, the_reports_have_them,
-          unknown_is_not_idle, a_sample_during_a_switch_is_no_load_but_a_long_statement_is)
+          unknown_is_not_idle, a_server_under_a_stress_is_not_called_idle,
+          a_sample_during_a_switch_is_no_load_but_a_long_statement_is)
