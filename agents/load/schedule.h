@@ -16,7 +16,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { SCHEDULE_LATE_MS = 1000 };
+#include "lib/data/late_starts.h"
 
 struct schedule {
     int64_t next_ns;

@@ -4,12 +4,14 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
 #include "lib/os/cgroup_values.h"
 
 enum { RETRY_MS = 1000, NAMED_MAX = 24, LONGEST_LINE = 512 };
+enum { CPU_MS = 500 }; /* /proc/stat is slow to read on a host with many cores and interrupts */
 
 /* --- files ------------------------------------------------------------------------------------ */
 
@@ -148,6 +150,39 @@ void kernel_put_pressure(struct line *line, const char *name, const char *text)
     if (pressure.full_us >= 0)
         line_number(line, pressure.full_us);
     line_close(line, ']');
+}
+
+/* "cpu  user nice system idle iowait irq softirq steal"; guests are part of the first two. */
+void kernel_count_cpu(struct kernel_cpu *cpu, const char *text)
+{
+    int64_t busy = 0, total = 0;
+
+    cpu->percent = -1;
+    if (text == NULL || strncmp(text, "cpu ", 4) != 0)
+        return;
+    text += 4;
+    for (int i = 0; i < 8; i++) {
+        text += strspn(text, " ");
+        int64_t ticks = parse_number(&text);
+        if (ticks < 0 || ticks > INT64_MAX / 1000)
+            return;
+        total += ticks;
+        busy += i == 3 || i == 4 ? 0 : ticks;
+    }
+    if (cpu->total > 0 && total > cpu->total)
+        cpu->percent = MIN(100 * (busy - cpu->busy) / (total - cpu->total), 100);
+    cpu->busy = busy;
+    cpu->total = total;
+}
+
+static void put_cpu(struct kernel *kernel, struct line *line)
+{
+    if (deadline_passed(kernel->cpu.next_ns)) {
+        kernel->cpu.next_ns = deadline_in_ms(CPU_MS);
+        kernel_count_cpu(&kernel->cpu, kernel_read(kernel, &kernel->stat));
+    }
+    if (kernel->cpu.percent >= 0)
+        line_pair(line, "cpu_busy", kernel->cpu.percent);
 }
 
 /* --- devices ---------------------------------------------------------------------------------- */
@@ -351,6 +386,7 @@ void kernel_open(struct kernel *kernel, struct arena *arena)
         .version = cgroup_version(),
         .meminfo = file_at("/proc/meminfo"),
         .vmstat = file_at("/proc/vmstat"),
+        .stat = file_at("/proc/stat"),
         .diskstats = file_at("/proc/diskstats"),
         .net = file_at("/proc/self/net/dev"),
         .disks = {.room = KERNEL_DISKS,
@@ -371,6 +407,7 @@ void kernel_sample(struct kernel *kernel, struct line *line)
         kernel_put_meminfo(line, text);
     if ((text = kernel_read(kernel, &kernel->vmstat)) != NULL)
         kernel_put_vmstat(line, text);
+    put_cpu(kernel, line);
     line_key(line, "psi");
     line_open(line, '{');
     for (size_t i = 0; i < 3; i++)

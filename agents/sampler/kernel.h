@@ -28,11 +28,18 @@ struct kernel_devices {
     char text[16 * 1024]; /* the start of the previous text: about 150 devices */
 };
 
+/* The clock ticks of all cores at the last reading of /proc/stat. */
+struct kernel_cpu {
+    int64_t busy, total, next_ns;
+    int64_t percent; /* busy since the reading before; -1: unknown */
+};
+
 struct kernel {
     struct arena *arena;
     char *text; /* KERNEL_TEXT_SIZE */
     enum cgroup_version version;
-    struct kernel_file meminfo, vmstat, pressure[3], diskstats, net;
+    struct kernel_file meminfo, vmstat, pressure[3], diskstats, net, stat;
+    struct kernel_cpu cpu;
     struct kernel_devices disks, nets;
     bool group_given; /* by the topology, else it is that of the postmaster */
     char group[256];  /* of the server; "": not known (yet) */
@@ -47,6 +54,8 @@ void kernel_sample(struct kernel *kernel, struct line *line);
 
 /* NUL-terminated text of the file now; NULL when it cannot be read. Also for other modules. */
 const char *kernel_read(struct kernel *kernel, struct kernel_file *file);
+
+void kernel_count_cpu(struct kernel_cpu *cpu, const char *text);
 
 /* Each puts members from a text, so that recorded ones can be tested. */
 void kernel_put_meminfo(struct line *line, const char *text);

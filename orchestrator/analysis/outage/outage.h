@@ -47,6 +47,12 @@ struct connection_attempt {
     bool refused; /* by the other side, as opposed to acknowledged or timed out */
 };
 
+/* Starts of a workload client that were scheduled in this time, and dropped for being late. */
+struct dropped_starts {
+    int64_t from_ns, to_ns;
+    uint64_t count;
+};
+
 struct workload_client {
     int64_t first_ns, last_ns; /* acknowledged; last: in the final history, 0: never */
     int64_t delayed_ns;        /* its last acknowledgement that was delayed */
@@ -95,6 +101,7 @@ struct outage {
     ROOM_LIST(struct workload_client) clients;        /* each one that was ever acknowledged */
     ROOM_LIST(struct write_period) direct;            /* of the direct probes */
     ROOM_LIST(struct ledger_record) silences; /* ends of workload sessions that got no answer */
+    ROOM_LIST(struct dropped_starts) drops;
 
     struct series starts;        /* real begins of attempts of the endpoint probes (of the workload
                                     when there are none) */

@@ -12,6 +12,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/data/late_starts.h"
 #include "orchestrator/analysis/outage/ack_merge.h"
 #include "orchestrator/analysis/outage/service.h"
 
@@ -34,7 +35,8 @@ struct client_state {
     bool holds_intent; /* neither outage.begins nor a quick acknowledgement has it yet */
     int64_t begun_ns;  /* of the transaction under way */
     struct ack *open;  /* its last acknowledgement, while the end of that commit's WAL is unknown */
-    size_t workload_id; /* index + 1 in outage.clients */
+    size_t workload_id;   /* index + 1 in outage.clients */
+    int64_t scheduled_ns; /* of its last start that had an intent, or was dropped */
 };
 
 struct direct_acks {
@@ -243,6 +245,7 @@ static void add_intent(struct reading *reading, struct client_state *client,
         store_start(reading, client->intent);
     client->intent = note_start(reading, walk, walk->node);
     client->holds_intent = true;
+    client->scheduled_ns = walk->at->scheduled_ns;
     client->begun_ns = walk->at->sent_ns;
 }
 
@@ -270,6 +273,18 @@ static void add_outcome(struct reading *reading, struct client_state *client,
         add_failure(outage, walk);
 }
 
+/* A client records them only when it is free again, which may be long after their time. */
+static void add_drops(struct outage *outage, struct client_state *client,
+                      const struct ledger_record *at)
+{
+    int64_t to_ns = MAX(at->done_ns - SCHEDULE_LATE_MS * NS_PER_MS, client->scheduled_ns);
+    struct dropped_starts drops = {client->scheduled_ns != 0 ? client->scheduled_ns : to_ns, to_ns,
+                                   at->seq};
+
+    ROOM_APPEND(outage->drops, outage->arena, drops);
+    client->scheduled_ns = to_ns;
+}
+
 static void read_endpoint_record(struct reading *reading, const struct walk *walk)
 {
     struct outage *outage = reading->outage;
@@ -279,15 +294,17 @@ static void read_endpoint_record(struct reading *reading, const struct walk *wal
         outage->missed += at->seq;
     if (at->kind == LEDGER_SESSION_END && at->seq == LEDGER_DROPPED)
         observations_add(&outage->cuts, outage->arena, at->done_ns, walk->node);
-    if (at->kind != LEDGER_INTENT && at->kind != LEDGER_OUTCOME)
+    if (at->kind != LEDGER_INTENT && at->kind != LEDGER_OUTCOME && at->kind != LEDGER_MISSED)
         return;
     while (reading->clients.count <= walk->slot)
         ROOM_APPEND(reading->clients, reading->scratch, (struct client_state){0});
     struct client_state *client = &reading->clients.items[walk->slot];
     if (at->kind == LEDGER_INTENT)
         add_intent(reading, client, walk);
-    else
+    else if (at->kind == LEDGER_OUTCOME)
         add_outcome(reading, client, walk);
+    else if (walk->client->role == LEDGER_WORKLOAD)
+        add_drops(outage, client, at);
 }
 
 /* --- direct probes ---------------------------------------------------------------------------- */

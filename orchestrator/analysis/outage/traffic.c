@@ -2,6 +2,7 @@
 #include "orchestrator/analysis/outage/traffic.h"
 
 #include <math.h>
+#include <sys/param.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -63,6 +64,30 @@ static void set_rate(struct time_series *series, size_t index, const struct outa
         time_series_widen(series, index, rate(outage, (struct bucket){at_ns, at_ns + slice_ns}));
 }
 
+static void spread_drops(const struct time_grid *grid, const struct dropped_starts *drops,
+                         double *rates)
+{
+    int64_t to_ns = drops->to_ns + 1, at_ns = MAX(drops->from_ns, grid->from_ns);
+    double rate = (double) drops->count * NS_PER_SECOND / (double) (to_ns - drops->from_ns);
+
+    for (size_t i = time_grid_index(grid, at_ns); i < grid->count && at_ns < to_ns; i++) {
+        int64_t end_ns = MIN(grid->from_ns + (int64_t) (i + 1) * grid->step_ns, to_ns);
+
+        rates[i] += rate * (double) (end_ns - at_ns) / (double) grid->step_ns;
+        at_ns = end_ns;
+    }
+}
+
+static void add_dropped_starts(const struct outage *outage, struct time_grid *grid)
+{
+    double *rates = time_grid_add(grid, "dropped_starts", NULL, "1/s");
+
+    for (size_t i = 0; i < grid->count; i++)
+        rates[i] = 0;
+    EACH (drops, outage->drops)
+        spread_drops(grid, drops, rates);
+}
+
 void traffic_series(struct analysis *analysis, struct time_grid *grid)
 {
     OWNED_ARENA struct arena *scratch = arena_new();
@@ -87,4 +112,6 @@ void traffic_series(struct analysis *analysis, struct time_grid *grid)
         p99[i] = in_ms(series_select_quantile(&latencies, 99));
         slowest[i] = in_ms(series_select_quantile(&latencies, 100));
     }
+    if (outage->unreadable == NULL && outage->drops.count > 0)
+        add_dropped_starts(outage, grid);
 }

@@ -14,9 +14,10 @@
  *     latency_p99       ms
  *     latency_max       ms
  *     failed_attempts   1/s   through the endpoint, of the workload and the probes
+ *     dropped_starts    1/s   of the workload, at their scheduled time; only if there were any
  *
- * The rates have extremes. Values are unknown where the load did not run, and everywhere when a
- * ledger is missing.
+ * The first two rates have extremes. Values are unknown where the load did not run, and everywhere
+ * when a ledger is missing.
  */
 void traffic_series(struct analysis *analysis, struct time_grid *grid);
 

@@ -44,7 +44,7 @@ struct counters {
     int64_t ns;
     struct opt_lsn lsn;
     struct opt_int wal_bytes, commits;
-    uint64_t databases; /* a hash of their names: a sample has only the busiest ones */
+    uint64_t databases; /* a hash of their names */
 };
 
 static struct counters counters_of(const struct sample_cursor *at)
@@ -57,12 +57,10 @@ static struct counters counters_of(const struct sample_cursor *at)
     now.lsn = views->server.lsn;
     if (views->wal != NULL)
         now.wal_bytes = views->wal->wal_bytes;
-    EACH (database, views->databases) {
+    EACH (database, views->databases)
         now.commits.known =
             !__builtin_add_overflow(now.commits.value, database->xact_commit, &now.commits.value);
-        for (const char *letter = database->name; *letter != '\0'; letter++)
-            now.databases = now.databases * 31 + (unsigned char) *letter;
-    }
+    now.databases = sample_databases_hash(views);
     return now;
 }
 

@@ -12,7 +12,9 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/owned.h"
 #include "orchestrator/analysis/samples/samples.h"
+#include "orchestrator/analysis/samples/wait_series.h"
 
 #define MIB (1024.0 * 1024)
 
@@ -34,6 +36,9 @@ enum metric {
     NVME_MEDIA_ERRORS,
     NVME_SPARE,
     NVME_WEAR,
+    LOGINS,
+    CPU_BUSY,
+    CPU_PRESSURE,
     METRICS
 };
 
@@ -53,7 +58,10 @@ static const struct {
                       [NVME_TEMPERATURE] = {"nvme_temperature", "°C"},
                       [NVME_MEDIA_ERRORS] = {"nvme_media_errors", "errors"},
                       [NVME_SPARE] = {"nvme_spare", "%"},
-                      [NVME_WEAR] = {"nvme_wear", "%"}};
+                      [NVME_WEAR] = {"nvme_wear", "%"},
+                      [LOGINS] = {"logins", "1/s"},
+                      [CPU_BUSY] = {"cpu_busy", "%"},
+                      [CPU_PRESSURE] = {"cpu_pressure", "%"}};
 
 struct reading {
     struct opt_int count;
@@ -69,7 +77,7 @@ struct counter {
 struct visit {
     const struct record_stream *stream;
     const struct run_node *node; /* NULL: its samples are not plotted, or no longer */
-    struct counter memory, io;
+    struct counter memory, io, cpu;
 };
 
 struct charts {
@@ -194,6 +202,8 @@ static void plot_kernel(struct charts *charts, const struct run_node *node)
     plot_pressure(charts, node, MEMORY_PRESSURE, psi == NULL ? NULL : psi->memory,
                   &charts->visit.memory);
     plot_pressure(charts, node, IO_PRESSURE, psi == NULL ? NULL : psi->io, &charts->visit.io);
+    plot_pressure(charts, node, CPU_PRESSURE, psi == NULL ? NULL : psi->cpu, &charts->visit.cpu);
+    plot(charts, node, CPU_BUSY, sample->cpu_busy, 1);
 }
 
 static void visit_sample(void *argument, struct record_stream *stream, int64_t ns)
@@ -239,13 +249,34 @@ static void plot_lag(struct charts *charts, uint64_t lsn, const struct sample_st
     }
 }
 
-static void plot_views(struct charts *charts, const struct run_node *node)
+/* Two samples can be compared only if they have the same databases. */
+static void plot_logins(struct charts *charts, const struct run_node *node, struct counter *counter,
+                        uint64_t *databases)
 {
-    struct counter reads = {0};
+    const struct sample_views *views = &charts->at.postgres->views;
+    uint64_t hash = sample_databases_hash(views);
+    struct opt_int sum = {0};
+
+    EACH (database, views->databases)
+        sum.known = database->sessions.known &&
+                    !__builtin_add_overflow(sum.value, database->sessions.value, &sum.value);
+    if (hash != *databases)
+        *counter = (struct counter){0};
+    *databases = hash;
+    plot_rate(charts, node, LOGINS, sum, 1, counter);
+}
+
+static void plot_views(struct charts *charts, const struct run_node *node,
+                       struct wait_series *waits)
+{
+    struct counter reads = {0}, logins = {0};
+    uint64_t databases = 0;
 
     for (open_stream(charts, node, "postgres"); next_sample(charts);) {
         const struct sample_views *views = &charts->at.postgres->views;
 
+        plot_logins(charts, node, &logins, &databases);
+        wait_series_add(waits, views, charts->first, charts->end);
         if (views->horizon != NULL)
             plot(charts, node, MULTIXACT_AGE, views->horizon->multixacts, 1);
         if (views->slru != NULL)
@@ -306,6 +337,8 @@ void node_series(struct analysis *analysis, struct time_grid *grid)
     struct charts *charts = samples_cache_of(analysis)->charts;
     const struct run_topology *topology = charts->topology;
     struct time_series **end = &grid->first;
+    OWNED_ARENA struct arena *scratch = arena_new();
+    struct wait_series *waits = wait_series_new(scratch, charts->grid.count);
 
     assert(grid->from_ns == charts->grid.from_ns && grid->step_ns == charts->grid.step_ns &&
            grid->count <= charts->grid.count);
@@ -317,7 +350,7 @@ void node_series(struct analysis *analysis, struct time_grid *grid)
             memset(&charts->series[i * METRICS], 0, METRICS * sizeof(void *));
     }
     EACH (node, topology->nodes) {
-        plot_views(charts, node);
+        plot_views(charts, node, waits);
         plot_drives(charts, node);
     }
     for (size_t i = 0; i < topology->nodes.count * METRICS; i++) {
@@ -326,4 +359,5 @@ void node_series(struct analysis *analysis, struct time_grid *grid)
         *end = charts->series[i];
         charts->series[i] = NULL; /* it now belongs to the grid */
     }
+    wait_series_finish(waits, grid);
 }

@@ -23,6 +23,8 @@ struct sample_visitor node_series_visitor(struct analysis *analysis, struct time
  *     postgres_swap                  MiB, of that cgroup
  *     memory_pressure, io_pressure   % of the time in which some task of the node was stalled
  *     connections                    client backends
+ *     logins                         a second, by pg_stat_database of PostgreSQL 14 and later
+ *     cpu_busy, cpu_pressure         % of the node's cores; % of the time in which some task waited
  *     replication_lag                MiB of WAL that the standby has not replayed, by its primary
  *     multixact_age                  MultiXacts
  *     multixact_reads                pages a second that missed the two MultiXact caches
@@ -31,6 +33,8 @@ struct sample_visitor node_series_visitor(struct analysis *analysis, struct time
  *     nvme_media_errors              of all its drives together
  *     nvme_spare                     %, of the drive with the least
  *     nvme_wear                      % of the rated endurance, of the drive that has used most
+ *
+ * It also adds those of wait_series.h.
  */
 void node_series(struct analysis *analysis, struct time_grid *grid);
 

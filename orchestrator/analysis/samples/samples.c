@@ -81,6 +81,16 @@ struct opt_int sample_connections(const struct kernel_sample *sample)
     return (struct opt_int){pg->backend == NULL ? 0 : pg->backend->processes, true};
 }
 
+uint64_t sample_databases_hash(const struct sample_views *views)
+{
+    uint64_t hash = 0;
+
+    EACH (database, views->databases)
+        for (const char *letter = database->name; *letter != '\0'; letter++)
+            hash = hash * 31 + (unsigned char) *letter;
+    return hash;
+}
+
 struct opt_int sample_cache_reads(const struct sample_cache *const *caches, size_t count)
 {
     struct opt_int reads = {0};

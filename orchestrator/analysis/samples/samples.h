@@ -34,6 +34,8 @@ struct opt_int sample_cgroup_swap(const struct kernel_sample *sample);
 bool sample_class_runs(const struct sample_class *class);
 /* The number of client backends; unknown when PostgreSQL is not running. */
 struct opt_int sample_connections(const struct kernel_sample *sample);
+/* A hash of the names of its databases: a sample has only the busiest ones. */
+uint64_t sample_databases_hash(const struct sample_views *views);
 /* The pages that these SLRU caches have read; unknown when all of them are NULL. */
 struct opt_int sample_cache_reads(const struct sample_cache *const *caches, size_t count);
 

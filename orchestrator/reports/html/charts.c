@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
+#include "lib/data/late_starts.h"
 #include "orchestrator/reports/html/sections.h"
 
 enum {
@@ -14,15 +15,26 @@ enum {
 
 static const struct chart {
     const char *title, *unit;
-    const char *series[3]; /* names; "load." stands for all series of user loads with this unit */
+    const char *series[3]; /* names; one that ends in a dot: all that begin so, with this unit */
     double notable;        /* it is folded away unless one of its lines changes by so much */
     bool logarithmic;
-    bool floating; /* its axis need not include 0 */
+    bool floating;    /* its axis need not include 0 */
+    bool of_stress;   /* it is never folded away in a run with a stress */
+    bool omits_drops; /* it says so if the workload dropped starts */
 } charts[] = {
-    {"Throughput", "1/s", {"commits", "failed_attempts"}, .notable = 0},
-    {"Commit latency", "ms", {"latency_p50", "latency_p99", "latency_max"}, .logarithmic = true},
+    {"Throughput", "1/s", {"commits", "failed_attempts", "dropped_starts"}, .notable = 0},
+    {"Commit latency",
+     "ms",
+     {"latency_p50", "latency_p99", "latency_max"},
+     .logarithmic = true,
+     .omits_drops = true},
     {"User loads", "1/s", {"load."}, .notable = 0},
     {"User loads, mean latency", "ms", {"load."}, .logarithmic = true},
+    {"Connections", "", {"connections"}, .notable = 40, .of_stress = true},
+    {"Logins", "1/s", {"logins"}, .notable = 100, .of_stress = true},
+    {"CPU busy", "%", {"cpu_busy"}, .notable = 75, .of_stress = true},
+    {"CPU pressure", "%", {"cpu_pressure"}, .notable = 75, .of_stress = true},
+    {"Wait events", "sessions", {"wait."}, .notable = 20, .of_stress = true},
     {"Replication lag", "MiB", {"replication_lag"}, .notable = 0},
     {"Change stream delay", "ms", {"stream_delay"}, .notable = 0},
     {"Staleness of reads", "ms", {"staleness", "endpoint_staleness"}, .notable = 0},
@@ -32,7 +44,6 @@ static const struct chart {
     {"Available memory", "MiB", {"memory_available"}, .notable = 512, .floating = true},
     {"Memory pressure", "%", {"memory_pressure"}, .notable = 5},
     {"I/O pressure", "%", {"io_pressure"}, .notable = 75},
-    {"Connections", "", {"connections"}, .notable = 40},
     {"MultiXact age", "", {"multixact_age"}, .notable = 100},
     {"MultiXact cache misses", "1/s", {"multixact_reads"}, .notable = 10},
     {"Archive backlog", "segments", {"archive_backlog"}, .notable = 1},
@@ -48,7 +59,7 @@ static const struct {
 } labels[] = {{"commits", "commits"},    {"failed_attempts", "failed attempts"},
               {"stream_delay", "delay"}, {"endpoint_staleness", "read endpoint"},
               {"latency_p50", "p50"},    {"latency_p99", "p99"},
-              {"latency_max", "max"}};
+              {"latency_max", "max"},    {"dropped_starts", "dropped starts"}};
 
 /* Of one or several intervals. */
 struct extent {
@@ -68,16 +79,20 @@ const char *html_series_label(const char *name)
     return name;
 }
 
-static bool is_load(const struct time_series *series)
+/* The length of "load." or "wait."; 0 for other series. */
+static size_t prefix_of(const struct time_series *series)
 {
-    return strncmp(series->name, "load.", strlen("load.")) == 0;
+    const char *dot = strchr(series->name, '.');
+
+    return dot == NULL ? 0 : (size_t) (dot - series->name) + 1;
 }
 
 static bool shows(const struct result *result, const struct chart *chart,
                   const struct time_series *series)
 {
-    if (is_load(series))
-        return strcmp(chart->series[0], "load.") == 0 && strcmp(chart->unit, series->unit) == 0;
+    if (prefix_of(series) > 0)
+        return strncmp(chart->series[0], series->name, prefix_of(series)) == 0 &&
+               strcmp(chart->unit, series->unit) == 0;
     for (size_t i = 0; i < sizeof chart->series / sizeof chart->series[0]; i++)
         if (chart->series[i] != NULL && strcmp(chart->series[i], series->name) == 0)
             return series->node == NULL || result_node_is_database(result, series->node);
@@ -149,10 +164,10 @@ static void set_numbers(json_t *line, const struct time_series *series, size_t c
 static json_t *line_json(const struct result *result, const struct time_series *series,
                          size_t index, size_t merged)
 {
-    bool of_node = series->node != NULL && !is_load(series);
-    const char *label = is_load(series) ? series->name + strlen("load.")
-                        : of_node       ? series->node
-                                        : html_series_label(series->name);
+    bool of_node = series->node != NULL && prefix_of(series) == 0;
+    const char *label = prefix_of(series) > 0 ? series->name + prefix_of(series)
+                        : of_node             ? series->node
+                                              : html_series_label(series->name);
     json_t *line =
         json_pack("{s:o, s:I}", "label", json_lossy_string(label), "color",
                   (json_int_t) (of_node ? html_node_color(result, series->node) : index % COLORS));
@@ -161,12 +176,29 @@ static json_t *line_json(const struct result *result, const struct time_series *
     return line;
 }
 
+static bool has_stress(const struct result *result)
+{
+    EACH (fault, result->faults)
+        if (conditions_is_stress(fault))
+            return true;
+    return false;
+}
+
+static json_t *note_json(const struct result *result, const struct chart *chart)
+{
+    if (!chart->omits_drops || time_grid_find(&result->series, "dropped_starts", NULL) == NULL)
+        return NULL;
+    return json_sprintf("Starts that were over %g s late were dropped, and have no latency here. "
+                        "Throughput shows them.",
+                        SCHEDULE_LATE_MS / 1000.0);
+}
+
 static void add_chart(json_t *list, const struct result *result, const struct chart *chart,
                       size_t merged)
 {
     json_t *lines = json_array();
     size_t count = 0, index = 0;
-    bool notable = false;
+    bool notable = chart->of_stress && has_stress(result);
 
     for (const struct time_series *series = result->series.first; series != NULL;
          series = series->next) {
@@ -180,11 +212,11 @@ static void add_chart(json_t *list, const struct result *result, const struct ch
         json_array_append_new(lines, line_json(result, series, index - 1, merged));
     }
     if (count > 0)
-        json_array_append_new(list,
-                              json_pack("{s:s, s:s, s:b, s:b, s:b, s:I, s:O}", "title",
-                                        chart->title, "unit", chart->unit, "logarithmic",
-                                        chart->logarithmic, "floating", chart->floating, "notable",
-                                        notable, "total", (json_int_t) count, "lines", lines));
+        json_array_append_new(list, json_pack("{s:s, s:s, s:b, s:b, s:b, s:I, s:O, s:o*}", "title",
+                                              chart->title, "unit", chart->unit, "logarithmic",
+                                              chart->logarithmic, "floating", chart->floating,
+                                              "notable", notable, "total", (json_int_t) count,
+                                              "lines", lines, "note", note_json(result, chart)));
     json_decref(lines);
 }
 

@@ -18,6 +18,7 @@
  * @property {boolean} notable  false: it is shown only on request
  * @property {number} total  the number of its lines, with those that were left out
  * @property {Line[]} lines
+ * @property {string} [note]  what its lines leave out
  *
  * @typedef {{from: number, step: number, list: ChartData[]}} Charts  from and step in seconds
  */
@@ -77,6 +78,8 @@ class Chart {
     this.readouts = data.lines.map((line) => add(add(caption, "span", `key series-${line.color}`, line.label), "output"));
     if (data.total > data.lines.length)
       add(caption, "span", "muted", `only ${data.lines.length} of ${data.total} lines are shown`);
+    if (data.note)
+      add(caption, "span", "muted omitted", data.note);
     this.canvas = add(this.element, "div", "canvas");
   }
 

@@ -183,6 +183,19 @@ START_TEST(pressures)
 }
 END_TEST
 
+START_TEST(busy_cores)
+{
+    struct kernel_cpu cpu = {0};
+
+    kernel_count_cpu(&cpu, "cpu  100 0 100 100 100 0 0 0 0 0\n");
+    ck_assert_int_eq(cpu.percent, -1);
+    kernel_count_cpu(&cpu, "cpu  200 0 140 120 130 0 10 0 50 0\n");
+    ck_assert_int_eq(cpu.percent, 75);
+    kernel_count_cpu(&cpu, "cpu  300 0");
+    ck_assert_int_eq(cpu.percent, -1);
+}
+END_TEST
+
 /* Old kernels have 11 numbers a disk, newer ones 15 and 17; a line that is cut off is passed over.
  */
 START_TEST(disks)
@@ -587,7 +600,7 @@ START_TEST(a_full_disk_marks_a_gap)
 END_TEST
 
 TEST_MAIN("sampler parts", 20, setup, teardown, a_line_is_json, a_line_that_does_not_fit_says_so,
-          numbers, meminfo, vmstat, pressures, disks, only_changed_disks_are_parsed,
+          numbers, meminfo, vmstat, pressures, busy_cores, disks, only_changed_disks_are_parsed,
           the_last_of_many_disks_is_sampled, network, control_groups, groups_of_processes,
           stats_of_processes, children, queries, a_late_sample_marks_a_gap,
           a_restart_marks_a_gap_and_cuts_half_a_line_off, an_empty_file_or_rubbish_is_no_gap,

@@ -83,6 +83,71 @@ START_TEST(the_verdict_comes_first_and_checks_have_their_evidence)
 }
 END_TEST
 
+static const json_t *chart_of(const json_t *data, const char *title)
+{
+    return item_with(json_object_get(json_object_get(data, "charts"), "list"), "title", title);
+}
+
+/* From 6 s on, the samples have another database, with a high count of logins. */
+static void sample_stress(void)
+{
+    run_sample(run, "n2", "postgres", 0,
+               "\"samples\":1,\"stream\":\"postgres\",\"node\":\"n2\",\"period_ms\":1000");
+    run_sample(run, "n2", "kernel", 0,
+               "\"samples\":1,\"stream\":\"kernel\",\"node\":\"n2\",\"period_ms\":1000");
+    for (int s = 0; s < 10; s++) {
+        run_sample(run, "n2", "kernel", 1000L * s,
+                   arena_printf(arena, "\"cpu_busy\":97,\"psi\":{\"cpu\":[%d]}", 900000 * s));
+        run_sample(run, "n2", "postgres", 1000L * s,
+                   arena_printf(arena,
+                                "\"took_us\":1,\"views\":{\"standbys\":null,\"server\":{"
+                                "\"recovery\":false},\"databases\":{\"d%d\":{\"xact_commit\":1,"
+                                "\"sessions\":%d}},\"activity\":["
+                                "[\"client backend\",\"active\",\"LWLock\",9,\"MultiXactGen\"],"
+                                "[\"client backend\",\"idle\",null,50,null],"
+                                "[\"client backend\",\"active\",null,3,null],"
+                                "[\"client backend\",\"active\",\"IO\",1,\"Event%d\"]]}",
+                                s / 6, s / 6 * 5000 + 62 * s, s));
+    }
+}
+
+START_TEST(a_stress_shows_logins_cpu_and_waits)
+{
+    sample_stress();
+    const struct result *result = run_result(arena, run);
+    const json_t *data = data_of(page_of(result));
+
+    ck_assert_double_eq(extreme(data, "Logins", "n2", 1), 62);
+    ck_assert_double_eq(extreme(data, "CPU busy", "n2", 1), 97);
+    ck_assert_double_eq(extreme(data, "CPU pressure", "n2", 1), 90);
+    ck_assert_double_eq(extreme(data, "Wait events", "LWLock:MultiXactGen", -1), 9);
+    ck_assert_double_eq(extreme(data, "Wait events", "CPU", 1), 3);
+    ck_assert_double_eq(extreme(data, "Wait events", "other", 1), 1);
+    ck_assert(json_is_false(json_object_get(chart_of(data, "Logins"), "notable")));
+    result->faults.items[0].fault = "postgres.connect-storm";
+    result->faults.items[0].holds = true;
+    data = data_of(page_of(result));
+    ck_assert(json_is_true(json_object_get(chart_of(data, "Logins"), "notable")));
+}
+END_TEST
+
+/* A client's last start was at 2 s, and at 5 s it drops those until 4 s. Probes do not count. */
+START_TEST(dropped_starts_are_charted_when_they_were_due)
+{
+    struct ledger_record missed = {
+        .kind = LEDGER_MISSED, .client = RUN_OLD_PROBE, .seq = 200, .done_ns = run_client_ns(5000)};
+
+    run_record(run, 0, missed);
+    ck_assert(!has_words(page_of(run_result(arena, run)), "late were dropped"));
+    run_attempt(run, 1, LEDGER_ABORTED, 0, 1, 2000);
+    missed.client = 1;
+    run_record(run, 0, missed);
+    const json_t *data = data_of(page_of(run_result(arena, run)));
+    ck_assert_double_eq_tol(extreme(data, "Throughput", "dropped starts", 1), 100, 1);
+    expect_words(json_text(chart_of(data, "Commit latency"), "note", ""), "1 s late were dropped");
+}
+END_TEST
+
 START_TEST(a_refusal_has_no_checks_and_no_script)
 {
     run_end_with(run, "refused", "no standby");
@@ -220,4 +285,5 @@ TEST_MAIN("report.html", 60, setup, teardown,
           a_refusal_has_no_checks_and_no_script, only_outages_that_overlap_share_a_bar,
           the_oldest_lost_commits_are_listed, long_intervals_keep_a_spike_and_an_outage,
           many_series_are_merged_and_keep_their_extremes, a_descriptor_gives_the_plots,
-          text_stays_text)
+          text_stays_text, a_stress_shows_logins_cpu_and_waits,
+          dropped_starts_are_charted_when_they_were_due)
