@@ -65,7 +65,8 @@ struct client {
     PGconn *connection;
     uint32_t generation, events; /* of the epoll registration */
     int fd;
-    bool in_session; /* the connection has a SESSION record */
+    bool in_session;         /* the connection has a SESSION record */
+    enum ledger_crash crash; /* that this session was told of */
     enum ledger_ending ending;
     bool pooled;          /* its server process is not the one that was named at the login */
     bool configured;      /* the session's settings were sent */
@@ -130,6 +131,7 @@ bool client_read(struct client *client);
 bool reply_take(struct client *client, void (*rows)(struct client *client, const PGresult *result));
 /* Keeps the first line of a server's error for the report. */
 void reply_keep_message(const struct client *client, const char *sqlstate, const char *text);
+void reply_note_crash(struct client *client, const PGresult *message); /* an error or a notice */
 /* Did the reply end the session, or did the session end instead? */
 bool reply_lost(const struct client *client);
 /* Choose an own and a foreign token to look for; false when there is none yet. */

@@ -8,6 +8,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/base/redact.h"
+#include "lib/pgwire/wire_frame.h"
 
 static void copy_field(char *text, size_t size, const PGresult *result, int field)
 {
@@ -34,6 +35,20 @@ void reply_keep_message(const struct client *client, const char *sqlstate, const
     }
 }
 
+/* PostgreSQL 13 also sends 57P02 in an immediate shutdown. */
+void reply_note_crash(struct client *client, const PGresult *message)
+{
+    const char *sqlstate = PQresultErrorField(message, PG_DIAG_SQLSTATE);
+    const char *routine = PQresultErrorField(message, PG_DIAG_SOURCE_FUNCTION);
+
+    if (!client->in_session || sqlstate == NULL || routine == NULL)
+        return;
+    if (strcmp(sqlstate, "57P02") == 0 && PQserverVersion(client->connection) >= 140000)
+        client->crash = LEDGER_CHILD_DIED;
+    else if (wire_is_orphan(sqlstate, routine))
+        client->crash = LEDGER_POSTMASTER_DIED;
+}
+
 /* The first error counts: what follows it is its consequence. */
 static void note_result(struct client *client, PGresult *result,
                         void (*rows)(struct client *client, const PGresult *result))
@@ -49,6 +64,7 @@ static void note_result(struct client *client, PGresult *result,
         snprintf(reply->tag, sizeof(reply->tag), "%s", PQcmdStatus(result));
         break;
     default:
+        reply_note_crash(client, result);
         copy_field(reply->severity, sizeof(reply->severity), result, PG_DIAG_SEVERITY_NONLOCALIZED);
         copy_field(reply->sqlstate, sizeof(reply->sqlstate), result, PG_DIAG_SQLSTATE);
         reply_keep_message(client, PQresultErrorField(result, PG_DIAG_SQLSTATE),

@@ -78,6 +78,7 @@ static void on_notice(void *argument, const PGresult *notice)
     bool sync_wait = function != NULL && strcmp(function, "SyncRepWaitForLSN") == 0;
     bool last_word = severity != NULL && strcmp(severity, "FATAL") == 0;
 
+    reply_note_crash(client, notice);
     if (sync_wait)
         client->reply.sync_wait_notice = true;
     if (sqlstate != NULL && (sync_wait || last_word))
@@ -586,12 +587,14 @@ void session_close(struct client *client)
     if (client->in_session) {
         struct ledger_record record = client_about(client, LEDGER_SESSION_END);
         record.seq = client->ending;
+        record.lsn = client->crash;
         record.done_ns = clock_boot_ns();
         memcpy(record.sqlstate, client->reply.sqlstate, sizeof(record.sqlstate));
         client->in_session = false;
         client->ending = LEDGER_CLOSED;
         worker_record(client->worker, record);
     }
+    client->crash = LEDGER_NO_CRASH;
     end_login(client, LOGIN_UNANSWERED);
     drop_connection(client);
 }

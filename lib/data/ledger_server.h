@@ -32,6 +32,9 @@ enum ledger_sync_set {
     LEDGER_SYNC_FILE_LOST /* empty, but the session had lost all of postgresql.conf; after 1.1 */
 };
 
+/* `lsn` of a SESSION_END record: the crash that the server reported to the session; after 1.2. */
+enum ledger_crash { LEDGER_NO_CRASH, LEDGER_CHILD_DIED, LEDGER_POSTMASTER_DIED };
+
 /* SQLSTATE of an outcome: the server is read-only, or the endpoint address led to a standby. */
 #define LEDGER_READ_ONLY "25006"
 /* Ordeal's own: a probe did not write, because too many of its writes still wait on that server. */

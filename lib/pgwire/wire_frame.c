@@ -119,3 +119,13 @@ bool wire_frame_complaint(struct wire_frame frame, struct wire_complaint *ret_co
     *ret_complaint = complaint;
     return true;
 }
+
+/*
+ * A shutdown and the death of the postmaster have the same code. Only a session that waits for its
+ * client finds the postmaster dead, and the text is translated, but not the routine.
+ */
+bool wire_is_orphan(const char *sqlstate, const char *routine)
+{
+    return strcmp(sqlstate, "57P01") == 0 &&
+           (strcmp(routine, "secure_read") == 0 || strcmp(routine, "secure_write") == 0);
+}

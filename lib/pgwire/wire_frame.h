@@ -40,5 +40,7 @@ struct wire_complaint {
     char routine[32]; /* of the server's source, where it was raised */
 };
 bool wire_frame_complaint(struct wire_frame frame, struct wire_complaint *ret_complaint);
+/* Does this error say that the session's postmaster has died? */
+bool wire_is_orphan(const char *sqlstate, const char *routine);
 
 #endif

@@ -5,21 +5,10 @@
 
 #include "lib/pgwire/wire_inside.h"
 
-/*
- * A shutdown and the death of the postmaster have the same code. Only a session that waits for its
- * client finds the postmaster dead, and the text is translated, but not the routine.
- */
-static bool is_orphan(const struct wire_complaint *complaint)
-{
-    return strcmp(complaint->sqlstate, "57P01") == 0 &&
-           (strcmp(complaint->routine, "secure_read") == 0 ||
-            strcmp(complaint->routine, "secure_write") == 0);
-}
-
 static void fail_complaint(struct wire *wire, const struct wire_complaint *complaint)
 {
     memcpy(wire->failure.sqlstate, complaint->sqlstate, SQLSTATE_SIZE);
-    wire->failure.orphaned = is_orphan(complaint);
+    wire->failure.orphaned = wire_is_orphan(complaint->sqlstate, complaint->routine);
     wire_fail(wire, 0,
               complaint->message[0] != '\0' ? complaint->message
                                             : "the server sent an error without a message");

@@ -22,6 +22,7 @@ struct analysis {
     struct collected *collected; /* pass.c */
 
     struct commits *commits; /* consumers/ */
+    struct crashes *crashes; /* logs/ */
 };
 
 struct analysis *analysis_new(const struct record *record, struct arena *arena);

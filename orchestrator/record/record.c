@@ -3,7 +3,9 @@
 
 #include <stdarg.h>
 
+#include "lib/base/owned.h"
 #include "lib/base/utf8.h"
+#include "lib/data/json.h"
 #include "orchestrator/record/record_loading.h"
 
 enum status record_load_journal(struct arena *arena, const char *folder, struct record **ret_record,
@@ -70,4 +72,15 @@ void record_defect(struct record *record, const char *format, ...)
     if (record->defect_count < RECORD_DEFECTS_KEPT)
         record->defects[record->defect_count] = arena_strdup(record->arena, text);
     record->defect_count++;
+}
+
+const char *record_sysctl(const struct record *record, const char *node, const char *name)
+{
+    const char *path = arena_printf(record->arena, "%s/nodes/%s-before.json", record->folder, node);
+    OWNED_JSON json_t *fingerprint = NULL;
+
+    if (json_read_file(path, &fingerprint, NULL) != STATUS_OK)
+        return NULL;
+    const char *value = json_text(json_object_get(fingerprint, "sysctls"), name, NULL);
+    return value != NULL ? arena_strdup(record->arena, value) : NULL;
 }

@@ -125,6 +125,8 @@ MUST_CHECK enum status record_client_ns(const struct record *record, const char 
  */
 const char *record_read_consumer(const struct record *record, const char *file,
                                  ledger_visitor *visit, void *argument);
+/* A node's "vm/swappiness" or the like before the run; NULL if that was not recorded. */
+const char *record_sysctl(const struct record *record, const char *node, const char *name);
 /* The time of an event on the client node's clock. */
 struct opt_int record_time(const struct record *record, const struct event *event);
 

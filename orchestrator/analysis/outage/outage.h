@@ -102,6 +102,7 @@ struct outage {
     ROOM_LIST(struct write_period) direct;            /* of the direct probes */
     ROOM_LIST(struct ledger_record) silences; /* ends of workload sessions that got no answer */
     ROOM_LIST(struct dropped_starts) drops;
+    ROOM_LIST(struct ledger_record) crashed; /* ends of any sessions that were told of a crash */
 
     struct series starts;        /* real begins of attempts of the endpoint probes (of the workload
                                     when there are none) */

@@ -352,6 +352,8 @@ static void add_record(void *state, const struct walk *walk)
     if (at->kind == LEDGER_SESSION_END && at->seq >= LEDGER_UNANSWERED &&
         at->flags == LEDGER_WORKLOAD)
         ROOM_APPEND(reading->outage->silences, walk->arena, *at);
+    if (at->kind == LEDGER_SESSION_END && at->lsn != LEDGER_NO_CRASH)
+        ROOM_APPEND(reading->outage->crashed, walk->arena, *at);
     if (walk->client == NULL)
         return;
     if (walk->client->role != LEDGER_DIRECT)
