@@ -5,6 +5,7 @@
 
 #include <jansson.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "lib/base/arena.h"
 
@@ -26,11 +27,18 @@ struct fault_metric {
 struct fault_outcome {
     struct arena *arena;
     const json_t *params, *numbers; /* of the observation that counts */
+    bool active;                    /* its effect */
     int version;                    /* PostgreSQL's major version */
     bool cpu_saturated;             /* the primary's, for most of the stress */
+    int64_t login_ms;               /* of one login before the stress; 0: unknown */
     /* Result: one sentence without its period, or NULL. The report adds a crash or an outage. */
     const char *text;
     const char *warning; /* result: what to change, only if the numbers point to it; or NULL */
+    struct { /* result, of a storm of plain logins through the endpoint at a fixed rate */
+        double offered; /* a second; 0: it is no such storm */
+        bool missed, by_client;
+        const char *advice; /* as `warning` */
+    } logins;
 };
 
 /* Reports also list the object `errors` of the numbers, which has a count for each error. */
@@ -38,7 +46,7 @@ struct fault_metrics {
     const char *const *params; /* the parameters that tell its steps apart; ends with NULL */
     const struct fault_metric *totals;
     const char *series; /* key of an array of objects, each with a `phase`; or NULL */
-    const struct fault_metric *columns; /* of the series */
+    const struct fault_metric *columns;               /* of the series */
     void (*summarize)(struct fault_outcome *outcome); /* optional and pure */
 };
 

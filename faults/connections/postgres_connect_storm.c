@@ -9,6 +9,7 @@
 
 #include "faults/connections/storm_fault.h"
 #include "faults/connections/storm_process.h"
+#include "faults/connections/storm_summary.h"
 #include "lib/data/json.h"
 
 enum {
@@ -24,22 +25,25 @@ enum {
     DURATION_MAX_MS = 3600000
 };
 
-PARAMS(DEFAULT(CHOICE, kind, "reconnect", .choices = "reconnect|hold|half-done|in-transaction",
-               .help = "what a client does after connecting"),
-       OPTIONAL(INTEGER, clients, .minimum = 1, .maximum = STORM_CLIENTS_MAX,
-                .help = "maximum number of concurrent clients; default 20, or 1000 with rate"),
-       OPTIONAL(RATE, rate, .minimum = 0, .maximum = RATE_MAX,
-                .help = "connections started per second, even if the server falls behind; by "
-                        "default each client reconnects when it is done"),
-       DEFAULT(BOOLEAN, saturate, "no",
-               .help = "require rate to exceed the server's capacity; the effect is partial while "
-                       "the server keeps up"),
-       DEFAULT(STRING, query, "SELECT 1", .help = "first query of each connection"),
-       STORM_TARGET_PARAMS,
-       DEFAULT(DURATION, timeout, "10s", .minimum = 1, .maximum = DURATION_MAX_MS,
-               .help = "how long a client waits for its first result"),
-       DEFAULT(DURATION, retry, "100ms", .maximum = DURATION_MAX_MS,
-               .help = "pause after a failed connection attempt"));
+PARAMS(
+    DEFAULT(CHOICE, kind, "reconnect", .choices = "reconnect|hold|half-done|in-transaction",
+            .help = "what a client does after connecting"),
+    OPTIONAL(INTEGER, clients, .minimum = 1, .maximum = STORM_CLIENTS_MAX,
+             .help = "maximum number of concurrent clients; default 20, or 1000 with rate"),
+    OPTIONAL(RATE, rate, .minimum = 0, .maximum = RATE_MAX,
+             .help = "connections started per second, even if the server falls behind; by "
+                     "default each client reconnects when it is done"),
+    DEFAULT(BOOLEAN, saturate, "no",
+            .help = "require rate to exceed the server's capacity; the effect is partial while "
+                    "the server keeps up"),
+    DEFAULT(STRING, query, "SELECT 1", .help = "first query of each connection"),
+    STORM_TARGET_PARAMS,
+    OPTIONAL(CHOICE, to, .choices = "endpoint|primary",
+             .help = "where clients connect; default endpoint. primary bypasses a proxy or pooler"),
+    DEFAULT(DURATION, timeout, "10s", .minimum = 1, .maximum = DURATION_MAX_MS,
+            .help = "how long a client waits for its first result"),
+    DEFAULT(DURATION, retry, "100ms", .maximum = DURATION_MAX_MS,
+            .help = "pause after a failed connection attempt"));
 
 /* --- the plan -------------------------------------------------------------------------------- */
 
@@ -51,6 +55,14 @@ static enum storm_kind kind_of(const struct fault_params *params)
            : strcmp(name, "half-done") == 0      ? STORM_HALF_DONE
            : strcmp(name, "in-transaction") == 0 ? STORM_IN_TRANSACTION
                                                  : STORM_RECONNECT;
+}
+
+static struct storm_route route_of(const struct fault_params *params)
+{
+    struct storm_route route = STORM_ROUTE(params);
+
+    route.direct = choice_is(params->to, "primary");
+    return route;
 }
 
 static size_t clients_of(const struct fault_params *params)
@@ -96,6 +108,8 @@ static enum status fit_url(struct fault_params *params, int64_t connections, str
     TRY(storm_refuse_url(params->saturate || kind_of(params) == STORM_HALF_DONE,
                          "saturate or kind: half-done", "it aims at keeping other clients out",
                          err));
+    TRY(storm_refuse_url(route_of(params).direct, "to: primary",
+                         "the string decides where clients connect", err));
     TRY(storm_fit_url(STORM_ROUTE(params), &clients, NULL, 0, connections, err));
     if ((size_t) clients < clients_of(params))
         params->clients = (struct opt_int) KNOWN(clients);
@@ -206,6 +220,8 @@ static json_t *numbers_json(const struct fault_params *params, const int64_t *nu
     }
     if (is_proxy_full(params, numbers))
         json_object_set_new(json, "proxy_full", json_true());
+    if (numbers[STORM_UNPOOLED] != 0)
+        json_object_set_new(json, "unpooled", json_true());
     json_object_update_new(json, more);
     if (pg_url_inherited() == NULL)
         json_object_update_new(json, logins_json(numbers));
@@ -326,13 +342,13 @@ static const struct storm_fault storm_fault = {
 static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    return storm_fault_supported(&storm_fault, context, params, STORM_ROUTE(params), err);
+    return storm_fault_supported(&storm_fault, context, params, route_of(params), err);
 }
 
 static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    return storm_fault_inject(&storm_fault, context, record, STORM_ROUTE(context->params), err);
+    return storm_fault_inject(&storm_fault, context, record, route_of(context->params), err);
 }
 
 static enum status observe(const struct fault_context *context, const struct undo_record *record,
@@ -361,7 +377,8 @@ static const struct fault_metric totals[] = {
 };
 
 static const char *const shown_params[] = {"kind", "clients", "rate", NULL};
-static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
+static const struct fault_metrics metrics = {
+    .params = shown_params, .totals = totals, .summarize = storm_summarize};
 
 static const struct fault_plot plots[] = {
     {"Memory against connections", true, "connections", {"postgres_memory", "postgres_swap"}},

@@ -47,6 +47,9 @@ static void tell_cost(struct storm_moment *first, const struct storm_moment *now
     atomic_store(&numbers[STORM_SERVER_US], cost.cpu_us);
     atomic_store(&numbers[STORM_SERVER_CONNECTIONS], cost.connections);
     atomic_store(&numbers[STORM_SERVER_SHARED], cost.shared);
+    atomic_store(&numbers[STORM_UNPOOLED], !pooled || (now->connections > first->connections &&
+                                                       now->look.begun - first->look.begun >=
+                                                           now->connections - first->connections));
 }
 
 /* --- who else gets in ------------------------------------------------------------------------ */

@@ -4,8 +4,10 @@
  * and queued updates keep old row versions, whose multixacts have left the server's buffers.
  */
 #include <inttypes.h>
+#include <math.h>
 #include <string.h>
 
+#include "faults/postgres/multixact_summary.h"
 #include "faults/postgres/stress.h"
 #include "lib/base/buffer.h"
 #include "lib/data/json.h"
@@ -42,6 +44,9 @@ PARAMS(
     DEFAULT(
         BOOLEAN, freeze, "no",
         .help = "run VACUUM (FREEZE) on the table continuously in one more session, as a remedy"),
+    OPTIONAL(CHOICE, commit, .choices = "local|cluster",
+             .help = "default local; cluster keeps the server's synchronous_commit, whose wait "
+                     "prolongs each row lock"),
     DEFAULT(CHOICE, reach, "reads", .choices = "multixacts|waits|reads",
             .help = "outcome required for the effect to count as active: multixacts are created, "
                     "sessions wait for their SLRU buffers, or SLRU pages are read from disk"),
@@ -180,7 +185,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
     return (struct stress){
         .title = "postgres.multixact",
         .setup = setup_of(arena, context, params),
-        .session = "SET synchronous_commit = local",
+        .session = choice_is(params->commit, "cluster") ? "" : "SET synchronous_commit = local",
         .work_count = 4,
         .works = {{text_of(arena, params, parents), (size_t) params->clients},
                   {arena_printf(arena, UPDATE "SELECT pg_sleep(%.3f)", parents,
@@ -273,6 +278,12 @@ static void add_numbers(json_t *json, const int64_t *numbers)
         json_object_set_new(own, waits[i].member, json_real(stress_mean(numbers, FIRST_WAIT + i)));
     json_object_set_new(own, "first_offset_reads_ms", first_reads_ms(numbers, OFFSET_READS));
     json_object_set_new(own, "first_member_reads_ms", first_reads_ms(numbers, MEMBER_READS));
+    if (numbers[STRESS_EARLY] > 0) {
+        json_object_set_new(own, "early_locks_per_second",
+                            json_real((double) numbers[STRESS_EARLY] / 60));
+        json_object_set_new(own, "late_locks_per_second",
+                            json_real((double) numbers[STRESS_LATE] / 60));
+    }
     json_object_update_new(json, own);
     json_object_update_new(json, json_pack("{s:f, s:I, s:I, s:f}", "locks_per_second",
                                            stress_worked(numbers, 0), "p50_us",
@@ -281,15 +292,31 @@ static void add_numbers(json_t *json, const int64_t *numbers)
                                            "updates_per_second", stress_worked(numbers, 1)));
 }
 
+/*
+ * By Little's law, since most updates are still queued when a short fault ends. Each row admits one
+ * update in a pause, and has one under way, so only the time beyond that queue is the server's.
+ */
+static void add_update_latency(const struct fault_params *params, const int64_t *numbers,
+                               json_t *json)
+{
+    double updaters = (double) params->updaters, rows = fmin((double) params->parents, updaters);
+    double begun = (double) numbers[STRESS_WORKED + 1] + rows;
+
+    if (stress_worked(numbers, 1) <= 0)
+        return;
+    double delay_ms = (double) numbers[STRESS_ELAPSED_MS] / begun - (double) params->pause / rows;
+    json_object_set_new(json, "update_seconds", json_real(updaters / stress_worked(numbers, 1)));
+    json_object_set_new(json, "update_delay_seconds",
+                        json_real(updaters * fmax(delay_ms, 0) / 1000));
+}
+
 static void describe(const struct fault_params *params, const int64_t *numbers, json_t *json,
                      struct observation *ret_observation)
 {
     const char *reach = params->reach, *worst = worst_of(numbers);
-    double updates = stress_worked(numbers, 1);
 
     add_numbers(json, numbers);
-    if (updates > 0) /* by Little's law: most updates are still queued when a short fault ends */
-        json_object_set_new(json, "update_seconds", json_real((double) params->updaters / updates));
+    add_update_latency(params, numbers, json);
     stress_drop_unknown(json, "replay_lag_bytes", numbers, REPLAY_LAG);
     observation_set(ret_observation, effect_of(reach, numbers), json,
                     "%.0f multixacts/s of up to %" PRId64
@@ -315,10 +342,13 @@ static const struct fault_metric totals[] = {
     {"hit_percent", "SLRU hit ratio", "%", 1, .decimals = 1, .zero_is_unknown = true,
      .higher_is_better = true},
     {"locks_per_second", "row locks", "1/s", 1, .decimals = 0, .higher_is_better = true},
+    {"early_locks_per_second", "row locks in the first 5 s", "1/s", 1, .decimals = 0,
+     .higher_is_better = true},
+    {"late_locks_per_second", "row locks in the last 5 s", "1/s", 1, .decimals = 0,
+     .higher_is_better = true},
     {"p50_us", "p50 latency", "ms", 1e-3, .decimals = 2, .zero_is_unknown = true},
     {"p99_us", "p99 latency", "ms", 1e-3, .decimals = 2, .zero_is_unknown = true},
-    {"updates_per_second", "updates", "1/s", 1, .decimals = 2, .higher_is_better = true},
-    {"update_seconds", "estimated update latency", "s", 1, .decimals = 1,
+    {"update_delay_seconds", "update latency beyond the fault's own queue", "s", 1, .decimals = 1,
      .compared_as = "update-latency"},
     {"waiting_offset_slru", "mean sessions waiting for MultiXactOffsetSLRU", "", 1, .decimals = 1},
     {"waiting_member_slru", "mean sessions waiting for MultiXactMemberSLRU", "", 1, .decimals = 1},
@@ -334,7 +364,8 @@ static const struct fault_metric totals[] = {
 };
 
 static const char *const shown_params[] = {"kind", NULL};
-static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
+static const struct fault_metrics metrics = {
+    .params = shown_params, .totals = totals, .summarize = multixact_summarize};
 
 static const struct fault_plot plots[] = {
     {"Cache misses against MultiXact age", true, "multixact_age", {"multixact_reads"}},

@@ -485,10 +485,41 @@ static void publish_counts(const struct job *job, const struct storm *storm, int
     atomic_store(&job->numbers[STRESS_ELAPSED_MS], (clock_boot_ns() - begun_ns) / NS_PER_MS);
 }
 
+enum { TREND_MARKS = STRESS_TREND_MS / PUBLISH_MS + 1 };
+
+struct trend {
+    struct trend_mark {
+        int64_t ms, worked;
+    } marks[TREND_MARKS]; /* a ring, from the first text that was done */
+    size_t count;
+    int64_t early;
+};
+
+static void publish_trend(_Atomic int64_t *numbers, struct trend *trend)
+{
+    const struct trend_mark now = {atomic_load(&numbers[STRESS_ELAPSED_MS]),
+                                   atomic_load(&numbers[STRESS_WORKED])};
+
+    if (now.worked == 0)
+        return;
+    trend->marks[trend->count++ % TREND_MARKS] = now;
+    const struct trend_mark *then = &trend->marks[trend->count % TREND_MARKS];
+    if (trend->count < TREND_MARKS)
+        return;
+    int64_t rate = (now.worked - then->worked) * 60000 / MAX(now.ms - then->ms, 1);
+    if (trend->count == TREND_MARKS)
+        trend->early = rate;
+    if (trend->count < 2 * TREND_MARKS)
+        return;
+    atomic_store(&numbers[STRESS_LATE], rate);
+    atomic_store(&numbers[STRESS_EARLY], trend->early);
+}
+
 static int work(void *argument, struct burden_board *board)
 {
     struct job job = *(const struct job *) argument;
     struct storm *storm = NULL;
+    struct trend trend = {0};
     struct process child;
 
     signal(SIGPIPE, SIG_IGN);
@@ -515,6 +546,7 @@ static int work(void *argument, struct burden_board *board)
         followed = primary;
         storm_turn(storm, deadline_in_ms(PUBLISH_MS));
         publish_counts(&job, storm, begun_ns);
+        publish_trend(job.numbers, &trend);
     }
 }
 

@@ -19,7 +19,7 @@
 #include "faults/connections/storm_process.h"
 #include "lib/pg/pg.h"
 
-enum { STRESS_WORKS_MAX = 4, STRESS_FIGURES_MAX = 24 };
+enum { STRESS_WORKS_MAX = 4, STRESS_FIGURES_MAX = 24, STRESS_TREND_MS = 5000 };
 
 /* Its texts live as long as the arena that the plan was made in. */
 struct stress {
@@ -74,6 +74,8 @@ enum stress_number {
     STRESS_WATCH_ERROR = STRESS_WORK_ERRORS + BURDEN_TEXT_NUMBERS,
     STRESS_FIGURES = STRESS_WATCH_ERROR + BURDEN_TEXT_NUMBERS,
     STRESS_PRIMARY = STRESS_FIGURES + STRESS_FIGURES_MAX * STRESS_FIGURE_CELLS, /* a host's index */
+    STRESS_EARLY, /* texts of the first work in its first STRESS_TREND_MS, a minute */
+    STRESS_LATE,  /* and in the last ones; both are 0 until these do not overlap */
     STRESS_NUMBERS
 };
 

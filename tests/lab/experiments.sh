@@ -28,7 +28,7 @@ case_pooler() {
 case_update_latency() {
     documented_lab_up contention
     expect 0 "$ordeal" run -v multixact-contention -t "$topology" -o "$work/multixacts"
-    shows 'estimated update latency (s)' 'a >= 50'
+    shows "update latency beyond the fault's own queue (s)" 'a < 50'
     shows 'member page reads (1/s)' 'a > 0'
 }
 

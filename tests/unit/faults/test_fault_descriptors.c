@@ -154,13 +154,13 @@ START_TEST(bad_metrics_are_found)
         struct fault_metrics metrics;
         const char *word;
     } cases[] = {
-        {{unknown, good, NULL, NULL}, "unknown parameter"},
-        {{none, NULL, NULL, NULL}, "empty"},
-        {{none, unscaled, NULL, NULL}, "scale"},
-        {{none, unlabeled, NULL, NULL}, "label"},
-        {{none, twice, NULL, NULL}, "share"},
-        {{none, good, "steps", NULL}, "series"},
-        {{none, good, "steps", unscaled}, "scale"},
+        {{unknown, good, NULL, NULL, NULL}, "unknown parameter"},
+        {{none, NULL, NULL, NULL, NULL}, "empty"},
+        {{none, unscaled, NULL, NULL, NULL}, "scale"},
+        {{none, unlabeled, NULL, NULL, NULL}, "label"},
+        {{none, twice, NULL, NULL, NULL}, "share"},
+        {{none, good, "steps", NULL, NULL}, "series"},
+        {{none, good, "steps", unscaled, NULL}, "scale"},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
