@@ -13,6 +13,7 @@
 #include "lib/base/error.h"
 #include "lib/data/yaml.h"
 #include "topologies/consumer_promise.h"
+#include "topologies/service_promise.h"
 #include "topologies/topology_local.h"
 
 enum topology_role {
@@ -78,6 +79,7 @@ struct topology {
         int64_t failover_ms;    /* 0: no promise */
     } promise;
     struct consumer_promise consumers;
+    struct service_promise service;
     struct { /* that the promise holds for */
         bool stated, running;
         int64_t wal_rate, replay_delay_ms; /* bytes a second; either is 0 if it is not stated */

@@ -34,6 +34,7 @@ static const struct yaml_field promise_fields[] = {
     MEMBER("durability", YAML_CHOICE, promise.durability, .choices = "quorum|no-loss|local|none"),
     MEMBER("failover", YAML_DURATION, promise.failover_ms, .minimum = 1, .maximum = 86400000),
     CONSUMER_PROMISE_FIELDS(MEMBER),
+    SERVICE_PROMISE_FIELDS(MEMBER),
     {.type = YAML_END},
 };
 
@@ -166,6 +167,7 @@ static void read_promise(struct loading *loading, const struct yaml_node *sectio
     if (section != NULL)
         yaml_read(section, promise_fields, loading->topology, loading->errors);
     loading->topology->consumers.has_staleness = yaml_get(section, "staleness") != NULL;
+    service_promise_read(&loading->topology->service, loading->errors);
 }
 
 static const struct yaml_field load_fields[] = {

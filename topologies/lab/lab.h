@@ -89,6 +89,7 @@ struct lab_spec {
     const char *durability;
     int64_t failover_ms;
     struct consumer_promise consumers;
+    struct service_promise service;
     const char *read_check; /* the path of the read endpoint's health check; NULL: there is none */
     struct {
         const char *manager, *fence, *promote, *rebuild;

@@ -47,6 +47,7 @@ static const struct yaml_field promise_fields[] = {
     FIELD(struct lab_spec, "failover", YAML_DURATION, failover_ms, .minimum = 1,
           .maximum = 86400000),
     CONSUMER_PROMISE_FIELDS(SPEC_FIELD),
+    SERVICE_PROMISE_FIELDS(SPEC_FIELD),
     {.type = YAML_END},
 };
 
@@ -424,6 +425,7 @@ static void read_root(struct arena *arena, const struct yaml_node *root, const c
     spec->storage = sections.storage;
     if (sections.promise != NULL)
         yaml_read(sections.promise, promise_fields, spec, errors);
+    service_promise_read(&spec->service, errors);
     read_database(arena, sections.database, spec, errors);
     if (sections.archive != NULL)
         read_archive(sections.archive, spec, errors);

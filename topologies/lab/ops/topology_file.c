@@ -39,6 +39,22 @@ static void put_consumer_promise(struct buffer *text, const struct consumer_prom
                       units_duration_text(promise->staleness_ms, duration, sizeof duration));
 }
 
+static void put_service_promise(struct buffer *text, const struct service_promise *promise)
+{
+    char duration[32];
+
+    if (promise->logins > 0)
+        buffer_printf(text, ", logins: %g/s", promise->logins);
+    if (promise->stated == NULL)
+        return;
+    buffer_printf(text, ", service: { rate: %g%%", promise->rate_percent);
+    if (promise->p99_ms > 0)
+        buffer_printf(text, ", p99: %s",
+                      units_duration_text(promise->p99_ms, duration, sizeof duration));
+    buffer_printf(text, ", within: %s }",
+                  units_duration_text(promise->within_ms, duration, sizeof duration));
+}
+
 static void put_promise(struct buffer *text, const struct lab_spec *spec)
 {
     char duration[32];
@@ -48,6 +64,7 @@ static void put_promise(struct buffer *text, const struct lab_spec *spec)
         buffer_printf(text, ", failover: %s",
                       units_duration_text(spec->failover_ms, duration, sizeof(duration)));
     put_consumer_promise(text, &spec->consumers);
+    put_service_promise(text, &spec->service);
     buffer_puts(text, " }\n");
     if (spec->ha.daemon != NULL) {
         buffer_printf(text, "ha: { manager: %s }\n", spec->ha.manager);

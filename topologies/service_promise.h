@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: MIT */
+/* What a topology or a lab file promises about the service under and after a fault. */
+#ifndef ORDEAL_TOPOLOGIES_SERVICE_PROMISE_H
+#define ORDEAL_TOPOLOGIES_SERVICE_PROMISE_H
+
+#include "lib/data/yaml.h"
+
+enum { SERVICE_RATE_PERCENT = 90, SERVICE_WITHIN_MS = 60000 }; /* unless others are stated */
+
+struct service_promise {
+    const struct yaml_node *stated; /* `promise.service`; NULL: the next three are 0 */
+    double rate_percent;
+    int64_t p99_ms; /* 0: no promise */
+    int64_t within_ms;
+    double logins; /* a second; 0: no promise */
+};
+
+extern const struct yaml_field service_promise_fields[];
+
+/* Its keys under `promise`, for a table whose FIELD(key, type, member, ...) finds `service`. */
+#define SERVICE_PROMISE_FIELDS(FIELD)                                                              \
+    FIELD("service", YAML_NODE, service.stated, .fields = service_promise_fields),                 \
+        FIELD("logins", YAML_RATE, service.logins, .minimum = 1, .maximum = 100000)
+
+/* After that table has been read. */
+void service_promise_read(struct service_promise *promise, struct yaml_errors *errors);
+
+#endif
