@@ -21,6 +21,8 @@ struct analysis {
 
     struct collected *collected; /* pass.c */
 
+    struct service_return *service; /* outage/ */
+
     struct commits *commits; /* consumers/ */
     struct crashes *crashes; /* logs/ */
 };

@@ -15,7 +15,7 @@ const struct run_step *step_named(const struct record *record, const char *name)
 struct run_expect step_expects(const struct record *record, const char *name)
 {
     const struct run_step *step = step_named(record, name);
-    struct run_expect expect = {FAILOVER_ANY, WRITES_ANY};
+    struct run_expect expect = {.failover = FAILOVER_ANY, .writes = WRITES_ANY};
 
     if (step != NULL)
         expect = step->expect;
@@ -37,7 +37,8 @@ bool scenario_has_expectations(const struct record *record)
     EACH (step, record->scenario->method) {
         struct run_expect expect = step_expects(record, step->name);
 
-        if (expect.failover != FAILOVER_ANY || expect.writes != WRITES_ANY)
+        if (expect.failover != FAILOVER_ANY || expect.writes != WRITES_ANY ||
+            expect.restart == RESTART_NO)
             return true;
     }
     return false;

@@ -71,7 +71,9 @@ static void add_checkpoints(const struct postgres_preflight_reply *server,
 struct capacity capacity_of(const struct facts *facts, const struct scenario *scenario)
 {
     struct capacity capacity = {0};
+    double logins = facts->topology->service.logins;
 
+    lower(&capacity.of[SHARE_PROMISED_LOGINS], logins > 0, logins);
     for (size_t i = 0; i < facts->topology->node_count; i++) {
         const struct topology_node *node = facts->nodes[i].node;
         const struct postgres_preflight_reply *server = facts_preflight(facts, node);

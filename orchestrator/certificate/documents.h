@@ -5,6 +5,7 @@
 
 #include "orchestrator/analysis/samples/conditions.h"
 #include "orchestrator/record/events.h"
+#include "orchestrator/result/service.h"
 
 #define CERTIFICATE_SCHEMA "ordeal/certificate-1"
 

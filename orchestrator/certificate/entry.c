@@ -7,6 +7,7 @@
 #include "orchestrator/certificate/documents.h"
 #include "orchestrator/profile/part.h"
 #include "orchestrator/reports/conditions_report.h"
+#include "orchestrator/reports/report.h"
 
 struct entry entry_of_scenario(const struct scenario *scenario)
 {
@@ -152,6 +153,10 @@ void entry_take(struct arena *arena, struct entry *entry, const struct result *r
     entry->note = parts_note(arena, result, entry->tested);
     entry->lost = result->figures.commits.verified ? result->figures.commits.lost : 0;
     entry->measured = json_own(arena, measured_json(result));
+    json_object_set_new(entry->measured, "stresses", stresses_json(result));
+    if (result->service != NULL)
+        json_object_set_new(entry->measured, "service",
+                            JSON_FROM(service_figures, result->service));
     if (parts_imposed_outage(result, entry->tested))
         json_object_set_new(entry->measured, "imposed_outage", json_true());
     entry->limitations = json_own(arena, texts_json(result->limitations));

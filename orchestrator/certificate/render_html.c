@@ -59,6 +59,9 @@ static void put_outage_and_loss(const struct sheet *sheet)
                longest != NULL ? arena_printf(sheet->arena, "%s, %s", longest->name,
                                               load_level_text(certified_load(longest)))
                                : "not measured");
+    if (longest != NULL && longest->service != NULL)
+        put_figure(sheet->out, "Normal service", service_text(sheet->arena, longest->service),
+                   "after that outage");
     put_figure(sheet->out, "Lost commits (RPO)",
                acknowledged == 0 ? "-" : arena_printf(sheet->arena, "%" PRId64, lost),
                arena_printf(sheet->arena, "of %" PRId64 " acknowledged", acknowledged));
@@ -67,12 +70,26 @@ static void put_outage_and_loss(const struct sheet *sheet)
 static void put_figures(const struct sheet *sheet)
 {
     const struct certificate *certificate = sheet->certificate;
+    const struct run_service_promise *service = certificate->promise.service;
     double failover = (double) certificate->promise.failover_ms / 1000;
 
     page_printf(sheet->out, "<dl class=\"figures\">\n");
     put_figure(sheet->out, "Promised durability", promise_words[certificate->promise.durability],
                failover > 0 ? arena_printf(sheet->arena, "failover within %g s", failover)
                             : "no failover time is promised");
+    if (service != NULL)
+        put_figure(sheet->out, "Promised service",
+                   arena_printf(sheet->arena, "%g%%", service->rate_percent),
+                   arena_printf(sheet->arena, "of the commit rate%s within %g s",
+                                service->p99_ms.known
+                                    ? arena_printf(sheet->arena, " and a p99 of %" PRId64 " ms",
+                                                   service->p99_ms.value)
+                                    : "",
+                                (double) service->within_ms / 1000));
+    if (certificate->promise.logins_per_second.known)
+        put_figure(sheet->out, "Promised logins",
+                   arena_printf(sheet->arena, "%g/s", certificate->promise.logins_per_second.value),
+                   "through the endpoint");
     if (certificate->promise.slots != NULL)
         put_figure(sheet->out, "Promised slot failover", certificate->promise.slots,
                    certificate->promise.allow_phantoms ? "phantoms are allowed" : "no phantoms");
@@ -157,10 +174,13 @@ static void put_scenario(const struct sheet *sheet, const struct certified_scena
                 scenario->title);
     put_badge(sheet, scenario->verdict);
     put_rto(sheet, scenario->rto);
-    page_printf(out, "<td class=\"number\">%s\n<tr class=\"details\"><td colspan=\"5\">",
+    page_printf(out, "<td class=\"number\">%s", service_text(sheet->arena, scenario->service));
+    page_printf(out, "<td class=\"number\">%s\n<tr class=\"details\"><td colspan=\"6\">",
                 loss_text(sheet->arena, scenario->rpo));
     if (scenario->verdict != TEST_PASS)
         put_remark(out, scenario->verdict == TEST_FAIL ? "failure" : "", scenario->reason);
+    EACH (stress, scenario->stresses)
+        page_printf(out, "<p><strong>%s</strong></p>", stress->text);
     put_attempts(sheet, scenario->name);
     EACH (fault, scenario->faults)
         page_printf(out, "<p>%s on %s%s: %s</p>", fault->fault, fault->node,
@@ -183,10 +203,12 @@ static void put_scenarios(const struct sheet *sheet)
     page_printf(
         sheet->out,
         "<h2>Scenarios</h2>\n<p class=\"muted\">Profile %s. RTO is the longest time without "
-        "an acknowledged write. RPO is what was acknowledged and then lost.</p>\n"
+        "an acknowledged write. \"Normal after\" is the time from the end of the fault and its "
+        "outage to normal service; \"rate\" means that only the commit rate was confirmed, not the "
+        "p99. RPO is what was acknowledged and then lost.</p>\n"
         "<div class=\"scroll\"><table class=\"scenarios\">\n<thead><tr><th>Scenario"
         "<th>Verdict<th class=\"number\">RTO<th class=\"number\">Limit"
-        "<th class=\"number\">RPO</thead>\n",
+        "<th class=\"number\">Normal after<th class=\"number\">RPO</thead>\n",
         sheet->certificate->profile.name);
     EACH (scenario, sheet->certificate->scenarios)
         put_scenario(sheet, scenario);

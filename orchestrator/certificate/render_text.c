@@ -20,6 +20,17 @@ const char *rto_text(struct arena *arena, const struct certified_rto *rto)
     return arena_printf(arena, "%s%.3f s", rto->resumed ? "" : "over ", rto->ms / 1000);
 }
 
+const char *service_text(struct arena *arena, const struct service_figures *service)
+{
+    if (service == NULL)
+        return "-";
+    if (service->normal_ms.known)
+        return arena_printf(arena, "%.1f s", (double) service->normal_ms.value / 1000);
+    if (service->rate_ms.known)
+        return arena_printf(arena, "%.1f s (rate)", (double) service->rate_ms.value / 1000);
+    return "not seen";
+}
+
 const char *loss_text(struct arena *arena, const struct certified_loss *loss)
 {
     if (loss == NULL)
@@ -69,6 +80,8 @@ static void put_longest(struct arena *arena, const struct certificate *certifica
     certificate_line(out, "longest RTO",
                      arena_printf(arena, "%s in %s%s", rto_text(arena, longest->rto), longest->name,
                                   certificate->nearly_idle ? "; " NEARLY_IDLE_TEXT : ""));
+    if (longest->service != NULL)
+        certificate_line(out, "service", longest->service->text);
     if (longest->conditions == NULL) {
         certificate_line(out, "conditions", "unknown");
         return;
@@ -90,14 +103,16 @@ static void put_summary(const struct certificate *certificate, bool scenarios, s
                                   certificate->started, certificate->expires));
     certificate_line(out, "version", arena_printf(arena, "Ordeal %s", certificate->ordeal));
     if (scenarios) {
-        buffer_printf(out, "\n%-32s %-13s %14s  %-24s %s\n", "scenario", "verdict", "RTO", "RPO",
-                      "measured");
+        buffer_printf(out, "\n%-32s %-12s %10s %14s  %-14s %s\n", "scenario", "verdict", "RTO",
+                      "normal after", "RPO", "measured");
         EACH (scenario, certificate->scenarios) {
-            buffer_printf(out, "%-32s %-13s %14s  %-24s %s\n",
+            buffer_printf(out, "%-32s %-12s %10s %14s  %-14s %s\n",
                           terminal_plain(arena_strdup(arena, scenario->name)),
                           test_verdict_words[scenario->verdict], rto_text(arena, scenario->rto),
-                          loss_text(arena, scenario->rpo),
+                          service_text(arena, scenario->service), loss_text(arena, scenario->rpo),
                           scenario->rto != NULL ? load_level_text(certified_load(scenario)) : "-");
+            EACH (stress, scenario->stresses)
+                put_indented(out, INDENT, "", stress->text);
             if (scenario->verdict == TEST_FAIL &&
                 strstr(certificate->reason,
                        arena_printf(arena, "%s: %s", scenario->name, scenario->reason)) == NULL)

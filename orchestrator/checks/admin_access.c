@@ -4,10 +4,11 @@
  * everybody comes at once, that is who puts it right. So does the replication user, where there is
  * one: standbys and base backups come as he does. Each is judged apart.
  */
+#include <string.h>
 #include <sys/param.h>
 
 #include "lib/base/clock.h"
-#include "orchestrator/analysis/outage/outage.h"
+#include "orchestrator/analysis/outage/primaries.h"
 #include "orchestrator/analysis/samples/samples.h"
 #include "orchestrator/checks/check.h"
 
@@ -233,15 +234,38 @@ static bool find_time(struct access *access)
     return true;
 }
 
+/* What the preflight has found about the server that had no slot for a superuser. */
+static const char *slots_advice(const struct access *access, const struct door *door)
+{
+    const struct primaries primaries = primaries_find(access->analysis);
+    const char *primary =
+        primaries_owner(&primaries, outage_timeline_at(primaries.outage, door->longest.from_ns));
+
+    if (door != &access->admin || strcmp(door->longest.sqlstate, "53300") != 0 || primary == NULL)
+        return "";
+    RECORD_EACH (access->analysis->record, server_size, server) {
+        if (strcmp(server->node, primary) != 0 || server->superuser_reserved_connections == NULL)
+            continue;
+        if (server->workload_is_superuser)
+            return ": the workload's role is a superuser, so its sessions can take the reserved "
+                   "slots";
+        return arena_printf(access->arena,
+                            ": all connection slots were taken; raise "
+                            "superuser_reserved_connections, which is %s on %s",
+                            server->superuser_reserved_connections, primary);
+    }
+    return "";
+}
+
 static const char *why(const struct access *access, const struct door *door)
 {
     const char *sqlstate = door->longest.sqlstate;
 
     if (sqlstate == NULL)
         return "";
-    return sqlstate[0] == '\0'
-               ? " (no answer)"
-               : arena_printf(access->arena, " (rejected with SQLSTATE %s)", sqlstate);
+    return sqlstate[0] == '\0' ? " (no answer)"
+                               : arena_printf(access->arena, " (rejected with SQLSTATE %s)%s",
+                                              sqlstate, slots_advice(access, door));
 }
 
 static void judge_waits(struct access *access, struct door *door)

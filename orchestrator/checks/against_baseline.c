@@ -21,6 +21,7 @@ struct comparing {
     const char *during_fault;         /* NULL: no fault held so long */
     json_t *during_json;
     struct reasons bad, doubtful;
+    struct reasons kept; /* promises */
 };
 
 /* --- measuring -------------------------------------------------------------------------------- */
@@ -205,6 +206,8 @@ static void conclude(const struct comparing *all, struct check_result *result)
         check_conclude(result, VERDICT_FAIL, "%s", reasons_text(&all->bad));
     else if (all->doubtful.count > 0)
         check_conclude(result, VERDICT_INCONCLUSIVE, "%s", reasons_text(&all->doubtful));
+    else if (all->kept.count > 0)
+        check_conclude(result, VERDICT_PASS, "%s", reasons_text(&all->kept));
     else
         check_conclude(result, VERDICT_PASS, "%s at the end, %s in the baseline%s", all->after_text,
                        value_text(all, &all->baseline), during);
@@ -214,7 +217,6 @@ static void put_numbers(const struct comparing *all, struct check_result *result
 {
     result->unit = "% of the baseline";
     result->bound = json_real(all->after_bound);
-    result->evidence = "ledger/";
     if (all->after_text != NULL) {
         result->value = json_real(all->after.value);
         result->resolution = json_real(error_of(&all->after));
@@ -222,6 +224,35 @@ static void put_numbers(const struct comparing *all, struct check_result *result
         check_detail(result, "baseline", json_string(value_text(all, &all->baseline)));
     }
     check_detail(result, "during", json_incref(all->during_json));
+}
+
+/* Returns whether anything is promised for this run. */
+static bool judge_promise(struct comparing *all, struct analysis *analysis,
+                          struct check_result *result)
+{
+    struct promise_findings findings = {&all->bad, &all->doubtful, {.arena = all->arena}, result};
+    size_t before = all->bad.count + all->doubtful.count;
+
+    all->measure->promised(analysis, &findings);
+    all->kept = findings.kept;
+    result->always_counts = all->bad.count + all->doubtful.count + all->kept.count > before;
+    return result->always_counts;
+}
+
+static void judge_baseline(struct comparing *all, struct check_result *result)
+{
+    const char *unknown = measure_baseline(all);
+
+    RECORD_EACH (all->record, load_reduced, reduced)
+        if (reduced->yielded)
+            unknown = "Ordeal reduced its load to leave room in the pool";
+    if (unknown != NULL) {
+        reasons_add(&all->doubtful, "%s", unknown);
+    } else {
+        judge_end(all);
+        judge_faults(all);
+    }
+    put_numbers(all, result);
 }
 
 void against_baseline(const struct baseline_measure *measure, struct analysis *analysis,
@@ -239,18 +270,14 @@ void against_baseline(const struct baseline_measure *measure, struct analysis *a
                             .during_json = json_array(),
                             .bad.arena = arena,
                             .doubtful.arena = arena};
-    const char *unknown = measure_baseline(&all);
 
-    RECORD_EACH (analysis->record, load_reduced, reduced)
-        if (reduced->yielded)
-            unknown = "Ordeal reduced its load to leave room in the pool";
-    if (unknown != NULL) {
-        reasons_add(&all.doubtful, "%s", unknown);
-    } else {
-        judge_end(&all);
-        judge_faults(&all);
+    result->evidence = "ledger/";
+    if (values_has(analysis->record->scenario->checks, measure->check)) {
+        judge_baseline(&all, result);
+        judge_promise(&all, analysis, result);
+    } else if (!judge_promise(&all, analysis, result)) {
+        judge_baseline(&all, result);
     }
-    put_numbers(&all, result);
     conclude(&all, result);
     json_decref(all.during_json);
 }

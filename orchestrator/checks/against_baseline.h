@@ -12,9 +12,11 @@
 #define ORDEAL_ORCHESTRATOR_CHECKS_AGAINST_BASELINE_H
 
 #include "orchestrator/analysis/outage/service.h"
-#include "orchestrator/checks/check.h"
+#include "orchestrator/checks/against_promise.h"
 
 struct baseline_measure {
+    const char *check;
+    void (*promised)(struct analysis *analysis, struct promise_findings *findings);
     const char *name;    /* of a value, for people, with a blank behind it, or "" */
     const char *unit;    /* of a value */
     double scale;        /* it is so much of the estimate's */
@@ -24,7 +26,10 @@ struct baseline_measure {
     struct estimate (*of)(const struct service *service);
 };
 
-/* Parameters: percentages `after` and `during`, the latter only measured when absent. */
+/*
+ * Parameters: percentages `after` and `during`, the latter only measured when absent. Under a
+ * promise the check always counts, but these limits only if the scenario names it.
+ */
 void against_baseline(const struct baseline_measure *measure, struct analysis *analysis,
                       struct values params, struct check_result *result);
 

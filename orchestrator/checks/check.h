@@ -27,7 +27,7 @@ struct check_result {
     json_t *unjudged;        /* array of strings: what it could not evaluate */
     json_t *warnings;        /* array of strings; also in the details */
     bool leads;              /* a failure that explains those of other checks */
-    bool always_counts;      /* a failure that counts even if the scenario omits the check */
+    bool always_counts;      /* it counts even if the scenario omits the check */
     bool follows;            /* a failure that comes from a member that has not recovered */
     bool of_growth;          /* it depends on how long the workload ran, such as used space */
     struct figures *figures; /* set by the caller, and shared by all checks of the run */

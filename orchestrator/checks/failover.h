@@ -68,6 +68,7 @@ bool failover_has_fault_of_unknown_effect(const struct failover *f);
 size_t failover_unplaced_faults(const struct failover *f);
 
 void failover_judge_expected(struct failover *f);
+void failover_judge_crashes(struct failover *f, struct analysis *analysis);
 /* Was the load running and probing when it mattered? */
 void failover_judge_evidence(struct failover *f);
 void failover_judge_limits(struct failover *f);

@@ -52,6 +52,8 @@ void failover_set_figures(struct failover *f)
                                      .new_connections_ns = reported_connections_ns(f),
                                      .endpoint_cause = failover_endpoint_cause(
                                          f, f->failover != NULL ? f->failover : f->longest)};
+    EACH (drop, f->outage->drops)
+        figures->dropped += (int64_t) drop->count;
     set_outages(f, figures);
     figures->response = f->faults->count > 0 || f->history->by_server
                             ? response_text(f->record, &f->incidents, f->arena)

@@ -9,6 +9,7 @@
  */
 #include <string.h>
 
+#include "orchestrator/analysis/logs/crash_cause.h"
 #include "orchestrator/analysis/outage/endpoint_cause.h"
 #include "orchestrator/checks/failover.h"
 
@@ -216,4 +217,26 @@ void failover_judge_expected(struct failover *f)
     for (size_t i = 0; i < f->incidents.count; i++)
         if (f->incidents.items[i].failover)
             judge_unwanted_failover(f, &f->incidents.items[i]);
+}
+
+static bool forbids_restarts(const struct record *record)
+{
+    EACH (step, record->scenario->method)
+        if (step->expect.restart == RESTART_NO)
+            return true;
+    return false;
+}
+
+void failover_judge_crashes(struct failover *f, struct analysis *analysis)
+{
+    if (!forbids_restarts(f->record) || failover_unplaced_faults(f) > 0 ||
+        failover_has_fault_of_unknown_effect(f))
+        return;
+    const struct crashes crashes = crashes_find(analysis);
+    EACH (crash, crashes) {
+        const struct injected *fault = crash_cause(analysis, crash);
+
+        if (fault != NULL && step_expects(f->record, fault->step).restart == RESTART_NO)
+            reasons_add(&f->wrong, "the primary crashed under %s: %s", fault->fault, crash->text);
+    }
 }

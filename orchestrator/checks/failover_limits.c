@@ -46,13 +46,20 @@ bool failover_endpoint_failed(const struct failover *f, int64_t for_ns, struct p
            f->outage->unreadable == NULL;
 }
 
-static bool hung_until_undo(const struct failover *f, const struct incident *incident)
+static bool lasted_until_undo(const struct incident *incident)
 {
     const struct injected *fault = incident->fault;
     const struct gap *gap = &incident->gap;
 
-    if (fault == NULL || fault->reset || incident->failover || gap->open ||
-        gap->begin_ns >= fault->held_ns || gap->end_ns < fault->held_ns)
+    return fault != NULL && !fault->reset && !incident->failover && !gap->open &&
+           gap->begin_ns < fault->held_ns && gap->end_ns >= fault->held_ns;
+}
+
+static bool hung_until_undo(const struct failover *f, const struct incident *incident)
+{
+    const struct injected *fault = incident->fault;
+
+    if (!lasted_until_undo(incident))
         return false;
     const struct fault *kind = fault_find(fault->fault);
     const struct run_step *step = step_named(f->record, fault->step);
@@ -70,6 +77,11 @@ static const char *cause_text(const struct failover *f, const struct incident *i
     if (hung_until_undo(f, incident))
         return ": there was no failover, and only Ordeal's undo ended the outage "
                "(see docs/how-to/survive-a-hung-drive.md)";
+    const struct run_step *step =
+        lasted_until_undo(incident) ? step_named(f->record, incident->fault->step) : NULL;
+    if (step != NULL && step->hold_outage_ms.known)
+        text = arena_printf(f->arena, "%s; nothing was committed until Ordeal ended %s", text,
+                            incident->fault->fault);
     if (phases == NULL || phases->largest == OUTAGE_UNATTRIBUTED)
         return text;
     text = arena_printf(f->arena, "%s; largest phase: %s", text, phases->largest_text);

@@ -411,6 +411,7 @@ static enum status evaluate(struct analysis *analysis, struct values params,
         failover_set_figures(f);
         failover_describe(f);
     }
+    failover_judge_crashes(f, analysis);
     judge_first_attempts(f, analysis);
     judge_all(f);
     conclude(f);

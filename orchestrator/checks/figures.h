@@ -29,6 +29,7 @@ struct availability {
     int64_t outage_ns, resolution_ns;
     bool of_new_connections; /* outage_ns is theirs, and longer than established_ns */
     int64_t established_ns;
+    int64_t dropped;                   /* writes of the workload that were too late to be started */
     struct opt_int new_connections_ns; /* when it is longer, but not held against the limit */
     const char *response;              /* what the cluster did, as a phrase; NULL: unknown */
     const char *endpoint_cause;        /* or NULL */

@@ -11,7 +11,9 @@ static struct estimate of(const struct service *service)
 static enum status evaluate(struct analysis *analysis, struct values params,
                             struct check_result *result, struct error *err)
 {
-    static const struct baseline_measure measure = {.name = "p99 ",
+    static const struct baseline_measure measure = {.check = "latency",
+                                                    .promised = against_promised_p99,
+                                                    .name = "p99 ",
                                                     .unit = "ms",
                                                     .scale = (double) NS_PER_MS,
                                                     .digits = 1,

@@ -10,8 +10,12 @@ static struct estimate of(const struct service *service)
 static enum status evaluate(struct analysis *analysis, struct values params,
                             struct check_result *result, struct error *err)
 {
-    static const struct baseline_measure measure = {
-        .name = "", .unit = "writes/s", .scale = 1, .of = of};
+    static const struct baseline_measure measure = {.check = "throughput",
+                                                    .promised = against_promised_rates,
+                                                    .name = "",
+                                                    .unit = "writes/s",
+                                                    .scale = 1,
+                                                    .of = of};
 
     (void) err;
     against_baseline(&measure, analysis, params, result);

@@ -86,7 +86,8 @@ static bool was_asked(const struct scenario *asked, const struct step *step)
 {
     for (size_t i = 0; i < asked->step_count; i++)
         if (strcmp(asked->steps[i].name, step->name) == 0)
-            return asked->steps[i].hold_ms >= step->hold_ms;
+            return asked->steps[i].hold_ms >= step->hold_ms &&
+                   asked->steps[i].outage_ms >= step->outage_ms;
     return false;
 }
 

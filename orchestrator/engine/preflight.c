@@ -258,14 +258,17 @@ static void journal_sizes(const struct inspection *inspection)
         const struct postgres_preflight_reply *server = facts_preflight(inspection->facts, node);
 
         if (server != NULL)
-            JOURNAL(inspection->engine->journal, server_size, .node = node->name,
-                    .data_bytes = if_positive(server->data_bytes),
-                    .cores = if_positive(server->cores.value),
-                    .core_limit = {server->core_limit.value,
-                                   server->core_limit.known &&
-                                       server->core_limit.value < (double) server->cores.value},
-                    .memory_limit_bytes = if_positive(server->memory_limit_bytes.value),
-                    .wal_segment_bytes = if_positive(server->wal_segment_bytes.value));
+            JOURNAL(
+                inspection->engine->journal, server_size, .node = node->name,
+                .data_bytes = if_positive(server->data_bytes),
+                .cores = if_positive(server->cores.value),
+                .core_limit = {server->core_limit.value,
+                               server->core_limit.known &&
+                                   server->core_limit.value < (double) server->cores.value},
+                .memory_limit_bytes = if_positive(server->memory_limit_bytes.value),
+                .superuser_reserved_connections = server->settings.superuser_reserved_connections,
+                .workload_is_superuser = server->workload != NULL && server->workload->superuser,
+                .wal_segment_bytes = if_positive(server->wal_segment_bytes.value));
     }
 }
 

@@ -355,7 +355,7 @@ static enum status load_the_recovered(struct engine *engine, struct error *err)
     if (status == STATUS_OK)
         status = load_watch_failures(engine, recovered_ns, err);
     JOURNAL(engine->journal, calm_end);
-    return status;
+    return status == STATUS_OK ? service_await(engine, err) : status;
 }
 
 /* Until then the manager may react to a fault or an action; 0: it will not. */

@@ -111,7 +111,7 @@ void injection_ask(struct injection *injection, bool policy)
     struct cluster *cluster = injection->injector->cluster;
     const struct planned_fault plan = {.fault = injection->fault->name,
                                        .params = {injection->params},
-                                       .hold_ms = KNOWN(injection->hold_ms)};
+                                       .hold_ms = KNOWN(injection->hold_ms + injection->extra_ms)};
 
     assert(injection->state == INJECTION_ASKING);
     if (!policy) {
@@ -165,7 +165,8 @@ void injection_send(struct injection *injection, int64_t at_ns, int64_t preparat
     post(injection,
          REQUEST_OF(fault_inject, .run = cluster_run(cluster), .uid = injection->uid,
                     .fault = injection->fault->name, .params = {injection->params},
-                    .hold_ms = KNOWN(injection->hold_ms), .at_ns = {at_ns + offset_ns, timed},
+                    .hold_ms = KNOWN(injection->hold_ms + injection->extra_ms),
+                    .at_ns = {at_ns + offset_ns, timed},
                     .timeout_ms = {timeout_ms, preparation_ms > 0},
                     .stall_ms = {INJECT_MS, injection->fault->reports_progress}),
          timeout_ms, on_injected);

@@ -98,6 +98,9 @@ static void take_context(struct arena *arena, struct part *part, const struct re
     part->warnings = (struct texts){result->warnings.count, warnings};
     EACH (warning, result->warnings)
         *warnings++ = arena_strdup(arena, *warning);
+    part->stresses = (struct texts){0};
+    EACH (stress, result->stresses)
+        LIST_ADD(arena, part->stresses, arena_strdup(arena, stress->text));
     if (result->verdict == RUN_REFUSED)
         return;
     part->limit = limit_of(arena, result->analysis, &result->figures.availability);

@@ -68,6 +68,7 @@ struct part {
         const char *size, *at_fault;
     } conditions;
     struct texts warnings;
+    struct texts stresses;            /* the result of each */
     const struct server_limit *limit; /* of its ramp, or NULL */
     struct measures measures;
     struct junit_suite junit;

@@ -105,12 +105,15 @@ static void put_row(const struct sequence *sequence, size_t index, const struct 
         buffer_puts(out, "<td colspan=\"7\"><span class=\"badge neutral\">not run</span>\n");
         return;
     }
-    page_printf(out, "<div class=\"muted\">%s</div><td>",
+    page_printf(out, "<div class=\"muted\">%s</div>",
                 (part->exit_code != EXIT_PASS || part->skipped != NULL) &&
                         !part_is_reason(part, sequence_reason(sequence))
                     ? part->reason
                 : sequence->repeats ? NULL
                                     : part->title);
+    EACH (stress, part->stresses)
+        page_printf(out, "<div>%s</div>", *stress);
+    buffer_puts(out, "<td>");
     page_badge(out, tone_of(part), part->verdict);
     put_outage(arena, part, totals, out);
     page_printf(out,

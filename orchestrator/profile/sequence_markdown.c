@@ -16,17 +16,23 @@ static void put_run(struct arena *arena, const struct part *part, const char *re
                     struct buffer *out)
 {
     bool passed = part->exit_code == EXIT_PASS;
+    const char *remark = passed && part->skipped == NULL ? ""
+                         : part_is_reason(part, reason)  ? "see above"
+                                                         : part->reason;
 
+    EACH (stress, part->stresses)
+        remark = arena_printf(arena, "%s%s%s", remark,
+                              remark[0] == '\0'                ? ""
+                              : stress == part->stresses.items ? ". "
+                                                               : " ",
+                              *stress);
     markdown_row(
         out,
         CELLS(path_base(part->folder), passed ? part->verdict : verdict_word(arena, part->verdict),
               part->outage.known && part->uninterrupted ? "none"
                                                         : part_seconds(arena, part->outage),
               part_seconds(arena, part->failover), part_seconds(arena, part->recovery),
-              part->has_lost ? arena_printf(arena, "%" PRId64, part->lost) : "-",
-              passed && part->skipped == NULL ? ""
-              : part_is_reason(part, reason)  ? "see above"
-                                              : part->reason));
+              part->has_lost ? arena_printf(arena, "%" PRId64, part->lost) : "-", remark));
 }
 
 static void put_spread(const struct sequence *sequence, struct buffer *out)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "lib/base/owned.h"
+#include "orchestrator/record/events.h"
 
 static json_t *nodes_json(const struct topology *topology)
 {
@@ -70,18 +71,29 @@ static json_t *load_json(const struct topology *topology)
                      "programs", names);
 }
 
+static json_t *service_json(const struct service_promise *service)
+{
+    if (service->stated == NULL)
+        return NULL;
+    return JSON_OF(run_service_promise, .rate_percent = service->rate_percent,
+                   .p99_ms = {service->p99_ms, service->p99_ms > 0},
+                   .within_ms = service->within_ms);
+}
+
 /* A promise that says nothing about consumers is described as in earlier releases. */
 static json_t *promise_json(const struct topology *topology)
 {
     const struct consumer_promise *more = &topology->consumers;
 
     return json_pack(
-        "{s:s, s:I, s:s*, s:o*, s:o*, s:o*, s:o*}", "durability", topology->promise.durability,
-        "failover_ms", (json_int_t) topology->promise.failover_ms, "slots", more->slots,
-        "allow_phantoms", more->slots != NULL ? json_boolean(more->phantoms) : NULL,
-        "stream_delay_ms", more->stream_delay_ms > 0 ? json_integer(more->stream_delay_ms) : NULL,
-        "staleness_ms", more->has_staleness ? json_integer(more->staleness_ms) : NULL, "load",
-        load_json(topology));
+        "{s:s, s:I, s:s*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*}", "durability",
+        topology->promise.durability, "failover_ms", (json_int_t) topology->promise.failover_ms,
+        "slots", more->slots, "allow_phantoms",
+        more->slots != NULL ? json_boolean(more->phantoms) : NULL, "stream_delay_ms",
+        more->stream_delay_ms > 0 ? json_integer(more->stream_delay_ms) : NULL, "staleness_ms",
+        more->has_staleness ? json_integer(more->staleness_ms) : NULL, "load", load_json(topology),
+        "service", service_json(&topology->service), "logins_per_second",
+        topology->service.logins > 0 ? json_real(topology->service.logins) : NULL);
 }
 
 json_t *topology_json(const struct topology *topology, const struct ha_driver *driver)

@@ -358,9 +358,8 @@ static json_t *step_file(const struct replay *replay, const struct run_step *ste
 {
     const struct event_step_start *event = begun(replay, step->name);
     const char *other = step->at != NULL ? step->at : step->after;
-    json_t *file = json_pack("{s:s, s:{s:s, s:s}, s:b}", "name", step->name, "expect", "failover",
-                             expect_failover_words[step->expect.failover], "writes",
-                             expect_writes_words[step->expect.writes], "optional", step->optional);
+    json_t *file = json_pack("{s:s, s:o, s:b}", "name", step->name, "expect",
+                             JSON_FROM(run_expect, &step->expect), "optional", step->optional);
 
     assert(event != NULL); /* replay_check() has refused such a run */
     if (!event->relative)
@@ -368,6 +367,8 @@ static json_t *step_file(const struct replay *replay, const struct run_step *ste
     else if (other != NULL)
         json_object_set_new(file, step->at != NULL ? "at" : "after",
                             json_sprintf("%s + %lldms", other, (long long) step->offset.value));
+    if (step->hold_outage_ms.known)
+        json_object_set_new(file, "hold-outage", scenario_duration(step->hold_outage_ms.value));
     json_object_update_new(file, action_file(replay, step, event));
     return file;
 }

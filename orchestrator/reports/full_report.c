@@ -156,6 +156,7 @@ static void put_body(const struct text *text)
     EACH (fault, result->faults)
         text_fault(text, fault);
     text_list(text, "skipped", result->skipped_steps, TEXT_UNLIMITED);
+    text_stresses(text);
     text_figures(text);
     put_availability(text);
     text_conditions(text, TEXT_UNLIMITED);

@@ -32,5 +32,6 @@ MUST_CHECK enum status report_write_file(const char *folder, const char *name,
                                          const struct buffer *text, struct error *err);
 /* result.json as an object; the caller owns it. */
 json_t *result_json(const struct result *result);
+json_t *stresses_json(const struct result *result); /* that member of it */
 
 #endif

@@ -14,6 +14,7 @@ static void put_outcome(const struct text *text)
 
     text_versions(text);
     text_faults(text, MOST_ITEMS);
+    text_stresses(text);
     text_list(text, "skipped", result->skipped_steps, MOST_ITEMS);
     text_figures(text);
     text_conditions(text, MOST_ITEMS);

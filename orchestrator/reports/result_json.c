@@ -346,6 +346,15 @@ static json_t *series_json(const struct result *result)
                      ms_json(grid->step_ns), "series", list);
 }
 
+json_t *stresses_json(const struct result *result)
+{
+    json_t *list = json_array();
+
+    EACH (stress, result->stresses)
+        json_array_append_new(list, JSON_FROM(stress_figures, stress));
+    return list;
+}
+
 /* --- all of it -------------------------------------------------------------------------------- */
 
 json_t *result_json(const struct result *result)
@@ -374,6 +383,9 @@ json_t *result_json(const struct result *result)
         {"limitations", texts_json(result->limitations)},
         {"checks", checks_json(result)},
         {"faults", faults_json(result)},
+        {"stresses", stresses_json(result)},
+        {"service",
+         result->service != NULL ? JSON_FROM(service_figures, result->service) : json_null()},
         {"conditions", conditions_json(&result->conditions)},
         {"ledger", ledger_json(result)},
         {"loads", loads_json(result)},

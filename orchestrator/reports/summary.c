@@ -73,6 +73,7 @@ static void put_body(const struct text *text, const struct brevity *brevity)
     const struct result *result = text->result;
 
     text_faults(text, brevity->items);
+    text_stresses(text);
     text_list(text, "skipped", result->skipped_steps, brevity->items);
     text_figures(text);
     text_conditions(text, 0);

@@ -238,25 +238,14 @@ const char *text_fault_time(const struct text *text, const struct injected *faul
     return arena_printf(text->arena, "at %.1f s", at.value / 1000);
 }
 
-static const char *headline_metrics(const struct text *text, const struct injected *injected)
+/* They are what the run was for, so none is shortened. */
+void text_stresses(const struct text *text)
 {
-    const struct fault *fault = fault_find(injected->fault);
-    const char *list = "", *step = arena_printf(text->arena, "; step %s: ", injected->step);
+    struct text in_full = *text;
 
-    if (fault == NULL || fault->metrics == NULL)
-        return list;
-    for (const struct fault_metric *metric = fault->metrics->totals; metric->key != NULL;
-         metric++) {
-        struct opt_real value = result_metric(metric, injected->effect->numbers);
-        bool rate = strcmp(metric->unit, "1/s") == 0;
-
-        if (metric->compared_as != NULL && value.known)
-            list = arena_printf(text->arena, "%s%s%s %.*f%s%s", list, list[0] == '\0' ? step : ", ",
-                                metric->label, metric->decimals, value.value,
-                                rate || metric->unit[0] == '\0' ? "" : " ",
-                                rate ? "/s" : metric->unit);
-    }
-    return list;
+    in_full.lines = TEXT_UNLIMITED;
+    EACH (stress, text->result->stresses)
+        text_entry(&in_full, "result", "%s", stress->text);
 }
 
 /* The nodes of one step share a line. */
@@ -275,9 +264,9 @@ void text_faults(const struct text *text, size_t most)
                 fault = &faults->items[i]; /* the next level of a ramp */
             else
                 nodes = arena_printf(text->arena, "%s, %s", nodes, faults->items[i].node);
-        lines[count++] = arena_printf(text->arena, "%s %s %s %s%s", fault->fault,
-                                      fault->switchover ? "from" : "on", nodes,
-                                      text_fault_time(text, fault), headline_metrics(text, fault));
+        lines[count++] =
+            arena_printf(text->arena, "%s %s %s %s", fault->fault,
+                         fault->switchover ? "from" : "on", nodes, text_fault_time(text, fault));
     }
     text_list(text, "fault", (struct texts){count, lines}, most);
 }
@@ -360,6 +349,8 @@ static void put_time_spent(const struct text *text, const struct availability *w
 
 static void put_brownouts(const struct text *text, const struct availability *writes)
 {
+    if (text->result->service != NULL)
+        text_entry(text, "service", "%s", text->result->service->text);
     if (writes->brownout_seen)
         text_entry(text, "brownout", "%s%s", writes->brownout,
                    text->result->figures.limit != NULL
@@ -375,17 +366,22 @@ static void put_brownouts(const struct text *text, const struct availability *wr
                 text_entry(text, "brownout", "load %s: %.0f s after the outage", load->name,
                            in_ms(ns.value) / 1000);
             else if (load->phases[0].rate.value > 0)
-                text_entry(text, "brownout", "load %s: not seen to end", load->name);
+                text_entry(text, "brownout",
+                           "load %s: the run ended before its rate was seen to return", load->name);
         }
     }
 }
 
 static void put_commits(const struct text *text, const struct commit_figures *commits)
 {
+    int64_t dropped = text->result->figures.availability.dropped;
     const char *in_doubt = "";
 
     if (commits->in_doubt > 0)
         in_doubt = arena_printf(text->arena, ", %" PRId64 " in doubt", commits->in_doubt);
+    if (dropped > 0)
+        in_doubt = arena_printf(text->arena, "%s; %" PRId64 " more could not start in time",
+                                in_doubt, dropped);
     if (!commits->verified) {
         text_entry(text, "commits", "%" PRId64 " acknowledged%s; not verified against the primary",
                    commits->acked, in_doubt);

@@ -34,6 +34,7 @@ bool text_is_reason(const struct result *result, const struct result_check *slot
 void text_reasons(const struct text *text, size_t most);
 /* Outage, failover, commits and RPO. */
 void text_figures(const struct text *text);
+void text_stresses(const struct text *text);
 /* The cluster's name and software; and as entries, with its archiver. */
 const char *cluster_text(struct arena *arena, const struct result *result);
 void text_versions(const struct text *text);

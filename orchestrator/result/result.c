@@ -349,6 +349,8 @@ enum status result_evaluate(struct arena *arena, const char *folder, struct resu
     find_conditions(result);
     result_decide(result);
     result_find_ending(result);
+    result_find_service(result);
+    result_find_stresses(result);
     result_find_warnings(result);
     list_omissions(result);
     result_list_events(result);

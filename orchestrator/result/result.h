@@ -18,6 +18,7 @@
 #include "orchestrator/result/baseline.h"
 #include "orchestrator/result/gameday.h"
 #include "orchestrator/result/plots.h"
+#include "orchestrator/result/service.h"
 
 enum run_verdict {
     RUN_INCONCLUSIVE,
@@ -98,6 +99,11 @@ struct result {
     } checks;
     struct figures figures;
     struct injections faults;
+    struct {
+        size_t count;
+        const struct stress_figures *items;
+    } stresses;
+    const struct service_figures *service; /* NULL: not measured */
     struct conditions conditions;
     struct user_loads loads;
     const struct event_load_rate *stated_load; /* or NULL */

@@ -11,6 +11,9 @@ void result_decide(struct result *result);
 const char *result_load_stop(const struct result *result);
 /* After the checks. */
 void result_find_ending(struct result *result);
+/* These two also add their warnings. */
+void result_find_service(struct result *result);
+void result_find_stresses(struct result *result);
 void result_find_warnings(struct result *result);
 void result_list_events(struct result *result);
 /* After the faults and the figures. */

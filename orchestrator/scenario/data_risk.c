@@ -204,7 +204,7 @@ static void add_trial(struct arena *arena, struct scenario *scenario, const stru
                              .hold_ms = MIN(step->hold_ms, TRIAL_HOLD_MS),
                              .cost = COST_MEMBER_COPY,
                              .of_trial = true,
-                             .expect = {FAILOVER_ANY, WRITES_MAY_STALL},
+                             .expect = {.failover = FAILOVER_ANY, .writes = WRITES_MAY_STALL},
                              .optional = step->optional};
     steps[1] = (struct step){.name = arena_printf(arena, "%s.healthy", name),
                              .kind = STEP_PAUSE,
@@ -212,7 +212,7 @@ static void add_trial(struct arena *arena, struct scenario *scenario, const stru
                              .pause_ms = scenario->recovery_ms,
                              .until_healthy = true,
                              .of_trial = true,
-                             .expect = {FAILOVER_ANY, WRITES_ANY}};
+                             .expect = {.failover = FAILOVER_ANY, .writes = WRITES_ANY}};
     for (size_t i = 0; i < scenario->step_count; i++) {
         struct step *moved = &steps[ADDED + i];
 

@@ -70,7 +70,7 @@ void outlook_ask_hosts(struct arena *arena, struct ha *ha, struct scenario *scen
             continue;
         step->params = step->without_swap;
         step->shares = NULL;
-        step->expect = (struct run_expect){FAILOVER_ANY, WRITES_ANY};
+        step->expect = (struct run_expect){.failover = FAILOVER_ANY, .writes = WRITES_ANY};
         ask(arena, cluster, topology, step);
     }
 }

@@ -62,6 +62,8 @@ struct step {
     int64_t hold_ms;         /* for: */
     int64_t pause_ms;        /* of a pause */
     struct limit_use length; /* of either */
+    int64_t outage_ms;       /* hold-outage: at most so much longer, while commits have stopped */
+    struct limit_use outage;
     bool until_failover;     /* hold_ms is the longest hold */
     bool until_healthy;      /* pause_ms is the longest pause */
     struct probe_use wait;   /* with a probe: likewise */

@@ -71,6 +71,8 @@ static void add_fault(json_t *json, const struct step *step)
                                     .latency = ramp->of->latency));
     if (step->hold_ms > 0)
         json_object_set_new(json, "for", json_integer(step->hold_ms));
+    if (step->outage_ms > 0)
+        json_object_set_new(json, "hold-outage", json_integer(step->outage_ms));
     if (step->until_failover)
         json_object_set_new(json, "until-failover", json_true());
     if (step->risks_all_data)
@@ -85,10 +87,8 @@ static json_t *switchover_json(const struct step *step)
 
 static json_t *step_json(const struct scenario *scenario, const struct step *step)
 {
-    json_t *json =
-        json_pack("{s:s, s:b, s:{s:s, s:s}}", "name", step->name, "optional", step->optional,
-                  "expect", "failover", expect_failover_words[step->expect.failover], "writes",
-                  expect_writes_words[step->expect.writes]);
+    json_t *json = json_pack("{s:s, s:b, s:o}", "name", step->name, "optional", step->optional,
+                             "expect", JSON_FROM(run_expect, &step->expect));
 
     if (step->kind == STEP_FAULT)
         add_fault(json, step);

@@ -97,7 +97,7 @@ static void add_rolling(struct arena *arena, const struct step *step, size_t sta
             .at = step->at,
             .length = {.name = LIMIT_RECOVERY},
             .until_healthy = true,
-            .expect = {FAILOVER_ANY, WRITES_ANY}};
+            .expect = {.failover = FAILOVER_ANY, .writes = WRITES_ANY}};
     }
 }
 
@@ -228,6 +228,7 @@ struct scenario *scenario_resolve_for(struct arena *arena, const struct scenario
             step->pause_ms = limit_ms(&limits, step->length, step->pause_ms);
         else
             step->hold_ms = scenario_hold_ms(step, &limits);
+        step->outage_ms = limit_ms(&limits, step->outage, step->outage_ms);
         fit_checkpoints(arena, limits_redo_peak_ms(topology, capacity), step);
         if (capacity != NULL && (step->shares != NULL || step->ramp.of != NULL) &&
             scenario_resolve_sizes(arena, &limits, capacity, step, &why) != STATUS_OK)

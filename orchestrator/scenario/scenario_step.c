@@ -26,7 +26,7 @@ enum { STEPS_MAX = 200, NODES_PARAMS_MAX = 4, WORDS_MAX = 200 };
 struct step_fields {
     const char *name, *fault, *action, *power, *at, *after, *with_step, *or_at, *only_if, *until;
     const struct yaml_node *pause, *hold, *switchover, *target, *with, *without_swap, *expect,
-        *wait, *ramp;
+        *wait, *ramp, *outage;
     bool optional, rolling;
 };
 
@@ -48,6 +48,7 @@ const struct yaml_field scenario_step_fields[] = {
     FIELD("without-swap", YAML_NODE, without_swap),
     FIELD("ramp", YAML_NODE, ramp, .fields = scenario_ramp_fields),
     FIELD("for", YAML_NODE, hold),
+    FIELD("hold-outage", YAML_NODE, outage),
     FIELD("until", YAML_TEXT, until),
     FIELD("rolling", YAML_BOOLEAN, rolling),
     FIELD("at", YAML_TEXT, at),
@@ -63,7 +64,7 @@ const struct yaml_field scenario_step_fields[] = {
 /* ---- expectations ---- */
 
 struct expect_words {
-    const char *failover, *writes;
+    const char *failover, *writes, *restart;
 };
 
 const struct yaml_field scenario_expect_fields[] = {
@@ -75,6 +76,10 @@ const struct yaml_field scenario_expect_fields[] = {
      .type = YAML_CHOICE,
      .offset = offsetof(struct expect_words, writes),
      .choices = "continue|stall|may-stall|return|auto|any"},
+    {.name = "restart",
+     .type = YAML_CHOICE,
+     .offset = offsetof(struct expect_words, restart),
+     .choices = "no|any"},
     {.type = YAML_END},
 };
 
@@ -93,12 +98,14 @@ static struct run_expect read_expectations(struct scenario_reading *reading,
     const char *action = fields->action != NULL ? fields->action : "";
     bool moves = fields->switchover != NULL || strcmp(action, "failover") == 0 ||
                  strcmp(action, "switchover") == 0;
-    struct expect_words words = {moves ? "yes" : "any", "any"};
+    struct expect_words words = {moves ? "yes" : "any", "any", "any"};
 
     if (fields->expect != NULL)
         yaml_read(fields->expect, scenario_expect_fields, &words, reading->errors);
     return (struct run_expect){value_of(expect_failover_words, words.failover),
-                               value_of(expect_writes_words, words.writes)};
+                               value_of(expect_writes_words, words.writes),
+                               choice_is(words.restart, "no") ? RESTART_NO
+                                                              : expect_restart_is_absent};
 }
 
 /* ---- faults ---- */
@@ -525,6 +532,18 @@ static void read_until(struct scenario_reading *reading, struct step *step, cons
         yaml_complain(reading->errors, step->at, "until needs a fault with a duration in `for`");
 }
 
+static void read_outage(struct scenario_reading *reading, struct step *step,
+                        const struct step_fields *fields)
+{
+    static const struct limit_field field = {"hold-outage", HOLD_MIN_MS, HOLD_MAX_MS};
+
+    step->outage_ms =
+        limit_read(fields->outage, &field, reading->topology, reading->errors, &step->outage);
+    if (fields->hold == NULL || step->until_failover || fields->ramp != NULL)
+        yaml_complain(reading->errors, fields->outage,
+                      "hold-outage needs a fault with a duration in `for`, and without ramp");
+}
+
 static void check_rolling(struct scenario_reading *reading, const struct step *step)
 {
     enum { NAME_MAX_LENGTH = 20 }; /* leaves room for the names of its parts */
@@ -628,6 +647,8 @@ static void read_step(struct scenario_reading *reading, struct step *step,
         scenario_read_use(reading, fields->wait, false, &step->wait);
     if (fields->until != NULL)
         read_until(reading, step, fields->until);
+    if (fields->outage != NULL)
+        read_outage(reading, step, fields);
     if (fields->ramp != NULL &&
         (step->kind != STEP_FAULT || !is_one_node(&step->target) || fields->rolling ||
          fields->until != NULL || fields->without_swap != NULL))

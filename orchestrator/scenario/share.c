@@ -9,12 +9,12 @@
 #include "lib/base/owned.h"
 
 static const char *const base_names[SHARE_BASES] = {
-    "cores",  "client_cores",   "max_connections", "free_connections",
+    "cores",  "client_cores",   "max_connections", "free_connections", "promised_logins",
     "memory", "shared_buffers", "free_space",      "recycled_wal"};
 
 const struct capacity capacity_assumed = {.of = {KNOWN(2), KNOWN(2), KNOWN(100), KNOWN(60),
-                                                 KNOWN(0x1p30), KNOWN(0x1p27), KNOWN(0x1p32),
-                                                 KNOWN(0)}};
+                                                 KNOWN(100), KNOWN(0x1p30), KNOWN(0x1p27),
+                                                 KNOWN(0x1p32), KNOWN(0)}};
 
 static const char times[] = " x ", percent_of[] = "% of ";
 static const char at_least[] = "at least ", at_most[] = "at most ";
@@ -67,8 +67,10 @@ static enum status read_term(const struct param *param, const char *text,
                      param->name, text, buffer_text(&names) + 1);
 }
 
-enum status share_resolve(const struct param *param, const char *text,
-                          const struct capacity *capacity, double *ret_value, struct error *err)
+/* `is_last`: no alternative follows, so "at least" stands in for an unknown base. */
+static enum status resolve_one(const struct param *param, const char *text,
+                               const struct capacity *capacity, bool is_last, double *ret_value,
+                               struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     char *rest = arena_strdup(arena, text);
@@ -93,14 +95,36 @@ enum status share_resolve(const struct param *param, const char *text,
         else
             size.value = fmin(size.value, limit.value);
     }
-    if (size.unknown != NULL && !least.known)
-        return error_set(err, STATUS_UNSUPPORTED,
-                         "%s is relative to %s, which needs agents newer than 1.0", param->name,
-                         size.unknown);
+    if (size.unknown != NULL && !(least.known && is_last))
+        return error_set(err, STATUS_UNSUPPORTED, "%s is relative to %s, which needs %s",
+                         param->name, size.unknown,
+                         size.unknown == base_names[SHARE_PROMISED_LOGINS]
+                             ? "promise.logins in the topology"
+                             : "agents newer than 1.0");
     double value = floor(size.unknown != NULL ? least.value : fmax(size.value, least.value));
     double most = param->maximum > 0 ? fmin((double) param->maximum, 0x1p53) : 0x1p53;
     *ret_value = fmin(fmax(value, (double) param->minimum), most);
     return STATUS_OK;
+}
+
+enum status share_resolve(const struct param *param, const char *text,
+                          const struct capacity *capacity, double *ret_value, struct error *err)
+{
+    static const char otherwise[] = ", or ";
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *rest = strstr(text, otherwise);
+    struct error first = {0};
+
+    if (rest == NULL)
+        return resolve_one(param, text, capacity, true, ret_value, err);
+    enum status status =
+        resolve_one(param, rest + strlen(otherwise), capacity, true, ret_value, err);
+    if (status == STATUS_INVALID ||
+        resolve_one(param, arena_strndup(arena, text, (size_t) (rest - text)), capacity, false,
+                    ret_value, &first) == STATUS_UNSUPPORTED)
+        return status;
+    error_clear(err);
+    return first.code == STATUS_OK ? STATUS_OK : error_set(err, first.code, "%s", first.message);
 }
 
 json_t *share_json(const struct param *param, double value)

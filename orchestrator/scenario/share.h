@@ -14,6 +14,7 @@ enum share_base {
     SHARE_CLIENT_CORES,
     SHARE_MAX_CONNECTIONS,
     SHARE_FREE_CONNECTIONS,
+    SHARE_PROMISED_LOGINS,
     SHARE_MEMORY, /* from here on in bytes */
     SHARE_SHARED_BUFFERS,
     SHARE_FREE_SPACE,
@@ -33,7 +34,7 @@ extern const struct capacity capacity_assumed;
 bool share_is_relative(const struct param *param, const char *text);
 /*
  * A whole number within the parameter's range; `text` may also be absolute. STATUS_UNSUPPORTED if
- * a base is unknown and there is no "at least".
+ * a base is unknown and there is neither an "or" nor an "at least".
  */
 MUST_CHECK enum status share_resolve(const struct param *param, const char *text,
                                      const struct capacity *capacity, double *ret_value,

@@ -572,10 +572,10 @@ static const struct calibration rows[] = {
     {.planted = "the same within its bound", .plant = slow_for_a_while, IN_TIME("brownout 5.")},
     {.planted = "half of the writes until the load ends",
      .plant = half_of_the_writes,
-     NOT_IN_TIME("not seen to end, at least")},
+     NOT_IN_TIME("at least")},
     {.planted = "the load ends 3.2 s after the outage",
      .plant = brownout_without_end,
-     TIME_UNCLEAR("brownout not seen to end")},
+     TIME_UNCLEAR("brownout: ")},
 
     {.planted = "no sample across the end of the outage",
      .plan = {.blind_from = 6600, .blind_until = 7000},

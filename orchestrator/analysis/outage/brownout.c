@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/outage/brownout.h"
 
+#include <sys/param.h>
+
 #include "lib/base/clock.h"
 #include "orchestrator/analysis/outage/service.h"
 #include "orchestrator/analysis/outage/workload.h"
 
 enum {
     STEP_MS = 50, /* a window of 10 s is looked at in each step */
-    WINDOW_STEPS = 10000 / STEP_MS,
+    WINDOW_STEPS = SERVICE_WINDOW_MS / STEP_MS,
     STEPS_A_DAY = 24 * 3600 * 1000 / STEP_MS,
     SLOWER = 2 /* times the baseline's p99 */
 };
@@ -19,7 +21,7 @@ struct step {
 };
 
 struct windows {
-    int64_t from_ns; /* begin of the baseline */
+    int64_t from_ns, until_ns;
     size_t count;
     struct step *steps;            /* and one more, for what lies before the end */
     double least;                  /* acknowledged in a window that is normal */
@@ -37,13 +39,14 @@ static size_t step_at(const struct windows *windows, int64_t at_ns)
 static void read_steps(const struct outage *outage, int64_t fault_ns, int64_t limit_ns,
                        struct windows *windows)
 {
-    windows->count = step_at(windows, outage->workload_until_ns);
+    size_t end = outage_ack_index(outage, windows->until_ns);
+
+    windows->count = step_at(windows, windows->until_ns);
     windows->steps = arena_array(outage->arena, windows->count + 1, sizeof *windows->steps);
-    for (size_t i = 0; i < outage->count; i++) {
+    for (size_t i = outage_ack_index(outage, windows->from_ns); i < end; i++) {
         const struct ack *ack = &outage->acks[i];
         size_t at = step_at(windows, ack->done_ns);
-        if (!ack->workload || ack->done_ns < windows->from_ns || at >= windows->count ||
-            (!ack->serves && ack->done_ns >= fault_ns))
+        if (!ack->workload || at >= windows->count || (!ack->serves && ack->done_ns >= fault_ns))
             continue;
         windows->steps[at + 1].acked++;
         windows->steps[at + 1].late +=
@@ -95,6 +98,45 @@ static bool is_normal(const struct windows *windows, size_t at)
     const struct step *end = begin + WINDOW_STEPS;
     uint64_t acked = end->acked - begin->acked;
     return (double) acked >= least_acked(windows, at) && (end->late - begin->late) * 100 <= acked;
+}
+
+struct normal_service brownout_limits(const struct record *record, double rate, int64_t p99_ns)
+{
+    const struct run_service_promise *promise = record->topology->promise.service;
+
+    if (promise == NULL)
+        return (struct normal_service){rate * SERVICE_GOODPUT_PERCENT / 100, SLOWER * p99_ns};
+    return (struct normal_service){rate * promise->rate_percent / 100,
+                                   promise->p99_ms.known ? promise->p99_ms.value * NS_PER_MS
+                                                         : INT64_MAX};
+}
+
+static struct windows windows_of(const struct outage *outage, struct period period,
+                                 int64_t fault_ns, struct normal_service limits,
+                                 const struct periods *excused)
+{
+    struct windows windows = {.from_ns = period.from_ns,
+                              .until_ns = period.until_ns,
+                              .excused = excused,
+                              .least = limits.rate * SERVICE_WINDOW_MS / 1000};
+
+    read_steps(outage, fault_ns, limits.p99_ns, &windows);
+    mark_gaps(outage, &windows);
+    return windows;
+}
+
+struct periods brownout_normal(const struct outage *outage, struct period period,
+                               struct normal_service limits, bool excused)
+{
+    const struct windows windows = windows_of(outage, period, period.from_ns, limits,
+                                              excused ? &outage->workload_stalls : NULL);
+    struct periods normal = {.arena = outage->arena};
+
+    for (size_t i = 0; i < windows.count; i++)
+        if (is_normal(&windows, i))
+            periods_add(&normal, period.from_ns + (int64_t) i * STEP_NS,
+                        period.from_ns + (int64_t) (i + WINDOW_STEPS) * STEP_NS);
+    return normal;
 }
 
 /* --- the brownout ----------------------------------------------------------------------------- */
@@ -158,11 +200,9 @@ static bool has_impossible_length(const struct record *record, const struct outa
                (int64_t) record->ledger_counts.kinds[LEDGER_BEAT] + STEPS_A_DAY;
 }
 
-static const char *find_unknown(const struct record *record, const struct outage *outage,
-                                const struct injections *faults)
+const char *brownout_obstacle(const struct record *record, const struct outage *outage,
+                              const struct injections *faults)
 {
-    if (workload_rate(record) <= 0)
-        return "the workload has no fixed rate";
     if (outage->unreadable != NULL)
         return outage->unreadable;
     if (outage->longest.open)
@@ -177,6 +217,7 @@ static const char *find_unknown(const struct record *record, const struct outage
 
 /* What a normal window is compared with, and the times of the faults. */
 struct terms {
+    const struct record *record;
     int64_t from_ns, first_ns, last_ns, undone_ns;
     double rate;
     int64_t p99_ns;
@@ -201,13 +242,10 @@ static struct terms terms_of(const struct injections *faults, const struct servi
 static struct brownout measure_by(const struct outage *outage, const struct terms *terms)
 {
     struct brownout brownout = {.rate = terms->rate, .p99_ns = terms->p99_ns};
-    struct windows windows = {.from_ns = terms->from_ns,
-                              .excused = terms->excused,
-                              .least = terms->rate * WINDOW_STEPS * STEP_MS / 1000 *
-                                       SERVICE_GOODPUT_PERCENT / 100};
+    const struct windows windows = windows_of(
+        outage, (struct period){terms->from_ns, outage->workload_until_ns}, terms->first_ns,
+        brownout_limits(terms->record, terms->rate, terms->p99_ns), terms->excused);
 
-    read_steps(outage, terms->first_ns, SLOWER * terms->p99_ns, &windows);
-    mark_gaps(outage, &windows);
     measure_steps(&windows, step_at(&windows, terms->first_ns), step_at(&windows, terms->last_ns),
                   step_at(&windows, terms->undone_ns), &brownout);
     brownout.range =
@@ -224,7 +262,7 @@ static void widen_by_stalls(const struct outage *outage, struct terms terms,
     if (brownout->stalled_ns == 0)
         return;
     terms.excused = NULL;
-    terms.p99_ns = baseline->least_p99_ns;
+    terms.p99_ns = MIN(terms.p99_ns, baseline->least_p99_ns);
     terms.rate = baseline->stalled_ns > 0 ? asked : terms.rate;
     struct brownout worst = measure_by(outage, &terms);
     worst.range.high += (double) (brownout->stalled_ns - baseline->stalled_ns);
@@ -236,7 +274,8 @@ static void widen_by_stalls(const struct outage *outage, struct terms terms,
 struct brownout brownout_measure(const struct record *record, const struct outage *outage,
                                  const struct injections *faults)
 {
-    const char *unknown = find_unknown(record, outage, faults);
+    const char *unknown = workload_rate(record) <= 0 ? "the workload has no fixed rate"
+                                                     : brownout_obstacle(record, outage, faults);
     struct service baseline = {0};
 
     if (unknown == NULL)
@@ -245,10 +284,13 @@ struct brownout brownout_measure(const struct record *record, const struct outag
     if (unknown != NULL)
         return (struct brownout){.unknown = unknown};
     struct terms terms = terms_of(faults, &baseline);
+    terms.record = record;
     terms.excused = &outage->workload_stalls;
+    if (!values_has(record->scenario->checks, "failover-time.brownout-max")) /* keeps its meaning */
+        terms.p99_ns = service_usual_p99_ns(outage, &baseline);
     struct brownout brownout = measure_by(outage, &terms);
     widen_by_stalls(outage, terms, &baseline, workload_rate(record), &brownout);
-    int64_t last_ns = terms.last_ns;
+    int64_t last_ns = MAX(terms.last_ns, terms.undone_ns);
     if (outage->longest.end_ns > last_ns)
         last_ns = outage->longest.end_ns;
     if (outage->workload_until_ns > last_ns)
@@ -273,10 +315,11 @@ const char *brownout_text(const struct brownout *brownout, struct arena *arena)
         return arena_printf(arena, "%.3f s \u00b1 %.3f s", in_ms(brownout->ns) / 1000,
                             in_ms(brownout->error_ns) / 1000);
     if (least_ns(brownout) > 0)
-        least = arena_printf(arena, ", at least %.3f s", in_ms(least_ns(brownout)) / 1000);
-    return arena_printf(arena,
-                        "not seen to end%s: no 10 s of normal service in the last %.1f s of load",
-                        least, in_ms(brownout->load_ns) / 1000);
+        least = arena_printf(arena, "at least %.3f s; ", in_ms(least_ns(brownout)) / 1000);
+    return arena_printf(arena, "%s%s", least,
+                        brownout->load_ns < SERVICE_WINDOW_MS * NS_PER_MS
+                            ? "the run ended too soon to confirm normal service"
+                            : "the service was not normal again when the run ended");
 }
 
 json_t *brownout_json(const struct brownout *brownout, struct arena *arena)
@@ -303,7 +346,7 @@ void brownout_judge(const struct brownout *brownout, int64_t max_ns, struct reas
     if (outcome == LIMIT_EXCEEDED)
         reasons_add(wrong, "the brownout exceeds its limit (%s)", text);
     else if (!brownout->ended)
-        reasons_add(doubtful, "brownout %s%s", text, busy);
+        reasons_add(doubtful, "brownout: %s%s", text, busy);
     else if (outcome == LIMIT_UNDECIDED)
         reasons_add(doubtful, "the brownout (%s) is too close to its limit to decide%s",
                     reasons_between(wrong->arena, brownout->range), busy);

@@ -155,6 +155,24 @@ static int64_t first_write_ns(const struct outage *outage, int64_t fallback_ns)
     return fallback_ns;
 }
 
+int64_t service_usual_p99_ns(const struct outage *outage, const struct service *baseline)
+{
+    enum { MOST_SECONDS = 60 };
+    OWNED_ARENA struct arena *scratch = arena_new();
+    struct series seconds = {.arena = scratch};
+    int64_t from_ns = MAX(baseline->from_ns, baseline->to_ns - MOST_SECONDS * NS_PER_SECOND);
+
+    for (; from_ns + NS_PER_SECOND <= baseline->to_ns; from_ns += NS_PER_SECOND) {
+        const struct service second = measure(outage, from_ns, from_ns + NS_PER_SECOND, true);
+
+        if (second.count >= SERVICE_LEAST)
+            series_add(&seconds, (int64_t) second.p99_ns.value);
+    }
+    int64_t whole_ns = (int64_t) baseline->p99_ns.value;
+    return seconds.count == 0 ? whole_ns
+                              : MIN(whole_ns, series_select(&seconds, (seconds.count - 1) / 2));
+}
+
 const char *service_baseline(const struct outage *outage, int64_t fault_ns, double asked,
                              struct service *ret_service)
 {

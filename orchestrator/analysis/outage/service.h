@@ -15,6 +15,7 @@
 enum {
     SERVICE_LEAST = 100,          /* writes: with fewer the p99 is the slowest one */
     SERVICE_GOODPUT_PERCENT = 90, /* of a rate: with less it is not what was asked for */
+    SERVICE_WINDOW_MS = 10000,    /* service is normal only if it is for so long */
     SERVICE_BASELINE_LEAST_MS = 2000
 };
 
@@ -35,6 +36,8 @@ struct service {
 
 /* An answer on a branch that was abandoned is no service. */
 struct service service_measure(const struct outage *outage, int64_t from_ns, int64_t to_ns);
+/* The median of the p99 of its seconds, which one hitch does not raise. At most its own p99. */
+int64_t service_usual_p99_ns(const struct outage *outage, const struct service *baseline);
 /*
  * From a second after the first write, since clients connect then and work off what waited for
  * that, until the first fault. Why there is nothing to compare with, or NULL.

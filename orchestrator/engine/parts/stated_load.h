@@ -6,11 +6,18 @@
 #include "orchestrator/engine/parts/backlog.h"
 #include "orchestrator/engine/parts/parts.h"
 
+struct stated_sample {
+    const struct stated_sample *older;
+    int64_t at_ns;
+    struct backlog_totals totals;
+    struct load_mark programs[]; /* the stated ones */
+};
+
 struct stated_load {
     struct injection *generator;    /* NULL: Ordeal adds no WAL */
     int64_t table_bytes;            /* of the generator */
     bool keeps_table;               /* for the next run */
-    struct load_sample *samples;    /* newest first; NULL while the load ramps up */
+    struct stated_sample *samples;  /* newest first; NULL while the load ramps up */
     int64_t disturbed_ns;           /* when writes last stalled, or the primary started */
     const struct step_run *judged;  /* the last step before which it was */
     const struct step_run *awaited; /* the last step that has met a healthy cluster */
@@ -33,5 +40,11 @@ enum { LOAD_RAMP_MS = 2000 };
 void stated_load_sample(struct engine *engine); /* with each reply of the primary */
 /* Journals whether the load is reached now. */
 void stated_load_evaluate(struct engine *engine);
+
+/* ---- stated_load_return.c ---- */
+
+/* Has the stated load regained that share of its rate since then? All zero without such a load. */
+struct event_load_return stated_load_return(struct arena *arena, const struct engine *engine,
+                                            int64_t since_ns, double share);
 
 #endif

@@ -16,13 +16,6 @@ enum { SHORT_S = 8, LONG_S = 30, AFTER_STEP_S = 5 /* is enough after an earlier 
 
 static const double reached_share = 0.85;
 
-struct load_sample {
-    const struct load_sample *older;
-    int64_t at_ns;
-    struct backlog_totals totals;
-    struct load_mark programs[]; /* the stated ones */
-};
-
 struct measurement {
     double seconds, wal_rate;
     const char *problem; /* NULL: the load was reached */
@@ -32,7 +25,7 @@ void stated_load_sample(struct engine *engine)
 {
     struct stated_load *self = stated_load_of(engine);
     size_t count = engine->scenario->stated_loads, index = 0;
-    struct load_sample *sample =
+    struct stated_sample *sample =
         arena_alloc(engine->arena, sizeof *sample + count * sizeof *sample->programs);
 
     sample->older = self->samples;
@@ -64,7 +57,7 @@ static const char *program_shortfall(struct engine *engine, const struct user_lo
     return NULL;
 }
 
-static const char *programs_shortfall(struct engine *engine, const struct load_sample *from,
+static const char *programs_shortfall(struct engine *engine, const struct stated_sample *from,
                                       double seconds)
 {
     size_t count = engine->scenario->stated_loads, index = 0, rare = 0;
@@ -115,7 +108,7 @@ static const char *wal_shortfall(const struct engine *engine, struct measurement
 
 static struct measurement measure_last(struct engine *engine, double seconds, int64_t since_ns)
 {
-    const struct load_sample *now = stated_load_of(engine)->samples, *from = now;
+    const struct stated_sample *now = stated_load_of(engine)->samples, *from = now;
 
     while (from->older != NULL && from->older->at_ns >= since_ns &&
            now->totals.seconds - from->totals.seconds < seconds)

@@ -17,6 +17,31 @@ static loop_handle later(struct injection *injection, int64_t ms, void (*call)(v
     return loop_at(cluster_loop(injection->injector->cluster), deadline_in_ms(ms), call, injection);
 }
 
+/* ---- hold-outage ---- */
+
+/* An undo during an outage could be all that keeps that outage within its limit. */
+static bool holds_outage(const struct injection *injection)
+{
+    enum { FLOWING_MS = 500 }; /* the workload reports every 200 ms */
+    const struct probe_view view = load_view(injection->run->engine, NULL);
+
+    return view.rate >= 0 && view.silent_ms > FLOWING_MS + view.slow_ms &&
+           view.silent_ms < injection->extra_ms &&
+           !deadline_passed(injection->until_ns + (injection->extra_ms - FLOWING_MS) * NS_PER_MS);
+}
+
+static void end_hold(void *argument)
+{
+    struct injection *injection = argument;
+
+    if (!holds_outage(injection)) {
+        injection_undo(injection);
+        return;
+    }
+    loop_remove(cluster_loop(injection->injector->cluster), injection->timer);
+    injection->timer = later(injection, POLL_MS, end_hold);
+}
+
 /* ---- observations ---- */
 
 static void journal_observed(const struct injection *injection,
@@ -86,7 +111,7 @@ void hold_observed(struct injection *injection)
         journal_note(injection->run->engine->journal, "could not observe %s on %s: %s",
                      injection->uid, injection->node->name, injection->error.message);
     if (deadline_passed(injection->until_ns))
-        injection_undo(injection);
+        end_hold(injection);
     else if (seen != NULL && effect_from_name(seen->state) == EFFECT_UNKNOWN)
         later(injection, AGAIN_MS, on_again); /* its target may just be dying */
 }
@@ -96,7 +121,7 @@ void hold_observed(struct injection *injection)
 static void on_patience_over(void *argument)
 {
     journal_unseen(argument, "the request timed out");
-    injection_undo(argument);
+    end_hold(argument);
 }
 
 static void on_hold_over(void *argument)
@@ -106,7 +131,7 @@ static void on_hold_over(void *argument)
     if (injection->state == INJECTION_OBSERVING)
         injection->timer = later(injection, PATIENCE_MS, on_patience_over);
     else
-        injection_undo(injection);
+        end_hold(injection);
 }
 
 /* So long before the end: early enough for a busy node, but not before the effect is complete. */

@@ -143,6 +143,7 @@ static void take_status(struct engine *engine, struct load_node *load,
     self->moved = load_moved(engine);
     action_note_write(engine, self->writer.timeline);
     keep_sample(engine);
+    service_watch(engine);
     if (status->pool_full)
         pooler_make_room(engine);
 }

@@ -28,6 +28,8 @@ struct load_mark load_mark(const struct engine *engine);
 void load_journal_baseline(struct engine *engine, struct load_mark from);
 /* The error of a baseline that saw no acknowledged write. */
 void load_explain_timeout(const struct engine *engine, struct error *err);
+/* Under `promise.service` or for a certificate, goes on until the service is back or overdue. */
+MUST_CHECK enum status service_await(struct engine *engine, struct error *err);
 /* Goes on for 10 s after a failed first attempt, other than in an outage before `since_ns`. */
 MUST_CHECK enum status load_watch_failures(struct engine *engine, int64_t since_ns,
                                            struct error *err);

@@ -43,6 +43,12 @@ struct workload_run {
     size_t sample_count;
     double baseline_rate;
     int64_t baseline_p99_us;
+    struct {                       /* service_watch.c; times are on the orchestrator's clock */
+        struct load_sample window; /* its start */
+        bool normal;               /* in the last whole window, and not interrupted since */
+        int64_t since_ns;          /* the end of the last fault, or of its outage */
+        uint32_t timeline;
+    } service;
     struct writer writer; /* the newest that the load has reported */
     struct writer left;   /* by the failover that is expected last */
 
@@ -60,6 +66,8 @@ struct workload_run *workload_of(const struct engine *engine);
 /* Sets the workload and the probes: the scenario's, or less. */
 void load_fit_to_members(struct engine *engine, const char *primary);
 void pooler_fit_load(struct engine *engine);
+/* With each status of the workload. */
+void service_watch(struct engine *engine);
 /* When a client node reports a full pool. */
 void pooler_make_room(struct engine *engine);
 

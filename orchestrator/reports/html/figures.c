@@ -101,6 +101,11 @@ void html_figures(const struct text *text)
     buffer_puts(text->out, "<dl class=\"figures\">");
     if (figures->availability.measured)
         put_outage(text, &figures->availability);
+    if (text->result->service != NULL && text->result->service->normal_ms.known)
+        page_figure(text->out, tone_of(text, "throughput"), "Normal service",
+                    arena_printf(text->arena, "%.1f s",
+                                 (double) text->result->service->normal_ms.value / 1000),
+                    "after fault and outage");
     if (figures->commits.counted)
         put_commits(text, &figures->commits);
     put_recovery(text);

@@ -55,6 +55,8 @@ static void put_verdict(const struct text *text)
                  verdict_of(text), run->scenario.title,
                  arena_printf(text->arena, "%s%s", result->reason,
                               result->verdict == RUN_REFUSED ? "; nothing was changed" : ""));
+    EACH (stress, result->stresses)
+        page_printf(text->out, "<p class=\"result\"><strong>%s</strong></p>\n", stress->text);
     page_printf(text->out, "<p class=\"muted\">Scenario %s on cluster %s, started %s, %.0f s</p>\n",
                 run->scenario.name, run->topology.name, run->wall,
                 in_ms(result->duration_ns) / 1000);

@@ -112,7 +112,7 @@ START_TEST(a_tenth_of_the_goodput_may_be_missing)
     expect_length(served(&service), 0);
     service.kept_percent = 88;
     /* 10 s that begin by 8.33 s have enough of the load that was whole until 10 s */
-    expect_least(served(&service), 30000 - 18333, "not seen to end, at least");
+    expect_least(served(&service), 30000 - 18333, "at least");
 }
 END_TEST
 
@@ -120,7 +120,7 @@ END_TEST
 START_TEST(the_load_ends_too_soon)
 {
     expect_least(run_standard(&(struct run_plan){0}), -1,
-                 "not seen to end: no 10 s of normal service in the last 3.2 s of load");
+                 "the run ended too soon to confirm normal service");
     expect_length(served(&(struct run_service){.until_ms = 16700}), -1);
     expect_length(served(&(struct run_service){.until_ms = 17000}), 0);
 }
@@ -208,7 +208,7 @@ START_TEST(a_short_baseline)
 
     expect_least(run_standard(&plan), -1, "not measured: the baseline is too short");
     plan.load_from_ms = 1900;
-    expect_least(run_standard(&plan), -1, "not seen to end");
+    expect_least(run_standard(&plan), -1, "the run ended too soon");
 }
 END_TEST
 
@@ -255,8 +255,8 @@ START_TEST(bound_of_one_without_end)
     struct run_service service = {.until_ms = 30000, .kept_percent = 50};
 
     expect_bound(served(&service), 12000, VERDICT_FAIL,
-                 "exceeds its limit (not seen to end, at least");
-    expect_bound(served(&service), 20000, VERDICT_INCONCLUSIVE, "brownout not seen to end");
+                 "exceeds its limit (at least");
+    expect_bound(served(&service), 20000, VERDICT_INCONCLUSIVE, "brownout: ");
 }
 END_TEST
 

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/checks/against_promise.h"
+
+#include <math.h>
+
+#include "lib/base/clock.h"
+#include "orchestrator/analysis/outage/service_return.h"
+#include "orchestrator/analysis/outage/stress_outcome.h"
+
+enum { RESOLUTION_MS = 100 };
+
+static void put_numbers(struct check_result *result, const char *unit, double value, double limit,
+                        double resolution)
+{
+    if (result->bound != NULL)
+        return;
+    result->unit = unit;
+    result->value = json_real(value);
+    result->bound = json_real(limit);
+    result->resolution = json_real(resolution);
+}
+
+/* NULL if there is nothing to compare with the promise. */
+static const struct service_return *measured(struct analysis *analysis,
+                                             struct promise_findings *findings)
+{
+    if (analysis->record->topology->promise.service == NULL || analysis->faults.count == 0)
+        return NULL;
+    const struct service_return *found = service_return_of(analysis);
+    if (found->unknown == NULL)
+        return found;
+    reasons_add(findings->doubtful, "promise.service was not measured: %s", found->unknown);
+    return NULL;
+}
+
+/* `what` is to return, and `at_end` says how far it has. */
+static void judge_return(struct analysis *analysis, struct return_time time, const char *what,
+                         const char *at_end, struct promise_findings *findings)
+{
+    const struct period last = service_return_of(analysis)->last;
+    double within_ms = (double) analysis->record->topology->promise.service->within_ms;
+    const char *busy =
+        reasons_busy_host(analysis->arena, periods_within_ns(&outage_of(analysis)->workload_stalls,
+                                                             last.from_ns, last.until_ns));
+
+    put_numbers(findings->result, "ms", in_ms(time.ns), within_ms,
+                RESOLUTION_MS + in_ms(time.ns - time.least_ns));
+    if (in_ms(time.least_ns) > within_ms && !time.seen)
+        reasons_add(findings->missed, "%s did not return within the promised %g s: %s", what,
+                    within_ms / 1000, at_end);
+    else if (in_ms(time.least_ns) > within_ms)
+        reasons_add(findings->missed, "%s took %.1f s to return, but %g s are promised", what,
+                    in_ms(time.ns) / 1000, within_ms / 1000);
+    else if (!time.seen || in_ms(time.ns) > within_ms)
+        reasons_add(findings->doubtful, "%s was not seen to return within the promised %g s%s",
+                    what, within_ms / 1000, busy[0] != '\0' ? busy : ": the run ended too soon");
+    else
+        reasons_add(&findings->kept, "%s returned after %.1f s, limit %g s", what,
+                    in_ms(time.ns) / 1000, within_ms / 1000);
+}
+
+static void judge_stated_load(const struct record *record, const struct service_return *found,
+                              struct promise_findings *findings)
+{
+    const struct event_load_return *load = RECORD_LAST(record, load_return);
+    int64_t within_ms = record->topology->promise.service->within_ms;
+    bool client_stalled = in_ms(found->rate.ns) > (double) within_ms &&
+                          in_ms(found->rate.least_ns) <= (double) within_ms;
+
+    if (load == NULL)
+        reasons_add(findings->doubtful, "the return of the stated load was not recorded");
+    else if (load->stopped != NULL)
+        check_unjudged(findings->result, "the return of the stated load: %s", load->stopped);
+    else if (load->shortfall != NULL)
+        reasons_add(load->ms > within_ms && !client_stalled ? findings->missed : findings->doubtful,
+                    "the stated load reached only %s at the end", load->shortfall);
+    else
+        reasons_add(load->ms <= within_ms ? &findings->kept
+                    : client_stalled      ? findings->doubtful
+                                          : findings->missed,
+                    "the stated load took %.0f s to return, limit %g s", (double) load->ms / 1000,
+                    (double) within_ms / 1000);
+}
+
+static void judge_logins(struct analysis *analysis, const struct injected *fault, double promised,
+                         struct promise_findings *findings)
+{
+    const struct fault_outcome outcome = stress_outcome(analysis, fault);
+    const char *advice = outcome.logins.advice;
+
+    if (fabs(outcome.logins.offered - promised) >= 1 || stress_was_joined(analysis, fault))
+        return;
+    double served = values_real(fault->effect->numbers, "connections_per_second").value;
+    put_numbers(findings->result, "logins/s", served, promised, promised / 10);
+    if (outcome.logins.by_client)
+        reasons_add(findings->doubtful, "Ordeal's client could not offer the promised %g logins/s",
+                    promised);
+    else if (outcome.logins.missed)
+        reasons_add(findings->missed, "the cluster served %.0f of the promised %g logins/s%s%s",
+                    served, promised, advice != NULL ? "; " : "", advice != NULL ? advice : "");
+    else
+        reasons_add(&findings->kept, "the cluster served the promised %g logins/s", promised);
+}
+
+void against_promised_rates(struct analysis *analysis, struct promise_findings *findings)
+{
+    const struct run_promise *promise = &analysis->record->topology->promise;
+
+    EACH (fault, analysis->faults)
+        if (promise->logins_per_second.known)
+            judge_logins(analysis, fault, promise->logins_per_second.value, findings);
+    const struct service_return *found = measured(analysis, findings);
+    if (found == NULL)
+        return;
+    judge_return(
+        analysis, found->rate,
+        arena_printf(analysis->arena, "%g%% of the commit rate", promise->service->rate_percent),
+        found->rate_text, findings);
+    if (promise->load != NULL)
+        judge_stated_load(analysis->record, found, findings);
+}
+
+void against_promised_p99(struct analysis *analysis, struct promise_findings *findings)
+{
+    const struct run_service_promise *promise = analysis->record->topology->promise.service;
+    const struct service_return *found =
+        promise != NULL && promise->p99_ms.known ? measured(analysis, findings) : NULL;
+
+    if (found == NULL)
+        return;
+    findings->result->follows =
+        !found->rate.seen || in_ms(found->rate.ns) > (double) promise->within_ms;
+    judge_return(analysis, found->all,
+                 arena_printf(analysis->arena, "a p99 of %g ms", (double) promise->p99_ms.value),
+                 !found->rate.seen ? "writes were dropped"
+                 : found->end.count < SERVICE_LEAST
+                     ? "some writes still took longer"
+                     : arena_printf(analysis->arena, "it was %.0f ms at the end",
+                                    found->end.p99_ns.value / NS_PER_MS),
+                 findings);
+}

@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The stated load after the faults. As for the workload, a moment is normal if it belongs to 10 s
+ * with a share of the earlier rate. That is the rate before the method, or the stated one if it is
+ * lower, of the primary's WAL and of each program's transactions.
+ */
+#include <math.h>
+#include <sys/param.h>
+
+#include "orchestrator/analysis/outage/service.h"
+#include "orchestrator/engine/parts/stated_load.h"
+#include "orchestrator/engine/parts/user_loads.h"
+
+#define WINDOW_NS (SERVICE_WINDOW_MS * NS_PER_MS)
+
+struct window {
+    const struct stated_sample *from, *to;
+};
+
+/* It is shorter if the samples do not reach back far enough. */
+static struct window window_until(const struct stated_sample *to)
+{
+    struct window window = {to, to};
+
+    while (window.from->older != NULL && to->at_ns - window.from->at_ns < WINDOW_NS)
+        window.from = window.from->older;
+    return window;
+}
+
+static double seconds_of(struct window window)
+{
+    return fmax(1, (double) (window.to->at_ns - window.from->at_ns) / NS_PER_SECOND);
+}
+
+static double wal_rate(struct window window)
+{
+    return (window.to->totals.written - window.from->totals.written) / seconds_of(window);
+}
+
+/* A program reports once a second, unless it has stopped. */
+static double program_rate(struct window window, size_t index)
+{
+    const struct load_mark from = window.from->programs[index], to = window.to->programs[index];
+    double reported = from.at_ns != 0 ? (double) (to.at_ns - from.at_ns) / NS_PER_SECOND : 0;
+
+    return (double) (to.acked - from.acked) / fmax(fmax(seconds_of(window) - 1, 1), reported);
+}
+
+/* pgbench starts transactions at random, so their count may be three standard deviations low. */
+static const char *shortfall(struct arena *arena, const struct engine *engine, struct window before,
+                             struct window now, double share)
+{
+    double usual = fmin((double) engine->topology->load.wal_rate, wal_rate(before));
+    const struct user_load_run *load = user_loads_first(engine);
+
+    if (wal_rate(now) < share * usual)
+        return arena_printf(
+            arena, "%.1f of %.1f MiB/s of WAL%s", wal_rate(now) / 0x1p20, usual / 0x1p20,
+            engine->topology->load.running ? " (a running load must reconnect)" : "");
+    for (size_t i = 0; load != NULL && i < engine->scenario->stated_loads; i++, load = load->next) {
+        usual = program_rate(before, i);
+        if (user_load_rate(load) > 0)
+            usual = fmin(usual, user_load_rate(load));
+        if (!user_load_is_rare(load) &&
+            program_rate(now, i) < fmin(share * usual, usual - 3 * sqrt(usual / seconds_of(now))))
+            return arena_printf(arena, "%.1f of %.1f transactions/s of %s", program_rate(now, i),
+                                usual, load->name);
+    }
+    return NULL;
+}
+
+static const char *why_stopped(const struct stated_load *self)
+{
+    if (self->guard != NULL)
+        return "the guard stopped it";
+    if (self->missed || self->samples == NULL)
+        return "it was not reached before the fault";
+    return self->generator != NULL && self->generator->state == INJECTION_UNDONE
+               ? "its generator had ended"
+               : NULL;
+}
+
+struct event_load_return stated_load_return(struct arena *arena, const struct engine *engine,
+                                            int64_t since_ns, double share)
+{
+    const struct stated_load *self = stated_load_of(engine);
+
+    if (!engine->topology->load.stated || !stated_load_is_measured(engine))
+        return (struct event_load_return){0};
+    if (why_stopped(self) != NULL)
+        return (struct event_load_return){.stopped = why_stopped(self)};
+    const struct stated_sample *start = self->samples;
+    while (start->older != NULL && start->at_ns > engine->method.started_ns)
+        start = start->older;
+    const struct window before = window_until(start);
+    int64_t normal_ns = self->samples->at_ns - WINDOW_NS; /* a later moment may yet be normal */
+    int64_t longest_ns = 0;
+    for (const struct stated_sample *at = self->samples;
+         at != NULL && at->at_ns - WINDOW_NS >= since_ns; at = at->older) {
+        if (shortfall(arena, engine, before, window_until(at), share) != NULL)
+            continue;
+        longest_ns = MAX(longest_ns, normal_ns - at->at_ns);
+        normal_ns = at->at_ns - WINDOW_NS;
+    }
+    return (struct event_load_return){
+        .ms = MAX(longest_ns, normal_ns - since_ns) / NS_PER_MS,
+        .shortfall = shortfall(arena, engine, before, window_until(self->samples), share)};
+}

@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: unit */
+/* Simulated runs: a stress that stops the commits, the wait for normal service, promised logins. */
+#include "tests/support/sim/sim_run.h"
+
+#define PROMISE(more) "promise: { durability: quorum, failover: 10s, " more " }\n"
+#define SERVICE PROMISE("service: { rate: 80%, within: 20s }")
+#define STORM(more)                                                                                \
+    "method: [{ fault: postgres.connect-storm, target: client, for: 4s, " more " }]\n"
+#define HELD STORM("hold-outage: promise + 5s, expect: { failover: no }")
+#define LOGINS STORM("with: { rate: '1 x promised_logins, or 70/s', clients: 40 }")
+#define SERVED(state, rate)                                                                        \
+    "{'state':'" state "', 'numbers':{'started':9, 'done':9, 'connections_per_second':" rate "}}"
+
+static void stop_commits(void *unused)
+{
+    (void) unused;
+    sim.stalled = true;
+}
+
+static void resume_commits(void *unused)
+{
+    (void) unused;
+    sim.stalled = false;
+}
+
+static void prepare_stall(const char *scenario)
+{
+    sim_prepare("promise: { durability: quorum, failover: 10s }\n", scenario);
+    SIM_RULE(.method = "fault.inject", .then = stop_commits, .after_ms = 3000);
+    SIM_RULE(.method = "fault.undo", .then = resume_commits, .after_ms = 100);
+}
+
+START_TEST(the_undo_does_not_save_the_promise)
+{
+    prepare_stall(HELD);
+    ASSERT_RUN(EXIT_FAIL, "nothing was committed until Ordeal ended postgres.connect-storm");
+    ASSERT_ABOUT(ms_between("fault.injected", "fault.undo"), 17500);
+    ASSERT_SENT(1, "fault.inject", "{'params':{'hold_ms':19000}}");
+    prepare_stall(STORM("expect: { failover: no }"));
+    ASSERT_PASSES();
+}
+END_TEST
+
+START_TEST(a_stress_ends_when_commits_flow)
+{
+    sim_prepare("", HELD);
+    ASSERT_PASSES();
+    ASSERT_ABOUT(ms_between("fault.injected", "fault.undo"), 3900);
+    prepare_stall(HELD);
+    SIM_RULE(.method = "fault.inject", .then = resume_commits, .after_ms = 8000);
+    ASSERT_PASSES();
+    ASSERT_ABOUT(ms_between("fault.injected", "fault.undo"), 7900);
+}
+END_TEST
+
+START_TEST(only_a_promise_prolongs_the_load)
+{
+    sim_prepare("", SHORT_FAULT);
+    ASSERT_PASSES();
+    ASSERT_ABOUT(ms_between("calm.end", "load.end"), 0);
+    sim_prepare(SERVICE, SHORT_FAULT);
+    ASSERT_RUN(EXIT_PASS, "80% of the commit rate returned after 0.");
+    ASSERT_ABOUT(ms_between("fault.undone", "load.end"), 10500);
+}
+END_TEST
+
+START_TEST(the_stated_load_must_return_too)
+{
+    sim_prepare(SERVICE WITH_LOAD, SHORT_FAULT);
+    ASSERT_RUN(EXIT_PASS, "the stated load took");
+    sim_prepare(SERVICE WITH_LOAD, SHORT_FAULT);
+    SIM_RULE(.method = "postgres.backlog", .phase = "recovery", .node = "n1",
+             .reply = "{'server':{'lsn':'0/4000000'}}");
+    ASSERT_RUN(EXIT_FAIL, "the stated load reached only 0.0 of");
+}
+END_TEST
+
+START_TEST(only_a_promised_login_rate_can_fail)
+{
+    static const struct {
+        const char *topology, *observed;
+        int exit_code;
+        const char *words, *sent;
+    } cases[] = {
+        {PROMISE("logins: 200/s"), SERVED("active", "62.0"), EXIT_FAIL,
+         "served 62 of the promised 200 logins/s", "{'params':{'rate':200.0}}"},
+        {PROMISE("logins: 60/s"), SERVED("active", "59.0"), EXIT_PASS,
+         "served the promised 60 logins/s", "{'params':{'rate':60.0}}"},
+        {PROMISE("logins: 200/s"), SERVED("partial", "62.0"), EXIT_INCONCLUSIVE,
+         "client could not offer", NULL},
+        {"", SERVED("active", "20.0"), EXIT_PASS, "passed", "{'params':{'rate':70.0}}"},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        sim_prepare(cases[i].topology, LOGINS);
+        SIM_RULE(.method = "fault.observe", .reply = cases[i].observed);
+        ASSERT_RUN(cases[i].exit_code, cases[i].words);
+        ASSERT_EVENTS(1, "fault.inject", cases[i].sent);
+    }
+}
+END_TEST
+
+TEST_MAIN("service", 60, NULL, sim_remove, the_undo_does_not_save_the_promise,
+          a_stress_ends_when_commits_flow, only_a_promise_prolongs_the_load,
+          the_stated_load_must_return_too, only_a_promised_login_rate_can_fail)
