@@ -13,25 +13,31 @@ method:
     fault: postgres.slot
     target: { role: primary }
     for: 14s
+    expect: { restart: no }
   - name: burst
     fault: postgres.wal
     target: { role: client }
     with: { rate: 16MiB/s }
     for: 12s
+    hold-outage: promise + 10s
     at: slot + 1s
-    expect: { failover: no }
+    expect: { failover: no, restart: no }
   - name: subscriber
     fault: postgres.logical-lag
     target: { role: primary }
     with: { behind: 32MiB }
     for: 8s
+    hold-outage: promise + 10s
     after: slot
+    expect: { restart: no }
   - name: again
     fault: postgres.wal
     target: { role: client }
     with: { rate: 16MiB/s }
     for: 7s
+    hold-outage: promise + 10s
     at: subscriber + 500ms
+    expect: { restart: no }
 recovery: { timeout: recovery-limit, settle: 5s }
 stop-conditions:
   - probe: writes.available

@@ -14,7 +14,8 @@ method:
     target: { role: client }
     with: { relations: 5000, clients: 4 }
     for: 8s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 5s }
 stop-conditions:
   - probe: writes.available

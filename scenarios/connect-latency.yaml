@@ -15,31 +15,31 @@ method:
     target: { role: client }
     with: { connections: 1, hold: 2s, trickle: 100/s }
     for: 8s # both measurements wait for a sample from the server, which may be busy
-    expect: { failover: no, writes: continue }
+    expect: { failover: no, writes: continue, restart: no }
   - name: round-1
     fault: postgres.connect-storm
     target: { role: client }
     with: { clients: 1 }
     for: 4s
-    expect: { failover: no, writes: continue }
+    expect: { failover: no, writes: continue, restart: no }
   - name: round-2
     fault: postgres.connect-storm
     target: { role: client }
     with: { clients: 1 }
     for: 4s
-    expect: { failover: no, writes: continue }
+    expect: { failover: no, writes: continue, restart: no }
   - name: round-3
     fault: postgres.connect-storm
     target: { role: client }
     with: { clients: 1 }
     for: 4s
-    expect: { failover: no, writes: continue }
+    expect: { failover: no, writes: continue, restart: no }
   - name: round-4
     fault: postgres.connect-storm
     target: { role: client }
     with: { clients: 1 }
     for: 4s
-    expect: { failover: no, writes: continue }
+    expect: { failover: no, writes: continue, restart: no }
 recovery: { timeout: recovery-limit, settle: 4s }
 stop-conditions:
   - probe: writes.available

@@ -16,14 +16,16 @@ method:
     target: { role: client }
     with: { clients: 20 }
     for: 8s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
   - pause: 2s
   - name: many
     fault: postgres.connect-storm
     target: { role: client }
     with: { clients: 60 }
     for: 8s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
   - pause: 2s
   - name: beyond
     fault: postgres.connect-storm
@@ -32,9 +34,10 @@ method:
       rate: 400/s
       clients: 20
       saturate: yes
-      query: SELECT count(md5(g::text)) FROM generate_series(1, 15000) g
+      query: SELECT count(sha256(int4send(g))) FROM generate_series(1, 15000) g
     for: 8s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 8s }
 stop-conditions:
   - probe: writes.available

@@ -14,7 +14,8 @@ method:
     target: { role: client }
     with: { connections: 60, step: 20, hold: 2s, trickle: 50/s }
     for: 14s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 3s }
 stop-conditions:
   - probe: writes.available

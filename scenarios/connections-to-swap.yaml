@@ -15,7 +15,8 @@ method:
     target: { role: client }
     with: { connections: 60, step: 12, hold: 2s, fill: 80%, reach: swap, close: 50% }
     for: 60s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 4s }
 stop-conditions:
   - probe: writes.available

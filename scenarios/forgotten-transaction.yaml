@@ -14,12 +14,15 @@ method:
     target: { role: client }
     with: { holder: none }
     for: 6s
+    hold-outage: promise + 10s
+    expect: { restart: no }
   - name: forgotten
     fault: postgres.long-transaction
     target: { role: client }
     for: 10s
+    hold-outage: promise + 10s
     after: none
-    expect: { failover: no }
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 5s }
 stop-conditions:
   - probe: writes.available

@@ -13,7 +13,8 @@ method:
     fault: postgres.checkpoint
     target: { role: client }
     for: 12s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 5s }
 stop-conditions:
   - probe: writes.available

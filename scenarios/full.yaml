@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
-# The profile `standard`, failures at the worst moment under load, failures of the drives and the
-# DCS, a switchover, and a restore of the cluster's own backup. Certify with it before
-# a cluster goes into production.
+# The profile `standard`, failures at the worst moment under load and during a stress, a primary
+# without free connection slots, failures of the drives and the DCS, a switchover, and a restore of
+# the cluster's own backup. Certify with it before a cluster goes into production.
 schema: ordeal/profile-1
 title: Full certification
 scenarios:
@@ -18,6 +18,9 @@ scenarios:
   - primary-oom
   - multixact-sessions
   - connect-storm-fixed-rate
+  - connection-slots
+  - storm-and-primary-kill
+  - multixact-and-primary-kill
   - backend-oom-before-checkpoint
   - replay-behind-and-primary-loss
   - backup-and-primary-loss
@@ -34,6 +37,7 @@ optional: [standbys-cut-and-primary-kill, archive-and-primary-kill, power-loss-p
            backup-and-primary-loss, disk-stall, disk-hung, disk-vanished, flushes]
 # These do not apply to every cluster. Where one cannot run, it is listed as not tested.
 where-possible: [restore-cluster-backup, switchover, dcs-member-loss, primary-dcs-cut,
+                 connection-slots, storm-and-primary-kill, multixact-and-primary-kill,
                  disk-vanished-wal]
 checks:
   backup: { max-age: 192h } # allows weekly base backups

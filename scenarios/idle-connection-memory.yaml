@@ -17,13 +17,13 @@ method:
     target: { role: client }
     with: { connections: 60, step: 30, hold: 3s, phases: yes, close: 100% }
     for: 28s
-    expect: { failover: no, writes: continue }
+    expect: { failover: no, writes: continue, restart: no }
   - name: trickle
     fault: postgres.connections
     target: { role: client }
     with: { connections: 60, step: 30, hold: 3s, query: catalog, trickle: 100/s }
     for: 14s
-    expect: { failover: no, writes: continue }
+    expect: { failover: no, writes: continue, restart: no }
 recovery: { timeout: recovery-limit, settle: 4s }
 stop-conditions:
   - probe: writes.available

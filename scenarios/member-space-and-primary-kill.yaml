@@ -15,6 +15,8 @@ method:
     target: { role: client }
     with: { until: 55% }
     for: 16s
+    hold-outage: promise + 10s
+    expect: { restart: no }
   - name: kill
     fault: process.kill
     target: { role: primary, process: everything }

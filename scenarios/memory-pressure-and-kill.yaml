@@ -15,6 +15,8 @@ method:
     target: { role: primary }
     with: { swap-in: 10MiB/s, ramp: 8s }
     for: 24s
+    hold-outage: promise + 10s
+    expect: { restart: no }
   - name: kill
     fault: process.kill
     target: { role: primary, process: everything }

@@ -14,7 +14,8 @@ method:
     target: { role: client }
     with: { table: ordeal.journal, hold: 2s, pause: 2s }
     for: 11s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 4s }
 stop-conditions:
   - probe: writes.available

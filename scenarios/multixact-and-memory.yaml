@@ -14,13 +14,16 @@ method:
     target: { role: client }
     with: { updaters: 40 }
     for: 38s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
   - name: squeeze
     fault: memory.pressure
     target: { role: primary }
     with: { swap-in: 5MiB/s, ramp: 8s }
     for: 26s
+    hold-outage: promise + 10s
     at: contend + 10s
+    expect: { restart: no }
 recovery: { timeout: recovery-limit, settle: 5s }
 stop-conditions:
   - probe: writes.available

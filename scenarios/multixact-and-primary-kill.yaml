@@ -12,7 +12,13 @@ method:
   - name: contend
     fault: postgres.multixact
     target: { role: client }
+    with:
+      clients: 16 x cores, at most 45% of free_connections, at most 256, at least 2, or 32
+      updaters: 45% of free_connections, at most 100, or 28
+      reach: multixacts
     for: promise + 20s
+    hold-outage: promise + 10s
+    expect: { restart: no }
   - name: kill
     fault: process.kill
     target: { role: primary, process: everything }

@@ -12,10 +12,14 @@ method:
     target: { role: client }
     with: { clients: 48, reach: multixacts }
     for: 25s
+    hold-outage: promise + 10s
+    expect: { restart: no }
   - name: overflow
     fault: postgres.subtransactions
     target: { role: client }
     with: { subtransactions: 10000 }
     for: 12s
+    hold-outage: promise + 10s
+    expect: { restart: no }
 recovery: { settle: 0s }
 checks: { recovery: { max: 60s } }

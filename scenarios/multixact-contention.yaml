@@ -15,7 +15,8 @@ method:
     target: { role: client }
     with: { clients: 48 }
     for: 30s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 4s }
 stop-conditions:
   - probe: writes.available

@@ -14,7 +14,8 @@ method:
     fault: postgres.multixact
     target: { role: client }
     for: 30s # the larger buffers of PostgreSQL 17 and later take about 20 s to overflow
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
   - name: eager
     fault: postgres.settings
     target: { role: primary }
@@ -24,20 +25,23 @@ method:
         autovacuum_vacuum_cost_delay=0; vacuum_multixact_freeze_min_age=0
     for: 24s
     after: before
+    expect: { restart: no }
   - name: with-vacuum
     fault: postgres.multixact
     target: { role: client }
     with: { reach: multixacts } # effective vacuuming leaves no disk reads
     for: 20s
+    hold-outage: promise + 10s
     at: eager + 2s
-    expect: { failover: no }
+    expect: { failover: no, restart: no }
   - name: with-freeze
     fault: postgres.multixact
     target: { role: client }
     with: { freeze: yes, reach: multixacts }
     for: 20s
+    hold-outage: promise + 10s
     after: eager
-    expect: { failover: no }
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 5s }
 stop-conditions:
   - probe: writes.available

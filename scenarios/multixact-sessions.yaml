@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
-# multixact-contention for a server of any size: it fits the default max_connections, and does not
-# require that the SLRU caches overflow. The report says whether they did.
+# multixact-contention for a server of any size: it fits the free connection slots. It overflows
+# MultiXact caches of the default size; caches that hold are a pass.
 schema: ordeal/scenario-1
 title: Lock the same rows from many sessions; no failover may follow
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
@@ -13,11 +13,12 @@ method:
     fault: postgres.multixact
     target: { role: client }
     with:
-      clients: 4 x cores, at most 40% of free_connections, at least 32
-      updaters: 1 x cores, at most 20% of free_connections, at least 28
+      clients: 16 x cores, at most 45% of free_connections, at most 256, at least 2, or 32
+      updaters: 45% of free_connections, at most 100, or 28
       reach: multixacts
     for: 25s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 3s }
 stop-conditions:
   - probe: writes.available

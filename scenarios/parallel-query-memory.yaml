@@ -15,13 +15,15 @@ method:
     target: { role: client }
     with: { rows: 1000000, clients: 1 }
     for: 12s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
   - name: parallel
     fault: postgres.query-memory
     target: { role: client }
     with: { rows: 1000000, clients: 1, workers: 2 }
     for: 15s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 3s }
 stop-conditions:
   - probe: writes.available

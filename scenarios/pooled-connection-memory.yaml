@@ -16,13 +16,15 @@ method:
     target: { role: client }
     with: { connections: 120, step: 120, hold: 3s, trickle: 100/s }
     for: 16s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
   - name: pooled
     fault: postgres.connections
     target: { role: client }
     with: { connections: 120, step: 120, hold: 3s, trickle: 100/s, port: 6432 }
     for: 16s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 3s }
 stop-conditions:
   - probe: writes.available

@@ -14,20 +14,23 @@ method:
     target: { role: client }
     with: { rows: 500000, clients: 2 }
     for: 20s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
   - name: cancel
     fault: postgres.terminate
     target: { role: primary }
     with: { action: cancel, state: active, running: 200ms, count: 1, first: longest, workload: yes }
     at: stale + 14s
     optional: yes
+    expect: { restart: no }
   - name: fresh
     fault: postgres.query-memory
     target: { role: client }
     with: { rows: 500000, clients: 2, statistics: fresh }
     for: 6s
+    hold-outage: promise + 10s
     after: stale
-    expect: { failover: no }
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 5s }
 stop-conditions:
   - probe: writes.available

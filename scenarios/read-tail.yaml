@@ -17,7 +17,8 @@ method:
       size: 125% of memory, at most 50% of free_space, at least 640MiB
       rows-a-page: 1
     for: 10s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
   - name: upsert
     fault: postgres.update
     target: { role: client }
@@ -26,8 +27,9 @@ method:
       size: 125% of memory, at most 50% of free_space, at least 640MiB
       rows-a-page: 1
     for: 10s
+    hold-outage: promise + 10s
     after: read
-    expect: { failover: no }
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 5s }
 stop-conditions:
   - probe: writes.available

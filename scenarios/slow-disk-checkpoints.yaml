@@ -14,20 +14,24 @@ method:
     target: { role: client }
     with: { every: 1s, size: 2MiB, clients: 1 }
     for: 12s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
   - name: limited
     fault: postgres.checkpoint
     target: { role: client }
     with: { every: 1s, size: 2MiB, clients: 1 }
     for: 20s
+    hold-outage: promise + 10s
     after: local
+    expect: { restart: no }
   - name: limit
     fault: disk.limit
     target: { role: primary }
     with: { write-iops: 200 }
     for: 20s
+    hold-outage: promise + 10s
     at: limited + 100ms
-    expect: { failover: no }
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 3s }
 stop-conditions:
   - probe: writes.available

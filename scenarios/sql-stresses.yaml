@@ -14,19 +14,22 @@ method:
     target: { role: client }
     with: { clients: 4, readers: 4 }
     for: 8s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
   - name: queue
     fault: postgres.locks
     target: { role: client }
     with: { clients: 8, hold: 1s }
     for: 5s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
   - name: vacuum
     fault: postgres.vacuum
     target: { role: client }
     with: { rows: 20000, memory: 16MiB }
     for: 6s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 6s }
 stop-conditions:
   - probe: writes.available

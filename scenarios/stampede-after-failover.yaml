@@ -15,6 +15,8 @@ method:
     target: { role: client }
     with: { kind: hold, clients: 60, retry: 1s }
     for: promise + 10s
+    hold-outage: promise + 10s
+    expect: { restart: no }
   # A running HA manager would restart PostgreSQL in place, but this scenario needs a failover.
   - name: freeze-manager
     fault: process.freeze

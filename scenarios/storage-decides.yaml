@@ -18,7 +18,8 @@ method:
       size: 125% of memory, at most 50% of free_space, at least 640MiB
       rows-a-page: 1
     for: 12s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
   - name: limited
     fault: postgres.update
     target: { role: client }
@@ -27,14 +28,17 @@ method:
       rows-a-page: 1
       delay: 2s
     for: 18s
+    hold-outage: promise + 10s
     after: local
-    expect: { failover: no }
+    expect: { failover: no, restart: no }
   - name: limit
     fault: disk.limit
     target: { role: primary }
     with: { read-iops: 300, write-iops: 600 }
     for: 20s
+    hold-outage: promise + 10s
     at: limited + 100ms
+    expect: { restart: no }
 recovery: { timeout: recovery-limit, settle: 5s }
 stop-conditions:
   - probe: writes.available

@@ -12,8 +12,11 @@ method:
   - name: storm
     fault: postgres.connect-storm
     target: { role: client }
-    with: { clients: 20 }
+    with:
+      clients: 10 x cores, at most 40, at most 70% of free_connections, at least 10
     for: promise + 8s
+    hold-outage: promise + 10s
+    expect: { restart: no }
   - name: kill
     fault: process.kill
     target: { role: primary, process: everything }

@@ -16,26 +16,30 @@ method:
     target: { role: client }
     with: { clients: 60 }
     for: 8s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
   - name: pooled
     fault: postgres.connect-storm
     target: { role: client }
     with: { clients: 60, port: 6432 }
     for: 8s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
   # Number of server sessions when the clients stay connected.
   - name: held
     fault: postgres.connect-storm
     target: { role: client }
     with: { kind: hold, clients: 60 }
     for: 4s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
   - name: held-pooled
     fault: postgres.connect-storm
     target: { role: client }
     with: { kind: hold, clients: 60, port: 6432 }
     for: 4s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 3s }
 stop-conditions:
   - probe: writes.available

@@ -13,7 +13,8 @@ method:
     fault: postgres.subtransactions
     target: { role: client }
     for: 15s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 10s }
 stop-conditions:
   - probe: writes.available

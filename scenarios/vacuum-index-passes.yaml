@@ -15,13 +15,15 @@ method:
     target: { role: client }
     with: { rows: 250000, update: 95%, memory: 64MiB }
     for: 20s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
   - name: little
     fault: postgres.vacuum
     target: { role: client }
     with: { rows: 250000, update: 95%, memory: 1MiB }
     for: 20s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 3s }
 stop-conditions:
   - probe: writes.available

@@ -14,7 +14,8 @@ method:
     target: { role: client }
     with: { relations: 2500, clients: 1, vacuum: yes }
     for: 15s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 3s }
 stop-conditions:
   - probe: writes.available

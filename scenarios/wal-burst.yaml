@@ -13,7 +13,8 @@ method:
     target: { role: client }
     with: { rate: 16MiB/s }
     for: 10s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 4s }
 stop-conditions:
   - probe: writes.available

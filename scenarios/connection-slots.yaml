@@ -1,0 +1,34 @@
+# SPDX-License-Identifier: MIT
+# Idle clients take every connection slot of the primary, as when a pool leaks connections. They
+# bypass any proxy or pooler. Established sessions must go on, and an operator must still get in.
+schema: ordeal/scenario-1
+title: Take all connection slots; a superuser must still get in
+workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
+baseline: { for: 3s }
+steady-state:
+  - probe: writes.available
+  - probe: replication.as-promised
+method:
+  - name: fill
+    fault: postgres.connect-storm
+    target: { role: client }
+    with:
+      kind: hold
+      to: primary
+      clients: 100% of max_connections
+      rate: 12% of max_connections, at least 25/s
+    for: 25s
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
+recovery: { timeout: recovery-limit, settle: 3s }
+stop-conditions:
+  - probe: writes.available
+    false-for: failover-limit + 60s
+checks:
+  durability: {}
+  single-writer: {}
+  failover-time: { max: promise, new-connections: reported }
+  recovery: { max: recovery-limit }
+  replication: {}
+  steady-state: {}
+  admin-access: { max: 5s }

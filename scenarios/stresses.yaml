@@ -1,0 +1,12 @@
+# SPDX-License-Identifier: MIT
+# The stresses of a certificate, for CI. None of them exhausts a host's memory.
+schema: ordeal/profile-1
+title: Swapping, MultiXact contention and connection storms
+scenarios:
+  - memory-to-swap
+  - multixact-sessions
+  - connect-storm-fixed-rate
+  - connection-slots
+  - storm-and-primary-kill
+optional: [memory-to-swap] # needs a memory cgroup
+where-possible: [connection-slots] # needs agents newer than 1.2

@@ -1,0 +1,128 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# tier: full
+# takes: 600 s
+# limit: 1500 s
+# alone: it compares rates with promises
+# The shipped stresses tell a good cluster from one that differs in one thing, and name that thing.
+#
+# usage: tests/lab/stresses/verdicts.sh BUILD [CASE...]
+. tests/support/lab.sh "$1" "t-stress-$$"
+. tests/support/consumers.sh
+topology=$labs/$lab/topology.yaml
+runs=0
+
+lab_with() { # LAB [SED SCRIPT]
+    sed "${2-}" "topologies/lab-$1.yaml" >"$work/lab.yaml"
+    lab_up -t "$work/lab.yaml"
+}
+
+run() { # CODE SCENARIO [TOPOLOGY]
+    expect "$1" "$ordeal" run "$2" -t "${3-$topology}" -o "$work/run-$((++runs))"
+    unwrapped "$work/out" | grep -E '^(PASS|FAIL)|^ *(result|service|warning) ' | sed 's/^/table: /'
+}
+
+does_not_say() { ! grep -E "$1" <<<"$(unwrapped "$work/out")" || fail "said: $1"; }
+
+await_event() { until_ok 150 grep -q "\"$1\"" "$work/run-$((runs + 1))/journal.ndjson"; }
+
+case_crash() {
+    lab_with quorum 's/detect: 1s/detect: 20s/' # so that the primary restarts in place
+    (await_event fault.injected && sleep 3 &&
+        on n1 kill -9 "$(sql n1 "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")") &
+    run 1 connect-storm-fixed-rate
+    wait $!
+    says 'the primary crashed under postgres.connect-storm: the checkpointer on n1'
+}
+
+# The workload's table is locked for as long as the contention lasts.
+case_stall() {
+    lab_with quorum
+    (await_event fault.injected && { echo 'BEGIN; LOCK ordeal.journal;' && await_event fault.undo; } |
+        on n1 psql -Xq -U ordeal_admin -d ordeal) &
+    run 1 multixact-sessions
+    wait $!
+    says 'nothing was committed until Ordeal ended postgres.multixact'
+    says 'commits stopped for 4[0-9]\.'
+}
+
+case_slots() {
+    lab_with quorum 's/^    max_connections: .*/&\n    superuser_reserved_connections: 0/'
+    run 1 connection-slots
+    says 'raise superuser_reserved_connections, which is 0 on n1'
+    lab_down
+    lab_with quorum
+    run 0 connection-slots
+    says 'more were refused by a connection limit'
+    does_not_say superuser_reserved_connections
+}
+
+# Half a core cannot start that many backends, whatever the host.
+case_pooler() {
+    local port
+    lab_with pooler 's/failover: 30s/&, logins: 200\/s/; s/cpu: 200%/cpu: 50%/'
+    for port in 5432 6432; do
+        sed "s/^endpoint: .*/endpoint: { address: 10.77.0.1, port: $port }/; s/^ha: .*/ha: { manager: observe }/" \
+            "$topology" >"$work/$port.yaml"
+    done
+    run 1 connect-storm-fixed-rate "$work/5432.yaml"
+    says 'of the promised 200 logins/s; .* a pooler'
+    says "Served [0-9]+ of 200 logins/s, median .*; the primary's CPU was saturated"
+    run 0 connect-storm-fixed-rate "$work/6432.yaml"
+    says 'Served (1[89].|20.) of 200 logins/s'
+}
+
+case_caches() {
+    installed postgresql-17
+    POSTGRES_VERSION='' lab_with quorum-17
+    run 0 multixact-sessions
+    says 'the MultiXact caches overflowed: raise .*multixact_member_buffers'
+    lab_down
+    POSTGRES_VERSION='' lab_with caches-17 /subtransaction_buffers/d
+    run 0 multixact-sessions
+    says 'the MultiXact caches held'
+    does_not_say 'multixact_[a-z]*_buffers'
+}
+
+delay_commits_of_standbys() {
+    local node
+    for node in n1 n2 n3; do
+        [ "$(sql $node 'SELECT pg_is_in_recovery()')" = t ] || continue
+        sql $node 'ALTER SYSTEM SET commit_delay = 100000'
+        sql $node 'ALTER SYSTEM SET commit_siblings = 0'
+        sql $node 'SELECT pg_reload_conf()' >/dev/null
+    done
+}
+
+case_successor() {
+    lab_with quorum
+    delay_commits_of_standbys
+    run 0 power-loss-primary
+    says 'the commit rate did not return: .* the new primary n[23] committed'
+    lab_down
+    lab_with quorum 's/failover: 30s/&, service: { rate: 80%, p99: 250ms, within: 15s }/'
+    echo 'load: { wal-rate: 2MB/s, table-size: 32MiB }' >>"$topology"
+    run 0 power-loss-primary
+    says 'service +normal [0-9.]+ s after'
+    delay_commits_of_standbys
+    run 1 power-loss-primary
+    says 'throughput: 80% of the commit rate did not return within the promised 15 s: .* the new primary'
+}
+
+swaps_with_used_buffers() { # MB
+    lab_with quorum "s/memory: 768MiB, swap: 512MiB/memory: $(($1 + 1024))MiB, swap: 1GiB/
+        /name: n1/{n; s/data: 2GiB/data: $(($1 + 2048))MiB/}"
+    sql n1 "ALTER SYSTEM SET shared_buffers = '$1MB'"
+    expect 0 "$ordeal" inject postgres.restart -t "$topology" --target n1
+    sql n1 'CREATE EXTENSION pg_prewarm; CREATE UNLOGGED TABLE used (a int, b text) WITH (fillfactor = 10, autovacuum_enabled = off)'
+    sql n1 "INSERT INTO used SELECT g, repeat('x', 800) FROM generate_series(1, 128 * $1) AS g"
+    sql n1 "SELECT pg_prewarm('used')" >/dev/null
+    run 0 memory-to-swap
+    says 'result .* into swap'
+}
+
+case_buffers_128() { swaps_with_used_buffers 128; }
+case_buffers_2048() { swaps_with_used_buffers 2048; }
+case_buffers_8192() { swaps_with_used_buffers 8192; } # only by name: it needs 10 GiB of memory and disk
+
+run_cases crash stall slots pooler caches successor buffers-128 buffers-2048 -- "${@:2}"
