@@ -7,12 +7,12 @@
 #include "orchestrator/analysis/outage/phase_settings.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/units.h"
 
-enum { LEAST_PHASE_MS = 1000, LEAST_REDO_MIB = 64 };
+enum { LEAST_PHASE_MS = 1000, LEAST_REDO_BYTES = 64 << 20 };
 
 /* --- the server ------------------------------------------------------------------------------- */
 
@@ -65,14 +65,12 @@ static const char *of_wait(const struct phase_evidence *e)
 /* max_wal_size starts a checkpoint at about half of its value; far below, only the timeout does. */
 static const char *of_crash_recovery(const struct phase_evidence *e)
 {
-    char *unit = NULL;
-    double limit_mib = strtod(value_of(e, "max_wal_size"), &unit);
-    double redo_mib = (double) e->phases->redo_bytes / 0x1p20;
+    int64_t limit = 0, redo = e->phases->redo_bytes;
 
-    limit_mib *= *unit == 'T' ? 0x1p20 : *unit == 'G' ? 0x1p10 : 1;
-    if (e->failover || limit_mib <= 0 || redo_mib < LEAST_REDO_MIB)
+    if (e->failover || redo < LEAST_REDO_BYTES ||
+        units_size(value_of(e, "max_wal_size"), &limit, NULL) != STATUS_OK)
         return NULL;
-    return with_value(e, redo_mib >= limit_mib / 4 ? "max_wal_size" : "checkpoint_timeout");
+    return with_value(e, redo >= limit / 4 ? "max_wal_size" : "checkpoint_timeout");
 }
 
 /* --- the manager ------------------------------------------------------------------------------ */
