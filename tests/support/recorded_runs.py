@@ -33,6 +33,9 @@ CHANGED = {
     "*.new_connections.resolution_ms": ANY,
     "*.single-writer.resolution": ANY,  # two intervals of the probes
     "too-slow.reason": ANY,  # names the largest phase
+    # The wait for a synchronous standby has moved from these to `sync`.
+    "*.phases.route": ANY,
+    "*.phases.reconnect": ANY,
     # Its load workers were stopped, which is no outage.
     "stalled.checks.failover-time.verdict": "pass",
     "stalled.reason": ANY,
@@ -46,6 +49,10 @@ CHANGED = {
 def differences(then, now, path):
     if path.endswith(".checks"):  # newer checks come last, and do not count in an older run
         now = now[:len(then)] + [check for check in now[len(then):] if check["counts"]]
+    if path.endswith(".time_series.series"):  # there are more of them today
+        now = [series for series in now if series["name"] in {old["name"] for old in then}]
+    if path.endswith(".failover.phases") and then:
+        assert abs(sum(then.values()) - sum(now.values())) < 0.01, path
     if isinstance(then, dict) and isinstance(now, dict):
         for key in then:
             if key not in now:
