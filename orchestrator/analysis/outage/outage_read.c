@@ -277,10 +277,12 @@ static void add_outcome(struct reading *reading, struct client_state *client,
 static void add_drops(struct outage *outage, struct client_state *client,
                       const struct ledger_record *at)
 {
-    int64_t to_ns = MAX(at->done_ns - SCHEDULE_LATE_MS * NS_PER_MS, client->scheduled_ns);
+    int64_t to_ns = at->done_ns - SCHEDULE_LATE_MS * NS_PER_MS;
     struct dropped_starts drops = {client->scheduled_ns != 0 ? client->scheduled_ns : to_ns, to_ns,
                                    at->seq};
 
+    if (to_ns < drops.from_ns) /* they were not late, but due when the load ended */
+        return;
     ROOM_APPEND(outage->drops, outage->arena, drops);
     client->scheduled_ns = to_ns;
 }

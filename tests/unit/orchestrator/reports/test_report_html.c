@@ -13,6 +13,7 @@
 #include "orchestrator/analysis/samples/node_series.h"
 #include "orchestrator/analysis/samples/samples.h"
 #include "orchestrator/reports/html/page.h"
+#include "tests/support/runs/run_more.h"
 #include "tests/support/runs/run_result.h"
 #include "tests/support/suite.h"
 
@@ -138,6 +139,11 @@ START_TEST(dropped_starts_are_charted_when_they_were_due)
         .kind = LEDGER_MISSED, .client = RUN_OLD_PROBE, .seq = 200, .done_ns = run_client_ns(5000)};
 
     run_record(run, 0, missed);
+    /* nor does a start that was just due at the end */
+    run_record(
+        run, 0,
+        (struct ledger_record){
+            .kind = LEDGER_MISSED, .client = 2, .seq = 1, .done_ns = run_client_ns(RUN_END_MS)});
     ck_assert(!has_words(page_of(run_result(arena, run)), "late were dropped"));
     run_attempt(run, 1, LEDGER_ABORTED, 0, 1, 2000);
     missed.client = 1;
