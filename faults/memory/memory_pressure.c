@@ -20,6 +20,7 @@
 #include "faults/memory/headroom.h"
 #include "faults/memory/oom_log.h"
 #include "faults/memory/pressure_process.h"
+#include "faults/memory/pressure_result.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
@@ -37,10 +38,13 @@ enum {
 };
 
 #define HEADROOM_BYTES (INT64_C(256) << 20)
-#define SMALL_BYTES 0x1p31             /* any ramp can allocate this much */
-#define ALLOCATION_RATE (200 * 0x1p20) /* bytes a second, on a busy host */
+#define LEAST_SWAP_BYTES (INT64_C(64) << 20) /* less is no protection from an OOM kill */
+#define SMALL_BYTES 0x1p31                   /* any ramp can allocate this much */
+#define ALLOCATION_RATE (200 * 0x1p20)       /* bytes a second, on a busy host */
 
 PARAMS(
+    OPTIONAL(PERCENTAGE, swapped, .minimum = 1, .maximum = 90,
+             .help = "set point: share of PostgreSQL's own resident memory to push into swap"),
     FIELD(OPTIONAL, THROUGHPUT, swap_in, "swap-in",
           .help = "set point: swap-in rate of PostgreSQL's cgroup"),
     OPTIONAL(STRING, usage,
@@ -78,6 +82,7 @@ struct set_point {
 };
 
 static const struct set_point set_points[] = {
+    {"swapped", MEASURE_SWAPPED, PRESSURE_EVICT, 0.5},
     {"swap-in", MEASURE_SWAP_IN, PRESSURE_FLOW, 0.2},
     {"usage", MEASURE_USAGE, PRESSURE_LEVEL, 0.05},
     {"psi-some", MEASURE_PSI_SOME, PRESSURE_STALL, 0.2},
@@ -101,6 +106,7 @@ static struct opt_real given_value(const struct fault_params *params, const stru
 {
     const struct opt_real given[] = {
         [MEASURE_SWAP_IN] = {(double) params->swap_in.value, params->swap_in.known},
+        [MEASURE_SWAPPED] = {params->swapped.value / 100, params->swapped.known},
         [MEASURE_USAGE] = {0, params->usage != NULL},
         [MEASURE_PSI_SOME] = {params->psi_some.value / 100, params->psi_some.known},
         [MEASURE_PSI_FULL] = {params->psi_full.value / 100, params->psi_full.known},
@@ -154,14 +160,14 @@ static enum status validate(const struct fault_params *params, struct error *err
     if (count == 1)
         return usage == NULL ? STATUS_OK : read_usage(usage, INT64_MAX, &ignored, err);
     return error_set(err, STATUS_INVALID,
-                     "%zu set points are given, but exactly one of swap-in, usage, psi-some, "
-                     "psi-full, available, host-swap-in and until is required",
+                     "%zu set points are given, but exactly one of swapped, swap-in, usage, "
+                     "psi-some, psi-full, available, host-swap-in and until is required",
                      count);
 }
 
 static int64_t settles_ms(const struct fault_params *params)
 {
-    bool level = given_set_point(params)->law == PRESSURE_LEVEL;
+    bool level = pressure_is_amount(given_set_point(params)->law);
 
     return params->ramp + (level ? LEVEL_MS : WINDOW_MS + NOTE_MS);
 }
@@ -185,6 +191,7 @@ static enum status find_group(struct arena *arena, const struct fault_context *c
     enum status status = needs_own_group(arena, context, "memory", &ret_group->memory, err);
 
     ret_group->pressure = "";
+    ret_group->data_directory = context->data_directory;
     if (status == STATUS_OK &&
         cgroup_of_in(arena, "unified", pg_postmaster(context->data_directory), &ret_group->pressure,
                      NULL) != STATUS_OK)
@@ -225,11 +232,12 @@ static enum status choose_headroom(const struct set_point *point, const struct f
 static enum status needs_swap(const struct fault_context *context, const struct set_point *point,
                               const struct pressure_limits *limits, struct error *err)
 {
-    if (point->law != PRESSURE_FLOW || limits->swap_bytes > 0)
+    if (!pressure_swaps(point->law) || limits->swap_bytes > 0)
         return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED, "PostgreSQL's cgroup on %s has no free swap", context->node);
+    error_set(err, STATUS_UNSUPPORTED,
+              "PostgreSQL's cgroup on %s has no free swap, or a swappiness of 0", context->node);
     error_hint(err, "Enable swap (swapon), and let the cgroup use it (systemd: MemorySwapMax=, "
-                    "container: --memory-swap, lab: swap:).");
+                    "container: --memory-swap, lab: swap:). Set vm.swappiness to 1 or more.");
     return STATUS_UNSUPPORTED;
 }
 
@@ -246,6 +254,8 @@ static enum status examine(struct arena *arena, const struct fault_context *cont
         return STATUS_OK;
     TRY(find_group(arena, context, &host->group, err));
     TRY(pressure_limits_read(&host->group, &host->limits, err));
+    if (point->law != PRESSURE_FLOW && host->limits.swap_bytes < LEAST_SWAP_BYTES)
+        host->limits.swap_bytes = 0;
     TRY(needs_swap(context, point, &host->limits, err));
     TRY(choose_headroom(point, params, host, err));
     return pressure_gauge_open(&gauge, point->measure, &host->group, err);
@@ -271,7 +281,7 @@ static enum status measure_base(const struct set_point *point, const struct pres
 
     TRY(pressure_gauge_once(point->measure, group, &first, err));
     *ret_value = first;
-    if (point->law == PRESSURE_LEVEL)
+    if (pressure_is_amount(point->law))
         return STATUS_OK;
     sleep_until(until_ns); /* the time over which is measured */
     int64_t ended_ns = clock_boot_ns();
@@ -299,7 +309,8 @@ struct pressure {
     struct pressure_plan plan;
 };
 
-static enum status read_record(const struct undo_record *record, struct pressure *ret_pressure,
+static enum status read_record(const struct fault_context *context,
+                               const struct undo_record *record, struct pressure *ret_pressure,
                                struct error *err)
 {
     const struct set_point *point = find_set_point(record->set_point);
@@ -314,6 +325,7 @@ static enum status read_record(const struct undo_record *record, struct pressure
                           .plan = {.measure = point->measure,
                                    .group = {.memory = record->memory,
                                              .pressure = record->pressure,
+                                             .data_directory = context->data_directory,
                                              .fault = burden_group_in_server(&record->burden)},
                                    .goal = {.law = point->law,
                                             .target = record->target,
@@ -364,7 +376,7 @@ static enum status find_room(const struct set_point *point, const struct pressur
     goal->room_bytes = (host ? 0 : limits->memory_bytes) - (int64_t) used;
     if (point->measure == MEASURE_OOM_KILLS)
         goal->most_bytes = goal->room_bytes + limits->swap_bytes;
-    else if (point->law == PRESSURE_FLOW) /* the rest is for those who are squeezed */
+    else if (pressure_swaps(point->law)) /* the rest is for those who are squeezed */
         goal->most_bytes = goal->room_bytes + limits->swap_bytes / 2;
     else
         goal->most_bytes = host ? goal->room_bytes : limits->memory_bytes;
@@ -398,8 +410,17 @@ static enum status find_goal(const struct fault_context *context, const struct s
                              const struct pressure_limits *limits, struct pressure_goal *goal,
                              struct error *err)
 {
+    struct pg_swap swap;
+
     TRY(read_target(point, params, limits, &goal->target, err));
     TRY(measure_base(point, group, &goal->base, err));
+    if (point->law == PRESSURE_EVICT) {
+        if (!pg_swap_read(pg_postmaster(context->data_directory), &swap))
+            return error_set(err, STATUS_NOT_FOUND, "PostgreSQL is not running");
+        goal->target =
+            pressure_evict_target(goal->target, goal->base, 1024 * (double) swap.swappable_kib,
+                                  limits->swap_bytes, params->ramp);
+    }
     TRY(check_base(context, point, goal->target, goal->base, err));
     TRY(find_room(point, group, limits, goal, err));
     return check_neighbours(context, point, group, goal, err);
@@ -465,7 +486,7 @@ static void forecast(const struct fault_context *context, const struct fault_par
     struct host host;
 
     if (examine(arena, context, params, &host, NULL) != STATUS_OK) {
-        ret_forecast->lacks_swap = point->law == PRESSURE_FLOW && host.limits.swap_bytes <= 0;
+        ret_forecast->lacks_swap = pressure_swaps(point->law) && host.limits.swap_bytes <= 0;
         return;
     }
     if (host.headroom > 0)
@@ -504,7 +525,7 @@ static enum status inject(const struct fault_context *context, const struct undo
 {
     struct pressure pressure = {0};
 
-    TRY(read_record(record, &pressure, err));
+    TRY(read_record(context, record, &pressure, err));
     if (record->limits != NULL)
         TRY(set_limit(context, record->limits, &pressure.plan, err));
     return burden_start(pressure.burden, "memory.pressure", press, &pressure.plan,
@@ -532,7 +553,7 @@ static enum status measure_since(const struct pressure *pressure, const int64_t 
         pressure_gauge_once(pressure->point->measure, &pressure->plan.group, ret_value, err);
 
     *ret_window_ms = 0;
-    if (status != STATUS_OK || pressure->point->law == PRESSURE_LEVEL)
+    if (status != STATUS_OK || pressure_is_amount(pressure->point->law))
         return status;
     if (!pressure_recall(numbers, now_ns, (WINDOW_MS + NOTE_MS) * NS_PER_MS, &note)) {
         *ret_value = 0;
@@ -547,7 +568,7 @@ static enum status measure_since(const struct pressure *pressure, const int64_t 
 static enum effect judge(const struct pressure *pressure, double value, int64_t window_ms)
 {
     const struct pressure_goal *goal = &pressure->plan.goal;
-    bool long_enough = goal->law == PRESSURE_LEVEL || window_ms >= GLIMPSE_MS;
+    bool long_enough = pressure_is_amount(goal->law) || window_ms >= GLIMPSE_MS;
 
     return long_enough && pressure_holds(goal, pressure->point->tolerance, value) ? EFFECT_ACTIVE
                                                                                   : EFFECT_PARTIAL;
@@ -562,7 +583,7 @@ static enum status observe_set_point(const struct pressure *pressure, const int6
     double value = 0;
 
     TRY(measure_since(pressure, numbers, &value, &window_ms, err));
-    if (goal->law != PRESSURE_LEVEL)
+    if (!pressure_is_amount(goal->law))
         snprintf(over, sizeof over, " over %.1f s", (double) window_ms / 1000);
     observation_set(ret_observation, judge(pressure, value, window_ms),
                     json_pack("{s:f, s:f, s:f, s:I}", "value", fabs(value), "set_point",
@@ -659,6 +680,9 @@ static enum status observe_end(const struct fault_context *context, const struct
     return STATUS_OK;
 }
 
+STRUCT(server_swap, REQUIRED(INT, server_swap_bytes), REQUIRED(INT, shared_swap_bytes),
+       REQUIRED(INT, server_memory_bytes), REQUIRED(FLAG, huge_pages));
+
 /* The swap of the cgroup may be mostly the fault's own. */
 static void add_server_swap(const struct fault_context *context, struct observation *observation)
 {
@@ -670,9 +694,10 @@ static void add_server_swap(const struct fault_context *context, struct observat
         return;
     int64_t bytes = 1024 * (swap.private_kib + swap.shared_kib);
     json_object_update_new(observation->numbers,
-                           json_pack("{s:I, s:I, s:b}", "server_swap_bytes", (json_int_t) bytes,
-                                     "shared_swap_bytes", (json_int_t) swap.shared_kib * 1024,
-                                     "huge_pages", swap.huge_pages));
+                           JSON_OF(server_swap, .server_swap_bytes = bytes,
+                                   .shared_swap_bytes = swap.shared_kib * 1024,
+                                   .server_memory_bytes = swap.swappable_kib * 1024,
+                                   .huge_pages = swap.huge_pages));
     snprintf(observation->text + length, sizeof observation->text - length,
              "; PostgreSQL has %.1f MiB in swap%s", (double) bytes / 0x1p20,
              swap.huge_pages ? " (its huge pages cannot be swapped)" : "");
@@ -684,7 +709,7 @@ static enum status observe(const struct fault_context *context, const struct und
     int64_t numbers[BURDEN_NUMBERS] = {0};
     struct pressure pressure = {0};
 
-    TRY(read_record(record, &pressure, err));
+    TRY(read_record(context, record, &pressure, err));
     enum status status = burden_read_board(pressure.burden, numbers, err);
     if (status == STATUS_NOT_FOUND)
         return observe_end(context, &pressure, ret_observation, err);
@@ -719,6 +744,8 @@ static unsigned causes(const struct fault_params *params, const json_t *numbers)
 
     if (json_flag(numbers, "without_swap", false))
         return CAUSES_OOM_KILL | CAUSES_OOM_WITHOUT_SWAP;
+    if (measure == MEASURE_SWAPPED)
+        return numbers == NULL || pressure_pushed_bytes(numbers) > 0 ? CAUSES_SWAPPING : 0;
     if (measure == MEASURE_SWAP_IN || measure == MEASURE_HOST_SWAP_IN)
         return CAUSES_SWAPPING;
     return measure == MEASURE_OOM_KILLS ? CAUSES_OOM_KILL : 0;
@@ -735,6 +762,7 @@ const struct fault fault_memory_pressure = {
         "nothing directly; above the limit the OOM killer kills a process and PostgreSQL restarts",
     .excludes = "memory",
     FAULT_TABLES,
+    .metrics = &pressure_metrics,
     .plots = plots,
     .example = {.target = "n3", .with = "usage=80%", .hold_ms = 12000},
     .needs = NEEDS_MEMORY_CGROUP,

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/memory/pressure_control.h"
 
+#include <math.h>
 #include <stdbool.h>
 
 #define SECOND 1e9
-#define SHARE_LEFT 0.015 /* of the limit, to those who are squeezed */
+#define MIB 0x1p20
+#define SHARE_LEFT 0.015     /* of the limit, to those who are squeezed */
+#define MOST_LEFT (64 * MIB) /* well below the room under a limit that the fault sets */
 
 static double clamp(double value, double least, double most)
 {
@@ -62,6 +65,39 @@ static int64_t step_flow(struct pressure_control *control, const struct pressure
         control->mark = *now;
     }
     return missing > 0 ? (int64_t) missing : 0;
+}
+
+/* Bytes a second. */
+#define SWAP_OUT_RATE (64 * MIB) /* that a modest disk writes */
+#define LEAST_GROWTH (16 * MIB)  /* other processes of the cgroup may be swapped out first */
+#define TOUCH_RATE (1024 * MIB)
+
+double pressure_evict_target(double share, double swapped_bytes, double swappable_bytes,
+                             int64_t free_swap_bytes, int64_t ramp_ms)
+{
+    double most =
+        fmin((double) free_swap_bytes / 4, SWAP_OUT_RATE * fmax((double) ramp_ms / 1000, 1));
+
+    return swapped_bytes + fmin(share * (swappable_bytes - swapped_bytes), most);
+}
+
+/*
+ * The first half of the ramp fills the cgroup, and the second displaces the server. The process
+ * keeps touching its memory, so that the kernel finds the server's pages colder. That memory is not
+ * locked, and half of the swap stays free, so the kernel can always reclaim instead of killing.
+ */
+static int64_t step_evict(struct pressure_control *control, const struct pressure_reading *now,
+                          double elapsed)
+{
+    const struct pressure_goal *goal = &control->goal;
+    double half = fmax((double) goal->ramp_ns / SECOND, 1) / 2, held = (double) now->held_bytes;
+    double room = (double) goal->room_bytes, reserve = (double) goal->most_bytes - room;
+    double pace = fmax((held < room ? room : goal->target - goal->base) / half, LEAST_GROWTH);
+    bool reached = now->count >= goal->target;
+
+    control->size =
+        fmin(reached ? held : held + pace * elapsed, (double) now->swap_full_bytes - reserve);
+    return reached ? 0 : (int64_t) fmin(TOUCH_RATE * elapsed, held);
 }
 
 /* Of the limit, a second, for each share of the time that is missing; found by trying. */
@@ -128,7 +164,7 @@ static void step_stall(struct pressure_control *control, const struct pressure_r
  */
 static double safe_size(const struct pressure_control *control, const struct pressure_reading *now)
 {
-    double reserve = SHARE_LEFT * (double) control->goal.limit_bytes;
+    double reserve = fmin(SHARE_LEFT * (double) control->goal.limit_bytes, MOST_LEFT);
     double safe = (double) now->held_bytes + (double) now->free_bytes - reserve;
 
     return control->goal.limit_bytes == INT64_MAX || control->size < safe ? control->size : safe;
@@ -144,9 +180,11 @@ struct pressure_order pressure_control_step(struct pressure_control *control,
         step_level(control, now);
     else if (control->goal.law == PRESSURE_FLOW)
         touch = step_flow(control, now, elapsed);
+    else if (control->goal.law == PRESSURE_EVICT)
+        touch = step_evict(control, now, elapsed);
     else if (elapsed > 0)
         step_stall(control, now, elapsed);
-    if (control->goal.law != PRESSURE_FLOW)
+    if (!pressure_swaps(control->goal.law))
         control->size = safe_size(control, now);
     control->size = clamp(control->size, 0, (double) control->goal.most_bytes);
     control->last = *now;
@@ -155,7 +193,7 @@ struct pressure_order pressure_control_step(struct pressure_control *control,
 
 bool pressure_holds(const struct pressure_goal *goal, double tolerance, double value)
 {
-    bool level = goal->law == PRESSURE_LEVEL;
+    bool level = pressure_is_amount(goal->law);
     double whole = level ? goal->target - goal->base : goal->target;
 
     return value >= goal->target - tolerance * whole && (level || value <= 2 * goal->target);

@@ -16,6 +16,7 @@
 enum pressure_law {
     PRESSURE_LEVEL, /* bytes in use: more memory is taken until they are */
     PRESSURE_FLOW,  /* bytes a second that come back from swap: swapped memory is touched */
+    PRESSURE_EVICT, /* bytes of the server in swap: swappable memory is taken and kept in use */
     PRESSURE_STALL  /* share of the time in which tasks wait for memory: memory is taken */
 };
 
@@ -33,14 +34,15 @@ struct pressure_goal {
 struct pressure_reading {
     int64_t at_ns;
     double count;
-    int64_t held_bytes;    /* by the process */
-    int64_t touched_bytes; /* FLOW: by the process, so far */
-    int64_t free_bytes;    /* LEVEL, STALL: up to the limit, if all page cache were dropped */
+    int64_t held_bytes;      /* by the process */
+    int64_t touched_bytes;   /* FLOW: by the process, so far */
+    int64_t free_bytes;      /* LEVEL, STALL: up to the limit, if all page cache were dropped */
+    int64_t swap_full_bytes; /* EVICT: if the process held this much, swap could be full */
 };
 
 struct pressure_order {
     int64_t size_bytes;  /* of the memory that the process is to hold */
-    int64_t touch_bytes; /* FLOW: of it, to be touched now */
+    int64_t touch_bytes; /* FLOW, EVICT: of it, to be touched now */
 };
 
 /* STALL: the size with which most was waited so far. */
@@ -59,6 +61,24 @@ struct pressure_control {
     double size; /* bytes */
 };
 
+/* Is its set point an amount of memory, and not the rate of a counter? */
+static inline bool pressure_is_amount(enum pressure_law law)
+{
+    return law == PRESSURE_LEVEL || law == PRESSURE_EVICT;
+}
+
+/* Does it need swap? The other laws lock their memory. */
+static inline bool pressure_swaps(enum pressure_law law)
+{
+    return law == PRESSURE_FLOW || law == PRESSURE_EVICT;
+}
+
+/*
+ * EVICT: the target for a share (0 to 1) of the server's memory that is not in swap yet, as far as
+ * the free swap and the ramp allow.
+ */
+double pressure_evict_target(double share, double swapped_bytes, double swappable_bytes,
+                             int64_t free_swap_bytes, int64_t ramp_ms);
 void pressure_control_start(struct pressure_control *control, const struct pressure_goal *goal,
                             const struct pressure_reading *first);
 struct pressure_order pressure_control_step(struct pressure_control *control,

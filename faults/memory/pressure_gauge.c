@@ -11,6 +11,7 @@
 #include "lib/base/owned.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/cgroup_values.h"
+#include "lib/pg/pg_memory.h"
 
 enum { TEXT_SIZE = 16 * 1024, KIB = 1024 };
 
@@ -105,8 +106,12 @@ enum status pressure_gauge_open(struct pressure_gauge *gauge, enum pressure_meas
     size_t version = place->controller != NULL && cgroup_version() == CGROUP_V2;
     double ignored;
 
-    *gauge = (struct pressure_gauge){
-        .measure = measure, .word = place->words[version], .files = {-1, -1}};
+    *gauge = (struct pressure_gauge){.measure = measure,
+                                     .word = place->words[version],
+                                     .data_directory = group->data_directory,
+                                     .files = {-1, -1}};
+    if (measure == MEASURE_SWAPPED)
+        return STATUS_OK;
     gauge->files[0] = open_file(arena, place, place->files[version], group);
     bool own_waiting = is_stall(measure) && group->fault != NULL;
     if (measure == MEASURE_USAGE)
@@ -173,12 +178,26 @@ static enum status subtract_own(const struct pressure_gauge *gauge, double all, 
     return STATUS_OK;
 }
 
+/* A server that is down has nothing in swap. */
+static double server_swap(const char *data_directory)
+{
+    struct pg_swap swap;
+
+    if (data_directory == NULL || !pg_swap_read(pg_postmaster(data_directory), &swap))
+        return 0;
+    return (double) (swap.private_kib + swap.shared_kib) * KIB;
+}
+
 enum status pressure_gauge_read(const struct pressure_gauge *gauge, double *ret_value,
                                 struct error *err)
 {
     char text[TEXT_SIZE];
     double value = 0;
 
+    if (gauge->measure == MEASURE_SWAPPED) {
+        *ret_value = server_swap(gauge->data_directory);
+        return STATUS_OK;
+    }
     TRY(read_text(gauge->files[0], text, err));
     bool stall = is_stall(gauge->measure);
     if (!(stall ? find_stall(text, gauge->word, &value) : find_number(text, gauge->word, &value)))
@@ -233,14 +252,15 @@ static enum status limits_first(struct arena *arena, const char *group,
                                 struct pressure_limits *limits, struct error *err)
 {
     const char *text = "";
-    double memory = 0, both = 0;
+    double memory = 0, both = 0, swapped = 0;
 
     TRY(cgroup_get(arena, "memory", group, "memory.stat", &text, err));
     if (!find_number(text, "hierarchical_memory_limit", &memory))
         return error_set(err, STATUS_UNSUPPORTED, "cgroup %s does not report its limit", group);
     limits->memory_bytes = as_limit(memory);
-    if (find_number(text, "hierarchical_memsw_limit", &both) && as_limit(both) != INT64_MAX)
-        limits->swap_bytes = (int64_t) (both - memory);
+    if (find_number(text, "hierarchical_memsw_limit", &both) && as_limit(both) != INT64_MAX &&
+        find_number(text, "total_swap", &swapped))
+        limits->swap_bytes = (int64_t) (both - memory - swapped);
     return STATUS_OK;
 }
 
@@ -258,7 +278,9 @@ static void limits_second(struct arena *arena, const char *group, struct pressur
     for (char *end = path + strlen(path); end != NULL; end = strrchr(path, '/')) {
         *end = '\0';
         lower(read_limit(arena, path, "memory.max"), &limits->memory_bytes);
-        lower(read_limit(arena, path, "memory.swap.max"), &limits->swap_bytes);
+        int64_t swap = read_limit(arena, path, "memory.swap.max");
+        if (swap != INT64_MAX)
+            lower(swap - read_limit(arena, path, "memory.swap.current"), &limits->swap_bytes);
     }
 }
 
@@ -273,6 +295,17 @@ static enum status find_free_swap(double *ret_bytes, struct error *err)
         return error_set(err, STATUS_UNSUPPORTED, "/proc/meminfo has no SwapFree");
     *ret_bytes *= KIB;
     return status;
+}
+
+/* At 0, a cgroup at its limit gets an OOM kill instead. Only version 1 has a value per cgroup. */
+static bool swappiness_is_zero(struct arena *arena, const char *group)
+{
+    if (cgroup_version() == CGROUP_V1)
+        return read_limit(arena, group, "memory.swappiness") == 0;
+    OWNED_FD int file = open("/proc/sys/vm/swappiness", O_RDONLY | O_CLOEXEC);
+    char text[TEXT_SIZE] = "";
+
+    return file >= 0 && read_text(file, text, NULL) == STATUS_OK && text[0] == '0';
 }
 
 enum status pressure_limits_read(const struct pressure_group *group,
@@ -291,6 +324,8 @@ enum status pressure_limits_read(const struct pressure_group *group,
         limits_second(arena, group->memory, &limits);
     if (swap_free < (double) limits.swap_bytes)
         limits.swap_bytes = (int64_t) swap_free;
+    if (limits.swap_bytes < 0 || swappiness_is_zero(arena, group->memory))
+        limits.swap_bytes = 0;
     *ret_limits = limits;
     return STATUS_OK;
 }

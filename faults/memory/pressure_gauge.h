@@ -16,6 +16,7 @@
 
 enum pressure_measure {
     MEASURE_SWAP_IN,       /* bytes that came back from swap, so far */
+    MEASURE_SWAPPED,       /* bytes of PostgreSQL's own memory in swap now; slow to read */
     MEASURE_USAGE,         /* bytes in use now, without the page cache, which the kernel can drop */
     MEASURE_PSI_SOME,      /* seconds in which some task waited for memory, so far */
     MEASURE_PSI_FULL,      /* seconds in which all tasks did */
@@ -34,12 +35,14 @@ struct pressure_group {
      * much. NULL: there is none.
      */
     const char *fault;
+    const char *data_directory; /* of its server, for MEASURE_SWAPPED */
 };
 
 struct pressure_gauge {
     enum pressure_measure measure;
     const char *word; /* that the number stands behind */
-    int files[2];     /* -1: none; the second is what the first is set off against */
+    const char *data_directory;
+    int files[2]; /* -1: none; the second is what the first is set off against */
 };
 
 /* STATUS_UNSUPPORTED with the remedy when this kernel does not count it. */
@@ -58,7 +61,7 @@ void pressure_gauge_close(struct pressure_gauge *gauge);
 /* What the group and those above it may use; INT64_MAX: there is no limit. */
 struct pressure_limits {
     int64_t memory_bytes;
-    int64_t swap_bytes; /* that it may have there, and that is free on the host */
+    int64_t swap_bytes; /* that it can still put there; 0 with a swappiness of 0 */
     int64_t own_bytes;  /* of memory: the limit of the group itself */
 };
 MUST_CHECK enum status pressure_limits_read(const struct pressure_group *group,

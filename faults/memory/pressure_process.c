@@ -25,9 +25,27 @@ static int64_t await_turn(int64_t due_ns)
 struct gauges {
     const struct pressure_gauge *set_point, *usage;
     int64_t limit_bytes; /* INT64_MAX: none, and `usage` is not read */
+    const struct pressure_group *group;
+    int64_t swap_due_ns;
 };
 
-static enum status look(const struct gauges *gauges, const struct pressure_memory *memory,
+/* This reads every process of the server, so it gets at most a fifth of the time. */
+static enum status sample_swap(struct gauges *gauges, struct pressure_reading *reading)
+{
+    enum { INTERVAL_MS = 250 };
+    struct pressure_limits limits;
+
+    if (reading->at_ns < gauges->swap_due_ns)
+        return STATUS_OK;
+    TRY(pressure_gauge_read(gauges->set_point, &reading->count, NULL));
+    TRY(pressure_limits_read(gauges->group, &limits, NULL));
+    reading->swap_full_bytes = reading->held_bytes + limits.swap_bytes;
+    int64_t took_ns = clock_boot_ns() - reading->at_ns;
+    gauges->swap_due_ns = reading->at_ns + MAX(5 * took_ns, INTERVAL_MS * NS_PER_MS);
+    return STATUS_OK;
+}
+
+static enum status look(struct gauges *gauges, const struct pressure_memory *memory,
                         struct pressure_reading *ret_reading)
 {
     double usage = 0;
@@ -36,6 +54,8 @@ static enum status look(const struct gauges *gauges, const struct pressure_memor
     ret_reading->at_ns = clock_boot_ns();
     ret_reading->held_bytes = memory->size;
     ret_reading->touched_bytes = memory->touched;
+    if (gauges->set_point->measure == MEASURE_SWAPPED)
+        return sample_swap(gauges, ret_reading);
     if (gauges->limit_bytes != INT64_MAX)
         status = pressure_gauge_read(gauges->usage, &usage, NULL);
     ret_reading->free_bytes = gauges->limit_bytes - (int64_t) usage;
@@ -77,11 +97,11 @@ bool pressure_recall(const int64_t *numbers, int64_t now_ns, int64_t longest_ns,
 
 /* --- a set point ----------------------------------------------------------------------------- */
 
-static int hold(const struct pressure_plan *plan, const struct gauges *gauges,
+static int hold(const struct pressure_plan *plan, struct gauges *gauges,
                 struct pressure_memory *memory, _Atomic int64_t *numbers)
 {
     struct pressure_control control;
-    struct pressure_reading reading;
+    struct pressure_reading reading = {0};
     int64_t noted_ns = 0;
     size_t notes = 0;
 
@@ -172,11 +192,11 @@ static int climb(const struct pressure_plan *plan, const struct pressure_gauge *
 int pressure_press(const struct pressure_plan *plan, _Atomic int64_t *numbers)
 {
     bool until_oom = plan->measure == MEASURE_OOM_KILLS;
-    enum pressure_kind kind = until_oom                         ? PRESSURE_NOBODYS
-                              : plan->goal.law == PRESSURE_FLOW ? PRESSURE_SWAPPABLE
-                                                                : PRESSURE_LOCKED;
+    enum pressure_kind kind = until_oom                        ? PRESSURE_NOBODYS
+                              : pressure_swaps(plan->goal.law) ? PRESSURE_SWAPPABLE
+                                                               : PRESSURE_LOCKED;
     OWNED_GAUGE struct pressure_gauge set_point = {.files = {-1, -1}}, usage = {.files = {-1, -1}};
-    struct gauges gauges = {&set_point, &usage, plan->goal.limit_bytes};
+    struct gauges gauges = {&set_point, &usage, plan->goal.limit_bytes, &plan->group, 0};
     int64_t most_bytes = until_oom ? INT64_MAX : plan->goal.most_bytes;
     struct pressure_memory memory;
 

@@ -1,9 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/pg/pg_memory.h"
 
+#include <limits.h>
+#include <linux/magic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <time.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -75,26 +81,53 @@ enum status pg_memory_survey(const char *data_directory, struct pg_memory_sum re
     return STATUS_OK;
 }
 
-/* VmSwap needs no walk over the pages, but counts in full those that the process has inherited. */
-static int64_t private_swap_kib(pid_t pid, int64_t exact_until_ns)
+/* A budget of CPU time gives the same figures on a busy host as on an idle one. */
+static int64_t own_cpu_ns(void)
+{
+    return (int64_t) clock() * (NS_PER_SECOND / CLOCKS_PER_SEC);
+}
+
+/* The status needs no walk over the pages, but counts in full those that were inherited. */
+static void add_private(pid_t pid, int64_t exact_until_ns, struct pg_swap *swap)
 {
     enum { SHORT_WALK_KIB = 1 << 20 };
     char status[TEXT_SIZE];
-    struct pg_memory memory;
 
-    if (proc_read(pid, "status", status, sizeof status) <= 0 || kib_of(status, "\nVmSwap:") <= 0)
-        return 0;
-    if (kib_of(status, "\nVmRSS:") < SHORT_WALK_KIB && !deadline_passed(exact_until_ns) &&
-        pg_memory_read(pid, &memory))
-        return memory.swapped_kib;
-    return kib_of(status, "\nVmSwap:");
+    if (proc_read(pid, "status", status, sizeof status) <= 0 || kib_of(status, "\nVmSwap:") < 0)
+        return;
+    struct pg_memory memory = {.own_kib = kib_of(status, "\nRssAnon:"),
+                               .swapped_kib = kib_of(status, "\nVmSwap:")};
+    if (kib_of(status, "\nVmRSS:") < SHORT_WALK_KIB && own_cpu_ns() < exact_until_ns)
+        pg_memory_read(pid, &memory);
+    swap->private_kib += memory.swapped_kib;
+    swap->swappable_kib += memory.own_kib + memory.swapped_kib;
+}
+
+/* Shared memory in small pages is a file of tmpfs, which has blocks only where it was used. */
+static int64_t used_shared_kib(pid_t postmaster)
+{
+    char directory[48], path[sizeof directory + NAME_MAX + 1];
+    int64_t kib = 0;
+
+    snprintf(directory, sizeof directory, "/proc/%d/map_files", (int) postmaster);
+    OWNED_DIR DIR *mappings = opendir(directory);
+    for (const struct dirent *entry; mappings != NULL && (entry = readdir(mappings)) != NULL;) {
+        struct statfs system;
+        struct stat link, file;
+
+        snprintf(path, sizeof path, "%s/%s", directory, entry->d_name);
+        if (lstat(path, &link) == 0 && (link.st_mode & S_IWUSR) != 0 &&
+            statfs(path, &system) == 0 && system.f_type == TMPFS_MAGIC && stat(path, &file) == 0)
+            kib += file.st_blocks / 2;
+    }
+    return kib;
 }
 
 /* The line Swap counts all of a shared mapping, whichever process has touched it. */
 bool pg_swap_read(pid_t postmaster, struct pg_swap *ret_swap)
 {
     enum { EXACT_MS = 200 };
-    int64_t exact_until_ns = deadline_in_ms(EXACT_MS);
+    int64_t exact_until_ns = own_cpu_ns() + EXACT_MS * NS_PER_MS;
     char pages[TEXT_SIZE], status[TEXT_SIZE];
     OWNED_DIR DIR *proc = proc_open();
     struct proc_stat process;
@@ -103,10 +136,12 @@ bool pg_swap_read(pid_t postmaster, struct pg_swap *ret_swap)
         proc_read(postmaster, "status", status, sizeof status) <= 0)
         return false;
     int64_t shared_kib = kib_of(pages, "\nSwap:") - kib_of(status, "\nVmSwap:");
+    int64_t used_kib = used_shared_kib(postmaster);
     *ret_swap = (struct pg_swap){.shared_kib = MAX(shared_kib, 0),
+                                 .swappable_kib = MAX(used_kib, shared_kib),
                                  .huge_pages = kib_of(status, "\nHugetlbPages:") > 0};
     for (pid_t pid; (pid = proc_next(proc)) != 0;)
         if (pid == postmaster || (proc_stat(pid, &process) && process.parent == postmaster))
-            ret_swap->private_kib += private_swap_kib(pid, exact_until_ns);
+            add_private(pid, exact_until_ns, ret_swap);
     return true;
 }

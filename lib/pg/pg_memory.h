@@ -45,7 +45,8 @@ MUST_CHECK enum status pg_memory_survey(const char *data_directory,
 /* What a server has in swap, without the other processes of its cgroup. */
 struct pg_swap {
     int64_t private_kib, shared_kib;
-    bool huge_pages; /* they hold its shared memory, and cannot be swapped */
+    int64_t swappable_kib; /* the private and shared memory that it has used, in swap or not */
+    bool huge_pages;       /* they hold its shared memory, and cannot be swapped */
 };
 
 /* Cheap on a large server too. False if the postmaster has ended. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: full */
 /*
- * memory.pressure on a real server whose control group has a small limit. What needs swap and load
- * is measured by tests/bench/bench_pressure.c.
+ * memory.pressure on a real server whose control group has a small limit. What needs swap is in
+ * test_fault_memory_swap.c, and tests/bench/bench_pressure.c measures what needs load.
  */
 #include <check.h>
 #include <fcntl.h>

@@ -289,6 +289,47 @@ START_TEST(locked_memory_leaves_the_others_a_little)
 }
 END_TEST
 
+START_TEST(a_large_server_leaves_room_to_allocate)
+{
+    struct pressure_goal goal = {.law = PRESSURE_STALL,
+                                 .target = 0.1,
+                                 .limit_bytes = (int64_t) (65536 * MIB),
+                                 .most_bytes = (int64_t) (65536 * MIB)};
+    struct pressure_reading now = {.at_ns = NS_PER_SECOND, .free_bytes = (int64_t) (256 * MIB)};
+    struct pressure_control control;
+
+    begin(&control, &goal);
+    ck_assert_int_eq(pressure_control_step(&control, &now).size_bytes, 192 << 20);
+}
+END_TEST
+
+/* --- the server's memory in swap ------------------------------------------------------------- */
+
+START_TEST(the_share_is_limited_by_swap_and_ramp)
+{
+    ck_assert_double_eq(pressure_evict_target(0.25, 0, 160 * MIB, 512 << 20, 8000), 40 * MIB);
+    ck_assert_double_eq(pressure_evict_target(0.25, 40 * MIB, 160 * MIB, 512 << 20, 8000),
+                        70 * MIB);
+    ck_assert_double_eq(pressure_evict_target(0.25, 0, 8192 * MIB, 512 << 20, 8000), 128 * MIB);
+    ck_assert_double_eq(pressure_evict_target(0.25, 0, 8192 * MIB, INT64_MAX, 8000), 512 * MIB);
+}
+END_TEST
+
+START_TEST(memory_is_returned_when_swap_runs_short)
+{
+    struct pressure_goal goal = {.law = PRESSURE_EVICT,
+                                 .target = 100 * MIB,
+                                 .room_bytes = 300 << 20,
+                                 .most_bytes = (300 + 256) << 20};
+    struct pressure_reading now = {
+        .at_ns = NS_PER_SECOND, .held_bytes = 400 << 20, .swap_full_bytes = (400 + 200) << 20};
+    struct pressure_control control;
+
+    begin(&control, &goal);
+    ck_assert_int_eq(pressure_control_step(&control, &now).size_bytes, (400 - 56) << 20);
+}
+END_TEST
+
 static Suite *suite(void)
 {
     Suite *result = suite_create("pressure control");
@@ -303,6 +344,9 @@ static Suite *suite(void)
     tcase_add_test(cases, usage_is_held_whatever_the_server_takes);
     tcase_add_test(cases, too_little_and_far_too_much_are_not_what_was_asked_for);
     tcase_add_test(cases, locked_memory_leaves_the_others_a_little);
+    tcase_add_test(cases, a_large_server_leaves_room_to_allocate);
+    tcase_add_test(cases, the_share_is_limited_by_swap_and_ramp);
+    tcase_add_test(cases, memory_is_returned_when_swap_runs_short);
     suite_add_tcase(result, cases);
     return result;
 }
