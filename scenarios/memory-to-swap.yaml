@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
-# Memory pressure on the primary rises under load. A control loop keeps its cgroup swapping in 10
-# MiB per second. The server slows down but must remain primary. On a host without swap, the ramp
-# goes through the page cache to an OOM kill, after which writes must resume.
+# Memory pressure on the primary rises under load, until a quarter of PostgreSQL's own memory, or at
+# most 512 MiB, has gone into swap. The server slows down but must remain primary. On a host without
+# swap, the ramp goes through the page cache to an OOM kill, after which writes must resume.
 schema: ordeal/scenario-1
 title: Make the primary swap or, without swap, run out of memory
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
@@ -13,9 +13,9 @@ method:
   - name: squeeze
     fault: memory.pressure
     target: { role: primary }
-    with: { swap-in: 10MiB/s, ramp: 8s }
+    with: { swapped: 25%, ramp: 8s }
     without-swap: { until: oom, ramp: 8s }
-    for: 30s # the last 10 s are measured, when the control loop has settled
+    for: 30s
     expect: { failover: no }
 recovery: { timeout: recovery-limit, settle: 2s }
 stop-conditions:

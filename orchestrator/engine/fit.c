@@ -197,7 +197,9 @@ enum status fit_settings(struct engine *engine, struct error *err)
     struct scenario *scenario =
         scenario_resolve_for(engine->arena, engine->options->scenario, engine->topology,
                              &engine->ha.settings, &engine->preflight.capacity);
-    outlook_ask_hosts(engine->arena, &engine->ha, scenario);
+    const char *fallback = outlook_ask_hosts(engine->arena, &engine->ha, scenario);
+    if (fallback != NULL)
+        preflight_warn(engine, "old-agent", NULL, fallback, NULL);
     engine->scenario = scenario;
     TRY(record_limits(engine, before, err));
     refuse_lacks(engine);

@@ -6,7 +6,7 @@
 #include "orchestrator/scenario/step_outlook.h"
 #include "orchestrator/scenario/step_possible.h"
 
-enum { ASK_MS = 30000 };
+enum { ASK_MS = 30000, SWAP_IN_MIB = 10 };
 
 /* An agent that does not know the method, or does not answer, has nothing to add. */
 static bool ask(struct arena *arena, struct cluster *cluster, const struct topology *topology,
@@ -55,24 +55,65 @@ static bool target_lacks_swap(struct arena *arena, struct ha *ha, const struct s
     return false;
 }
 
-void outlook_ask_hosts(struct arena *arena, struct ha *ha, struct scenario *scenario)
+/* The parameters are valid, so an agent that rejects them does not know one. */
+static bool an_agent_rejects(struct arena *arena, const struct ha *ha, const struct step *step)
+{
+    for (size_t i = 0; i < ha->topology->node_count; i++) {
+        const struct topology_node *node = &ha->topology->nodes[i];
+        const struct fault_supported_reply *reply;
+        struct error ignored = {0};
+
+        if (target_may_be(&step->target, node) &&
+            CLUSTER_CALL(arena, ha->cluster, node->name, fault_supported, ASK_MS, &reply, &ignored,
+                         .fault = step->fault->name, .params = {step->params}) == STATUS_INVALID)
+            return true;
+    }
+    return false;
+}
+
+/* For agents up to 85985b58. A step that is too short to measure a rate stays as it is. */
+static bool fall_back_to_swap_in(struct arena *arena, const struct ha *ha, struct step *step)
+{
+    if (json_object_get(step->params, "swapped") == NULL || !an_agent_rejects(arena, ha, step))
+        return false;
+    json_t *params = json_own(arena, json_deep_copy(step->params));
+    json_object_del(params, "swapped");
+    json_object_set_new(params, "swap-in", json_integer(SWAP_IN_MIB << 20));
+    if (fault_validate(step->fault, params, NULL) != STATUS_OK ||
+        fault_check_settled(step->fault, params, step->hold_ms, NULL) != STATUS_OK)
+        return false;
+    step->params = params;
+    step->settle_ms = fault_settle_ms(step->fault, params);
+    return true;
+}
+
+const char *outlook_ask_hosts(struct arena *arena, struct ha *ha, struct scenario *scenario)
 {
     struct cluster *cluster = ha->cluster;
     const struct topology *topology = ha->topology;
+    const char *warning = NULL;
 
     for (struct step *step = scenario->steps; step < scenario->steps + scenario->step_count;
          step++) {
-        if (step->kind == STEP_FAULT && scenario->where_possible)
-            step->lack = step_obstacle(arena, ha, step);
-        if (step->kind != STEP_FAULT || step->fault->forecast == NULL ||
-            !ask(arena, cluster, topology, step) || step->without_swap == NULL ||
-            !target_lacks_swap(arena, ha, step))
+        if (step->kind != STEP_FAULT)
             continue;
-        step->params = step->without_swap;
-        step->shares = NULL;
-        step->expect = (struct run_expect){.failover = FAILOVER_ANY, .writes = WRITES_ANY};
-        ask(arena, cluster, topology, step);
+        bool fell_back = fall_back_to_swap_in(arena, ha, step);
+        if (scenario->where_possible)
+            step->lack = step_obstacle(arena, ha, step);
+        if (step->fault->forecast != NULL && ask(arena, cluster, topology, step) &&
+            step->without_swap != NULL && target_lacks_swap(arena, ha, step)) {
+            step->params = step->without_swap;
+            step->shares = NULL;
+            step->expect = (struct run_expect){.failover = FAILOVER_ANY, .writes = WRITES_ANY};
+            ask(arena, cluster, topology, step);
+        } else if (fell_back) {
+            warning = arena_printf(arena,
+                                   "step %s uses `swap-in: %dMiB/s`, because an agent is too old "
+                                   "for `swapped`; run `ordeal deploy` to upgrade the agents",
+                                   step->name, SWAP_IN_MIB);
+        }
     }
+    return warning;
 }
 
 const struct forecast *outlook_on(const struct step *step, const struct topology *topology,

@@ -280,7 +280,7 @@ static void write_forecasts(struct writing *writing, const struct step *step,
         buffer_puts(writing->text, "  host     ");
         wrap_text(writing->text,
                   arena_printf(writing->arena, "%s: %s%s", nodes->nodes[i]->name,
-                               step->params == step->without_swap ? "there is no swap; " : "",
+                               step->params == step->without_swap ? "PostgreSQL cannot swap; " : "",
                                text),
                   VALUE_COLUMN, LINE_WIDTH);
     }

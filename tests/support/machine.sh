@@ -26,7 +26,6 @@ power:
 YAML
     expect 0 site deploy --yes
     cp -r scenarios "$root/runner/slow"
-    sed -i 's|swap-in: 10MiB/s|swap-in: 2MiB/s|' "$root/runner/slow/memory-to-swap.yaml"
 }
 
 machine_is_as_before() { staging snapshot pg-03 | diff "$work/before" -; }

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: unit */
+/* Which parameters a ramp into swap gets, by the age of the agents and the swap of the host. */
+#include "tests/support/sim/sim_run.h"
+
+static void prepare(void)
+{
+    sim_prepare(
+        "", "method:\n"
+            "  - { fault: memory.pressure, target: { role: primary }, for: 30s,\n"
+            "      with: { swapped: 25%, ramp: 8s }, without-swap: { until: oom, ramp: 8s } }\n");
+}
+
+static void make_an_agent_old(void)
+{
+    SIM_RULE(.method = "fault.supported", .node = "n2", .status = STATUS_INVALID,
+             .error = "unknown parameter swapped");
+}
+
+static void expect_set_point(const char *name)
+{
+    ASSERT_PASSES();
+    const json_t *request = json_object_get(sim_sent("fault.inject", "{}"), "params");
+    const json_t *params = json_object_get(request, "params");
+
+    ck_assert_ptr_nonnull(json_object_get(params, name));
+    ck_assert_uint_eq(json_object_size(params), 2);
+}
+
+START_TEST(current_agents_get_swapped)
+{
+    prepare();
+    expect_set_point("swapped");
+    ck_assert(!sim_says("ordeal deploy"));
+}
+END_TEST
+
+START_TEST(an_old_agent_means_swap_in)
+{
+    prepare();
+    make_an_agent_old();
+    expect_set_point("swap-in");
+    ASSERT_SAYS("ordeal deploy");
+}
+END_TEST
+
+START_TEST(without_swap_applies_to_agents_of_any_age)
+{
+    for (int old = 0; old < 2; old++) {
+        prepare();
+        if (old)
+            make_an_agent_old();
+        SIM_RULE(.method = "fault.forecast", .reply = "{'lacks_swap':true}");
+        expect_set_point("until");
+        ck_assert(!sim_says("ordeal deploy"));
+    }
+}
+END_TEST
+
+TEST_MAIN("swap", 60, NULL, sim_remove, current_agents_get_swapped, an_old_agent_means_swap_in,
+          without_swap_applies_to_agents_of_any_age)
