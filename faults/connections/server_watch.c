@@ -6,6 +6,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/utf8.h"
+#include "lib/pg/fork_failure.h"
 #include "lib/pg/pg_url.h"
 
 enum {
@@ -62,7 +63,8 @@ static struct pg_target target_of(const struct server_watch *watch, const struct
 /* Class 28: invalid authorization. A password that cannot be read is no answer of a server's. */
 static void note_refusal(const struct error *err, struct server_look *look)
 {
-    if (err->code == STATUS_DATABASE && strlen(err->detail) == PG_SQLSTATE_SIZE - 1)
+    if ((err->code == STATUS_DATABASE && strlen(err->detail) == PG_SQLSTATE_SIZE - 1) ||
+        fork_failure_text(err->detail) != NULL)
         memcpy(look->sqlstate, err->detail, PG_SQLSTATE_SIZE);
     utf8_print(look->refusal, sizeof look->refusal, "%s", err->message);
     look->barred = err->code == STATUS_DATABASE ? strncmp(look->sqlstate, "28", 2) == 0

@@ -7,6 +7,7 @@
 
 #include "faults/connections/storm_inside.h"
 #include "lib/base/clock.h"
+#include "lib/pg/fork_failure.h"
 #include "lib/pg/pg_session.h"
 
 /* --- counting -------------------------------------------------------------------------------- */
@@ -163,7 +164,7 @@ static void look_elsewhere(const struct storm *storm, struct seat *seat)
 static bool is_elsewhere(const struct wire_failure *failure)
 {
     return failure->sqlstate[0] == '\0' || strncmp(failure->sqlstate, "57P", 3) == 0 ||
-           strncmp(failure->sqlstate, "08", 2) == 0;
+           strncmp(failure->sqlstate, "08", 2) == 0 || fork_failure_text(failure->sqlstate) != NULL;
 }
 
 static void count_lost(struct storm *storm, const struct wire_failure *failure)

@@ -17,6 +17,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/os/process.h"
+#include "lib/pg/fork_failure.h"
 #include "lib/pg/pg.h"
 #include "lib/pg/pg_guest.h"
 
@@ -260,7 +261,9 @@ static void error_words(int64_t number, char *text, size_t size)
         sqlstate[i - 1] = (char) (code & 0xff);
     int errnum = (int) (code & 0xffff);
     if (sqlstate[0] != '\0') {
-        snprintf(text, size, "%s", sqlstate);
+        const char *words = fork_failure_text(sqlstate);
+
+        snprintf(text, size, "%s", words != NULL ? words : sqlstate);
         return;
     }
     if (errnum != 0)

@@ -16,6 +16,7 @@
 #include "lib/base/quote.h"
 #include "lib/base/redact.h"
 #include "lib/os/process.h"
+#include "lib/pg/fork_failure.h"
 #include "lib/pg/pg_url.h"
 
 enum { CANCEL_MS = 500, PARAMETERS_MAX = 20 };
@@ -142,7 +143,7 @@ bool pg_connect_sqlstate(const PGconn *connection, char sqlstate[PG_SQLSTATE_SIZ
         sqlstate[length] = '\0';
         return true;
     }
-    sqlstate[0] = '\0';
+    snprintf(sqlstate, PG_SQLSTATE_SIZE, "%s", fork_failure_in_libpq(PQerrorMessage(connection)));
     return false;
 }
 
@@ -157,6 +158,8 @@ enum status pg_connect_error(const PGconn *connection, const struct pg_target *t
     char *location = strstr(line, "; LOCATION:");
     if (location != NULL)
         *location = '\0';
+    if (strcmp(sqlstate, FORK_SUSPECTED) == 0)
+        snprintf(line, sizeof line, "the server %s", fork_failure_text(sqlstate));
     enum status status =
         error_set(err, answered ? STATUS_DATABASE : STATUS_UNREACHABLE,
                   "could not connect to %s port %d as %s: %s", target->host, target->port,

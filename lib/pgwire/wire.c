@@ -193,6 +193,9 @@ static bool hear_answer(struct wire *wire)
         return false;
     if (word == 'S')
         return begin_tls(wire);
+    if (word == 'E')
+        wire_take_old_error(wire, wire->client->chunk,
+                            receive(wire, wire->client->chunk, CHUNK_SIZE));
     wire_fail(wire, 0,
               word == 'N' ? "the server does not support TLS"
                           : "the server rejected the connection before the TLS handshake");

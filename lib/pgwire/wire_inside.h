@@ -64,5 +64,7 @@ bool wire_socket_user(int fd, uid_t *ret_user);
 void wire_fail(struct wire *wire, int errnum, const char *text);
 /* Every whole message of `data`; how many bytes they had. */
 size_t wire_take(struct wire *wire, const uint8_t *data, size_t size);
+/* What follows an E that answers a new connection. Fails it if that is in the old format. */
+void wire_take_old_error(struct wire *wire, const uint8_t *data, size_t size);
 
 #endif

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* What a server's messages mean to a connection. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/pg/fork_failure.h"
 #include "lib/pgwire/wire_inside.h"
 
 static void fail_complaint(struct wire *wire, const struct wire_complaint *complaint)
@@ -156,6 +158,19 @@ static void take(struct wire *wire, struct wire_frame frame)
     wire_fail(wire, 0, "the server sent an unexpected message");
 }
 
+/* The text is not passed on, since it comes before TLS has shown who sent it. */
+void wire_take_old_error(struct wire *wire, const uint8_t *data, size_t size)
+{
+    char text[sizeof wire->failure.text];
+
+    if (size == 0 || data[0] < ' ') /* the length of a message of protocol 3.0 */
+        return;
+    snprintf(text, sizeof text, "%.*s", (int) size, (const char *) data);
+    memcpy(wire->failure.sqlstate, fork_failure_code(text), SQLSTATE_SIZE);
+    snprintf(text, sizeof text, "the server %s", fork_failure_text(wire->failure.sqlstate));
+    wire_fail(wire, 0, text);
+}
+
 size_t wire_take(struct wire *wire, const uint8_t *data, size_t size)
 {
     struct wire_frame frame;
@@ -167,6 +182,8 @@ size_t wire_take(struct wire *wire, const uint8_t *data, size_t size)
         take(wire, frame);
         all += used;
     }
+    if (cut == WIRE_CUT_BROKEN && wire->phase == WIRE_AUTHENTICATE && data[all] == 'E')
+        wire_take_old_error(wire, data + all + 1, size - all - 1);
     if (cut == WIRE_CUT_BROKEN)
         wire_fail(wire, 0, "the server sent data that is not a PostgreSQL protocol message");
     return all;

@@ -8,6 +8,7 @@
 #include <sys/param.h>
 
 #include "lib/base/clock.h"
+#include "lib/pg/fork_failure.h"
 #include "orchestrator/analysis/outage/primaries.h"
 #include "orchestrator/analysis/samples/samples.h"
 #include "orchestrator/checks/check.h"
@@ -263,6 +264,8 @@ static const char *why(const struct access *access, const struct door *door)
 
     if (sqlstate == NULL)
         return "";
+    if (fork_failure_text(sqlstate) != NULL)
+        return arena_printf(access->arena, " (the server %s)", fork_failure_text(sqlstate));
     return sqlstate[0] == '\0' ? " (no answer)"
                                : arena_printf(access->arena, " (rejected with SQLSTATE %s)%s",
                                               sqlstate, slots_advice(access, door));

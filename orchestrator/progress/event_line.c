@@ -157,6 +157,8 @@ enum event_level event_line(const struct event *event, struct buffer *line)
     case EVENT_phase:
         return LINE(EVENT_MILESTONE, "phase %s", run_phase_words[AS(phase)->phase]);
     case EVENT_member:
+        if (AS(member)->role == MEMBER_DOWN && AS(member)->symptom != NULL)
+            return LINE(EVENT_DETAIL, "%s: %s", node, AS(member)->symptom);
         return LINE(EVENT_DETAIL, "%s is %s, timeline %" PRId64 "%s%s", node,
                     member_role_words[AS(member)->role], AS(member)->timeline,
                     AS(member)->streaming ? ", streaming" : "",

@@ -6,6 +6,8 @@
 
 static const char *member_text(struct arena *arena, const struct event_member *member)
 {
+    if (member->role == MEMBER_DOWN && member->symptom != NULL)
+        return member->symptom;
     if (member->role == MEMBER_DOWN || member->role == MEMBER_UNKNOWN || member->timeline == 0)
         return member_role_words[member->role];
     return arena_printf(arena, "%s on timeline %" PRId64 "%s%s", member_role_words[member->role],

@@ -4,6 +4,7 @@
 #include "orchestrator/scenario/survey.h"
 
 #include "lib/base/owned.h"
+#include "lib/pg/fork_failure.h"
 #include "topologies/ha/layout.h"
 
 struct survey {
@@ -125,7 +126,7 @@ static const char *symptom_of(struct arena *arena, const struct ha_member *membe
         return arena_printf(arena, "its startup process waits on %s", server->replay_wait);
     if (member->primary && server->sync_set != NULL && strchr(server->sync_set, '*') != NULL)
         return "its synchronous_standby_names has *";
-    return NULL;
+    return fork_failure_text(server->refusal);
 }
 
 json_t *survey_member_json(const struct ha_member *member)

@@ -13,6 +13,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/utf8.h"
 #include "lib/data/json.h"
+#include "lib/pg/fork_failure.h"
 #include "topologies/ha/layout.h"
 #include "topologies/ha/quorum.h"
 
@@ -106,6 +107,9 @@ static const char *problem_of(struct arena *arena, const struct ha_member *membe
     /* through a connection string, the server may well be up */
     if (error != NULL && member->node != NULL && strcmp(member->node->name, TOPOLOGY_URL_NODE) == 0)
         return error;
+    if (fork_failure_text(member->server.refusal) != NULL)
+        return arena_printf(arena, "PostgreSQL is running but %s",
+                            fork_failure_text(member->server.refusal));
     if (member->server.warm_standby)
         return "PostgreSQL accepts no connections because hot_standby is off";
     const char *what = member->erased           ? "data directory is missing"

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/ha/role_text.h"
 
+#include "lib/pg/fork_failure.h"
+
 const char *role_text_of_member(const struct ha_member *member)
 {
     if (!member->running)
-        return "down";
+        return fork_failure_text(member->server.refusal) != NULL ? "cannot fork" : "down";
     if (member->primary)
         return "primary";
     if (member->delayed)

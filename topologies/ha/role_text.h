@@ -5,7 +5,7 @@
 
 #include "topologies/ha/ha.h"
 
-/* "down", "primary", "delayed standby", "sync standby" or "standby" */
+/* "down", "cannot fork", "primary", "delayed standby", "sync standby" or "standby" */
 const char *role_text_of_member(const struct ha_member *member);
 /* The most important of its roles in the topology: "database", "client" ... */
 const char *role_text_of_node(const struct topology_node *node);

@@ -7,6 +7,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
+#include "lib/pg/fork_failure.h"
 
 #define MARGIN_NS (ATTEMPTS_MARGIN_MS * NS_PER_MS)
 #define LAST_NS (ATTEMPTS_LAST_MS * NS_PER_MS)
@@ -259,6 +260,8 @@ static const char *error_text(const struct failed_share *share, struct arena *ar
         return "earlier writes still wait on the server";
     if (strcmp(share->sqlstate, LEDGER_UNRESOLVED) == 0)
         return "could not resolve the host name";
+    if (fork_failure_text(share->sqlstate) != NULL)
+        return arena_printf(arena, "the server %s", fork_failure_text(share->sqlstate));
     if (message == NULL)
         message = strcmp(share->sqlstate, LEDGER_READ_ONLY) == 0
                       ? "the server is a standby or read-only"

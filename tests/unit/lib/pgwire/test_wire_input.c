@@ -131,6 +131,18 @@ START_TEST(a_session_with_a_wrong_byte)
 }
 END_TEST
 
+START_TEST(a_fork_that_failed_for_lack_of_memory)
+{
+    static const char old[] =
+        "Ecould not fork new process for connection: Cannot allocate memory\n";
+    struct talk talk = begin();
+
+    ck_assert_int_eq(tell(&talk, old, sizeof old), WIRE_FAILED);
+    ck_assert_str_eq(wire_failure(talk.wire)->text, "the server could not fork: out of memory");
+    end(&talk);
+}
+END_TEST
+
 START_TEST(a_message_longer_than_any)
 {
     struct talk talk = begin();
@@ -407,9 +419,10 @@ START_TEST(a_server_must_prove_itself)
 END_TEST
 
 TEST_MAIN("wire, input", 20, NULL, NULL, a_session_byte_by_byte, a_session_that_breaks_off,
-          a_session_with_a_wrong_byte, a_message_longer_than_any,
-          an_error_says_its_code_and_no_control_characters, a_server_that_died_was_not_shut_down,
-          tls_without_asking_first, a_server_that_hangs_up_on_tls, the_exchange_of_the_rfc,
+          a_session_with_a_wrong_byte, a_fork_that_failed_for_lack_of_memory,
+          a_message_longer_than_any, an_error_says_its_code_and_no_control_characters,
+          a_server_that_died_was_not_shut_down, tls_without_asking_first,
+          a_server_that_hangs_up_on_tls, the_exchange_of_the_rfc,
           a_wrong_challenge_is_refused_or_proves_nothing, a_wrong_signature_is_refused,
           a_password_is_not_given_away, it_binds_itself_to_the_certificate_where_both_can,
           a_server_must_prove_itself)

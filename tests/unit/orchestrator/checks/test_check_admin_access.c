@@ -74,6 +74,10 @@ START_TEST(refused_for_too_long)
 {
     refused(6000);
     expect(VERDICT_FAIL, "could not log in for 1.008 s (rejected with SQLSTATE 53300)");
+    begin(&(struct run_plan){.no_failover = true});
+    log_in(0, 5000, 0, NULL);
+    log_in(5000, 10500, 3, "OR004");
+    expect(VERDICT_FAIL, "(the server could not fork)");
 }
 END_TEST
 
