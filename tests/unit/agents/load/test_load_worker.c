@@ -19,7 +19,9 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/data/ledger_server.h"
 #include "lib/os/process.h"
+#include "lib/pg/pg_processes.h"
 #include "tests/support/agents/load_rig.h"
 #include "tests/support/postgres/postgres_version.h"
 
@@ -240,6 +242,40 @@ static void pg_ctl(const char *word, const char *mode)
         ck_abort_msg("%s", err.message);
 }
 
+static size_t count_told(const struct ledger *ledger, enum ledger_crash crash)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < ledger->count; i++)
+        count += ledger->records[i].kind == LEDGER_SESSION_END && ledger->records[i].lsn == crash;
+    return count;
+}
+
+START_TEST(sessions_record_who_died)
+{
+    bool is_child = _i == LEDGER_CHILD_DIED;
+
+    load_rig_make_plan(false, "{\"clients\": 4, \"rate\": 50}", NULL);
+    load_rig_start_workers();
+    await(load_rig_acked(0) >= 20, 10000);
+    uint64_t errors = atomic_load(&load_rig_shared->workers[0].errors);
+    PQclear(PQexec(load_rig_admin, "ALTER SYSTEM SET restart_after_crash = off"));
+    PQclear(PQexec(load_rig_admin, "SELECT pg_reload_conf()"));
+    ck_assert_int_eq(
+        kill(is_child ? PQbackendPID(load_rig_admin) : pg_postmaster(load_rig_server.data),
+             SIGKILL),
+        0);
+    await(atomic_load(&load_rig_shared->workers[0].errors) >= errors + 4, 5000);
+    load_rig_stop_workers(5000);
+
+    struct ledger ledger = load_rig_open_ledger(0);
+    ck_assert_int_eq(count_told(&ledger, LEDGER_CHILD_DIED) > 0,
+                     is_child && test_postgres_version() >= 14);
+    ck_assert_int_eq(count_told(&ledger, LEDGER_POSTMASTER_DIED) > 0, !is_child);
+    ledger_close(&ledger);
+}
+END_TEST
+
 START_TEST(server_stops_and_comes_back)
 {
     load_rig_make_plan(false, "{\"clients\": 8, \"rate\": 0}", NULL);
@@ -259,6 +295,8 @@ START_TEST(server_stops_and_comes_back)
     ck_assert_uint_ge(load_rig_count_class(&ledger, LEDGER_UNSENT), 16);
     ck_assert_uint_eq(load_rig_count_class(&ledger, LEDGER_WEAK), 0);
     ck_assert_uint_ge(load_rig_count_kind(&ledger, LEDGER_SESSION), 9); /* some came back */
+    ck_assert_uint_eq(count_told(&ledger, LEDGER_NO_CRASH),
+                      load_rig_count_kind(&ledger, LEDGER_SESSION_END));
     ledger_close(&ledger);
 }
 END_TEST
@@ -538,6 +576,8 @@ static Suite *suite(const char *skip_reason)
     tcase_add_test(cases, terminated_wait_is_in_doubt);
     tcase_add_test(cases, hanging_commit_is_left);
     tcase_add_test(cases, drain_leaves_what_hangs);
+    tcase_add_loop_test(cases, sessions_record_who_died, LEDGER_CHILD_DIED,
+                        LEDGER_POSTMASTER_DIED + 1);
     tcase_add_test(cases, server_stops_and_comes_back);
     tcase_add_test(cases, a_host_that_is_not_ready_is_tried_by_one_at_a_time);
     tcase_add_test(cases, managed_endpoint);
