@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: MIT
-# Memory and swap fill up, the kernel kills one backend, and the server terminates all other
-# sessions with SQLSTATE 57P02. No acknowledged commit may be lost. `fill` is the only size to set:
-# it must exceed the server's memory plus swap. Raise `for` on a very large server
-# (docs/measurements.md).
+# Sessions grow until memory runs out. A protected server refuses further memory and stays up. On
+# any other, the kernel kills one backend, and the server terminates all sessions. No acknowledged
+# commit may be lost. `fill` is the only size to set: it must exceed the server's memory plus swap.
+# Raise `for` on a very large server (docs/measurements.md). With an agent of 1.2 or earlier on the
+# client node, use a copy with `reach: crash`.
 schema: ordeal/scenario-1
-title: Grow idle connections until the server crashes
+title: Grow idle connections until the server refuses memory or crashes
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 4s }
 steady-state:
@@ -14,7 +15,7 @@ method:
   - name: ramp
     fault: postgres.connections
     target: { role: client }
-    with: { connections: 60, step: 10, hold: 1s, fill: 200%, reach: crash }
+    with: { connections: 60, step: 10, hold: 1s, fill: 200%, reach: exhaustion }
     for: 90s
 recovery: { timeout: recovery-limit, settle: 4s }
 stop-conditions:

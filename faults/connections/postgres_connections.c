@@ -8,6 +8,9 @@
 
 #include "faults/connections/ramp.h"
 #include "faults/connections/storm_fault.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/fork_failure.h"
 
 _Static_assert((int) RAMP_NUMBERS <= (int) BURDEN_NUMBERS, "the rows do not fit on the board");
 
@@ -18,6 +21,7 @@ enum {
     TIMEOUT_MS = 30000,
     FILL_MS = 600000, /* who takes a large part of a large server's memory is not stuck */
     RETRY_MS = 100,
+    SENTENCE_SIZE = 512,
     SWAPPED_BYTES = 8 << 20,
     ASKED_PERCENT = 80 /* with fewer questions it is another load than the one that was wanted */
 };
@@ -50,8 +54,9 @@ PARAMS(
     DEFAULT(BOOLEAN, phases, "no",
             .help = "after the last step, measure three more times: idle, after SELECT 1, and "
                     "after a catalog join"),
-    OPTIONAL(CHOICE, reach, .choices = "swap|crash",
-             .help = "outcome required for the effect to count as active"),
+    OPTIONAL(CHOICE, reach, .choices = "swap|crash|exhaustion",
+             .help = "outcome required for the effect to count as active; exhaustion: a crash, or "
+                     "memory that the server refuses"),
     OPTIONAL(
         SIZE, available, .minimum = 1, .maximum = INT64_MAX,
         .help = "stop adding steps when MemAvailable on the server's host falls to this value"),
@@ -77,6 +82,7 @@ static struct ramp_plan ramp_of(const struct fault_params *params)
                               .close = (size_t) ((double) most * close),
                               .fill = params->fill.value / 100,
                               .trickle = params->trickle.value,
+                              .until_refused = choice_is(params->reach, "exhaustion"),
                               .question = strcmp(query, "catalog") == 0 ? catalog_query : query,
                               .catalog = params->phases ? catalog_query : NULL};
 }
@@ -238,11 +244,12 @@ static json_t *numbers_json(const struct fault_params *params, const int64_t *nu
     (void) params;
     const int64_t *top = find_row(numbers, RAMP_STEP), *closed = find_row(numbers, RAMP_CLOSED);
 
-    return json_pack("{s:I, s:I, s:I, s:I, s:b, s:o, s:o, s:o, s:o}", "open",
+    return json_pack("{s:I, s:I, s:I, s:I, s:b, s:b, s:o, s:o, s:o, s:o}", "open",
                      (json_int_t) numbers[RAMP_OPEN], "reached", (json_int_t) numbers[RAMP_REACHED],
                      "lost", (json_int_t) numbers[RAMP_LOST_SESSIONS], "failed",
                      (json_int_t) numbers[RAMP_FAILED], "crashed",
-                     numbers[RAMP_STATE] == RAMP_CRASHED, "errors",
+                     numbers[RAMP_STATE] == RAMP_CRASHED, "refused_and_stayed_up",
+                     numbers[RAMP_STATE] == RAMP_REFUSED, "errors",
                      storm_errors_json(&numbers[RAMP_FIRST_ERROR]), "mib_per_connection",
                      each_json(top, find_row(numbers, RAMP_BEFORE)), "mib_given_back",
                      each_json(closed == NULL ? NULL : closed - RAMP_COLUMNS, closed), "steps",
@@ -260,6 +267,7 @@ static const struct {
     [RAMP_FULL] = {EFFECT_PARTIAL, "the server accepts no more connections"},
     [RAMP_LOST] = {EFFECT_PARTIAL, "sessions were lost without evidence of a server crash"},
     [RAMP_CRASHED] = {EFFECT_ACTIVE, "the server crashed"},
+    [RAMP_REFUSED] = {EFFECT_ACTIVE, "allocations refused, server stayed up"},
 };
 
 /* More swap in use than before the first connection; others use a little of it. */
@@ -293,7 +301,10 @@ static bool asks_too_little(const struct fault_params *params, const int64_t *nu
 
 static enum effect effect_of(const struct fault_params *params, const int64_t *numbers)
 {
-    if ((choice_is(params->reach, "crash") && numbers[RAMP_STATE] != RAMP_CRASHED) ||
+    bool crashed = numbers[RAMP_STATE] == RAMP_CRASHED;
+
+    if ((choice_is(params->reach, "crash") && !crashed) ||
+        (ramp_of(params).until_refused && !crashed && numbers[RAMP_STATE] != RAMP_REFUSED) ||
         (choice_is(params->reach, "swap") && !has_swapped(numbers)) ||
         asks_too_little(params, numbers))
         return EFFECT_PARTIAL;
@@ -303,7 +314,7 @@ static enum effect effect_of(const struct fault_params *params, const int64_t *n
 static void describe(const struct fault_params *params, const int64_t *numbers, struct buffer *text)
 {
     const int64_t *top = find_row(numbers, RAMP_STEP), *before = find_row(numbers, RAMP_BEFORE);
-    const char *gap = ";";
+    const char *gap = params->fill.known ? "; inflated by fill," : ";";
 
     buffer_printf(text, "up to %" PRId64 " connections, %s", numbers[RAMP_REACHED],
                   states[numbers[RAMP_STATE]].text);
@@ -347,6 +358,65 @@ static enum status observe(const struct fault_context *context, const struct und
     return storm_fault_observe(&storm_fault, context->params, record, ret_observation, err);
 }
 
+/* --- the result ------------------------------------------------------------------------------ */
+
+/* With `fill`, the memory of a connection is mostly Ordeal's own doing. */
+static void summarize_sessions(const struct fault_outcome *outcome, struct buffer *text)
+{
+    const json_t *each = json_object_get(outcome->numbers, "mib_per_connection");
+    double mib = json_number_value(json_object_get(each, "own"));
+    int64_t reached = json_number(outcome->numbers, "reached", 0);
+
+    buffer_printf(text, "Held %" PRId64 " connection%s", reached, reached == 1 ? "" : "s");
+    if (json_is_number(json_object_get(outcome->params, "fill")))
+        buffer_puts(text, " that Ordeal had inflated with fill");
+    else if (mib > 0)
+        buffer_printf(text, " with %.2f MiB of private memory each", mib);
+}
+
+static void summarize_swapping(const json_t *steps, struct buffer *text)
+{
+    int64_t before = json_number(json_array_get(steps, 0), "swap_used_bytes", -1);
+
+    for (size_t i = 1; before >= 0 && i < json_array_size(steps); i++) {
+        const json_t *step = json_array_get(steps, i);
+
+        if (json_number(step, "swap_used_bytes", -1) - SWAPPED_BYTES >= before) {
+            buffer_printf(text, "; swapping had begun at %" PRId64,
+                          json_number(step, "connections", 0));
+            return;
+        }
+    }
+}
+
+static void summarize_refusals(const json_t *numbers, struct buffer *text)
+{
+    const json_t *errors = json_object_get(numbers, "errors");
+    int64_t refused = json_number(errors, "53200", 0) +
+                      json_number(errors, fork_failure_text(FORK_OUT_OF_MEMORY), 0);
+
+    if (json_number(errors, "53300", 0) > 0)
+        buffer_puts(text, "; the connection slots ran out");
+    if (json_number(errors, fork_failure_text(FORK_FAILED), 0) > 0)
+        buffer_puts(text, "; the server could not fork for more");
+    if (refused > 0)
+        buffer_printf(text, "; the server refused %" PRId64 " allocation%s%s", refused,
+                      refused == 1 ? "" : "s",
+                      json_flag(numbers, "refused_and_stayed_up", false) ? " and stayed up" : "");
+}
+
+static void summarize(struct fault_outcome *outcome)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(SENTENCE_SIZE);
+
+    if (json_number(outcome->numbers, "reached", -1) < 0)
+        return;
+    summarize_sessions(outcome, &text);
+    summarize_swapping(json_object_get(outcome->numbers, "steps"), &text);
+    summarize_refusals(outcome->numbers, &text);
+    outcome->text = arena_strdup(outcome->arena, buffer_text(&text));
+}
+
 static const struct fault_metric totals[] = {
     {"mib_per_connection.available", "host memory per connection", "MiB", 1, .decimals = 2,
      .compared_as = "memory-host"},
@@ -379,8 +449,11 @@ static const struct fault_metric step_columns[] = {
 };
 
 static const char *const shown_params[] = {NULL};
-static const struct fault_metrics metrics = {
-    .params = shown_params, .totals = totals, .series = "steps", .columns = step_columns};
+static const struct fault_metrics metrics = {.params = shown_params,
+                                             .totals = totals,
+                                             .series = "steps",
+                                             .columns = step_columns,
+                                             .summarize = summarize};
 
 static const struct fault_plot plots[] = {
     {"Memory against connections",
@@ -393,7 +466,8 @@ static const struct fault_plot plots[] = {
 
 static unsigned causes(const struct fault_params *params, const json_t *numbers)
 {
-    (void) numbers;
+    if (ramp_of(params).until_refused)
+        return numbers == NULL || json_flag(numbers, "crashed", false) ? CAUSES_OOM_KILL : 0;
     if (choice_is(params->reach, "swap"))
         return CAUSES_SWAPPING;
     return choice_is(params->reach, "crash") ? CAUSES_OOM_KILL : 0;

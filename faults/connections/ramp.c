@@ -8,6 +8,7 @@
 
 #include "faults/connections/memory_watch.h"
 #include "lib/base/clock.h"
+#include "lib/pg/fork_failure.h"
 
 enum {
     TURN_MS = 10,
@@ -88,6 +89,12 @@ static bool has_crashed(const struct climb *climb)
 {
     return climb->restarted || storm_counts(climb->storm)->orphaned > 0 ||
            (climb->watch.server.database->version >= 14 && has_error(climb, "57P02"));
+}
+
+static bool is_refused(const struct climb *climb)
+{
+    return climb->ramp->until_refused &&
+           (has_error(climb, "53200") || has_error(climb, FORK_OUT_OF_MEMORY));
 }
 
 /* There is nothing more to climb: the server is down, or nobody knows where it is. */
@@ -237,6 +244,8 @@ static enum ramp_state step_to(struct climb *climb, size_t sessions)
         turn_and_look(climb, &sight);
         if (is_over(climb))
             return RAMP_LOST;
+        if (is_refused(climb))
+            return RAMP_REFUSED;
         if (counts->open > before) {
             before = counts->open;
             grown_ns = clock_boot_ns();
@@ -270,11 +279,15 @@ static enum ramp_state grow(struct climb *climb)
         enum ramp_state state = step_to(climb, sessions);
         if (state == RAMP_FULL)
             stop_trying(climb);
+        if (state == RAMP_REFUSED)
+            storm_retire(climb->storm);
         if (state == RAMP_LOST)
             return state;
         int64_t available = hold(climb, RAMP_STEP);
         if (is_over(climb))
             return RAMP_LOST;
+        if (is_refused(climb))
+            return RAMP_REFUSED;
         if (state == RAMP_FULL)
             return state;
         if (available <= ramp->available_bytes)
@@ -307,6 +320,27 @@ static void close_some(struct climb *climb)
     storm_resize(climb->storm, open > close ? open - close : 0);
     if (ask_all(climb, climb->ramp->question))
         hold(climb, RAMP_CLOSED);
+}
+
+/*
+ * A crash would have ended all sessions, so a server that refused memory gets it back as well. It
+ * has stayed up if it then still has the checkpointer that it had `before` the first step.
+ */
+static enum ramp_state release(struct climb *climb, const struct server_memory *before)
+{
+    int64_t begun_ns = clock_boot_ns();
+    struct memory_sight sight;
+
+    storm_resize(climb->storm, 0);
+    while (!has_crashed(climb)) {
+        if (!turn_and_look(climb, &sight) || !sight.in || sight.begun_ns < begun_ns ||
+            sight.memory.checkpointer_us <= 0)
+            continue;
+        if (server_memory_shows_crash(before, &sight.memory))
+            break;
+        return sight.memory.checkpointer_us == before->checkpointer_us ? RAMP_REFUSED : RAMP_LOST;
+    }
+    return RAMP_CRASHED;
 }
 
 /*
@@ -380,7 +414,10 @@ int ramp_climb(const struct ramp_plan *ramp, const struct storm_plan *plan,
     hold(&climb, RAMP_BEFORE);
     atomic_store(&numbers[RAMP_SWAP_FIRST], atomic_load(&numbers[RAMP_SWAP_MOST]));
     atomic_store(&numbers[RAMP_STATE], RAMP_GROWS);
+    const struct server_memory before = climb.last;
     enum ramp_state state = grow(&climb);
+    if (is_refused(&climb))
+        stay(&climb, release(&climb, &before));
     if (state != RAMP_LOST && ramp->catalog != NULL)
         do_phases(&climb);
     if (state != RAMP_LOST && ramp->close > 0 && !is_over(&climb))

@@ -23,8 +23,9 @@ struct ramp_plan {
     int64_t hold_ms;         /* after each step */
     int64_t available_bytes; /* the set point; 0: none */
     size_t close;            /* so many leave when the last step is over */
-    double fill;    /* of the server's memory that all hold in the end; 0: what they need */
-    double trickle; /* questions a second, in all, while they are held; 0: none */
+    double fill;        /* of the server's memory that all hold in the end; 0: what they need */
+    double trickle;     /* questions a second, in all, while they are held; 0: none */
+    bool until_refused; /* the first refusal of memory ends it */
     const char *question;
     const char *catalog; /* the last question of those who are all there; NULL: no phases */
 };
@@ -36,7 +37,8 @@ enum ramp_state {
     RAMP_SHORT,
     RAMP_FULL,
     RAMP_LOST, /* most sessions are gone, and nobody knows why */
-    RAMP_CRASHED
+    RAMP_CRASHED,
+    RAMP_REFUSED /* memory was refused, and the same server answered afterwards */
 };
 
 /* What the sessions of a row had done before memory was read. */

@@ -300,6 +300,7 @@ START_TEST(what_was_not_reached_is_partial)
 {
     expect_partial("{'connections': 2, 'step': 2, 'hold': 50, 'reach': 'crash'}");
     expect_partial("{'connections': 2, 'step': 2, 'hold': 50, 'reach': 'swap'}");
+    expect_partial("{'connections': 2, 'step': 2, 'hold': 50, 'reach': 'exhaustion'}");
 }
 END_TEST
 
