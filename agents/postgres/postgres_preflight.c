@@ -16,14 +16,12 @@
 #include "agents/postgres/hidden.h"
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
+#include "agents/postgres/postgres_resources.h"
 #include "agents/postgres/url_server.h"
 #include "faults/common/server_settings.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "lib/os/cgroup.h"
-#include "lib/os/cgroup_values.h"
-#include "lib/os/cores.h"
 #include "lib/pg/pg_guest.h"
 
 #define OWN_SETTINGS "'client_min_messages', 'default_transaction_read_only', 'synchronous_commit'"
@@ -128,30 +126,6 @@ static void add_alter_system(const struct method_call *call, PGconn *connection,
         json_object_set_new(facts, "alter_system_error", json_from_error(&why));
 }
 
-/* The lowest limit of the backend's cgroup and those above it applies. */
-static void add_capacity(pid_t backend, json_t *facts)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct cgroup_memory memory;
-    int64_t limit = INT64_MAX;
-    const char *group;
-
-    json_object_set_new(facts, "cores", json_integer(sysconf(_SC_NPROCESSORS_ONLN)));
-    json_object_set_new(facts, "memory_bytes",
-                        json_integer(sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE)));
-    json_object_set_new(facts, "core_limit", json_real(cores_usable_by(backend)));
-    if (cgroup_of_in(arena, "memory", backend, &group, NULL) != STATUS_OK)
-        return;
-    char *path = arena_strdup(arena, group);
-    for (char *end = path + strlen(path); end != NULL; end = strrchr(path, '/')) {
-        *end = '\0';
-        if (cgroup_memory(path, &memory, NULL) == STATUS_OK && memory.limit_bytes < limit)
-            limit = memory.limit_bytes;
-    }
-    if (limit < INT64_MAX)
-        json_object_set_new(facts, "memory_limit_bytes", json_integer(limit));
-}
-
 /* The settings as they are without what a control session sets for itself. */
 static enum status ask_server(const struct method_call *call, json_t **ret_facts, struct error *err)
 {
@@ -169,7 +143,7 @@ static enum status ask_server(const struct method_call *call, json_t **ret_facts
         json_object_update_new(*ret_facts, size);
     add_alter_system(call, connection, *ret_facts);
     add_archiver(call, connection, *ret_facts);
-    add_capacity(pg_host_pid(call->session->database.data, PQbackendPID(connection)), *ret_facts);
+    postgres_add_resources(connection, call->session->database.data, call->deadline_ns, *ret_facts);
     if (json_flag(*ret_facts, "in_recovery", false))
         TRY(pg_query_text(connection,
                           PQserverVersion(connection) >= 140000
