@@ -39,6 +39,7 @@ struct audit_rule {
     bool preflight;
     bool of_durability;    /* asynchronous replication violates it */
     bool of_failure;       /* `check` is also called when asking for the fact failed */
+    bool described;        /* a certificate shows its values in place of a warning */
     const char *why, *fix; /* sentences; a finding may bring a more exact fix */
     void (*check)(const struct audit *audit);
     /* Optional: false where the topology makes the rule pointless. */
@@ -90,7 +91,8 @@ struct audit {
 };
 
 extern const struct audit_rule cluster_rules[], manager_rules[], server_rules[], host_rules[],
-    rewind_rules[], archive_rules[], url_rules[], consumer_rules[], version_rules[];
+    rewind_rules[], archive_rules[], url_rules[], consumer_rules[], version_rules[],
+    resource_rules[];
 
 void audit_found(const struct audit *audit, const char *format, ...) PRINTF_LIKE(2, 3);
 /* About another node than the fact's, or with another fix than the rule's; NULL keeps either. */

@@ -111,6 +111,38 @@ static void add_recovery_settings(json_t *server, struct values settings)
             json_object_set_new(server, names[i], values_member_json(settings, names[i]));
 }
 
+static void set_integer(json_t *object, const char *key, int64_t value)
+{
+    json_object_set_new(object, key, json_integer(value));
+}
+
+/* Of the values that resource_rules.c reads, only the sysctl is sure to survive a restart. */
+static void add_resources(json_t *server, const struct postgres_preflight_reply *reply)
+{
+    json_t *at_start = json_object();
+
+    if (reply->overcommit != NULL) {
+        json_object_set_new(
+            server, "vm",
+            json_pack("{s:I}", "overcommit_memory", (json_int_t) reply->overcommit->mode));
+        set_integer(at_start, "commit_limit_mib", reply->overcommit->limit_bytes >> 20);
+    }
+    if (reply->memory_bytes.known)
+        set_integer(at_start, "memory_mib", reply->memory_bytes.value >> 20);
+    if (reply->memory_limit_bytes.known)
+        set_integer(at_start, "cgroup_limit_mib", reply->memory_limit_bytes.value >> 20);
+    if (reply->oom != NULL) {
+        set_integer(at_start, "postmaster_oom_score_adj", reply->oom->postmaster);
+        set_integer(at_start, "backend_oom_score_adj", reply->oom->backend);
+    }
+    if (reply->pages != NULL)
+        json_object_set_new(at_start, "huge_pages_status",
+                            json_string(reply->pages->huge ? "on" : "off"));
+    if (reply->multixact != NULL)
+        set_integer(at_start, "multixact_members", reply->multixact->members);
+    json_object_set_new(server, "at_start", at_start);
+}
+
 /* Not the commands for the archive, which may hold passwords, and no setting of a standby. */
 static json_t *server_json(const struct facts *facts, const struct fact *fact)
 {
@@ -141,6 +173,7 @@ static json_t *server_json(const struct facts *facts, const struct fact *fact)
     for (size_t i = 0; i < count; i++)
         json_object_set_new(server, names[i], values_member_json(settings, names[i]));
     add_recovery_settings(server, settings);
+    add_resources(server, REPLY_OF(facts->arena, postgres_preflight, fact->json));
     return server;
 }
 

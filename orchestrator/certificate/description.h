@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What a certificate states of its cluster. A description has nothing that a failover, a rebuild or
- * a reboot changes, and no secret. What could not be read is null.
+ * What a certificate states of its cluster. What a failover, a rebuild or a reboot changes belongs
+ * under a server's `at_start`, which is never compared. A description has no secret. What could not
+ * be read is null.
  *
  * Issued certificates are compared with it: add a new fact under a new key that is always present,
  * and keep the keys and the form of the existing values.

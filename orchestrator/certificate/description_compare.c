@@ -127,6 +127,9 @@ static struct description_changes compare(struct arena *arena, struct values bef
 
     compare_nodes(arena, now, before, "added", changed, skipped);
     compare_nodes(arena, before, now, "removed", changed, skipped);
+    EACH_KEY (name, values_in(before, "nodes"))
+        json_object_set_new(skipped, arena_printf(arena, "nodes.%s.postgresql.at_start", name),
+                            json_true());
     if (!is_within("data_mib", (struct values){skipped}))
         compare_data(before, now, changed, skipped);
     EACH_KEY (path, new) {

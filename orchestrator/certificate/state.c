@@ -240,7 +240,8 @@ static json_t *warnings_json(const struct diagnosis *diagnosis)
         const char *text = audit_joint_text(diagnosis->facts->arena, &diagnosis->findings, finding);
 
         /* the runs report those of the preflight */
-        if (text != NULL && finding->checked && !finding->rule->preflight && !is_of_drives(finding))
+        if (text != NULL && finding->checked && !finding->rule->preflight &&
+            !finding->rule->described && !is_of_drives(finding))
             json_array_append_new(list, json_lossy_string(text));
     }
     return list;

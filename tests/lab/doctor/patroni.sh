@@ -16,7 +16,7 @@ reports() { # EXPRESSION, once every member has read the change
 
 as_it_is() {
     diagnose 0
-    shows 'ids == {"no-watchdog"} and [n["id"] for n in d["notes"]] == ["restart-timeout"]'
+    shows 'ids == {"no-watchdog"} and notes == {"restart-timeout"}'
     shows 'not unchecked("rewind-login")'
     shows 'fault("n1", "patroni.config") == fault("e1", "process.kill") == "works: "'
     expect 0 "$ordeal" doctor -t "$topology"
@@ -25,7 +25,7 @@ as_it_is() {
 
 timeouts() {
     configure primary_start_timeout=10
-    until_ok 20 reports 'ids == {"no-watchdog"} and not d["notes"]'
+    until_ok 20 reports 'ids == {"no-watchdog"} and not notes'
     diagnose 0 "$(edited 's/failover: 45s/failover: 20s/')"
     shows '"with ttl 20" in what("failover-slow") and not found("failover-impossible")'
     diagnose 4 "$(edited 's/failover: 45s/failover: 10s/')"

@@ -10,6 +10,7 @@
 #include "orchestrator/audit/audit.h"
 #include "tests/support/suite.h"
 #include "tests/unit/orchestrator/audit/healthy_cluster.h"
+#include "tests/unit/orchestrator/audit/resource_replies.h"
 #include "topologies/topology_local.h"
 
 static void setup(void)
@@ -558,6 +559,18 @@ static const struct example {
     {"untested-version", "PostgreSQL 19 is newer", .change = newer_server_by_url},
     {"topology-version", "the topology says 18", .change = outdated_topology},
     {"agent-upgrade", "the agent has version 0.0.1", .change = outdated_agent},
+    {"overcommit", "= 1", NULL, STANDBY, FACT_SERVER, OVERCOMMIT(1, 4096), OVERCOMMIT(2, 4096)},
+    {"overcommit", "cgroup", NULL, STANDBY, FACT_SERVER, OVERCOMMIT(2, 4095), OVERCOMMIT(2, null)},
+    {"oom-postmaster", "adj 0", NULL, STANDBY, FACT_SERVER, OOM(0, 0, true), OOM(-1, -1, true)},
+    {"oom-postmaster", "adj 5", NULL, STANDBY, FACT_SERVER, OOM(5, 0, true), OOM(0, 500, true)},
+    {"oom-backends", "adj -9", NULL, STANDBY, FACT_SERVER, OOM(-9, -9, false), OOM(-9, 0, true)},
+    {"oom-backends", "adj -1", NULL, STANDBY, FACT_SERVER, OOM(-1, -1, true), OOM(0, 0, false)},
+    {"page-tables", "26368 MiB", NULL, STANDBY, FACT_SERVER, PAGES(103, false), PAGES(102, false)},
+    {"page-tables", "256000", NULL, STANDBY, FACT_SERVER, PAGES(1000, false), PAGES(1000, true)},
+    {"multixact-members", "25 %", NULL, PRIMARY, FACT_SERVER, MEMBERS(1073741824, 180001),
+     MEMBERS(1073741823, 180001)},
+    {"multixact-members", "50 %", NULL, PRIMARY, FACT_SERVER, MEMBERS(2147483648, 130001),
+     MEMBERS(2147483648, 190000)},
     {"create-privilege", "role app may not create a schema", .change = no_create_privilege},
     {"other-schema", "DROP SCHEMA ordeal_x CASCADE;", .change = other_schema},
     {"unreplicated", "fsync is off", .change = unreplicated},
