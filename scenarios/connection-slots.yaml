@@ -17,6 +17,7 @@ method:
       to: primary
       clients: 100% of max_connections
       rate: 12% of max_connections, at least 25/s
+      retry: 3s # a login that is refused also holds a slot for a moment
     for: 25s
     hold-outage: promise + 10s
     expect: { failover: no, restart: no }

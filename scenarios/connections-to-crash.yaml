@@ -2,8 +2,7 @@
 # Sessions grow until memory runs out. A protected server refuses further memory and stays up. On
 # any other, the kernel kills one backend, and the server terminates all sessions. No acknowledged
 # commit may be lost. `fill` is the only size to set: it must exceed the server's memory plus swap.
-# Raise `for` on a very large server (docs/measurements.md). With an agent of 1.2 or earlier on the
-# client node, use a copy with `reach: crash`.
+# Raise `for` on a very large server (docs/measurements.md).
 schema: ordeal/scenario-1
 title: Grow idle connections until the server refuses memory or crashes
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }

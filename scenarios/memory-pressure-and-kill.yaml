@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # The primary is killed at peak memory pressure. The pressure stays on the node until after the
 # failover, like a leak in another process; under systemd with cgroup v2 it ends with the server.
-# Its effect is therefore also measured before the kill, for 10 seconds after the ramp.
+# Its effect is therefore also measured before the kill.
 schema: ordeal/scenario-1
 title: Kill the primary while it swaps; writes must resume
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
@@ -13,7 +13,7 @@ method:
   - name: squeeze
     fault: memory.pressure
     target: { role: primary }
-    with: { swap-in: 10MiB/s, ramp: 8s }
+    with: { swapped: 25%, ramp: 8s }
     for: 24s
     hold-outage: promise + 10s
     expect: { restart: no }

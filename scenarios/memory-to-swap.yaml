@@ -16,7 +16,8 @@ method:
     with: { swapped: 25%, ramp: 8s }
     without-swap: { until: oom, ramp: 8s }
     for: 30s
-    expect: { failover: no }
+    hold-outage: promise + 10s
+    expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 2s }
 stop-conditions:
   - probe: writes.available

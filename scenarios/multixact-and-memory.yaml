@@ -19,7 +19,7 @@ method:
   - name: squeeze
     fault: memory.pressure
     target: { role: primary }
-    with: { swap-in: 5MiB/s, ramp: 8s }
+    with: { swapped: 25%, ramp: 8s }
     for: 26s
     hold-outage: promise + 10s
     at: contend + 10s

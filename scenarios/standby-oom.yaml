@@ -13,7 +13,7 @@ method:
   - name: squeeze
     fault: memory.pressure
     target: { role: standby }
-    with: { swap-in: 10MiB/s, ramp: 8s }
+    with: { swapped: 25%, ramp: 8s }
     for: 19s
     optional: yes # needs swap
     expect: { failover: no, writes: auto }

@@ -6,7 +6,7 @@
 #include "orchestrator/scenario/step_outlook.h"
 #include "orchestrator/scenario/step_possible.h"
 
-enum { ASK_MS = 30000, SWAP_IN_MIB = 10 };
+enum { ASK_MS = 30000 };
 
 /* An agent that does not know the method, or does not answer, has nothing to add. */
 static bool ask(struct arena *arena, struct cluster *cluster, const struct topology *topology,
@@ -71,20 +71,40 @@ static bool an_agent_rejects(struct arena *arena, const struct ha *ha, const str
     return false;
 }
 
-/* For agents up to 85985b58. A step that is too short to measure a rate stays as it is. */
-static bool fall_back_to_swap_in(struct arena *arena, const struct ha *ha, struct step *step)
+/* What agents up to 85985b58 get instead of a parameter, or of one of its values. */
+static const struct fallback {
+    const char *key, *value, *old_key, *old_value;
+} fallbacks[] = {
+    {"swapped", NULL, "swap-in", "10MiB/s"}, {"reach", "exhaustion", "reach", "crash"}, {0}};
+
+static const struct fallback *fallback_for(struct values params)
 {
-    if (json_object_get(step->params, "swapped") == NULL || !an_agent_rejects(arena, ha, step))
-        return false;
+    for (const struct fallback *each = fallbacks; each->key != NULL; each++)
+        if (each->value != NULL ? choice_is(values_text(params, each->key), each->value)
+                                : values_has(params, each->key))
+            return each;
+    return NULL;
+}
+
+/* Returns the one that was applied. A step that is too short for it stays as it is. */
+static const struct fallback *fall_back(struct arena *arena, const struct ha *ha, struct step *step)
+{
+    const struct fallback *fallback = fallback_for((struct values){step->params});
+    json_t *value = NULL;
+
+    if (fallback == NULL || !an_agent_rejects(arena, ha, step) ||
+        param_parse(param_find(step->fault->params, fallback->old_key), fallback->old_value, &value,
+                    NULL) != STATUS_OK)
+        return NULL;
     json_t *params = json_own(arena, json_deep_copy(step->params));
-    json_object_del(params, "swapped");
-    json_object_set_new(params, "swap-in", json_integer(SWAP_IN_MIB << 20));
+    json_object_del(params, fallback->key);
+    json_object_set_new(params, fallback->old_key, value);
     if (fault_validate(step->fault, params, NULL) != STATUS_OK ||
         fault_check_settled(step->fault, params, step->hold_ms, NULL) != STATUS_OK)
-        return false;
+        return NULL;
     step->params = params;
     step->settle_ms = fault_settle_ms(step->fault, params);
-    return true;
+    return fallback;
 }
 
 const char *outlook_ask_hosts(struct arena *arena, struct ha *ha, struct scenario *scenario)
@@ -97,7 +117,7 @@ const char *outlook_ask_hosts(struct arena *arena, struct ha *ha, struct scenari
          step++) {
         if (step->kind != STEP_FAULT)
             continue;
-        bool fell_back = fall_back_to_swap_in(arena, ha, step);
+        const struct fallback *fallback = fall_back(arena, ha, step);
         if (scenario->where_possible)
             step->lack = step_obstacle(arena, ha, step);
         if (step->fault->forecast != NULL && ask(arena, cluster, topology, step) &&
@@ -106,11 +126,12 @@ const char *outlook_ask_hosts(struct arena *arena, struct ha *ha, struct scenari
             step->shares = NULL;
             step->expect = (struct run_expect){.failover = FAILOVER_ANY, .writes = WRITES_ANY};
             ask(arena, cluster, topology, step);
-        } else if (fell_back) {
+        } else if (fallback != NULL) {
             warning = arena_printf(arena,
-                                   "step %s uses `swap-in: %dMiB/s`, because an agent is too old "
-                                   "for `swapped`; run `ordeal deploy` to upgrade the agents",
-                                   step->name, SWAP_IN_MIB);
+                                   "step %s uses `%s: %s`, because an agent is too old "
+                                   "for `%s`; run `ordeal deploy` to upgrade the agents",
+                                   step->name, fallback->old_key, fallback->old_value,
+                                   fallback->value != NULL ? fallback->value : fallback->key);
         }
     }
     return warning;

@@ -20,7 +20,7 @@ unsigned outlook_impact(const struct step *step);
 /*
  * Asks the hosts what each step of a resolved scenario would do there. If its target lacks the swap
  * that a step needs, the step gets its parameters `without-swap`, and expects nothing. If an agent
- * is too old for the set point `swapped`, the step gets `swap-in`. Returns a warning that says so,
+ * is too old for a parameter that has an older form, it gets that. Returns a warning that says so,
  * or NULL.
  */
 const char *outlook_ask_hosts(struct arena *arena, struct ha *ha, struct scenario *scenario);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
-/* Which parameters a ramp into swap gets, by the age of the agents and the swap of the host. */
+/* Which parameters a ramp of memory gets, by the age of the agents and the swap of the host. */
 #include "tests/support/sim/sim_run.h"
 
 static void prepare(void)
@@ -57,5 +57,16 @@ START_TEST(without_swap_applies_to_agents_of_any_age)
 }
 END_TEST
 
+START_TEST(an_old_agent_ramps_connections_to_a_crash)
+{
+    sim_prepare("", "method: [{ fault: postgres.connections, target: client, for: 60s,\n"
+                    "  with: { connections: 9, fill: 200%, reach: exhaustion } }]\n");
+    SIM_RULE(.method = "fault.supported", .params = "{'params':{'reach':'exhaustion'}}",
+             .status = STATUS_INVALID);
+    ASSERT_RUN(EXIT_PASS, "uses `reach: crash`, because an agent is too old");
+    ASSERT_EVENTS(1, "fault.inject", "{'params':{'reach':'crash'}}");
+}
+END_TEST
+
 TEST_MAIN("swap", 60, NULL, sim_remove, current_agents_get_swapped, an_old_agent_means_swap_in,
-          without_swap_applies_to_agents_of_any_age)
+          without_swap_applies_to_agents_of_any_age, an_old_agent_ramps_connections_to_a_crash)
