@@ -56,9 +56,9 @@ static void put_outage_and_loss(const struct sheet *sheet)
     }
     put_figure(sheet->out, "Longest outage (RTO)",
                rto_text(sheet->arena, longest != NULL ? longest->rto : NULL),
-               longest != NULL ? arena_printf(sheet->arena, "%s, %s", longest->name,
-                                              load_level_text(certified_load(longest)))
-                               : "not measured");
+               longest != NULL
+                   ? arena_printf(sheet->arena, "%s, %s", longest->name, activity_text(longest))
+                   : "not measured");
     if (longest != NULL && longest->service != NULL)
         put_figure(sheet->out, "Normal service", service_text(sheet->arena, longest->service),
                    "after that outage");

@@ -31,6 +31,13 @@ const char *service_text(struct arena *arena, const struct service_figures *serv
     return "not seen";
 }
 
+const char *activity_text(const struct certified_scenario *scenario)
+{
+    return scenario->stresses.count > 0 && certified_load(scenario) == LEVEL_NEARLY_IDLE
+               ? "under stress"
+               : load_level_text(certified_load(scenario));
+}
+
 const char *loss_text(struct arena *arena, const struct certified_loss *loss)
 {
     if (loss == NULL)
@@ -110,7 +117,7 @@ static void put_summary(const struct certificate *certificate, bool scenarios, s
                           terminal_plain(arena_strdup(arena, scenario->name)),
                           test_verdict_words[scenario->verdict], rto_text(arena, scenario->rto),
                           service_text(arena, scenario->service), loss_text(arena, scenario->rpo),
-                          scenario->rto != NULL ? load_level_text(certified_load(scenario)) : "-");
+                          scenario->rto != NULL ? activity_text(scenario) : "-");
             EACH (stress, scenario->stresses)
                 put_indented(out, INDENT, "", stress->text);
             if (scenario->verdict == TEST_FAIL &&

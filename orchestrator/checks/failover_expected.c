@@ -227,12 +227,37 @@ static bool forbids_restarts(const struct record *record)
     return false;
 }
 
+/* If all its processes are killed at once, none reports a crash; only its start time changes. */
+static void judge_silent_restart(struct failover *f)
+{
+    const struct event_member *first = NULL;
+
+    EACH (fault, *f->faults)
+        if (step_expects(f->record, fault->step).restart != RESTART_NO)
+            return;
+    RECORD_EACH (f->record, member, member) {
+        if (member->role != MEMBER_PRIMARY || member->started == NULL)
+            continue;
+        if (first == NULL ||
+            record_time(f->record, &member->head).value < injections_first(f->faults)->f0_ns)
+            first = member;
+        if (strcmp(member->node, first->node) == 0 &&
+            strcmp(member->started, first->started) != 0) {
+            reasons_add(&f->wrong, "the primary %s restarted under %s", member->node,
+                        injections_first(f->faults)->fault);
+            return;
+        }
+    }
+}
+
 void failover_judge_crashes(struct failover *f, struct analysis *analysis)
 {
     if (!forbids_restarts(f->record) || failover_unplaced_faults(f) > 0 ||
         failover_has_fault_of_unknown_effect(f))
         return;
     const struct crashes crashes = crashes_find(analysis);
+    if (crashes.count == 0 && f->faults->count > 0 && !f->history->by_server)
+        judge_silent_restart(f);
     EACH (crash, crashes) {
         const struct injected *fault = crash_cause(analysis, crash);
 

@@ -120,7 +120,24 @@ START_TEST(a_stalled_client_blames_no_server)
 }
 END_TEST
 
+START_TEST(a_restart_fails_only_where_it_is_forbidden)
+{
+    run_free(run);
+    for (int forbidden = 0; forbidden < 2; forbidden++) {
+        run = run_standard(
+            &(struct run_plan){.no_failover = true,
+                               .expect = json_pack("{s:s*}", "restart", forbidden ? "no" : NULL)});
+        for (int second = 4; second <= 8; second += 4)
+            run_event_in_time(run, INT64_C(1000) * second, "member",
+                              json_pack("{s:s, s:s, s:i, s:o}", "node", "n1", "role", "primary",
+                                        "timeline", 1, "started", json_sprintf("%d", second)));
+        expect_verdict(run, "failover-time", NULL, forbidden ? VERDICT_FAIL : VERDICT_PASS,
+                       forbidden ? "the primary n1 restarted under" : NULL);
+    }
+}
+END_TEST
+
 TEST_MAIN("promised service", 60, setup, NULL, a_slow_successor_fails_the_promise,
           the_same_successor_keeps_a_lower_promise, without_a_promise_it_warns, the_time_decides,
           a_relapse_counts, a_short_run_proves_nothing, the_promised_p99_replaces_the_baselines,
-          a_stalled_client_blames_no_server)
+          a_stalled_client_blames_no_server, a_restart_fails_only_where_it_is_forbidden)
