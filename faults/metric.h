@@ -21,6 +21,7 @@ struct fault_metric {
     int decimals;
     bool zero_is_unknown;
     bool higher_is_better;
+    bool unlisted; /* mostly the fault's own doing, so no table of a run shows it */
 };
 
 /* What a stress did to the server. Its numbers may come from an agent of any release. */

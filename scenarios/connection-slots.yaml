@@ -16,9 +16,9 @@ method:
       kind: hold
       to: primary
       clients: 100% of max_connections
-      rate: 12% of max_connections, at least 25/s
+      rate: 10 x cores, at most 50 x client_cores, at least 25/s
       retry: 3s # a login that is refused also holds a slot for a moment
-    for: 25s
+    for: build-up + 15s
     hold-outage: promise + 10s
     expect: { failover: no, restart: no }
 recovery: { timeout: recovery-limit, settle: 3s }

@@ -13,6 +13,7 @@ method:
     fault: postgres.connect-storm
     target: { role: client }
     with:
+      rate: 50 x cores, at most 100 x client_cores, at least 50/s
       clients: 10 x cores, at most 40, at most 70% of free_connections, at least 10
     for: promise + 8s
     hold-outage: promise + 10s
@@ -33,5 +34,4 @@ checks:
   recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}
-  throughput: {}
-  admin-access: {}
+  admin-access: { max: 10s } # the superuser waits in the same queue as all other clients

@@ -7,10 +7,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "faults/connections/server_watch.h"
 #include "faults/connections/storm_fault.h"
 #include "faults/connections/storm_process.h"
 #include "faults/connections/storm_summary.h"
+#include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
+#include "lib/pg/pg.h"
 
 enum {
     CLIENTS = 20,
@@ -222,6 +226,7 @@ static json_t *numbers_json(const struct fault_params *params, const int64_t *nu
         json_object_set_new(json, "proxy_full", json_true());
     if (numbers[STORM_UNPOOLED] != 0)
         json_object_set_new(json, "unpooled", json_true());
+    json_object_set_new(json, "fastest_us", json_integer(numbers[STORM_FASTEST_US]));
     json_object_update_new(json, more);
     if (pg_url_inherited() == NULL)
         json_object_update_new(json, logins_json(numbers));
@@ -339,10 +344,45 @@ static const struct storm_fault storm_fault = {
     .numbers = numbers_json,
 };
 
+/* Such a limit refuses logins with the same SQLSTATE as a full server, and leaves slots free. */
+static enum status check_connection_limit(const struct fault_context *context, size_t clients,
+                                          struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct server_watch watch = {.database = context->database,
+                                 .name = context->database->workload.database};
+    struct server_look look;
+    OWNED_PG PGconn *connection = server_enter(&watch, context->deadline_ns, &look);
+    char limit[16] = "";
+
+    if (connection == NULL)
+        return STATUS_OK; /* the injection reports a missing primary */
+    TRY(pg_query_text(
+        connection,
+        arena_printf(
+            arena,
+            "SELECT coalesce(min(most)::text, '') FROM pg_roles, pg_database,"
+            " unnest(ARRAY[rolconnlimit, datconnlimit]) AS most WHERE rolname = %s AND NOT rolsuper"
+            " AND datname = current_database() AND most >= 0 AND most < %zu",
+            quote_literal(arena, context->database->workload.user), clients),
+        context->deadline_ns, limit, sizeof limit, err));
+    if (limit[0] == '\0')
+        return STATUS_OK;
+    error_set(
+        err, STATUS_UNSUPPORTED,
+        "the workload's role or database has a CONNECTION LIMIT of %s, so it cannot take %zu slots",
+        limit, clients);
+    error_hint(err, "Remove that limit, or use fewer clients.");
+    return STATUS_UNSUPPORTED;
+}
+
 static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    return storm_fault_supported(&storm_fault, context, params, route_of(params), err);
+    TRY(storm_fault_supported(&storm_fault, context, params, route_of(params), err));
+    return route_of(params).direct && kind_of(params) == STORM_HOLD
+               ? check_connection_limit(context, clients_of(params), err)
+               : STATUS_OK;
 }
 
 static enum status inject(const struct fault_context *context, const struct undo_record *record,

@@ -448,7 +448,7 @@ static const struct fault_metric step_columns[] = {
     {0},
 };
 
-static const char *const shown_params[] = {NULL};
+static const char *const shown_params[] = {"fill", NULL};
 static const struct fault_metrics metrics = {.params = shown_params,
                                              .totals = totals,
                                              .series = "steps",

@@ -323,7 +323,7 @@ static void publish_latency(const struct storm_counts *counts, _Atomic int64_t *
     static const struct {
         enum storm_number number;
         double percent;
-    } shown[] = {{STORM_P50_US, 50}, {STORM_P90_US, 90}, {STORM_P99_US, 99}};
+    } shown[] = {{STORM_FASTEST_US, 0}, {STORM_P50_US, 50}, {STORM_P90_US, 90}, {STORM_P99_US, 99}};
 
     for (size_t i = 0; i < sizeof shown / sizeof shown[0]; i++)
         atomic_store(&numbers[shown[i].number],

@@ -55,6 +55,7 @@ enum storm_number {
     /* 1: logins at the endpoint's address do not reach the server, while direct ones succeed */
     STORM_PROXY_FULL = STORM_FIRST_ERROR + STORM_ERROR_NUMBERS,
     STORM_UNPOOLED, /* 1: the server has started a backend for each login */
+    STORM_FASTEST_US,
     STORM_NUMBERS
 };
 

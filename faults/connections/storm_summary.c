@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/connections/storm_summary.h"
 
-#include <inttypes.h>
+#include <math.h>
 #include <string.h>
 
 #include "faults/connections/storm_fault.h"
@@ -18,17 +18,18 @@ static double real(const json_t *object, const char *key)
 static const char *client_limit(const struct fault_outcome *outcome, double rate)
 {
     double clients = real(outcome->params, "clients");
+    double login_ms = fmax((double) outcome->login_ms, real(outcome->numbers, "fastest_us") / 1000);
 
     if (real(outcome->numbers, "client_starved") > 0)
         return "Ordeal's client ran out of ports or files";
     if (!outcome->active && real(outcome->numbers, "done") > 0 &&
         !json_flag(outcome->params, "saturate", false))
         return "Ordeal's client lacked CPU time";
-    if (!outcome->cpu_saturated && clients > 0 &&
-        rate * (double) outcome->login_ms / 1000 >= clients)
+    if (!outcome->cpu_saturated && storm_configured_limit(outcome->numbers) == NULL &&
+        clients > 0 && rate * login_ms / 1000 >= clients)
         return arena_printf(outcome->arena,
-                            "Ordeal's %.0f clients are too few for logins of %" PRId64 " ms",
-                            clients, outcome->login_ms);
+                            "Ordeal's %.0f clients are too few for logins of %.0f ms", clients,
+                            login_ms);
     return NULL;
 }
 
@@ -57,11 +58,12 @@ static void summarize_logins(struct fault_outcome *outcome)
            failed = real(outcome->numbers, "failed");
     bool missed = 100 * served < SERVED_PERCENT * rate;
     const char *client = missed || rate <= 0 ? client_limit(outcome, rate) : NULL;
-    const char *cause = client != NULL ? client : server_limit(outcome);
+    const char *cause =
+        client == NULL && (missed || rate <= 0 || failed > 0) ? server_limit(outcome) : client;
     const char *text = rate > 0 ? arena_printf(arena, "Served %.0f of %.0f logins/s", served, rate)
                                 : arena_printf(arena, "Served %.0f logins/s", served);
 
-    if (served > 0 && client == NULL)
+    if (median_ms > 0 && client == NULL)
         text = median_ms < 1000 ? arena_printf(arena, "%s, median %.1f ms", text, median_ms)
                                 : arena_printf(arena, "%s, median %.1f s", text, median_ms / 1000);
     if (failed > 0)
@@ -102,7 +104,7 @@ static void summarize_sessions(struct fault_outcome *outcome)
 
 void storm_summarize(struct fault_outcome *outcome)
 {
-    if (real(outcome->numbers, "started") <= 0)
+    if (json_object_get(outcome->numbers, "connections_per_second") == NULL)
         return;
     if (strcmp(json_text(outcome->params, "kind", "reconnect"), "reconnect") == 0)
         summarize_logins(outcome);

@@ -11,16 +11,13 @@ static double number(const struct fault_outcome *outcome, const char *key)
     return json_number_value(json_object_get(outcome->numbers, key));
 }
 
-static const char *advice(const struct fault_outcome *outcome, bool offsets, bool members)
+/* Of the caches that have overflowed; NULL if none has. */
+static const char *settings_of(double offset_reads, double member_reads)
 {
-    return arena_printf(
-        outcome->arena,
-        "the rate of row locks halved while the MultiXact caches overflowed: %s %s%s%s",
-        outcome->version >= SIZED_CACHES
-            ? "raise"
-            : "their size is fixed in this version, but from PostgreSQL 17 on you can raise",
-        offsets ? "multixact_offset_buffers" : "", offsets && members ? " and " : "",
-        members ? "multixact_member_buffers" : "");
+    if (offset_reads < OVERFLOW_READS)
+        return member_reads < OVERFLOW_READS ? NULL : "multixact_member_buffers";
+    return member_reads < OVERFLOW_READS ? "multixact_offset_buffers"
+                                         : "multixact_offset_buffers and multixact_member_buffers";
 }
 
 void multixact_summarize(struct fault_outcome *outcome)
@@ -30,7 +27,8 @@ void multixact_summarize(struct fault_outcome *outcome)
            late = number(outcome, "late_locks_per_second");
     double offsets = number(outcome, "offset_reads_per_second"),
            members = number(outcome, "member_reads_per_second");
-    bool overflowed = offsets >= OVERFLOW_READS || members >= OVERFLOW_READS;
+    const char *settings = settings_of(offsets, members);
+    bool sized = outcome->version >= SIZED_CACHES;
 
     if (number(outcome, "multixacts_per_second") <= 0)
         return;
@@ -38,14 +36,16 @@ void multixact_summarize(struct fault_outcome *outcome)
         early > 0
             ? arena_printf(arena, "Row locks went from %.0f/s to %.0f/s", early, late)
             : arena_printf(arena, "Took %.0f row locks/s", number(outcome, "locks_per_second"));
-    if (overflowed)
-        outcome->text =
-            arena_printf(arena, "%s; the MultiXact caches overflowed, with %.0f page reads/s",
-                         locks, offsets + members);
+    if (settings != NULL)
+        outcome->text = arena_printf(
+            arena, "%s; the MultiXact caches%s overflowed, with %.0f page reads/s", locks,
+            sized ? arena_printf(arena, " (%s)", settings) : "", offsets + members);
     else if (number(outcome, "hit_percent") > 0)
         outcome->text = arena_printf(arena, "%s; the MultiXact caches held", locks);
     else /* the statistics were not readable */
         outcome->text = locks;
-    if (overflowed && late < early / 2 && number(outcome, "lost") <= 0)
-        outcome->warning = advice(outcome, offsets >= OVERFLOW_READS, members >= OVERFLOW_READS);
+    if (settings != NULL && late < early / 2 && number(outcome, "lost") <= 0)
+        outcome->warning =
+            arena_printf(arena, "%s %s: the rate of row locks halved while the caches overflowed",
+                         sized ? "raise" : "PostgreSQL 17 lets you raise", settings);
 }

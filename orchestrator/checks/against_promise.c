@@ -69,7 +69,9 @@ static void judge_stated_load(const struct record *record, const struct service_
 
     if (load == NULL)
         reasons_add(findings->doubtful, "the return of the stated load was not recorded");
-    else if (load->stopped != NULL)
+    else if (load->stopped != NULL && RECORD_FIRST(record, step_waited) == NULL)
+        reasons_add(findings->doubtful, "the stated load could not return: %s", load->stopped);
+    else if (load->stopped != NULL) /* the guard is expected to end a wait for a backlog */
         check_unjudged(findings->result, "the return of the stated load: %s", load->stopped);
     else if (load->shortfall != NULL)
         reasons_add(load->ms > within_ms && !client_stalled ? findings->missed : findings->doubtful,

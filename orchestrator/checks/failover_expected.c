@@ -231,12 +231,14 @@ static bool forbids_restarts(const struct record *record)
 static void judge_silent_restart(struct failover *f)
 {
     const struct event_member *first = NULL;
+    int64_t until_ns = INT64_MAX;
 
     EACH (fault, *f->faults)
-        if (step_expects(f->record, fault->step).restart != RESTART_NO)
-            return;
+        if (step_expects(f->record, fault->step).restart != RESTART_NO && fault->f0_ns < until_ns)
+            until_ns = fault->f0_ns;
     RECORD_EACH (f->record, member, member) {
-        if (member->role != MEMBER_PRIMARY || member->started == NULL)
+        if (member->role != MEMBER_PRIMARY || member->started == NULL ||
+            record_time(f->record, &member->head).value >= until_ns)
             continue;
         if (first == NULL ||
             record_time(f->record, &member->head).value < injections_first(f->faults)->f0_ns)

@@ -55,6 +55,28 @@ static bool lasted_until_undo(const struct incident *incident)
            gap->begin_ns < fault->held_ns && gap->end_ns >= fault->held_ns;
 }
 
+static bool outlasted_stress(const struct failover *f, const struct incident *incident)
+{
+    const struct run_step *step =
+        lasted_until_undo(incident) ? step_named(f->record, incident->fault->step) : NULL;
+
+    return step != NULL && step->hold_outage_ms.known;
+}
+
+/* The stress was to stay during an outage, but was undone in one before its time. */
+static bool was_cut_short(const struct failover *f, const struct incident *incident)
+{
+    enum { STOPPED_MS = 3000 };
+    const struct injected *fault = incident->fault;
+
+    if (!outlasted_stress(f, incident))
+        return false;
+    double stopped_ms = in_ms(fault->held_ns - incident->gap.begin_ns);
+    return stopped_ms >= STOPPED_MS &&
+           stopped_ms + STOPPED_MS <
+               (double) step_named(f->record, fault->step)->hold_outage_ms.value;
+}
+
 static bool hung_until_undo(const struct failover *f, const struct incident *incident)
 {
     const struct injected *fault = incident->fault;
@@ -77,9 +99,7 @@ static const char *cause_text(const struct failover *f, const struct incident *i
     if (hung_until_undo(f, incident))
         return ": there was no failover, and only Ordeal's undo ended the outage "
                "(see docs/how-to/survive-a-hung-drive.md)";
-    const struct run_step *step =
-        lasted_until_undo(incident) ? step_named(f->record, incident->fault->step) : NULL;
-    if (step != NULL && step->hold_outage_ms.known)
+    if (outlasted_stress(f, incident))
         text = arena_printf(f->arena, "%s; nothing was committed until Ordeal ended %s", text,
                             incident->fault->fault);
     if (phases == NULL || phases->largest == OUTAGE_UNATTRIBUTED)
@@ -138,6 +158,11 @@ static void judge_bound(struct failover *f, const struct incident *incident)
         reasons_add(&f->wrong, "%.3f s \u00b1 %.3f s exceeds the limit%s", in_ms(value_ns) / 1000,
                     interval_error(range, (double) value_ns) / NS_PER_SECOND,
                     cause_text(f, incident));
+    else if (f->max_ns != 0 && was_cut_short(f, incident))
+        reasons_add(&f->doubtful,
+                    "commits had stopped when %s was undone; its node's policy must allow the sum "
+                    "of `for` and `hold-outage`",
+                    incident->fault->fault);
     else if (incident->gap.open)
         reasons_add(&f->doubtful, "writes did not resume in the remaining %.3f s of load%s",
                     in_ms(failover_length_ns(incident)) / 1000, cause_text(f, incident));

@@ -86,8 +86,7 @@ static bool was_asked(const struct scenario *asked, const struct step *step)
 {
     for (size_t i = 0; i < asked->step_count; i++)
         if (strcmp(asked->steps[i].name, step->name) == 0)
-            return asked->steps[i].hold_ms >= step->hold_ms &&
-                   asked->steps[i].outage_ms >= step->outage_ms;
+            return asked->steps[i].hold_ms >= step->hold_ms;
     return false;
 }
 
@@ -102,6 +101,28 @@ static void ask_additions(struct engine *engine, const struct scenario *asked)
     if (longer.step_count > 0)
         owners_ask(engine->arena, engine->cluster, engine->topology, &longer,
                    preflight_not_permitted, engine);
+}
+
+static void on_outage_refused(void *argument, const struct owner_refusal *refusal)
+{
+    struct step *step = argument;
+
+    step->outage_refused |= refusal->step != NULL;
+}
+
+/* Such a step still runs. The evaluation notices if its undo has ended an outage. */
+static void ask_outages(struct engine *engine, struct scenario *scenario)
+{
+    for (struct step *step = scenario->steps; step < scenario->steps + scenario->step_count;
+         step++) {
+        struct step longer = *step;
+
+        longer.hold_ms += step->outage_ms;
+        if (step->outage_ms > 0)
+            owners_ask(engine->arena, engine->cluster, engine->topology,
+                       &(struct scenario){.step_count = 1, .steps = &longer}, on_outage_refused,
+                       step);
+    }
 }
 
 /* Each database node that such a step may hit is asked as if the step rebooted it. */
@@ -205,6 +226,7 @@ enum status fit_settings(struct engine *engine, struct error *err)
     refuse_lacks(engine);
     engine->preflight.refused_lack = engine->preflight.refusals > 0;
     ask_additions(engine, before);
+    ask_outages(engine, scenario);
     ask_resets(engine);
     refuse_missing_daemons(engine);
     return preflight_outcome(engine, err);

@@ -143,7 +143,8 @@ static void put_table(const struct table *table)
     for (const char *const *name = metrics->params; name != NULL && *name != NULL; name++)
         put_param(table, *name);
     for (const struct fault_metric *metric = metrics->totals; metric->key != NULL; metric++)
-        put_metric(table, metric);
+        if (!metric->unlisted)
+            put_metric(table, metric);
     EACH (injected, *table)
         text_fault_errors(text, *injected);
     EACH (injected, *table)

@@ -22,7 +22,7 @@ static json_t *permits_request(struct arena *arena, const char *run,
             continue;
         *steps++ = step;
         LIST_ADD(arena, request.faults, .fault = step->fault->name, .params = {step->params},
-                 .hold_ms = KNOWN(step->hold_ms + step->outage_ms));
+                 .hold_ms = KNOWN(step->hold_ms));
     }
     return JSON_FROM(node_permits_request, &request);
 }

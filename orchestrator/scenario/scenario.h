@@ -64,6 +64,7 @@ struct step {
     struct limit_use length; /* of either */
     int64_t outage_ms;       /* hold-outage: at most so much longer, while commits have stopped */
     struct limit_use outage;
+    bool outage_refused;     /* by a policy, which allows only `for` */
     bool until_failover;     /* hold_ms is the longest hold */
     bool until_healthy;      /* pause_ms is the longest pause */
     struct probe_use wait;   /* with a probe: likewise */

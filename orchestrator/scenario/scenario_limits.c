@@ -19,9 +19,9 @@ enum {
 enum { MINUTE_MS = 60000, CHECKPOINT_LEAST_MS = 30 * MINUTE_MS };
 enum { LEAST_WAL_RATE = 1 << 20, USUAL_WAL_RATE = 16 << 20 }; /* where none is stated */
 
-static const char *const names[] = {
-    "promise",   "failover-limit", "recovery-limit",   "manager-cycle",
-    "boot-time", "staleness",      "checkpoint-limit", NULL};
+static const char *const names[] = {"promise",          "failover-limit", "recovery-limit",
+                                    "manager-cycle",    "boot-time",      "staleness",
+                                    "checkpoint-limit", "build-up",       NULL};
 
 static int64_t failover_ms(const struct topology *topology, const struct ha_settings *settings,
                            int64_t promise_ms)
@@ -86,7 +86,8 @@ int64_t limit_ms(const struct limits *limits, struct limit_use use, int64_t writ
                               [LIMIT_CYCLE] = limits->cycle_ms,
                               [LIMIT_BOOT] = limits->boot_ms,
                               [LIMIT_STALENESS] = limits->staleness_ms,
-                              [LIMIT_CHECKPOINT] = limits->checkpoint_ms};
+                              [LIMIT_CHECKPOINT] = limits->checkpoint_ms,
+                              [LIMIT_BUILD_UP] = 0};
 
     return use.name == LIMIT_NONE ? written_ms : values[use.name] + use.plus_ms;
 }
@@ -104,8 +105,8 @@ static enum status parse_named(struct arena *arena, const char *text, struct lim
     if (use->name == LIMIT_NONE)
         return error_set(err, STATUS_INVALID,
                          "%s is neither a duration such as 30s nor one of promise, "
-                         "failover-limit, recovery-limit, manager-cycle, boot-time, staleness "
-                         "and checkpoint-limit",
+                         "failover-limit, recovery-limit, manager-cycle, boot-time, staleness, "
+                         "checkpoint-limit and build-up",
                          name);
     rest += strspn(rest, " ");
     if (*rest == '\0')

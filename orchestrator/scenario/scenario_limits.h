@@ -21,7 +21,8 @@ enum limit_name {
     LIMIT_CYCLE,
     LIMIT_BOOT,
     LIMIT_STALENESS,
-    LIMIT_CHECKPOINT
+    LIMIT_CHECKPOINT,
+    LIMIT_BUILD_UP /* scenario_hold_ms() adds the fault's own time */
 };
 
 struct limits {

@@ -131,6 +131,8 @@ int64_t scenario_hold_ms(const struct step *step, const struct limits *limits)
 {
     int64_t hold_ms = limit_ms(limits, step->length, step->hold_ms);
 
+    if (step->length.name == LIMIT_BUILD_UP)
+        return step->settle_ms + MAX(hold_ms, SETTLED_MS);
     if (step->until_failover && hold_ms < step->settle_ms + SETTLED_MS)
         return step->settle_ms + SETTLED_MS;
     return hold_ms;
@@ -194,6 +196,20 @@ enum status scenario_resolve_sizes(struct arena *arena, const struct limits *lim
     return scenario_validate_fault(step, limits, err);
 }
 
+/* A scenario that runs only where possible must not exhaust the host with idle sessions. */
+static const char *memory_lack(struct arena *arena, const struct capacity *capacity,
+                               const struct step *step)
+{
+    enum { SESSION_MIB = 2 };
+    double clients = values_real((struct values){step->params}, "clients").value;
+    double room = capacity->of[SHARE_MEMORY].value - capacity->of[SHARE_SHARED_BUFFERS].value;
+
+    if (!values_has((struct values){step->shares}, "clients") ||
+        !capacity->of[SHARE_MEMORY].known || clients * SESSION_MIB * 0x1p20 <= room)
+        return NULL;
+    return arena_printf(arena, "%.0f sessions could exhaust the primary's memory", clients);
+}
+
 /* ---- all of it ---- */
 
 struct scenario *scenario_resolve(struct arena *arena, const struct scenario *written,
@@ -233,6 +249,8 @@ struct scenario *scenario_resolve_for(struct arena *arena, const struct scenario
         if (capacity != NULL && (step->shares != NULL || step->ramp.of != NULL) &&
             scenario_resolve_sizes(arena, &limits, capacity, step, &why) != STATUS_OK)
             step->lack = error_with_hint(arena, &why);
+        if (capacity != NULL && scenario->where_possible && step->lack == NULL)
+            step->lack = memory_lack(arena, capacity, step);
     }
     for (size_t i = 0; i < scenario->stop_count; i++) {
         struct probe_use *use = &scenario->stops[i];

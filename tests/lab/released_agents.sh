@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 150 s
+# takes: 250 s
 # limit: 2400 s
 # Today's orchestrator with the agents of each release, which are built from the history.
 #
@@ -42,6 +42,10 @@ for commit in ${2-${releases[*]}}; do
         expect 2 run disaster
         says 'last usable copy of the data, and the trial restore failed'
         says_to_upgrade disaster
+    fi
+    if [ "$commit" = 85985b58 ]; then
+        expect 0 run memory-to-swap
+        says 'uses .swap-in: 10MiB/s., because an agent is too old'
     fi
     expect 0 "$ordeal" lab down --name "$lab"
     rm -r "$work"/run-*

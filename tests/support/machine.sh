@@ -13,8 +13,7 @@ machine_up() {
     staging snapshot pg-03 >"$work/before"
 }
 
-# Emulation is slow: the topology gets a longer promise, and the ramp a set point below the 5 MiB/s
-# that the machine can swap. Ordeal lowers the write rate by itself.
+# Emulation is slow: the topology gets a longer promise. Ordeal lowers the write rate by itself.
 machine_deploy() {
     init_site
     sed -i -E 's/^( *failover:).*/\1 90s/; s/roles: \[client/roles: [power, client/' "$root/runner/site/topology.yaml"

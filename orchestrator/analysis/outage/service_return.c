@@ -92,6 +92,8 @@ static struct service_return measure(const struct record *record, const struct o
     const struct normal_service limits =
         brownout_limits(record, found.usual_rate, service_usual_p99_ns(outage, &baseline));
     found.rate = longest_time(outage, &quiet, (struct normal_service){limits.rate, INT64_MAX});
+    if (too_short != NULL && !found.rate.seen) /* the cluster may never have had that rate */
+        return (struct service_return){.unknown = too_short};
     found.all = longest_time(outage, &quiet, limits);
     found.last = quiet.items[quiet.count - 1];
     found.end = service_measure(outage,

@@ -373,7 +373,7 @@ struct injection *injection_start(struct step_run *run, const struct topology_no
         params, hold_ms);
     injection->changed = on_changed;
     injection->run = run;
-    injection->extra_ms = run->step->outage_ms;
+    injection->extra_ms = run->step->outage_refused ? 0 : run->step->outage_ms;
     survey_lags(engine->arena, state, &injection->lags);
     injection->next = engine->method.injections;
     engine->method.injections = injection;

@@ -25,7 +25,7 @@ static bool holds_outage(const struct injection *injection)
     enum { FLOWING_MS = 500 }; /* the workload reports every 200 ms */
     const struct probe_view view = load_view(injection->run->engine, NULL);
 
-    return view.rate >= 0 && view.silent_ms > FLOWING_MS + view.slow_ms &&
+    return load_is_running(injection->run->engine) && view.silent_ms > FLOWING_MS + view.slow_ms &&
            view.silent_ms < injection->extra_ms &&
            !deadline_passed(injection->until_ns + (injection->extra_ms - FLOWING_MS) * NS_PER_MS);
 }

@@ -87,7 +87,8 @@ static void put_totals(const struct text *text, const struct steps *steps)
             page_printf(text->out, "<td>%s", text_param(text, *step, *name));
     }
     for (const struct fault_metric *metric = metrics->totals; metric->key != NULL; metric++)
-        put_total(text, steps, metric);
+        if (!metric->unlisted)
+            put_total(text, steps, metric);
     buffer_puts(text->out, "\n</table></div>\n<dl class=\"facts\">");
     EACH (step, *steps)
         text_fault_errors(text, *step);

@@ -76,7 +76,7 @@ case_caches() {
     installed postgresql-17
     POSTGRES_VERSION='' lab_with quorum-17
     run 0 multixact-sessions
-    says 'the MultiXact caches overflowed: raise .*multixact_member_buffers'
+    says 'the MultiXact caches \(.*multixact_member_buffers\) overflowed'
     lab_down
     POSTGRES_VERSION='' lab_with caches-17 /subtransaction_buffers/d
     run 0 multixact-sessions

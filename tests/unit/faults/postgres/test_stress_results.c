@@ -55,6 +55,15 @@ START_TEST(a_storm_past_the_endpoint_takes_all_slots)
 }
 END_TEST
 
+START_TEST(a_role_with_a_limit_cannot_fill_the_slots)
+{
+    storm_server_start("postgres.connect-storm");
+    PQclear(PQexec(admin, "ALTER ROLE load CONNECTION LIMIT 5"));
+    drive_expect_unsupported(fault, &context, "{'kind': 'hold', 'to': 'primary', 'clients': 20}",
+                             "CONNECTION LIMIT of 5");
+}
+END_TEST
+
 START_TEST(old_row_versions_overflow_the_caches)
 {
     storm_server_start("postgres.multixact");
@@ -97,8 +106,9 @@ END_TEST
 int main(void)
 {
     const TTest *const tests[] = {
-        a_storm_past_the_endpoint_takes_all_slots, old_row_versions_overflow_the_caches,
-        without_old_versions_the_caches_hold, the_sessions_can_wait_for_the_quorum};
+        a_storm_past_the_endpoint_takes_all_slots, a_role_with_a_limit_cannot_fill_the_slots,
+        old_row_versions_overflow_the_caches, without_old_versions_the_caches_hold,
+        the_sessions_can_wait_for_the_quorum};
 
     return run_suite_unless(throwaway_isolate(), "results of stresses", 120, NULL, teardown, tests,
                             sizeof tests / sizeof tests[0]);

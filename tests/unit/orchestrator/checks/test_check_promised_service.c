@@ -29,6 +29,7 @@ static void expect_summary(enum run_verdict verdict, const char *words, bool war
 {
     OWNED_ARENA struct arena *arena = arena_new();
 
+    run_param(run, "failover-time", "max", 30000); /* the built probes end at 10 s */
     run_event_in_time(run, 14000, "calm.end", json_object());
     const struct result *result = run_result(arena, run);
     const char *summary = run_report(result, &report_summary);

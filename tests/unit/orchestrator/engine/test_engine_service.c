@@ -34,11 +34,26 @@ static void prepare_stall(const char *scenario)
 START_TEST(the_undo_does_not_save_the_promise)
 {
     prepare_stall(HELD);
-    ASSERT_RUN(EXIT_FAIL, "nothing was committed until Ordeal ended postgres.connect-storm");
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "write outage 15."); /* the model records no failed attempts */
     ASSERT_ABOUT(ms_between("fault.injected", "fault.undo"), 17500);
     ASSERT_SENT(1, "fault.inject", "{'params':{'hold_ms':19000}}");
     prepare_stall(STORM("expect: { failover: no }"));
     ASSERT_PASSES();
+}
+END_TEST
+
+START_TEST(a_tight_policy_matters_only_if_commits_stop)
+{
+    for (int stop = 0; stop < 2; stop++) {
+        sim_prepare("promise: { durability: quorum, failover: 10s }\n", HELD);
+        SIM_RULE(.method = "node.permits", .node = "c1", .skip = 1,
+                 .reply = "{'refusals':[{'fault':0, 'message':'too long', 'hint':''}]}");
+        SIM_RULE(.method = stop ? "fault.inject" : NULL, .then = stop_commits, .after_ms = 100);
+        SIM_RULE(.method = "fault.undo", .then = resume_commits, .after_ms = 100);
+        ASSERT_RUN(stop ? EXIT_INCONCLUSIVE : EXIT_PASS,
+                   stop ? "policy must allow the sum" : "passed");
+        ASSERT_SENT(1, "fault.inject", "{'params':{'hold_ms':4000}}");
+    }
 }
 END_TEST
 
@@ -102,5 +117,6 @@ START_TEST(only_a_promised_login_rate_can_fail)
 END_TEST
 
 TEST_MAIN("service", 60, NULL, sim_remove, the_undo_does_not_save_the_promise,
-          a_stress_ends_when_commits_flow, only_a_promise_prolongs_the_load,
-          the_stated_load_must_return_too, only_a_promised_login_rate_can_fail)
+          a_tight_policy_matters_only_if_commits_stop, a_stress_ends_when_commits_flow,
+          only_a_promise_prolongs_the_load, the_stated_load_must_return_too,
+          only_a_promised_login_rate_can_fail)

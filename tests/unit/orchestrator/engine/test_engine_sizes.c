@@ -53,6 +53,25 @@ START_TEST(a_storm_fits_the_server_and_the_client)
 }
 END_TEST
 
+START_TEST(filling_the_slots_takes_its_time_and_spares_the_memory)
+{
+    static const char fill[] =
+        "method: [{ fault: postgres.connect-storm, target: client, for: build-up + 5s,\n"
+        "  with: { kind: hold, clients: 100% of max_connections, rate: 25/s } }]\n";
+
+    for (int small = 0; small < 2; small++) {
+        prepare("", fill,
+                small ? "{'memory_bytes':138000000000}" : "{'memory_bytes':140000000000}");
+        struct scenario scenario = *sim_run.options.scenario;
+        scenario.where_possible = true;
+        sim_run.options.scenario = &scenario;
+        ASSERT_RUN(small ? EXIT_REFUSED : EXIT_PASS,
+                   small ? "500 sessions could exhaust" : "passed");
+        ASSERT_EVENTS(!small, "fault.inject", "{'hold_ms':27000}");
+    }
+}
+END_TEST
+
 START_TEST(the_journal_has_the_share_and_the_number)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -125,6 +144,7 @@ START_TEST(malformed_shares_are_refused)
 END_TEST
 
 TEST_MAIN("sizes", 60, NULL, sim_remove, a_storm_fits_the_server_and_the_client,
+          filling_the_slots_takes_its_time_and_spares_the_memory,
           the_journal_has_the_share_and_the_number,
           a_connection_string_needs_a_minimum_for_what_it_hides, the_numbers_are_validated,
           recycled_wal_is_used_up_only_where_there_is_much, malformed_shares_are_refused)

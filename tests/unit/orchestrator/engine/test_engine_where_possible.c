@@ -56,8 +56,10 @@ START_TEST(they_stand_for_no_other_part)
     for (size_t i = 0; i < file.profile->count; i++)
         if (file.profile->scenarios[i]->where_possible)
             aims |= parts_aimed_at(file.profile->scenarios[i]);
-    /* --without archive must leave out the restore, which alone does not test that part. */
-    ck_assert_uint_eq(aims, TESTS_WHERE_POSSIBLE | TESTS_RESTORE);
+    /* --without archive must leave out the restore, which alone does not test that part. The
+     * stresses add to parts that `standard` has. */
+    ck_assert_uint_eq(aims, TESTS_WHERE_POSSIBLE | TESTS_RESTORE | CAUSES_CONNECTION_STORM |
+                                CAUSES_MULTIXACT_CONTENTION);
 }
 END_TEST
 

@@ -83,7 +83,7 @@ START_TEST(two_steps_are_compared)
     expect_words(report(&report_full), "clients 60 30");
     expect_words(report(&report_full),
                  row(metrics->totals, "connections_per_second", "200.0 300.0 1.50"));
-    expect_words(report(&report_summary), " 300.0/s");
+    expect_words(report(&report_summary), "Step again: Served 300 logins/s.");
 }
 END_TEST
 
