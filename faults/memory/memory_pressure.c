@@ -70,7 +70,7 @@ RECORD(REQUIRED(A(burden), burden, UNDO_NEEDS), OPTIONAL(A(headroom), limits, UN
        REQUIRED(TEXT, set_point), REQUIRED(TEXT, memory), REQUIRED(TEXT, pressure),
        REQUIRED(REAL, target), REQUIRED(REAL, base), REQUIRED(MS, ramp_ms),
        REQUIRED(BITS(63), limit_bytes), REQUIRED(BITS(63), room_bytes),
-       REQUIRED(BITS(63), most_bytes), REQUIRED(BITS(63), log_place));
+       REQUIRED(BITS(63), most_bytes), REQUIRED(BITS(63), log_place), OPTIONAL(INT, postmaster));
 
 /* What each set point is to the kernel and to the control law. */
 struct set_point {
@@ -447,6 +447,8 @@ static enum status prepare(const struct fault_context *context, const struct fau
                                    .most_bytes = goal.most_bytes};
     TRY(burden_record(context, point->measure == MEASURE_AVAILABLE ? BURDEN_NODE : BURDEN_SERVER,
                       &record->burden, err));
+    if (point->measure == MEASURE_SWAPPED)
+        record->postmaster = (struct opt_int) KNOWN(pg_postmaster(context->data_directory));
     if (oom)
         TRY(oom_log_position(&record->log_place, err));
     if (host.headroom <= 0)
@@ -703,6 +705,16 @@ static void add_server_swap(const struct fault_context *context, struct observat
              swap.huge_pages ? " (its huge pages cannot be swapped)" : "");
 }
 
+/* Its pages in swap have gone with it, so what was observed before counts. */
+static bool swapped_server_has_exited(const struct fault_context *context,
+                                      const struct undo_record *record)
+{
+    struct pg_swap swap;
+
+    return record->postmaster.known && !context->undone &&
+           !pg_swap_read((pid_t) record->postmaster.value, &swap);
+}
+
 static enum status observe(const struct fault_context *context, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
@@ -715,6 +727,11 @@ static enum status observe(const struct fault_context *context, const struct und
         return observe_end(context, &pressure, ret_observation, err);
     if (status != STATUS_OK)
         return status;
+    if (swapped_server_has_exited(context, record)) {
+        observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", true),
+                        "the server whose memory was swapped has exited");
+        return STATUS_OK;
+    }
     status =
         pressure.point->measure == MEASURE_OOM_KILLS
             ? observe_kills(context, &pressure, numbers[PRESSURE_HELD_BYTES], ret_observation, err)

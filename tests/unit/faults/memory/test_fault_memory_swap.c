@@ -2,6 +2,7 @@
 /* tier: fast */
 /* memory.pressure pushes a real server, which has used its shared buffers, into a real swap file.
  */
+#include <signal.h>
 #include <sys/mount.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -13,6 +14,7 @@
 #include "lib/os/cgroup.h"
 #include "lib/os/cgroup_values.h"
 #include "lib/pg/pg.h"
+#include "lib/pg/pg_memory.h"
 #include "tests/support/faults/fault_drive.h"
 #include "tests/support/postgres/throwaway_postgres.h"
 #include "tests/support/suite.h"
@@ -98,6 +100,25 @@ START_TEST(used_buffers_go_into_swap)
 }
 END_TEST
 
+START_TEST(the_end_of_the_server_does_not_take_the_effect_back)
+{
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, RAMP);
+    pid_t postmaster = pg_postmaster(server.data);
+    struct observation seen = {0};
+
+    drive_inject(fault, &context, record);
+    ck_assert(postmaster > 0 && kill(postmaster, SIGQUIT) == 0);
+    for (int64_t end_ns = deadline_in_ms(WAIT_MS);
+         seen.effect != EFFECT_ABSENT && wait_more(end_ns, 50);) {
+        json_decref(seen.numbers);
+        ck_assert_int_eq(fault_call_observe(fault, &context, record, &seen, NULL), STATUS_OK);
+    }
+    drive_undo(fault, &context, record);
+    OWNED_JSON json_t *numbers = seen.numbers;
+    ck_assert_msg(json_flag(numbers, "over", false), "%s", seen.text);
+}
+END_TEST
+
 /* Version 2 has only the host's setting, which a file hides in this mount namespace. */
 static void set_swappiness(const char *value)
 {
@@ -134,7 +155,9 @@ END_TEST
 
 static int run_tests(const char *why_not)
 {
-    const TTest *const tests[] = {used_buffers_go_into_swap, only_a_swappiness_of_0_is_no_swap};
+    const TTest *const tests[] = {used_buffers_go_into_swap,
+                                  the_end_of_the_server_does_not_take_the_effect_back,
+                                  only_a_swappiness_of_0_is_no_swap};
 
     return run_suite_unless(why_not, "memory into swap", 120, setup, teardown, tests,
                             sizeof tests / sizeof tests[0]);
