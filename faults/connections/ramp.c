@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/connections/ramp.h"
 
+#include <math.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,6 +22,8 @@ enum {
     QUESTION_SIZE = 256,
     PIECE_BYTES = 65400 /* a setting is more than its text */
 };
+
+enum { MOST_PIECES = 200, MOST_PIECE_BYTES = 64 << 20 };
 
 struct climb {
     const struct ramp_plan *ramp;
@@ -371,8 +374,8 @@ static _Noreturn void stay(struct climb *climb, enum ramp_state state)
 
 /*
  * What a session keeps as its own, as one does whose caches and prepared statements have grown:
- * settings of 65,000 characters, pieces that leave no holes. NULL: the server's memory is not
- * known.
+ * settings of at least 65,000 characters, pieces that leave no holes. NULL: the server's memory is
+ * not known.
  */
 static const char *heavy_question(struct climb *climb, char text[QUESTION_SIZE])
 {
@@ -382,10 +385,12 @@ static const char *heavy_question(struct climb *climb, char text[QUESTION_SIZE])
     if (!server_memory_read(&server, deadline_in_ms(LOOK_MS), &memory) || memory.limit < 0)
         return NULL;
     double share = climb->ramp->fill * (double) memory.limit / (double) climb->ramp->most;
+    /* up to version 15, the server sorts all settings again for each new one */
+    double piece = fmin(fmax(PIECE_BYTES, share / MOST_PIECES), MOST_PIECE_BYTES);
     snprintf(text, QUESTION_SIZE,
-             "SELECT sum(length(set_config('ordeal.held' || g, repeat('x', 65000), false)))"
+             "SELECT sum(octet_length(set_config('ordeal.held' || g, repeat('x', %.0f), false)))"
              " FROM generate_series(1, %.0f) g",
-             share / PIECE_BYTES);
+             piece, share / piece);
     return text;
 }
 

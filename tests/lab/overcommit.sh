@@ -24,10 +24,10 @@ nodes:
   - { name: p1, zone: a, roles: [power] }
 END
 
-# One session is by far the largest process, so that the OOM killer takes no other.
+# The sessions are by far the largest processes, so that the OOM killer takes no other.
 cat >"$work/ramp.yaml" <<'END'
 schema: ordeal/scenario-1
-title: One session outgrows the host
+title: Sessions outgrow the host
 workload: { kind: ledger, clients: 1, rate: 2/s }
 probes: { interval: 1s, connections: 1, direct-interval: 1s }
 baseline: { for: 5s }
@@ -35,7 +35,7 @@ method:
   - name: ramp
     fault: postgres.connections
     target: { role: client }
-    with: { connections: 1, hold: 1s, fill: 50%, reach: exhaustion }
+    with: { connections: 8, step: 4, hold: 1s, fill: 30%, reach: exhaustion }
     for: 60s
 recovery: { timeout: 120s, settle: 5s }
 checks:
@@ -67,7 +67,7 @@ lab_up -t "$work/lab.yaml"
     sysctl vm.{nr_hugepages,overcommit_memory,overcommit_ratio,admin_reserve_kbytes} >"$work/sysctl.conf"
     swap=$(swapon --show=NAME --noheadings)
     trap 'sysctl -qp "$work/sysctl.conf"; xargs -r swapon <<<"$swap"' EXIT
-    leave_mib 700
+    leave_mib 550
 
     sysctl -q vm.overcommit_memory=0
     run_as heuristic
