@@ -29,8 +29,7 @@ enum step_timing {
     STEP_AFTER     /* after another step has ended, or so long after that */
 };
 
-/* A parameter that names nodes (`peers`, or `to` of a switchover): resolved when the step starts.
- */
+/* A parameter that names nodes (`peers`, or a switchover's `to`); resolved at the step's start. */
 struct step_nodes {
     const char *name;
     struct target target;

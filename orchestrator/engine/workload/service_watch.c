@@ -11,7 +11,7 @@
 #include "orchestrator/engine/parts/stated_load.h"
 #include "orchestrator/engine/workload/workload_state.h"
 
-enum { WINDOW_MS = SERVICE_WINDOW_MS + 500, POLL_MS = 200 };
+enum { WINDOW_MS = SERVICE_WINDOW_MS + 500, BACKLOG_MS = 2500, POLL_MS = 200 };
 enum { FOLLOWS_MS = 2500 }; /* an outage that shows so soon after a fault belongs to it */
 
 static double promised_share(const struct engine *engine)
@@ -29,6 +29,21 @@ static double least_rate(const struct engine *engine)
 
     return (share + (1 - share) / 4) *
            (asked > 0 ? fmin(asked, self->baseline_rate) : self->baseline_rate);
+}
+
+/*
+ * 0: any. Without a promise the p99 decides nothing, so it is awaited only while the clients work
+ * off what the outage has queued.
+ */
+static int64_t p99_limit_us(const struct engine *engine)
+{
+    const struct workload_run *self = workload_of(engine);
+
+    if (engine->topology->service.stated != NULL)
+        return 1000 * engine->topology->service.p99_ms;
+    return deadline_passed(self->service.since_ns + BACKLOG_MS * NS_PER_MS)
+               ? 0
+               : 2 * self->baseline_p99_us;
 }
 
 /* A step may have begun and ended since the last status. */
@@ -51,7 +66,7 @@ void service_watch(struct engine *engine)
     struct workload_run *self = workload_of(engine);
     const struct load_sample now = self->samples[self->sample_count - 1];
     double seconds = (double) (now.at_ns - self->service.window.at_ns) / NS_PER_SECOND;
-    int64_t p99_us = 1000 * engine->topology->service.p99_ms;
+    int64_t p99_us = p99_limit_us(engine);
     bool disturbed = is_disturbed(engine, self->service.since_ns);
     bool interrupted = disturbed || load_stalled(engine) ||
                        (p99_us > 0 && load_view(engine, NULL).p99_us > p99_us);

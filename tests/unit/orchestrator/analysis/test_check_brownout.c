@@ -254,8 +254,7 @@ START_TEST(bound_of_one_without_end)
 {
     struct run_service service = {.until_ms = 30000, .kept_percent = 50};
 
-    expect_bound(served(&service), 12000, VERDICT_FAIL,
-                 "exceeds its limit (at least");
+    expect_bound(served(&service), 12000, VERDICT_FAIL, "exceeds its limit (at least");
     expect_bound(served(&service), 20000, VERDICT_INCONCLUSIVE, "brownout: ");
 }
 END_TEST
