@@ -110,12 +110,13 @@ case_successor() {
 }
 
 swaps_with_used_buffers() { # MB
-    lab_with quorum "s/memory: 768MiB, swap: 512MiB/memory: $(($1 + 1024))MiB, swap: 1GiB/
-        /name: n1/{n; s/data: 2GiB/data: $(($1 + 2048))MiB/}"
-    sql n1 "ALTER SYSTEM SET shared_buffers = '$1MB'"
-    expect 0 "$ordeal" inject postgres.restart -t "$topology" --target n1
+    lab_with quorum "/name: n1/{s/memory: 768MiB, swap: 512MiB/memory: $(($1 + 512))MiB, swap: 4GiB/
+        n; s/data: 2GiB/data: $(($1 + 2048))MiB/}"
+    sed -i 's/^ha: {/& rebuild-time: 2m,/' "$topology" # the preflight asks for it with this much data
     sql n1 'CREATE EXTENSION pg_prewarm; CREATE UNLOGGED TABLE used (a int, b text) WITH (fillfactor = 10, autovacuum_enabled = off)'
     sql n1 "INSERT INTO used SELECT g, repeat('x', 800) FROM generate_series(1, 128 * $1) AS g"
+    sql n1 "ALTER SYSTEM SET shared_buffers = '$1MB'"
+    expect 0 "$ordeal" inject postgres.restart -t "$topology" --target n1
     sql n1 "SELECT pg_prewarm('used')" >/dev/null
     run 0 memory-to-swap
     says 'result .* into swap'
