@@ -42,6 +42,15 @@ static const char *server_limit(const struct fault_outcome *outcome)
     return outcome->cpu_saturated ? "the primary's CPU was saturated" : NULL;
 }
 
+/* A few clients measure the time of a login, and find no limit of the server. */
+static bool is_closed_storm(const json_t *params)
+{
+    enum { LEAST_CLIENTS = 10 };
+
+    return real(params, "rate") <= 0 &&
+           json_number(params, "clients", LEAST_CLIENTS) >= LEAST_CLIENTS;
+}
+
 static bool is_plain(const json_t *params)
 {
     return json_object_get(params, "port") == NULL &&
@@ -58,8 +67,9 @@ static void summarize_logins(struct fault_outcome *outcome)
            failed = real(outcome->numbers, "failed");
     bool missed = 100 * served < SERVED_PERCENT * rate;
     const char *client = missed || rate <= 0 ? client_limit(outcome, rate) : NULL;
-    const char *cause =
-        client == NULL && (missed || rate <= 0 || failed > 0) ? server_limit(outcome) : client;
+    const char *cause = client == NULL && (missed || is_closed_storm(outcome->params) || failed > 0)
+                            ? server_limit(outcome)
+                            : client;
     const char *text = rate > 0 ? arena_printf(arena, "Served %.0f of %.0f logins/s", served, rate)
                                 : arena_printf(arena, "Served %.0f logins/s", served);
 
