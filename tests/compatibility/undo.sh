@@ -3,7 +3,7 @@
 # tier: full
 # takes: 100 s
 # alone: a busy host takes more OOM victims than one
-# Release 1.1 prepares and injects each of its faults, and today's code observes and undoes it. The release's faults are
+# Release 1.2 prepares and injects each of its faults, and today's code observes and undoes it. The release's faults are
 # built as a library, which the existing tests load; see tests/support/faults/fault_drive.h.
 #
 # EXTENT=full: 1.0 instead. A second argument names the commit.
@@ -11,7 +11,7 @@
 export TMPDIR=/var/tmp # the test programs mount their own /tmp
 . tests/support/lab.sh "$1" unused
 
-commit=${2-$(in_full && echo 1db0f6c6 || echo c409a125)}
+commit=${2-$(in_full && echo 1db0f6c6 || echo 85985b58)}
 [ "$(id -u)" -eq 0 ] || skip "it needs root"
 git cat-file -e "$commit" 2>/dev/null || skip "this clone does not have the commit $commit"
 expect 0 tests/support/prebuild "$1" "faults-$commit"
