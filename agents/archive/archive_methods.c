@@ -153,12 +153,30 @@ static int64_t measure_server(void *argument)
     return work->seconds;
 }
 
+/* An option overrides the file and the environment. pgBackRest's argv always has --type=full. */
+static const char *const *backup_argv(struct arena *arena,
+                                      const struct archive_backup_request *request)
+{
+    struct texts argv = {0};
+    bool may_be_delta = false;
+
+    EACH (word, request->argv) {
+        LIST_ADD(arena, argv, *word);
+        may_be_delta |= strcmp(*word, "backup-push") == 0;
+    }
+    if (request->full && may_be_delta)
+        LIST_ADD(arena, argv, "--full");
+    LIST_ADD(arena, argv, NULL);
+    return argv.items;
+}
+
 /* An archiver takes one backup at a time, and the owner's may be running. */
 static enum status make_backup(const struct method_call *call, const char *const *env,
                                struct error *err)
 {
     const struct archive_backup_request *request = call->request;
-    const struct process_spec spec = {.argv = request->argv.items, .env = env};
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct process_spec spec = {.argv = backup_argv(arena, request), .env = env};
     struct server_work server = {.session = call->session,
                                  .next_ns = deadline_in_ms(SERVER_POLL_MS)};
     /* The I/O of the attempts would count as progress forever. */
