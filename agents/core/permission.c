@@ -25,13 +25,28 @@ static const char *const always[] = {
 
 /* They change nothing, but use the session's programs and files. */
 static const char *const reads[] = {
-    "node.facts",      "node.fingerprint",   "fault.supported",
-    "fault.witness",   "sample.start",       "sample.keep",
-    "sample.memory",   "postgres.state",     "postgres.backlog",
-    "postgres.tokens", "postgres.preflight", "ha.request",
-    "fault.forecast",  "ha.watchdog",        "logs.mark",
-    "logs.collect",    "ha.rewind-logins",   "node.connections",
-    "archive.room",    "archive.list",       NULL,
+    "node.facts",
+    "node.fingerprint",
+    "fault.supported",
+    "fault.witness",
+    "sample.start",
+    "sample.keep",
+    "sample.memory",
+    "postgres.state",
+    "postgres.backlog",
+    "postgres.tokens",
+    "postgres.preflight",
+    "ha.request",
+    "fault.forecast",
+    "ha.watchdog",
+    "logs.mark",
+    "logs.collect",
+    "ha.rewind-logins",
+    "node.connections",
+    "archive.room",
+    "archive.list",
+    "postgres.relation-files",
+    NULL,
 };
 
 /* They bring service back, or keep a deposed primary from writing. */

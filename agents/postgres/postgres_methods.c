@@ -53,6 +53,7 @@ const struct method postgres_methods[] = {
     {.name = "postgres.pages", .timeout_ms = HOUR, .call = postgres_pages},
     {.name = "postgres.verify", .timeout_ms = HOUR, .call = postgres_verify},
     {.name = "postgres.amcheck", .timeout_ms = HOUR, .call = postgres_amcheck},
+    {.name = "postgres.relation-files", .timeout_ms = HOUR, .call = postgres_relation_files},
     {.name = "load.prepare", .timeout_ms = MINUTE, .call = postgres_prepare},
     {0},
 };

@@ -30,6 +30,7 @@ POSTGRES_METHOD(postgres_record_layout); /* the member `layout` of the preflight
 POSTGRES_METHOD(postgres_quorum_wait);
 POSTGRES_METHOD(postgres_checkpoint);
 POSTGRES_METHOD(postgres_pages);
+POSTGRES_METHOD(postgres_relation_files);
 POSTGRES_METHOD(postgres_verify);
 POSTGRES_METHOD(postgres_checksums);
 POSTGRES_METHOD(postgres_prepare);
