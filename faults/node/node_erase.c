@@ -12,6 +12,7 @@
  * meanwhile boots without the volume.
  */
 #include <fcntl.h>
+#include <fts.h>
 #include <linux/capability.h>
 #include <mntent.h>
 #include <stdio.h>
@@ -96,6 +97,31 @@ static enum status check_boot(const struct undo_record *record, const char *uuid
                                 "Add nofail, as for any disk that may be missing.", err);
 }
 
+/* Of pgBackRest or WAL-G. Other hosts may reach it through SSH or NFS, so no setting shows it. */
+static enum status check_no_archive(struct arena *arena, const struct disk_mount *mount,
+                                    struct error *err)
+{
+    char *const roots[] = {arena_strdup(arena, mount->path), NULL};
+    FTS *tree = fts_open(roots, FTS_PHYSICAL | FTS_XDEV | FTS_NOSTAT | FTS_NOCHDIR, NULL);
+    const char *found = NULL;
+
+    if (tree == NULL)
+        return error_system(err, "could not read %s", mount->path);
+    for (FTSENT *entry; found == NULL && (entry = fts_read(tree)) != NULL;) {
+        if (strcmp(entry->fts_name, "archive.info") == 0 || strcmp(entry->fts_name, "wal_005") == 0)
+            found = arena_strdup(arena, entry->fts_path);
+        else if (strcmp(entry->fts_name, "base") == 0 && /* it may have millions of files */
+                 access(arena_printf(arena, "%s/../PG_VERSION", entry->fts_path), F_OK) == 0)
+            fts_set(tree, entry, FTS_SKIP);
+    }
+    fts_close(tree);
+    if (found == NULL)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED, "volume %s holds an archive: %s", mount->volume, found);
+    error_hint(err, "Move the archive to a volume that the scenario does not erase.");
+    return STATUS_UNSUPPORTED;
+}
+
 /* The new file system gets the owner and the permissions of the old one. */
 static enum status record_owner(struct arena *arena, const char *path, struct ownership *owner,
                                 struct error *err)
@@ -115,6 +141,7 @@ static enum status prepare(const struct fault_context *context, const struct fau
     struct disk_identity identity;
 
     TRY(disk_shutdown_prepare(context, params->volume, &record->mount, err));
+    TRY(check_no_archive(context->arena, &record->mount, err));
     TRY(needs_program(maker_of(record)->argv[0], maker_of(record)->package, err));
     TRY(disk_remount_check_mark(&record->mount, err));
     TRY(disk_identify(record->mount.source, record->mount.type, &identity, err));
