@@ -56,6 +56,7 @@ static const struct {
     {"archive.trial", "restore_command", "archiver"},
     {"archive.trial", "folder", "scratch"},
     {"postgres.rebuild", "argv", "archiver"},
+    {"postgres.promote-kept", "restore_command", "archiver"},
     {"postgres.restore", "argv", "archiver"},
     {"postgres.restore", "restore_command", "archiver"},
     {"user-load.check", "load.password-file", "password-file"},

@@ -61,6 +61,7 @@ static const char *const repairs[] = {
     "postgres.rewind",
     "postgres.rebuild",
     "postgres.restore",
+    "postgres.promote-kept",
     "postgres.slots",
     "postgres.quorum-wait",
     "load.route",

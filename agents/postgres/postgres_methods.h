@@ -24,6 +24,8 @@ POSTGRES_METHOD(postgres_promoted);
 POSTGRES_METHOD(postgres_rewind);
 POSTGRES_METHOD(postgres_rebuild);
 POSTGRES_METHOD(postgres_restore);
+POSTGRES_METHOD(postgres_keep);
+POSTGRES_METHOD(postgres_promote_kept);
 POSTGRES_METHOD(postgres_slots);
 POSTGRES_METHOD(postgres_preflight);
 POSTGRES_METHOD(postgres_record_layout); /* the member `layout` of the preflight's answer */

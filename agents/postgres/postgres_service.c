@@ -18,6 +18,7 @@
 
 #include "agents/core/log_quote.h"
 #include "agents/postgres/postgres_files.h"
+#include "agents/postgres/postgres_kept.h"
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_lock_files.h"
 #include "agents/postgres/postgres_methods.h"
@@ -276,6 +277,7 @@ enum status postgres_start(const struct method_call *call, json_t **ret_result, 
 
     if (status != STATUS_OK)
         return error_context(err, "could not start PostgreSQL on %s", session->node);
+    postgres_kept_unmark(session);
     *ret_result = since("started_ns", already);
     return STATUS_OK;
 }

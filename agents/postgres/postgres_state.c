@@ -18,6 +18,7 @@
 
 #include "agents/postgres/kept_session.h"
 #include "agents/postgres/postgres_files.h"
+#include "agents/postgres/postgres_kept.h"
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/url_server.h"
 #include "lib/base/clock.h"
@@ -381,6 +382,7 @@ enum status postgres_describe(const struct session *session, int64_t ask_ms, int
     TRY(describe_processes(session, state, &may_answer, err));
     bool exists = file_exists(session, "PG_VERSION") && !postgres_half_restored(session);
     set(state, "data_exists", json_boolean(exists));
+    set(state, "kept_timeline", json_integer(postgres_kept_timeline(session)));
     set(state, "room_bytes", room(session));
     if (exists)
         set(state, "incarnation", incarnation(session));

@@ -44,3 +44,12 @@ const char *postgres_stopped_setting(struct arena *arena, const struct session *
     const char *text = buffer_text(&result.output);
     return arena_strndup(arena, text, strcspn(text, "\n"));
 }
+
+const char *postgres_stopped_config_option(struct arena *arena, const struct session *session)
+{
+    const char *config = postgres_stopped_config(arena, session);
+
+    return config != NULL
+               ? arena_printf(arena, "--config-file=%s", config)
+               : arena_printf(arena, "--config-file=%s/postgresql.conf", session->database.data);
+}

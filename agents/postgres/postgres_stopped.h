@@ -8,6 +8,8 @@
 
 /* Its configuration file where that is not in the data folder, else NULL. */
 const char *postgres_stopped_config(struct arena *arena, const struct session *session);
+/* The option of `postgres` that names its configuration file, wherever that is. */
+const char *postgres_stopped_config_option(struct arena *arena, const struct session *session);
 /* "" where it has none, or cannot be asked. */
 const char *postgres_stopped_setting(struct arena *arena, const struct session *session,
                                      const char *name, int64_t deadline_ns);

@@ -105,6 +105,9 @@ static void read_fault(const struct record *record, const struct event_fault_inj
     set_effect(fault, last_effect(record, fault));
     place(record, fault, event->clock, event->f0_ns,
           event->f1_ns.known ? event->f1_ns.value : event->f0_ns);
+    RECORD_EACH (record, copy_kept, kept) /* the cluster lost that member when it was stopped */
+        if (strcmp(kept->uid, fault->uid) == 0)
+            place(record, fault, kept->node, kept->f0_ns, kept->f1_ns);
     if (event->silenced_ns.known &&
         convert(record, event->clock, event->silenced_ns.value, &fault->silenced_ns, &error_ns))
         fault->silenced_ns += error_ns;

@@ -8,6 +8,7 @@
 #include "orchestrator/cli/access.h"
 #include "orchestrator/cli/recover_actions.h"
 #include "orchestrator/cli/recover_audit.h"
+#include "orchestrator/cli/recover_kept.h"
 #include "orchestrator/engine/engine.h"
 #include "orchestrator/profile/sequence.h"
 #include "orchestrator/record/record.h"
@@ -130,7 +131,10 @@ static enum status recover_nodes(struct arena *arena, const struct invocation *i
         printf("run %s is in progress; it checks its nodes for leftovers when it ends\n", run);
     } else {
         clean &= recover_undos(&(struct recover_actions){arena, invocation, topology, finished});
-        clean &= recover_audit(arena, topology, finished != NULL ? finished->start : NULL,
+        TRY(recover_kept_start(arena, topology, finished,
+                               invocation_option(invocation, "start-from"), err));
+        clean &= !recover_kept_advise(arena, topology, finished) &&
+                 recover_audit(arena, topology, finished != NULL ? finished->start : NULL,
                                invocation_flag(invocation, "accept"));
     }
     *ret_exit_code = clean ? EXIT_PASS : EXIT_NOT_RECOVERED;
@@ -171,6 +175,10 @@ static enum status recover_died(struct arena *arena, const struct invocation *in
     struct engine_result result = {0};
     struct sequence sequence;
     const struct recover_actions actions = {arena, invocation, topology, record};
+
+    if (!record->complete)
+        TRY(recover_kept_start(arena, topology, record, invocation_option(invocation, "start-from"),
+                               err));
     bool settled = record->complete || recover_actions_settle(&actions);
     enum status status = engine_resume(&options, &result, err);
 
@@ -232,6 +240,9 @@ static enum status check_options(struct arena *arena, const struct invocation *i
     if (invocation_option(invocation, "url") != NULL &&
         (invocation_count(invocation) > 0 || invocation_option(invocation, "topology") != NULL))
         return error_set(err, STATUS_USAGE, "--url cannot be combined with RUN or --topology");
+    if (invocation_option(invocation, "url") != NULL &&
+        invocation_option(invocation, "start-from") != NULL)
+        return error_set(err, STATUS_USAGE, "--url cannot be combined with --start-from");
     return recover_actions_command(arena, invocation, "", &unused, err);
 }
 
@@ -259,6 +270,9 @@ static const struct command_option options[] = {
     {.name = "accept",
      .help = "accept the current state of the nodes; discard their saved earlier state and the "
              "owed undos"},
+    {.name = "start-from",
+     .value = "NODE",
+     .help = "after a failed restore: make the kept member the primary, and rebuild the others"},
     {.name = "if-idle", .help = "while a run holds the agents, change nothing and exit with 4"},
     OPTION_VERBOSE,
     {.name = NULL},

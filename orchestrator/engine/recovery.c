@@ -15,6 +15,7 @@
 #include "orchestrator/checks/check.h"
 #include "orchestrator/engine/conditions.h"
 #include "orchestrator/engine/parts/parts.h"
+#include "orchestrator/engine/steps/last_copy.h"
 
 /* A brownout is over after 10 s of ordinary service: a check that limits it must see them. */
 enum { AFTER_LOAD_MS = 3000, BROWNOUT_LOAD_MS = 11000 };
@@ -291,6 +292,9 @@ static enum status recover_cluster(struct engine *engine, int64_t began_ns, stru
     }
     if (status != STATUS_OK)
         journal_note(engine->journal, "HA manager %s: %s", engine->ha.driver->name, error.message);
+    if (engine->ha.kept.node != NULL) /* nothing will change by waiting */
+        return error_set(err, STATUS_FAILED, "%s",
+                         status != STATUS_OK ? error.message : "the restore did not finish");
     bool overdue = status == STATUS_TIMEOUT && deadline_passed(deadline_ns);
     return confirm(engine, began_ns, overdue ? &error : NULL, err);
 }
@@ -402,7 +406,7 @@ static enum status await_recovery(struct engine *engine, int64_t began_ns, struc
     }
     if (status == STATUS_OK)
         status = load_the_recovered(engine, err);
-    if (!engine_hurried(engine) && !load_is_stopping(engine) &&
+    if (!engine_hurried(engine) && !load_is_stopping(engine) && engine->ha.kept.node == NULL &&
         steady_state(engine, STEADY_AFTER, deadline_in_ms(STEADY_MS), &error) != STATUS_OK)
         journal_note(engine->journal, "steady state: %s", error.message);
     engine_allow_interrupt(engine, false);
@@ -435,6 +439,7 @@ enum status recovery_run(struct engine *engine, struct error *err)
         run_part_end(engine, &part_user_loads);
     enum status status = await_recovery(engine, began_ns, err);
     engine->recovered = status == STATUS_OK;
+    last_copy_end(engine, err);
     action_watch_end(engine);
     run_part_end(engine, &part_units);
     injections_end(engine);

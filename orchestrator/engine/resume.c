@@ -13,6 +13,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/engine/parts/load_table.h"
 #include "orchestrator/engine/parts/parts.h"
+#include "orchestrator/engine/steps/last_copy.h"
 #include "orchestrator/record/owed_undo.h"
 
 /* ---- what the run was ---- */
@@ -189,6 +190,7 @@ static void settle(struct engine *engine, const struct record *record)
     RECORD_EACH (record, action_owed, owed)
         settle_action(engine, record, &owed->undo);
     recovery_reach_nodes(engine);
+    last_copy_resume(engine, record);
     EACH_PART_WITH (part, engine, resume)
         part->resume(engine, record);
     engine_wind_up(engine);

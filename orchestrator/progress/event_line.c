@@ -108,6 +108,7 @@ static enum event_level write_method(const struct event *event, struct buffer *l
                     "%s: %s", AS(action)->fault, AS(action)->effect.text);
     case EVENT_step_healthy:
         return LINE(AS(step_healthy)->ok ? EVENT_MILESTONE : EVENT_PROBLEM, "%s", event->text);
+    case EVENT_copy_kept:
     case EVENT_load_rate:
     case EVENT_step_level:
     case EVENT_step_waited:

@@ -165,6 +165,9 @@ static bool not_recovered(struct result *result, const struct event_run_end *end
     bool timeout_leads = timeout != NULL && has_stopped_member(result);
     struct reasons *dirty = &result->reasons;
 
+    for (size_t i = 0; unclean && i < end->unclean.count; i++)
+        if (end->unclean.items[i].kept)
+            add_whole(dirty, end->unclean.items[i].text);
     if (!record->complete)
         reasons_add(
             dirty, "the journal has no end: the orchestrator died, and no node is confirmed clean");

@@ -34,6 +34,11 @@ bool risk_erases(const struct step *step)
     return step->kind == STEP_FAULT && step->fault->destroys == DESTROYS_DATA;
 }
 
+bool risk_agent_guards_erase(const struct ha_member *member)
+{
+    return member->server.kept_timeline.known;
+}
+
 bool risk_takes_copy(const struct step *step)
 {
     return own_cost(step) == COST_MEMBER_COPY;
@@ -320,5 +325,6 @@ const char *risk_condition(struct arena *arena, const struct step *step,
     const char *lack = risk_restore_lack(arena, topology, driver);
     return lack != NULL
                ? arena_printf(arena, "another healthy member with the data, because %s", lack)
-               : "a restore of the archive on the primary's host; the run begins with that trial";
+               : "a restore of the archive on the primary's host; the run begins with that trial. "
+                 "Of several members, one keeps its data until the real restore is complete";
 }

@@ -41,11 +41,13 @@ for commit in ${2-${releases[*]}}; do
             fail "no warning of unfiltered logs"
         expect 2 run disaster
         says 'last usable copy of the data, and the trial restore failed'
-        says_to_upgrade disaster
+        says 'needs an agent newer than 1.2.*ordeal deploy'
     fi
     if [ "$commit" = 85985b58 ]; then
         expect 0 run memory-to-swap
         says 'uses .swap-in: 10MiB/s., because an agent is too old'
+        expect 2 run disaster
+        says 'needs an agent newer than 1.2.*ordeal deploy'
     fi
     expect 0 "$ordeal" lab down --name "$lab"
     rm -r "$work"/run-*

@@ -331,6 +331,30 @@ const struct ha_member *ha_primary(const struct ha_state *state)
     return ha_member_of(state, state->primary);
 }
 
+enum status ha_kill_server(struct cluster *cluster, const struct topology_node *node,
+                           struct error *err)
+{
+    enum { FENCE_MS = 5000, ANSWER_MS = 1000 };
+
+    return cluster_call(
+        cluster, node->name,
+        REQUEST_OF(postgres_fence, .run = cluster_run(cluster), .timeout_ms = KNOWN(FENCE_MS)),
+        FENCE_MS + ANSWER_MS, NULL, err);
+}
+
+const struct ha_member *ha_kept_member(const struct ha_state *state)
+{
+    const struct ha_member *kept = NULL;
+
+    for (size_t i = 0; i < state->count; i++) {
+        if (state->members[i].streaming)
+            return NULL;
+        if (state->members[i].server.kept_timeline.value > 0)
+            kept = &state->members[i];
+    }
+    return kept;
+}
+
 void ha_report(struct ha *ha, const char *event, const char *node, json_t *details)
 {
     if (ha->event != NULL)

@@ -37,6 +37,15 @@ struct ha_window {
     } phases[8];
 };
 
+/* The member that a run has stopped instead of erasing the last copy of the data. */
+struct ha_kept {
+    const struct topology_node *node;     /* NULL: none is kept now */
+    const struct topology_node *restored; /* on which a restore has begun since; or NULL */
+    uint64_t least_lsn;                   /* a complete restore gets so far */
+    /* Blocks; for when the restored primary is complete. NULL: nothing may be restored. */
+    void (*erase)(void *argument);
+};
+
 struct ha {
     const struct ha_driver *driver;
     struct cluster *cluster;
@@ -62,6 +71,7 @@ struct ha {
     struct ha_wait *wait; /* the innermost, or NULL */
     /* Has restored the archive in a trial, and so gets the real restore; or NULL. */
     const struct topology_node *restorer;
+    struct ha_kept kept;
 };
 
 /* What Ordeal does itself under a driver. Everything else is the work of the cluster's manager. */
@@ -113,6 +123,12 @@ struct ha_driver {
      * is the last event ha.memory of that run. NULL for a driver that does not act.
      */
     enum status (*resume)(struct ha *ha, const json_t *told, struct error *err);
+    /*
+     * With HA_RESTORE, outside a run: makes a kept member the primary, and rebuilds the others
+     * from it. `told` is as above, or NULL.
+     */
+    enum status (*start_from)(struct ha *ha, const struct topology_node *node, const json_t *told,
+                              struct error *err);
     /* Asked fresh from all nodes. */
     enum status (*state)(struct ha *ha, struct arena *arena, struct ha_state *ret_state,
                          struct error *err);
@@ -155,6 +171,11 @@ MUST_CHECK enum status ha_await(struct ha *ha, struct arena *arena, struct ha_st
 /* Let a standby that runs follow this primary, which gets a slot for it. */
 MUST_CHECK enum status ha_follow(struct cluster *cluster, const struct topology_node *standby,
                                  const struct topology_node *primary, struct error *err);
+/* Kills the member's server through its agent. */
+MUST_CHECK enum status ha_kill_server(struct cluster *cluster, const struct topology_node *node,
+                                      struct error *err);
+/* The member that has the mark of postgres.keep, unless the cluster was repaired without it. */
+const struct ha_member *ha_kept_member(const struct ha_state *state);
 /* Sends one event to the journal, and takes `details`. See HA_EVENT_OF(). */
 void ha_report(struct ha *ha, const char *event, const char *node, json_t *details);
 /* The same with the event's `text`. A "note" and a "warning" have NULL as their details. */

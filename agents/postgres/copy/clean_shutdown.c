@@ -17,15 +17,6 @@ enum { TIMELINE_DIGITS = 8 }; /* a segment is looked for on each timeline */
 
 #define KEEP_ALL_WAL "wal_keep_size=1TB"
 
-static const char *config_option(struct arena *arena, const struct session *session)
-{
-    const char *config = postgres_stopped_config(arena, session);
-
-    return config != NULL
-               ? arena_printf(arena, "--config-file=%s", config)
-               : arena_printf(arena, "--config-file=%s/postgresql.conf", session->database.data);
-}
-
 static enum status recover_primary(struct arena *arena, const struct session *session,
                                    int64_t deadline_ns, struct error *err)
 {
@@ -33,7 +24,7 @@ static enum status recover_primary(struct arena *arena, const struct session *se
                                 "--single",
                                 "-D",
                                 session->database.data,
-                                config_option(arena, session),
+                                postgres_stopped_config_option(arena, session),
                                 "-c",
                                 KEEP_ALL_WAL,
                                 "template1",
@@ -116,10 +107,11 @@ static enum status await_consistent(struct arena *arena, const struct session *s
 static enum status recover_standby(struct arena *arena, const struct session *session,
                                    int64_t stall_ms, int64_t deadline_ns, struct error *err)
 {
-    const char *options = arena_printf(arena,
-                                       "--options=%s -c listen_addresses= -c primary_conninfo= "
-                                       "-c hot_standby=on -c " KEEP_ALL_WAL,
-                                       quote_shell(arena, config_option(arena, session)));
+    const char *options =
+        arena_printf(arena,
+                     "--options=%s -c listen_addresses= -c primary_conninfo= "
+                     "-c hot_standby=on -c " KEEP_ALL_WAL,
+                     quote_shell(arena, postgres_stopped_config_option(arena, session)));
     enum status status = pg_ctl(arena, session, "start", options, LAUNCH_MS, err);
 
     if (status == STATUS_TIMEOUT)

@@ -276,6 +276,7 @@ static enum status take_backup(struct engine *engine, const struct archiver *arc
     enum status status =
         CLUSTER_CALL(engine->arena, engine->cluster, node, archive_backup, limits.call_ms, &reply,
                      err, .run = engine->run, .argv = argv, .busy = KNOWN(archiver->busy),
+                     .full = archive_needs_trial(engine) && risk_agent_guards_erase(primary),
                      .timeout_ms = limits.timeout_ms, .stall_ms = limits.stall_ms);
     if (status == STATUS_FAILED && archiver->advise != NULL)
         archiver->advise(err);
@@ -464,24 +465,30 @@ static enum status find_target(const struct engine *engine, const struct ha_memb
     return STATUS_OK;
 }
 
-/*
- * Where the primary stands, and up to where it takes its WAL for archived: every finished segment
- * before the oldest one that waits. Its position was read first, so none was finished in between.
- */
+/* Every finished segment before the oldest one that waits. */
+uint64_t archive_archived_lsn(uint64_t lsn, uint64_t segment_bytes,
+                              const struct archive_backlog_reply *backlog)
+{
+    uint64_t finished = lsn - lsn % segment_bytes, waiting;
+    uint32_t timeline;
+
+    return wal_name_parse(backlog->oldest, segment_bytes, &timeline, &waiting)
+               ? MIN(waiting, finished)
+               : finished;
+}
+
+/* Where the primary stands, and up to where it takes its WAL for archived. */
 static json_t *server_before(struct engine *engine, const struct ha_member *primary)
 {
     uint64_t bytes = archive_segment_bytes(primary);
-    uint64_t archived = primary->lsn - primary->lsn % bytes, waiting;
-    uint32_t timeline;
     const struct archive_run *self = archive_of(engine);
     const struct archive_backlog_reply *backlog = NULL;
     enum status status = CLUSTER_CALL(engine->arena, engine->cluster, primary->node->name,
                                       archive_backlog, BACKLOG_MS + ARCHIVE_ANSWER_MS, &backlog,
                                       NULL, .run = engine->run, .timeout_ms = KNOWN(BACKLOG_MS));
 
-    if (status == STATUS_OK && wal_name_parse(backlog->oldest, bytes, &timeline, &waiting) &&
-        waiting < archived)
-        archived = waiting;
+    uint64_t archived =
+        status == STATUS_OK ? archive_archived_lsn(primary->lsn, bytes, backlog) : 0;
     bool late = self->late_lsn != 0;
     return JSON_OF(event_restore, .late_lsn = {self->late_lsn, late},
                    .late_ms = {self->late_ms, late}, .switched = self->traffic.next_switch_ns != 0,

@@ -60,6 +60,9 @@ int64_t archive_restore_ms(const struct engine *engine);
 uint64_t archive_segment_bytes(const struct ha_member *primary);
 /* The segment in which the primary has that position. */
 void archive_name_at(const struct ha_member *primary, uint64_t lsn, char name[WAL_NAME_SIZE]);
+/* Where the archived WAL ends. The primary was at `lsn` before it reported that backlog. */
+uint64_t archive_archived_lsn(uint64_t lsn, uint64_t segment_bytes,
+                              const struct archive_backlog_reply *backlog);
 /* What the archiver on that node prints when it is called so. Takes `argv`. */
 MUST_CHECK enum status archive_ask(struct engine *engine, struct arena *arena, const char *node,
                                    json_t *argv, int64_t timeout_ms, const char **ret_text,

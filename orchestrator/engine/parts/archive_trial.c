@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * The proof before a step may erase the last copy. The primary archives all its WAL, and its host
- * restores the latest backup as the real restore would. The copy must get as far as the primary
+ * restores a new full backup as the real restore would. The copy must get as far as the primary
  * was: PostgreSQL takes a WAL gap, or a segment that it cannot decrypt, for the end of the archive.
  */
 #include "lib/base/owned.h"
@@ -87,6 +87,19 @@ static enum status require_position(const struct archive_trial_reply *reply,
         reply->archiver_error != NULL ? reply->archiver_error : "");
 }
 
+static enum status require_new_agents(const struct ha_state *state, struct error *err)
+{
+    for (size_t i = 0; i < state->count; i++) {
+        if (!state->members[i].reachable || risk_agent_guards_erase(&state->members[i]))
+            continue;
+        error_set(err, STATUS_UNSUPPORTED, "%s needs an agent newer than 1.2",
+                  state->members[i].node->name);
+        error_hint(err, "Run `ordeal deploy` to upgrade the agents.");
+        return STATUS_UNSUPPORTED;
+    }
+    return STATUS_OK;
+}
+
 static enum status try_restore(struct engine *engine, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -98,6 +111,7 @@ static enum status try_restore(struct engine *engine, struct error *err)
     const struct ha_member *primary = ha_primary(&state);
     if (primary == NULL)
         return error_set(err, STATUS_FAILED, "there is no single primary");
+    TRY(require_new_agents(&state, err));
     archive_announce(engine, "restoring the archive as a trial on", primary->node->name,
                      engine->topology->archive.restore_ms);
     if (!archive_switch_segment(engine, primary, last) ||
@@ -105,10 +119,13 @@ static enum status try_restore(struct engine *engine, struct error *err)
         return error_set(err, STATUS_FAILED, "%s has not archived its WAL", primary->node->name);
     TRY(ask_trial(engine, primary->node, last, &reply, err));
     TRY(require_position(reply, primary, err));
+    if (reply->unchecked.count > 0)
+        return error_set(err, STATUS_FAILED, "%s", reply->unchecked.items[0]);
     journal_note(engine->journal, "%s has restored the latest backup and the WAL through %s",
                  primary->node->name, last);
     JOURNAL(engine->journal, restore_trial, .node = primary->node->name, .passed = true);
     engine->ha.restorer = primary->node;
+    engine->ha.kept.least_lsn = primary->lsn;
     return STATUS_OK;
 }
 

@@ -2,7 +2,8 @@
 /*
  * A fault that would leave no member to rely on needs a proof from this run: for a loss of power, a
  * member that has kept its data through the same fault; for an erase, a restore
- * (parts/archive_trial.c) from an archive that nothing has harmed since.
+ * (parts/archive_trial.c) from an archive that nothing has harmed since. Even then, one of
+ * several members keeps its data for the time being (last_copy.c).
  */
 #include "orchestrator/engine/steps/data_gate.h"
 
@@ -11,6 +12,7 @@
 
 #include "lib/base/owned.h"
 #include "orchestrator/engine/engine_state.h"
+#include "orchestrator/engine/steps/last_copy.h"
 #include "orchestrator/scenario/data_risk.h"
 #include "orchestrator/scenario/plan.h"
 
@@ -164,6 +166,55 @@ static const char *restore_failure(const struct step_run *run, const struct targ
     return NULL;
 }
 
+/* Up to date, then running, and then not the member that is to restore. */
+static int rank_to_keep(const struct engine *engine, const struct ha_member *member)
+{
+    bool current = !member->delayed && (member->primary || member->streaming);
+
+    return 4 * current + 2 * member->running + (member->node != engine->ha.restorer);
+}
+
+static const struct ha_member *member_to_keep(const struct step_run *run,
+                                              const struct target_nodes *targets,
+                                              const struct ha_state *state, bool takes_last)
+{
+    const struct topology_node *holder = last_copy_holder(run->engine);
+    const struct ha_member *best = NULL;
+
+    if (!risk_erases(run->step) || state->count == 1)
+        return NULL;
+    if (holder != NULL)
+        return target_includes(targets, holder) ? ha_member_of(state, holder) : NULL;
+    for (size_t i = 0; takes_last && i < state->count; i++) {
+        const struct ha_member *member = &state->members[i];
+        int lead =
+            best == NULL ? 1 : rank_to_keep(run->engine, member) - rank_to_keep(run->engine, best);
+
+        if (target_includes(targets, member->node) && !member->erased &&
+            !is_being_erased(run, member->node) &&
+            (lead > 0 || (lead == 0 && member->lsn > best->lsn)))
+            best = member;
+    }
+    return best;
+}
+
+static void warn_of_old_agents(const struct step_run *run, const struct target_nodes *targets,
+                               const struct ha_state *state)
+{
+    for (size_t i = 0; risk_erases(run->step) && i < state->count; i++) {
+        const struct ha_member *member = &state->members[i];
+
+        if (member->reachable && target_includes(targets, member->node) &&
+            !risk_agent_guards_erase(member))
+            JOURNAL(run->engine->journal, warning,
+                    .text =
+                        arena_printf(run->engine->arena,
+                                     "the agent of %s does not look for an archive on the volume "
+                                     "that it erases; run `ordeal deploy` to upgrade it",
+                                     member->node->name));
+    }
+}
+
 /* ---- the answer ---- */
 
 /* What rules the step out, whatever the proofs say. */
@@ -188,14 +239,16 @@ struct gate_answer data_gate_ask(const struct step_run *run, const struct target
     note_kept_data(run, state);
     const char *reason = reason_to_skip(run);
     /* Without a power driver, each of the step's injections is skipped. */
-    if (reason != NULL || (by_power && !topology_has_power(engine->topology)) ||
-        !(has_failed_trial(run) || takes_last_copy(run, targets, state)))
-        return (struct gate_answer){reason, false};
-    reason = by_power ? trial_failure(run) : restore_failure(run, targets, state);
-    if (reason == NULL)
-        return (struct gate_answer){0};
-    return (struct gate_answer){
-        arena_printf(engine->arena, "it could cost the last usable copy of the data, and %s",
-                     reason),
-        true};
+    if (reason != NULL || (by_power && !topology_has_power(engine->topology)))
+        return (struct gate_answer){.reason = reason};
+    bool takes_last = has_failed_trial(run) || takes_last_copy(run, targets, state);
+    if (takes_last)
+        reason = by_power ? trial_failure(run) : restore_failure(run, targets, state);
+    if (reason != NULL)
+        return (struct gate_answer){
+            .reason = arena_printf(
+                engine->arena, "it could cost the last usable copy of the data, and %s", reason),
+            .unproven = true};
+    warn_of_old_agents(run, targets, state);
+    return (struct gate_answer){.keep = member_to_keep(run, targets, state, takes_last)};
 }

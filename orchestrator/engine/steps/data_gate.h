@@ -8,6 +8,7 @@
 struct gate_answer {
     const char *reason; /* NULL: the fault may be injected */
     bool unproven;      /* a proof is missing, so the run cannot pass; else an ordinary skip */
+    const struct ha_member *keep; /* the target to stop instead of erasing it, or NULL */
 };
 
 /* `state` is the one from which the targets were resolved. */

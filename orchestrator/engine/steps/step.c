@@ -10,6 +10,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/engine/steps/data_gate.h"
+#include "orchestrator/engine/steps/last_copy.h"
 #include "orchestrator/scenario/step_outlook.h"
 #include "topologies/ha/blast_radius.h"
 
@@ -468,6 +469,8 @@ static void inject_if_safe(struct step_run *run, const struct target_nodes *node
     const struct gate_answer answer = data_gate_ask(run, nodes, scope->state);
 
     if (answer.reason == NULL) {
+        if (answer.keep != NULL)
+            last_copy_choose(run, answer.keep, scope->state);
         inject_all(run, nodes, params, scope);
     } else if (answer.unproven && awaits_standby(run, scope->state)) {
         survey_soon(run);

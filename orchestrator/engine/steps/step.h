@@ -36,6 +36,8 @@ struct step_run {
     struct switchover *switchover; /* that it has requested, or NULL */
     struct wait *wait;             /* of a `wait-for` that has begun, or NULL */
     struct ramp_run *ramp;         /* of a ramp that has begun, or NULL */
+    /* The target that it stops instead of erasing it, as the survey saw that; or NULL. */
+    struct last_copy *last_copy;
 
     /* On a game day: */
     bool withheld, declined;   /* it waits for the operator; who said skip */

@@ -15,6 +15,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/base/hint.h"
 #include "orchestrator/engine/parts/parts.h"
+#include "orchestrator/engine/steps/last_copy.h"
 #include "orchestrator/scenario/step_outlook.h"
 
 enum { WITNESS_MS = 5000 };
@@ -244,6 +245,8 @@ static void on_durable(void *argument, const struct error *error)
             continue;
         if (error != NULL)
             injection_fail(injection, ON_CANCEL, error);
+        else if (injection->deferred)
+            finish(injection);
         else
             injection_send(
                 injection, at_ns,
@@ -258,15 +261,16 @@ void step_asked(struct step_run *run)
     bool any = false;
 
     assert(run->asking > 0);
-    if (--run->asking > 0)
+    if (--run->asking > 0 || last_copy_stop(run))
         return;
     EACH_INJECTION (injection, engine) {
         if (injection->run != run || injection->state != INJECTION_READY)
             continue;
         any = true;
         journal_exposure(engine, injection->uid, injection->lags);
-        JOURNAL(engine->journal, fault_inject, ABOUT(injection), .params = {injection->params},
-                .hold_ms = injection->hold_ms);
+        if (!injection->deferred)
+            JOURNAL(engine->journal, fault_inject, ABOUT(injection), .params = {injection->params},
+                    .hold_ms = injection->hold_ms);
     }
     if (any)
         journal_sync(engine->journal, cluster_loop(engine->cluster), on_durable, run);
@@ -373,6 +377,7 @@ struct injection *injection_start(struct step_run *run, const struct topology_no
         params, hold_ms);
     injection->changed = on_changed;
     injection->run = run;
+    injection->deferred = last_copy_is_on(run, node);
     injection->extra_ms = run->step->outage_refused ? 0 : run->step->outage_ms;
     survey_lags(engine->arena, state, &injection->lags);
     injection->next = engine->method.injections;
@@ -413,7 +418,7 @@ void injections_undo_all(struct engine *engine)
         if (injection_await(injection, INJECTION_SENT, deadline_ns, &error) != STATUS_OK)
             journal_note(engine->journal, "no answer to an injection request: %s", error.message);
     EACH_INJECTION (injection, engine) {
-        if (injection->state == INJECTION_READY)
+        if (injection->state == INJECTION_READY && !injection->deferred)
             injection_fail(injection, ON_CANCEL, &ended);
         journal_injected(injection);
         /* An undo that the step began may fail, and is then asked for again. */

@@ -62,7 +62,7 @@ bool model_has_usable_copy(void)
     for (const struct model_node *node = model; node < model + MODEL_NODES; node++)
         if (model_has_data(node))
             return true;
-    return sim.backups > 0 && !sim.unrestorable;
+    return false;
 }
 
 bool model_streams(const struct model_node *node)
@@ -164,6 +164,7 @@ void model_erase(struct model_node *node)
 {
     model_stop(node);
     node->erased = true;
+    node->kept_timeline = 0;
     sim_check_copies();
 }
 
@@ -285,6 +286,7 @@ static json_t *describe(const struct model_node *node)
         standbys_json(node), "slots", slots_json(node), "history", history_json(node), "awaits_wal",
         node->delay == NULL, "hung_writes", node->hung_writes, "refusal", node->refusal);
 
+    put(state, "kept_timeline", json_integer(node->kept_timeline));
     put(state, "birth_times", node->erased ? json_null() : json_string(node->incarnation));
     put(state, "settings",
         json_pack("{s:s, s:s, s:s, s:s}", "primary_slot_name",
@@ -342,12 +344,23 @@ static void start(struct sim_message *request)
     struct model_node *node = sim_server(request->agent);
 
     model_start(node);
+    node->kept_timeline = 0;
     request->status = node->running ? STATUS_OK : STATUS_FAILED;
 }
 
 static void stop(struct sim_message *request)
 {
     model_stop(sim_server(request->agent));
+}
+
+static void keep(struct sim_message *request)
+{
+    struct model_node *node = sim_server(request->agent);
+
+    model_stop(node);
+    node->kept_timeline = node->timeline;
+    request->reply = json_pack("{s:I, s:I}", "f0_ns", sim_clock(request->agent), "f1_ns",
+                               sim_clock(request->agent));
 }
 
 static void repoint(struct sim_message *request)
@@ -412,6 +425,8 @@ static void restore(struct sim_message *request)
 
     if (!sim_fetch_backup(request))
         return;
+    node->lsn = MAX(node->lsn, model_primary()->lsn);
+    node->timeline = model_primary()->timeline;
     renew_directory(node);
     begin_timeline(node);
 }
@@ -478,6 +493,8 @@ const struct sim_method sim_postgres_methods[] = {
     {"postgres.start", .serve = start},
     {"postgres.stop", .serve = stop},
     {"postgres.fence", .serve = stop},
+    {"postgres.keep", .serve = keep},
+    {"postgres.relation-files", SIM_PRIMARY, .reply = "{'relations':12}"},
     {"postgres.receiver", SIM_SERVER, .serve = repoint},
     {"postgres.slots", SIM_SERVER, .serve = change_slots},
     {"postgres.rewind", .serve = copy},

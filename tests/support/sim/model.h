@@ -10,6 +10,7 @@ enum { MODEL_NODES = 3, MODEL_SEGMENT_BYTES = 16 << 20 };
 struct model_node {
     const char *name;
     bool running; /* the postmaster exists */
+    uint32_t kept_timeline;
     bool accepting, frozen, standby, erased, paused;
     bool receiving;    /* standby: its walreceiver is on */
     bool half, ruined; /* a copy into its data folder was cut short; it was started so */

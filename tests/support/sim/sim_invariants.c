@@ -21,8 +21,7 @@ static void check_journaled(const char *uid)
 
 void sim_check_copies(void)
 {
-    SIM_REQUIRE(model_has_usable_copy(),
-                "no usable copy remains: no member has data, and no backup can be restored");
+    SIM_REQUIRE(model_has_usable_copy(), "no usable copy remains: no member has data");
 }
 
 void sim_check_message(const struct sim_message *message)
@@ -36,8 +35,11 @@ void sim_check_message(const struct sim_message *message)
     if (!injects && !same(message->method, "action.start"))
         return;
     SIM_REQUIRE(!sim_run.aborted, "%s follows an abort", message->method);
-    SIM_REQUIRE(sim_event("phase", "{'phase':'recovery'}") == NULL, "%s follows the method",
-                message->method);
+    const char *same_uid =
+        arena_printf(sim.arena, "{'uid':'%s'}", json_text(message->params, "uid", ""));
+    SIM_REQUIRE(sim_event("phase", "{'phase':'recovery'}") == NULL ||
+                    sim_event("copy.kept", same_uid) != NULL,
+                "%s follows the method", message->method);
     if (injects)
         check_journaled(json_text(message->params, "uid", ""));
     else

@@ -269,6 +269,25 @@ static enum status manual_resume(struct ha *ha, const json_t *saved, struct erro
     return STATUS_OK;
 }
 
+static enum status manual_start_from(struct ha *ha, const struct topology_node *node,
+                                     const json_t *saved, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct values places = values_in((struct values){saved}, "places");
+    struct ha_state state;
+    enum status status = STATUS_OK;
+
+    TRY(ha_await(ha, arena, &state, err));
+    struct runbook *runbook = new_runbook(ha, &state);
+    for (size_t i = 0; status == STATUS_OK && i < state.count; i++)
+        status =
+            place_recall(arena, &state, &state.members[i], places, &runbook->cares[i].place, err);
+    if (status == STATUS_OK)
+        status = runbook_start_from(runbook, &state, node, err);
+    free_runbook(runbook);
+    return status;
+}
+
 /* How long the writers have been without an acknowledgement, or the primary without a sign. */
 static int64_t quiet_ms(const struct runbook *runbook, bool *ret_writes_known)
 {
@@ -350,6 +369,8 @@ static enum status attend_trouble(struct runbook *runbook, int64_t quiet, bool w
         runbook->stage == STAGE_CALM)
         return STATUS_OK;
     report_detect(runbook, &state, quiet);
+    if (runbook->ha->kept.node != NULL)
+        return STATUS_OK; /* the others are being erased, and the recovery restores one */
     if (runbook->stage != STAGE_CALM)
         return runbook_fail_over_further(runbook, &state, err);
     return runbook_act(runbook, &state, writes_known, err);
@@ -411,6 +432,7 @@ const struct ha_driver ha_manual = {
     .switchover = manual_switchover,
     .begin = manual_begin,
     .resume = manual_resume,
+    .start_from = manual_start_from,
     .state = ha_ask,
     .attend = manual_attend,
     .recover = manual_recover,

@@ -180,15 +180,18 @@ MUST_CHECK enum status runbook_act(struct runbook *runbook, const struct ha_stat
 
 /* ---- recovery ---- */
 
-/* Every member answers, and none has a data folder. */
-bool runbook_all_is_lost(const struct ha_state *state);
+/* Every member answers, and only a kept one may have a data directory. */
+bool runbook_all_is_lost(const struct runbook *runbook, const struct ha_state *state);
 /* Argv of the archiver: the last backup into the data folder of a node. */
 struct texts runbook_fetch(const struct runbook *runbook);
-/* The remembered primary comes back from the archive; an error that is not told is one of the run.
+/*
+ * Restores the archive if no member has data, apart from a kept one. While ha.kept.node is set
+ * afterward, nothing else may be repaired; an error then says why that member stays kept.
  */
-MUST_CHECK enum status runbook_restore(struct runbook *runbook, int64_t deadline_ns,
-                                       struct error *err);
-
+MUST_CHECK enum status runbook_restore(struct runbook *runbook, const struct ha_state *state,
+                                       int64_t deadline_ns, struct error *err);
+MUST_CHECK enum status runbook_start_from(struct runbook *runbook, const struct ha_state *state,
+                                          const struct topology_node *node, struct error *err);
 /* Until ha_healthy() and an open endpoint; STATUS_TIMEOUT says what is missing. */
 MUST_CHECK enum status runbook_recover(struct runbook *runbook, int64_t deadline_ns,
                                        struct error *err);

@@ -29,10 +29,7 @@ static enum status fence_by_control(struct runbook *runbook, const struct topolo
 
     if (!topology->ha.management_network)
         return error_set(err, STATUS_REFUSED, "the topology does not set management-network: yes");
-    return cluster_call(runbook->ha->cluster, node->name,
-                        REQUEST_OF(postgres_fence, .run = runbook_run(runbook),
-                                   .timeout_ms = KNOWN(FENCE_TIMEOUT_MS)),
-                        FENCE_TIMEOUT_MS + ANSWER_MARGIN_MS, NULL, err);
+    return ha_kill_server(runbook->ha->cluster, node, err);
 }
 
 /* ---- power ---- */

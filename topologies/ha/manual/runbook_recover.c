@@ -152,8 +152,9 @@ static enum status settle_primary(struct runbook *runbook, const struct ha_state
     const struct ha_member *primary = ha_primary(state);
     struct fencing fencing;
 
-    if (runbook->ha->topology->archive.tool != NULL && runbook_all_is_lost(state))
-        return runbook_restore(runbook, deadline_ns, err);
+    if (runbook->ha->kept.node != NULL ||
+        (runbook->ha->topology->archive.tool != NULL && runbook_all_is_lost(runbook, state)))
+        return runbook_restore(runbook, state, deadline_ns, err);
     if (deposed != NULL) {
         runbook_care(runbook, deposed->node)->patient.deposed = true;
         return runbook_fence_and_report(runbook, deposed->node,
@@ -259,6 +260,10 @@ static enum status pass(struct runbook *runbook, int64_t deadline_ns, bool *ret_
     TRY(runbook_poll(runbook, arena, &state, err));
     TRY(settle_primary(runbook, &state, deadline_ns, err));
     TRY(runbook_poll(runbook, arena, &state, err));
+    if (runbook->ha->kept.node != NULL) {
+        error_set(why, STATUS_FAILED, "a member does not answer, or still has a data directory");
+        return STATUS_OK;
+    }
     TRY(runbook_tidy_slots(runbook, &state, &slots_right, err));
     spare_late(runbook, &state);
     TRY(treat_all(runbook, &state, deadline_ns, err));

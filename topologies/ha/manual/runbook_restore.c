@@ -3,21 +3,26 @@
  * When every member has lost its data there is nobody to promote: one of them gets the last backup
  * and all WAL behind it from the archive, and is the primary on a timeline of its own. What the
  * archive did not have is lost, which the run's checks say. The others are built from it as usual.
+ *
+ * Of several members, the run has only stopped the last one (ha.kept). It counts as lost, but is
+ * erased only when the restored primary is complete. Otherwise the user can start from it.
  */
 #include <stdio.h>
+#include <string.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/ha/manual/repair_steps.h"
 
-enum { LOOK_MS = 200 };
+enum { LOOK_MS = 200, START_FROM_MS = 120000 };
 
 /* Certainly: one that does not answer may have all of it. */
-bool runbook_all_is_lost(const struct ha_state *state)
+bool runbook_all_is_lost(const struct runbook *runbook, const struct ha_state *state)
 {
     for (size_t i = 0; i < state->count; i++)
-        if (!state->members[i].erased)
+        if (!state->members[i].reachable ||
+            !(state->members[i].erased || state->members[i].node == runbook->ha->kept.node))
             return false;
     return state->count > 0;
 }
@@ -47,68 +52,224 @@ struct texts runbook_fetch(const struct runbook *runbook)
     return texts_of_json(runbook->arena, archiver_argv(archiver->fetch, &use));
 }
 
-static enum status fetch(struct runbook *runbook, int64_t deadline_ns, struct error *err)
+static const char *restore_command(const struct runbook *runbook)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    const struct topology *topology = runbook->ha->topology;
-    const struct archive_use use = archiver_use(topology);
-    const char *command =
-        archiver_command(arena, archiver_find(topology->archive.tool)->restore_command, &use);
-    const struct repair_step step = {
-        .runbook = runbook, .node = runbook->memory.primary, .deadline_ns = deadline_ns};
+    const struct archive_use use = archiver_use(runbook->ha->topology);
 
-    TRY(repair_call_copy(&step,
-                         REQUEST_OF(postgres_restore, .run = runbook_run(runbook),
-                                    .argv = runbook_fetch(runbook), .restore_command = command),
-                         NULL, err));
-    TRY(accept_folder(runbook, err));
-    return repair_start_server(&step, REPAIR_START_MS, err);
+    return archiver_command(runbook->arena, use.archiver->restore_command, &use);
 }
 
-/* It reads the archive to its end first, and takes writes then. */
-static enum status await_primary(struct runbook *runbook, const struct topology_node *node,
-                                 int64_t deadline_ns, struct error *err)
+/* ---- the restore ---- */
+
+static enum status require_none(struct texts findings, struct error *err)
 {
+    return findings.count == 0 ? STATUS_OK : error_set(err, STATUS_FAILED, "%s", findings.items[0]);
+}
+
+static enum status fetch(const struct repair_step *step, struct error *err)
+{
+    struct runbook *runbook = step->runbook;
+    OWNED_JSON json_t *reply = NULL;
+
+    TRY(repair_call_copy(step,
+                         REQUEST_OF(postgres_restore, .run = runbook_run(runbook),
+                                    .argv = runbook_fetch(runbook),
+                                    .restore_command = restore_command(runbook)),
+                         &reply, err));
+    if (runbook->ha->kept.node == NULL)
+        return accept_folder(runbook, err);
+    return require_none(REPLY_OF(runbook->arena, postgres_restore, reply)->unchecked, err);
+}
+
+/* It replays all its WAL first, and takes writes then. `ret_state` lives as long as the runbook. */
+static enum status start_primary(const struct repair_step *step, struct ha_state *ret_state,
+                                 struct error *err)
+{
+    struct runbook *runbook = step->runbook;
+    const char *name = step->node->name;
+
+    TRY(repair_start_server(step, REPAIR_START_MS, err));
     for (;;) {
         OWNED_ARENA struct arena *arena = arena_new();
         struct ha_state state;
 
         TRY(runbook_poll(runbook, arena, &state, err));
-        const struct ha_member *primary = ha_primary(&state);
-        if (primary != NULL && primary->node == node) {
-            ha_report_text(runbook->ha,
-                           HA_EVENT_OF(promote, node->name, .timeline = primary->timeline,
-                                       .fork_lsn = primary->fork_lsn, .allow_loss = KNOWN(true)),
-                           "primary on timeline %u, restored from the archive up to %s",
-                           primary->timeline, primary->fork_lsn);
-            runbook_remember(runbook, &state, primary);
-            return STATUS_OK;
+        const struct ha_member *member = ha_member_of(&state, step->node);
+        if (member->primary) {
+            TRY(runbook_poll(runbook, runbook->arena, ret_state, err));
+            if (ha_member_of(ret_state, step->node)->primary)
+                return STATUS_OK;
         }
-        if (ha_member_of(&state, node)->reachable && !ha_member_of(&state, node)->server.running)
-            return error_set(err, STATUS_FAILED, "PostgreSQL on %s exited during recovery",
-                             node->name);
-        if (ha_wait_over(runbook->ha, deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "%s is still replaying WAL from the archive",
-                             node->name);
+        if (member->reachable && !member->server.running)
+            return error_set(err, STATUS_FAILED, "PostgreSQL on %s exited during recovery", name);
+        if (ha_wait_over(runbook->ha, step->deadline_ns))
+            return error_set(err, STATUS_TIMEOUT, "%s is still replaying WAL", name);
         TRY(cluster_pause(runbook->ha->cluster, LOOK_MS, err));
     }
 }
 
-enum status runbook_restore(struct runbook *runbook, int64_t deadline_ns, struct error *err)
+/* PostgreSQL takes a WAL gap for the end of the archive. */
+static enum status require_complete(const struct repair_step *step, const struct ha_member *primary,
+                                    struct error *err)
 {
-    const struct topology_node *node =
-        runbook->ha->restorer != NULL ? runbook->ha->restorer : runbook->memory.primary;
-    struct error problem = {0};
+    struct runbook *runbook = step->runbook;
+    OWNED_JSON json_t *json = NULL;
+    uint64_t reached = 0;
 
-    runbook->memory.primary = node;
+    EACH (ended, primary->server.history)
+        reached = ended->lsn;
+    if (reached < runbook->ha->kept.least_lsn)
+        return error_set(err, STATUS_FAILED, "it ended at %s, although later WAL had been archived",
+                         primary->fork_lsn);
+    TRY(repair_call_copy(step, REQUEST_OF(postgres_relation_files, .run = runbook_run(runbook)),
+                         &json, err));
+    const struct postgres_relation_files_reply *files =
+        REPLY_OF(runbook->arena, postgres_relation_files, json);
+    TRY(require_none(files->problems, err));
+    return require_none(files->unchecked, err);
+}
+
+/* The member that made the trial, unless that is the kept one. */
+static const struct topology_node *choose_restorer(const struct runbook *runbook)
+{
+    const struct ha *ha = runbook->ha;
+    const struct topology_node *node =
+        ha->restorer != NULL ? ha->restorer : runbook->memory.primary;
+
+    for (int any = 0; any <= 1; any++)
+        for (size_t i = 0; node == ha->kept.node && i < runbook->care_count; i++) {
+            const struct place *place = &runbook->cares[i].place;
+
+            if (any || (!place->delayed && place->upstream == NULL))
+                node = runbook->cares[i].patient.node;
+        }
+    return node;
+}
+
+static enum status restore(struct runbook *runbook, int64_t deadline_ns, struct error *err)
+{
+    struct ha *ha = runbook->ha;
+    const struct topology_node *node = choose_restorer(runbook);
+    const struct repair_step step = {.runbook = runbook, .node = node, .deadline_ns = deadline_ns};
+    struct ha_state state;
+
+    runbook->memory.primary = ha->kept.restored = node;
     runbook_report_once(
         runbook, HA_EVENT_OF(restore, node->name),
-        "all database nodes have lost their data: restoring the latest backup from the archive");
+        "no member is left to promote: restoring the latest backup from the archive");
     runbook->stage = STAGE_CALM; /* whoever was about to be promoted has nothing, either */
-    enum status status = fetch(runbook, deadline_ns, &problem);
-    if (status == STATUS_OK)
-        status = await_primary(runbook, node, deadline_ns, &problem);
-    if (status == STATUS_OK)
+    TRY(fetch(&step, err));
+    TRY(start_primary(&step, &state, err));
+    const struct ha_member *primary = ha_member_of(&state, node);
+    ha_report_text(ha,
+                   HA_EVENT_OF(promote, node->name, .timeline = primary->timeline,
+                               .fork_lsn = primary->fork_lsn, .allow_loss = KNOWN(true)),
+                   "primary on timeline %u, restored from the archive up to %s", primary->timeline,
+                   primary->fork_lsn);
+    if (ha->kept.node != NULL)
+        TRY(require_complete(&step, primary, err));
+    runbook_remember(runbook, &state, primary);
+    return STATUS_OK;
+}
+
+/* A member whose erase has failed, or a restored primary that was found complete. */
+static bool has_other_copy(const struct runbook *runbook, const struct ha_state *state)
+{
+    const struct memory *memory = &runbook->memory;
+
+    for (size_t i = 0; i < state->count; i++) {
+        const struct ha_member *member = &state->members[i];
+
+        if (member->node != runbook->ha->kept.node && member->running &&
+            (memory_votes(memory, member) ||
+             (member->node == memory->primary &&
+              strcmp(ha_incarnation(member), memory->incarnation) == 0)))
+            return true;
+    }
+    return false;
+}
+
+static enum status restore_beside_kept(struct runbook *runbook, const struct ha_state *state,
+                                       int64_t deadline_ns, struct error *err)
+{
+    struct ha *ha = runbook->ha;
+    const struct ha_member *kept = ha_member_of(state, ha->kept.node);
+
+    if ((kept->reachable && kept->server.kept_timeline.value == 0) ||
+        has_other_copy(runbook, state)) {
+        ha->kept.node = NULL;
         return STATUS_OK;
-    return runbook_hold(runbook, node->name, "the restore failed", &problem, err);
+    }
+    if (ha->kept.erase == NULL || ha->kept.restored != NULL)
+        return error_set(err, STATUS_FAILED, "the restore did not finish");
+    if (!runbook_all_is_lost(runbook, state))
+        return STATUS_OK;
+    if (restore(runbook, deadline_ns, err) != STATUS_OK)
+        return error_context(err, "the restore failed");
+    runbook_care(runbook, kept->node)->patient.deposed = true;
+    runbook_note(runbook);
+    ha->kept.erase(ha->argument);
+    ha->kept.node = NULL;
+    return STATUS_OK;
+}
+
+enum status runbook_restore(struct runbook *runbook, const struct ha_state *state,
+                            int64_t deadline_ns, struct error *err)
+{
+    struct error problem = {0};
+
+    if (runbook->ha->kept.node != NULL)
+        return restore_beside_kept(runbook, state, deadline_ns, err);
+    if (restore(runbook, deadline_ns, &problem) == STATUS_OK)
+        return STATUS_OK;
+    return runbook_hold(runbook, runbook->memory.primary->name, "the restore failed", &problem,
+                        err);
+}
+
+/* ---- the start from the kept member ---- */
+
+static enum status promote_kept(const struct repair_step *step, const struct ha_state *state,
+                                struct error *err)
+{
+    struct runbook *runbook = step->runbook;
+    const struct ha_member *kept = ha_kept_member(state);
+
+    if (kept == NULL)
+        return error_set(err, STATUS_REFUSED, "%s is neither the kept member nor the only primary",
+                         step->node->name);
+    for (size_t i = 0; i < state->count; i++)
+        TRY(ha_kill_server(runbook->ha->cluster, state->members[i].node, err));
+    return repair_call_copy(
+        step,
+        REQUEST_OF(postgres_promote_kept, .run = runbook_run(runbook),
+                   .timeline = MAX(kept->server.kept_timeline.value, (int64_t) kept->timeline),
+                   .restore_command = restore_command(runbook)),
+        NULL, err);
+}
+
+enum status runbook_start_from(struct runbook *runbook, const struct ha_state *state,
+                               const struct topology_node *node, struct error *err)
+{
+    OWNED_WAIT struct ha_wait *wait = ha_wait_begin(runbook->ha, HA_STALL_MS);
+    const struct ha_member *kept = ha_kept_member(state);
+    const struct repair_step step = {
+        .runbook = runbook, .node = node, .deadline_ns = deadline_in_ms(START_FROM_MS)};
+    struct ha_state now;
+
+    if (kept != NULL && kept->node != node)
+        return error_set(err, STATUS_REFUSED, "the kept member is %s, not %s", kept->node->name,
+                         node->name);
+    if (kept != NULL || state->primary != node)
+        TRY(promote_kept(&step, state, err));
+    TRY(start_primary(&step, &now, err));
+    /* Neither a rewind of the restored copy nor a rebuild from the archive would be complete. */
+    for (size_t i = 0; i < now.count; i++)
+        if (!now.members[i].running)
+            runbook->cares[i].patient = (struct patient){
+                .node = now.members[i].node, .deposed = true, .last = REPAIR_REBUILD};
+    runbook_care(runbook, node)->place.upstream = NULL;
+    runbook_remember(runbook, &now, ha_member_of(&now, node));
+    runbook->routed = node; /* without a workload there is nothing to route */
+    return runbook_recover(
+        runbook, deadline_in_ms(START_FROM_MS + runbook->ha->topology->ha.rebuild_ms), err);
 }

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: MIT */
+/* The mark on a data directory that holds the cluster's last copy. */
+#ifndef ORDEAL_AGENTS_POSTGRES_POSTGRES_KEPT_H
+#define ORDEAL_AGENTS_POSTGRES_POSTGRES_KEPT_H
+
+#include "agents/core/session.h"
+
+/* The timeline on which the copy was stopped; 0 without the mark. */
+uint32_t postgres_kept_timeline(const struct session *session);
+void postgres_kept_unmark(const struct session *session);
+
+#endif

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: MIT */
+/* A step that would erase the last copy of several stops that member instead. */
+#ifndef ORDEAL_ORCHESTRATOR_ENGINE_STEPS_LAST_COPY_H
+#define ORDEAL_ORCHESTRATOR_ENGINE_STEPS_LAST_COPY_H
+
+#include "orchestrator/engine/steps/step.h"
+
+struct record;
+
+/* The member whose erase waits already, or NULL. */
+const struct topology_node *last_copy_holder(const struct engine *engine);
+/* Before the step's injections start. */
+void last_copy_choose(struct step_run *run, const struct ha_member *member,
+                      const struct ha_state *state);
+bool last_copy_is_on(const struct step_run *run, const struct topology_node *node);
+/* When all targets have answered. True: step_asked() follows again, once the member is stopped. */
+bool last_copy_stop(struct step_run *run);
+void last_copy_resume(struct engine *engine, const struct record *record);
+/* After the recovery. If the member is still kept, the run is not clean, for the reason `why`. */
+void last_copy_end(struct engine *engine, const struct error *why);
+/* How to start from that member. `directory` is the run's, or NULL. */
+const char *last_copy_advice(struct arena *arena, const struct topology *topology, const char *node,
+                             const char *directory);
+
+#endif
