@@ -5,8 +5,8 @@
  * the same bytes after every write that was in progress has ended. The server's wait events show
  * those writes, on a standby too.
  *
- * Files and blocks that disappear were dropped or truncated. A partial block at the end of a file
- * is an unfinished extension, which the server also ignores.
+ * Files and blocks that disappear were dropped or truncated. The catalogs are asked only about
+ * a file with damage, which stands unless they show that it belongs to no relation.
  *
  * The owner of the data directory decides where its links lead, so all is read as that user.
  */
@@ -19,6 +19,7 @@
 
 #include "agents/postgres/copy/tree.h"
 #include "agents/postgres/postgres_local.h"
+#include "agents/verify/orphan_file.h"
 #include "agents/verify/postgres_checks.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -35,6 +36,8 @@ struct reader {
     struct page_scan *scan;
     unsigned char *pages, *earlier; /* a chunk, and its previous reading */
     int root;                       /* of the container, within which all paths lie; -1: none */
+    struct acting *acting;
+    bool *has_version; /* set when the tablespace being read has this server's directory */
 };
 
 struct relation_file {
@@ -126,18 +129,23 @@ static const char *problem_of(const struct reader *reader, const struct relation
     return data_page_problem(page, file->first_block + block, &rules);
 }
 
+static const char *relative_name(const struct page_scan *scan, const char *path)
+{
+    return path + strlen(postgres_inner_data(scan->session)) + 1;
+}
+
 static void report(struct page_scan *scan, const char *path, uint32_t block, const char *problem)
 {
     if (scan->bad++ >= POSTGRES_PROBLEMS_MAX)
         return;
     OWNED_ARENA struct arena *arena = arena_new();
-    const char *name = path + strlen(postgres_inner_data(scan->session)) + 1;
-    json_array_append_new(scan->problems, json_lossy_string(arena_printf(arena, "%s block %u %s",
-                                                                         name, block, problem)));
+    const char *text =
+        arena_printf(arena, "%s block %u %s", relative_name(scan, path), block, problem);
+    json_array_append_new(scan->problems, json_lossy_string(text));
 }
 
 static enum status read_chunk(const struct reader *reader, const struct relation_file *file,
-                              uint32_t block, uint32_t *ret_count, struct error *err)
+                              uint32_t block, size_t *ret_length, struct error *err)
 {
     size_t bytes = reader->scan->rules.bytes, length = 0;
 
@@ -150,7 +158,7 @@ static enum status read_chunk(const struct reader *reader, const struct relation
             return error_system(err, "could not read block %zu of %s", block + length / bytes,
                                 file->path);
     }
-    *ret_count = (uint32_t) (length / bytes);
+    *ret_length = length;
     return STATUS_OK;
 }
 
@@ -159,17 +167,20 @@ static enum status read_chunk(const struct reader *reader, const struct relation
  * `settled`: the writes that overlapped the earlier reading have ended.
  */
 static uint32_t check_pages(const struct reader *reader, const struct relation_file *file,
-                            uint32_t block, uint32_t count, uint32_t suspects, bool settled)
+                            uint32_t block, size_t length, uint32_t suspects, bool settled)
 {
     size_t bytes = reader->scan->rules.bytes;
     uint32_t undecided = 0;
 
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t i = 0; i * bytes < length; i++) {
         const unsigned char *page = reader->pages + i * bytes;
-        const char *problem =
-            (suspects >> i & 1) != 0 ? problem_of(reader, file, page, block + i) : NULL;
+        size_t present = length - i * bytes < bytes ? length - i * bytes : bytes;
 
-        if (problem != NULL && settled && memcmp(page, reader->earlier + i * bytes, bytes) == 0)
+        if ((suspects >> i & 1) == 0)
+            continue;
+        const char *problem = present < bytes ? data_page_part_problem(page, present)
+                                              : problem_of(reader, file, page, block + i);
+        if (problem != NULL && settled && memcmp(page, reader->earlier + i * bytes, present) == 0)
             report(reader->scan, file->path, block + i, problem);
         else if (problem != NULL)
             undecided |= 1U << i;
@@ -182,18 +193,21 @@ static enum status scan_chunk(const struct reader *reader, const struct relation
                               uint32_t block, struct error *err)
 {
     struct page_scan *scan = reader->scan;
-    uint32_t count = 0;
+    size_t length = 0;
 
-    TRY(read_chunk(reader, file, block, &count, err));
-    scan->blocks += count;
-    uint32_t suspects = check_pages(reader, file, block, count, UINT32_MAX, false);
+    TRY(read_chunk(reader, file, block, &length, err));
+    scan->blocks += (json_int_t) (length / scan->rules.bytes);
+    uint32_t suspects = check_pages(reader, file, block, length, UINT32_MAX, false);
     for (bool waits = false; suspects != 0; waits = true) {
+        size_t earlier_length = length;
+
         if (waits)
             TRY(await_writes(scan, err));
-        memcpy(reader->earlier, reader->pages, count * scan->rules.bytes);
-        TRY(read_chunk(reader, file, block, &count, err));
+        memcpy(reader->earlier, reader->pages, length);
+        TRY(read_chunk(reader, file, block, &length, err));
         TRY(update_wal_end(scan, err));
-        suspects = check_pages(reader, file, block, count, suspects, waits);
+        suspects =
+            check_pages(reader, file, block, length, suspects, waits && length == earlier_length);
     }
     work_reached(scan->blocks * (int64_t) scan->rules.bytes);
     return STATUS_OK;
@@ -211,27 +225,57 @@ static enum status fail_unless_dropped(const struct reader *reader, const char *
     return error_system(err, "could not open %s", path);
 }
 
-/*
- * "16384", "16384.2", "16384_init": the segment's number, -1 for any other file. A crash may tear a
- * page of a free space map or visibility map, and the server then starts that page anew.
- */
+/* "16384", "16384.2", "16384_vm.1": the segment's number, -1 for any other file. */
 static long segment_of(const char *name)
 {
+    static const char *const forks[] = {"_fsm", "_vm", "_init"};
     size_t digits = strspn(name, DIGITS);
     const char *rest = name + digits;
 
     if (digits == 0)
         return -1;
-    if (*rest == '\0' || strcmp(rest, "_init") == 0)
+    for (size_t i = 0; i < sizeof forks / sizeof forks[0]; i++)
+        if (strncmp(name + digits, forks[i], strlen(forks[i])) == 0)
+            rest += strlen(forks[i]);
+    if (*rest == '\0')
         return 0;
-    if (*rest != '.' || rest[1] == '\0' || rest[1 + strspn(rest + 1, DIGITS)] != '\0')
+    if (*rest != '.' || rest[1] < '1' || rest[1 + strspn(rest + 1, DIGITS)] != '\0')
         return -1;
     return strtol(rest + 1, NULL, 10);
+}
+
+/* `earlier` is the count of problems before this file. */
+static enum status forget_if_orphan(const struct reader *reader, const char *path,
+                                    json_int_t earlier, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct page_scan *scan = reader->scan;
+    json_t *first = json_array_get(scan->problems, (size_t) earlier);
+    struct error doubt = {0};
+    bool orphan = false;
+
+    acting_end(reader->acting); /* the owner cannot read the agent's password files */
+    enum status status =
+        orphan_file_check(scan->session, scan->connection, relative_name(scan, path),
+                          scan->deadline_ns, &orphan, &doubt);
+    if (status == STATUS_OK && orphan) {
+        scan->bad = earlier;
+        while (json_array_size(scan->problems) > (size_t) earlier)
+            json_array_remove(scan->problems, (size_t) earlier);
+    } else if (status != STATUS_OK && first != NULL) {
+        const char *text =
+            arena_printf(arena, "%s (could not tell whether a relation uses the file: %s)",
+                         json_string_value(first), doubt.message);
+        json_array_set_new(scan->problems, (size_t) earlier, json_lossy_string(text));
+    }
+    return acting_begin(scan->session, reader->acting, err);
 }
 
 static enum status scan_file(const struct reader *reader, const char *path, struct error *err)
 {
     long segment = segment_of(path_base(path));
+    off_t bytes = (off_t) reader->scan->rules.bytes;
+    json_int_t earlier = reader->scan->bad;
     struct stat info;
 
     if (segment < 0)
@@ -239,14 +283,16 @@ static enum status scan_file(const struct reader *reader, const char *path, stru
     OWNED_FD int fd = open_path(reader, path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
     if (fd < 0 || fstat(fd, &info) != 0)
         return fail_unless_dropped(reader, path, err);
-    off_t blocks = info.st_size / (off_t) reader->scan->rules.bytes;
+    off_t blocks = info.st_size / bytes;
     if (!S_ISREG(info.st_mode) || blocks > reader->scan->segment_blocks)
         return error_set(err, STATUS_INVALID, "%s is not a regular file of at most segment_size",
                          path);
     const struct relation_file file = {path, fd, (uint32_t) segment * reader->scan->segment_blocks};
     posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL);
-    for (off_t block = 0; block < blocks; block += CHUNK_PAGES)
+    for (off_t block = 0; block * bytes < info.st_size; block += CHUNK_PAGES)
         TRY(scan_chunk(reader, &file, (uint32_t) block, err));
+    if (reader->scan->bad > earlier && reader->scan->connection != NULL)
+        return forget_if_orphan(reader, path, earlier, err);
     return STATUS_OK;
 }
 
@@ -287,23 +333,34 @@ static enum status scan_database(const struct reader *reader, const char *path, 
     return scan_entries(reader, path, scan_file, err);
 }
 
+static int major_version(const struct page_scan *scan)
+{
+    return scan->connection != NULL ? PQserverVersion(scan->connection) / 10000
+                                    : scan->session->database.version;
+}
+
 /* Servers of other major versions may share a tablespace's directory. */
 static enum status scan_version(const struct reader *reader, const char *path, struct error *err)
 {
-    const struct page_scan *scan = reader->scan;
-    int version = scan->connection != NULL ? PQserverVersion(scan->connection) / 10000
-                                           : scan->session->database.version;
     char own[32];
 
-    snprintf(own, sizeof own, "PG_%d_", version);
+    snprintf(own, sizeof own, "PG_%d_", major_version(reader->scan));
     if (strncmp(path_base(path), own, strlen(own)) != 0)
         return STATUS_OK;
+    *reader->has_version = true;
     return scan_entries(reader, path, scan_database, err);
 }
 
 static enum status scan_tablespace(const struct reader *reader, const char *path, struct error *err)
 {
-    return is_oid(path_base(path)) ? scan_entries(reader, path, scan_version, err) : STATUS_OK;
+    if (!is_oid(path_base(path)))
+        return STATUS_OK;
+    *reader->has_version = false;
+    TRY(scan_entries(reader, path, scan_version, err));
+    if (*reader->has_version || type_of(reader, path) == 0)
+        return STATUS_OK;
+    return error_set(err, STATUS_NOT_FOUND, "tablespace %s has no directory PG_%d_*", path,
+                     major_version(reader->scan));
 }
 
 enum status page_scan_run(struct page_scan *scan, struct error *err)
@@ -314,8 +371,13 @@ enum status page_scan_run(struct page_scan *scan, struct error *err)
     pid_t container = container_for_programs(scan->session->database.data,
                                              scan->session->database.container_data);
     OWNED_FD int root = container != 0 ? container_root(container) : -1;
-    const struct reader reader = {scan, arena_array(arena, CHUNK_PAGES, scan->rules.bytes),
-                                  arena_array(arena, CHUNK_PAGES, scan->rules.bytes), root};
+    bool has_version = false;
+    const struct reader reader = {scan,
+                                  arena_array(arena, CHUNK_PAGES, scan->rules.bytes),
+                                  arena_array(arena, CHUNK_PAGES, scan->rules.bytes),
+                                  root,
+                                  &acting,
+                                  &has_version};
 
     if (container != 0 && root < 0)
         return error_set(err, STATUS_NOT_FOUND, "the container of PostgreSQL is not running");
@@ -330,5 +392,7 @@ enum status page_scan_run(struct page_scan *scan, struct error *err)
     /* A container that ends takes its mounts along, and all files then look dropped. */
     if (type_of(&reader, tree_path(arena, data, "base")) == 0)
         return error_set(err, STATUS_NOT_FOUND, "%s disappeared during the check", data);
+    if (type_of(&reader, tree_path(arena, data, "pg_tblspc")) == 0)
+        return error_set(err, STATUS_NOT_FOUND, "%s/pg_tblspc is missing", data);
     return STATUS_OK;
 }

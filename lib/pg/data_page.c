@@ -9,6 +9,7 @@
 #include <string.h>
 
 enum { LANES = 32, VECTORS = 8, VALID_FLAGS = 0x7, ALIGNMENT = 8 };
+enum { HEADER_BYTES = 24, SECTOR_BYTES = 512 };
 
 /* Explicit, because not every supported compiler vectorizes a loop at -O2. */
 typedef uint32_t lane_vector __attribute__((vector_size(LANES / VECTORS * sizeof(uint32_t))));
@@ -79,4 +80,18 @@ const char *data_page_problem(const unsigned char *page, uint32_t block,
     if (((uint64_t) header.lsn_high << 32 | header.lsn_low) > rules->wal_end)
         return "has an LSN beyond the end of the WAL";
     return NULL;
+}
+
+/*
+ * A full disk or a crash can end an extension after some sectors, which the server then ignores. It
+ * extends a file with zeros or, for the maps up to PostgreSQL 15, with an empty page without an
+ * LSN.
+ */
+const char *data_page_part_problem(const unsigned char *page, size_t length)
+{
+    bool unused = length % SECTOR_BYTES == 0 &&
+                  is_zero(page, offsetof(struct page_header, checksum)) &&
+                  is_zero(page + HEADER_BYTES, length - HEADER_BYTES);
+
+    return unused ? NULL : "is incomplete";
 }

@@ -20,5 +20,7 @@ uint16_t data_page_checksum(const unsigned char *page, size_t bytes, uint32_t bl
 /* A constant text, which quotes nothing of the page; NULL if the page is valid. */
 const char *data_page_problem(const unsigned char *page, uint32_t block,
                               const struct data_page_rules *rules);
+/* The same for a block of which the file has only the first `length` bytes. */
+const char *data_page_part_problem(const unsigned char *page, size_t length);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: full */
-/* takes: 40 s */
+/* takes: 70 s */
 /* postgres.pages on a running primary and its standby. */
 #include <check.h>
 #include <fcntl.h>
@@ -146,7 +146,6 @@ static void expect_damage_found(size_t server, bool checksums)
     const char *path = file_of(server, "public.things");
 
     must_shell("cp %s %s.sound", path, path);
-    change_pages(TEXT("%s_fsm", file_of(server, "pg_description")), 1, flip_bit); /* no finding */
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         bool found = checksums || !kinds[i].needs_checksums;
 
@@ -171,15 +170,15 @@ END_TEST
 START_TEST(unusual_files)
 {
     const char *things = file_of(0, "public.things");
-    const char *path = TEXT("%s/global/99999.1", fixture->servers[0].data);
+    const char *path = TEXT("%s.1", file_of(0, "pg_shseclabel"));
 
     query(0, "CREATE UNLOGGED TABLE public.unlogged AS SELECT 1");
     postgres_fixture_stop(fixture, 0, "fast");
     postgres_fixture_start(fixture, 0);
     change_pages(file_of(0, "public.unlogged"), 1, advance_lsn);
-    must_shell("head -c 8192 /dev/zero >>%s; echo partial >>%s", things, things);
+    must_shell("head -c 8192 /dev/zero >>%s", things);
     must_shell("head -c 8192 %s >%s; chmod 644 %s", things, path, path);
-    expect(0, 1, "global/99999.1 block 0 has a wrong checksum");
+    expect(0, 1, ".1 block 0 has a wrong checksum");
     change_pages(path, 1, move_to_second_segment);
     expect(0, 0, "");
 
@@ -191,6 +190,114 @@ START_TEST(unusual_files)
     expect_error("not a regular file");
     change_pages(things, 1, zero_first_half);
     expect(0, 1, "marked as new");
+}
+END_TEST
+
+/* ---- the comparison with pg_checksums ---- */
+
+#define OVERWRITE(file) "printf damage | dd bs=1 seek=5000 conv=notrunc of=" file
+#define MISMATCH "checksum verification failed"
+
+static const struct {
+    const char *relation, *command; /* $f is the relation's first file */
+    const char *theirs, *ours;
+    bool unreadable;
+} damages[] = {
+    {"public.things", OVERWRITE("$f"), MISMATCH, "block 0 has a wrong checksum", false},
+    {"public.things", OVERWRITE("${f}_fsm"), MISMATCH, "_fsm block 0 has a wrong", false},
+    {"public.things", OVERWRITE("${f}_vm"), MISMATCH, "_vm block 0 has a wrong", false},
+    {"public.unlogged_pkey", OVERWRITE("$f"), MISMATCH, "block 0 has a wrong", false},
+    {"public.unlogged_pkey", OVERWRITE("${f}_init"), MISMATCH, "_init block 0 has a wrong", false},
+    {"public.counter", OVERWRITE("$f"), MISMATCH, "block 0 has a wrong", false},
+    {"public.far", OVERWRITE("$f"), MISMATCH, "pg_tblspc/", false},
+    {"pg_shdescription", OVERWRITE("$f"), MISMATCH, "global/", false},
+    {"pg_proc", OVERWRITE("${f}_vm"), MISMATCH, "_vm block 0 has a wrong", false},
+    {"public.far", "cp -p $f $f.12", MISMATCH, ".12 block 0 has a wrong", false},
+    {"public.things", "cp -p ${f}_vm ${f}_vm.1", MISMATCH, "_vm.1 block 0 has a wrong", false},
+    {"public.things", "truncate -s -4096 $f", "read 4096 of 8192", "is incomplete", false},
+    {"public.things", "truncate -s 262145 $f", "read 1 of 8192", "block 32 is incomplete", false},
+    {"public.things", "truncate -s +100 $f", "read 100 of 8192", "is incomplete", false},
+    {"public.things", "truncate -s -1 ${f}_vm", "read 8191 of", "_vm block 0 is incomplete", false},
+    {"public.things", "chmod 0 $f", "could not open file", "Permission denied", true},
+    {"public.things", "chmod 0 ${f}_fsm", "could not open file", "Permission denied", true},
+    {"public.far", "chmod 0 ${f%/*}", "could not open directory", "Permission denied", true},
+    {"public.far", "chmod 400 ${f%/*}", "could not stat file", "Permission denied", true},
+    {"public.far", "rm -r ../space/*", "could not stat file", "has no directory PG_", true},
+    {"public.far", "rm -r ../space", "could not stat file", "No such file", true},
+    {"public.far", "rm -r pg_tblspc", "could not open directory", "pg_tblspc is missing", true},
+};
+
+/* The server is idle. pg_checksums reads its files with the control file of its last shutdown. */
+static void expect_of_pg_checksums(const char *text)
+{
+    must_shell("cd %s; rm -rf view; mkdir -m 755 view; cp -a data/global data/PG_VERSION view; "
+               "cp -p pg_control view/global; ln -s ../data/base ../data/pg_tblspc view; "
+               "LC_ALL=C runuser -u postgres -- %s/pg_checksums view >said 2>&1 || true; "
+               "grep -q '%s' said || { cat said >&2; exit 1; }",
+               fixture->servers[0].home, fixture->bin, text);
+}
+
+static void prepare_comparison(void)
+{
+    const char *home = fixture->servers[0].home;
+
+    postgres_fixture_stop(fixture, 1, "fast");
+    must_shell("install -d -o postgres %s/space", home);
+    query(0, TEXT("CREATE TABLESPACE space LOCATION '%s/space'", home));
+    query(0, "CREATE TABLE public.far TABLESPACE space AS SELECT 1; CREATE SEQUENCE public.counter;"
+             "CREATE UNLOGGED TABLE public.unlogged (n int PRIMARY KEY)");
+    query(0, "VACUUM FULL pg_proc, pg_shdescription"); /* only the relation map has their files */
+    query(0, "VACUUM FREEZE");
+    query(0, "ALTER SYSTEM SET autovacuum = off");
+    postgres_fixture_stop(fixture, 0, "fast");
+    must_shell("cd %s; cp -p data/global/pg_control .", home);
+    postgres_fixture_start(fixture, 0);
+}
+
+START_TEST(what_pg_checksums_finds_is_found)
+{
+    const char *data = fixture->servers[0].data;
+
+    prepare_comparison();
+    for (size_t i = 0; i < sizeof damages / sizeof damages[0]; i++) {
+        const char *file = file_of(0, damages[i].relation);
+
+        expect(0, 0, "");
+        must_shell("cd %s; f=%s; tar -cPf ../sound.tar $PWD/../space pg_tblspc "
+                   "$(realpath $f*) && %s",
+                   data, file, damages[i].command);
+        expect_of_pg_checksums(damages[i].theirs);
+        if (damages[i].unreadable)
+            expect_error(damages[i].ours);
+        else
+            expect(0, 1, damages[i].ours);
+        must_shell("cd %s; rm -f %s*.*; tar -xPf ../sound.tar --overwrite", data, file);
+    }
+    expect_of_pg_checksums("Bad checksums: *0");
+}
+END_TEST
+
+/* The limit ends a write halfway, as a full disk does. */
+static void fail_to_extend(int bytes, const char *sql)
+{
+    OWNED_PG PGconn *connection = postgres_fixture_connect(fixture, 0);
+
+    must_shell("runuser -u postgres -- prlimit --pid %d --fsize=%d", PQbackendPID(connection),
+               bytes);
+    OWNED_PG_RESULT PGresult *result = PQexec(connection, sql);
+    ck_assert_msg(strstr(PQerrorMessage(connection), "could not extend") != NULL, "%s",
+                  PQerrorMessage(connection));
+}
+
+START_TEST(an_extension_that_failed_is_no_damage)
+{
+    query(0, "CREATE TABLE public.empty (n int); CREATE UNLOGGED TABLE public.one AS SELECT 1");
+    prepare_comparison();
+    query(0, "TRUNCATE public.one; INSERT INTO public.one VALUES (1)");
+    fail_to_extend(PAGE / 2, "INSERT INTO public.empty VALUES (1)");
+    fail_to_extend(PAGE / 2, "VACUUM public.one");
+    expect(0, 0, "");
+    expect_of_pg_checksums("read 4096 of 8192");
 }
 END_TEST
 
@@ -252,6 +359,10 @@ START_TEST(a_write_that_stops_halfway_is_awaited)
     scan_during_a_write(0);
     replay_checkpoint();
     scan_during_a_write(1);
+    /* without its file's only block, the checkpoint extends the file */
+    query(0, "TRUNCATE public.things; INSERT INTO public.things VALUES (1)");
+    ck_assert_int_eq(truncate(file_of(0, "public.things"), 0), 0);
+    scan_during_a_write(0);
 }
 END_TEST
 
@@ -302,12 +413,91 @@ START_TEST(twenty_checks_under_pgbench_find_nothing)
 }
 END_TEST
 
+/* ---- files of no relation ---- */
+
+/* The rewrite has written the new table, but not flushed its WAL, when the index stops it. */
+START_TEST(a_crash_during_vacuum_full_leaves_no_damage)
+{
+    query(0, "CREATE FUNCTION public.slow(n int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS "
+             "'BEGIN PERFORM pg_advisory_xact_lock_shared(1); RETURN n; END';"
+             "CREATE TABLE public.small AS SELECT * FROM public.things LIMIT 500;"
+             "CREATE INDEX ON public.small (public.slow(n)); SELECT pg_switch_wal()");
+    query(0, "ALTER SYSTEM SET wal_buffers = '16MB'");
+    postgres_fixture_stop(fixture, 0, "fast");
+    postgres_fixture_start(fixture, 0);
+    OWNED_PG PGconn *holder = postgres_fixture_connect(fixture, 0);
+    OWNED_PG PGconn *vacuum = postgres_fixture_connect(fixture, 0);
+    const char *writer =
+        query(0, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter'");
+
+    PQclear(PQexec(holder, "SELECT pg_advisory_lock(1)"));
+    must_shell("kill -STOP %s", writer);
+    ck_assert(PQsendQuery(vacuum, "VACUUM FULL public.small"));
+    postgres_fixture_wait(fixture, 0, "SELECT count(*) FROM pg_locks WHERE NOT granted", "1");
+    must_shell("kill -KILL %d %s", PQbackendPID(vacuum), writer);
+    postgres_fixture_stop(fixture, 0, "immediate");
+    postgres_fixture_start(fixture, 0);
+    expect(0, 0, "");
+    postgres_fixture_stop(fixture, 0, "fast");
+    must_shell("%s/pg_checksums %s", fixture->bin, fixture->servers[0].data);
+    /* a stopped server cannot be asked, which shows that the file is there */
+    OWNED_JSON json_t *stopped = postgres_fixture_call(fixture, 0, "postgres.checksums", NULL);
+    ck_assert_int_gt(json_number(stopped, "bad", 0), 0);
+}
+END_TEST
+
+START_TEST(only_files_of_relations_count)
+{
+    const char *closed = query(0, "SELECT oid FROM pg_database WHERE datname = 'template0'");
+
+    for (size_t server = 0; server < 2; server++) {
+        const char *data = fixture->servers[server].data,
+                   *things = file_of(server, "public.things");
+
+        must_shell("cd %s; umask 022; t=%s; mkdir base/99999; for f in global/99999 base/99999/1259"
+                   " base/1/${t##*/} ${t%%/*}/99999_vm.1 $t.0; do yes | head -c 500000 >$f; done",
+                   data, things);
+        ck_assert_uint_eq(json_array_size(json_object_get(expect(server, 0, ""), "problems")), 0);
+        change_pages(TEXT("%s/base/%s/2609", data, closed), 1, flip_bit);
+        expect(server, 1, "2609 block 0 has a wrong checksum (could not tell whether");
+        change_pages(TEXT("%s/base/1/2609", data), 1, flip_bit);
+        change_pages(things, 1, flip_bit);
+        expect(server, 3, "wrong checksum");
+    }
+}
+END_TEST
+
+START_TEST(damage_in_an_uncommitted_table_counts)
+{
+    OWNED_PG PGconn *creator = postgres_fixture_connect(fixture, 0);
+    OWNED_PG_RESULT PGresult *file = PQexec(
+        creator,
+        "BEGIN; CREATE TABLE public.new AS SELECT 1; SELECT pg_relation_filepath('public.new')");
+
+    replay_checkpoint();
+    query(1, "CHECKPOINT");
+    for (size_t server = 0; server < 2; server++) {
+        change_pages(TEXT("%s/%s", fixture->servers[server].data, PQgetvalue(file, 0, 0)), 1,
+                     flip_bit);
+        expect(server, 1, "an open transaction");
+    }
+    ck_assert(PQsendQuery(creator, "SELECT pg_sleep(1); COMMIT"));
+    expect(0, 1, "wrong checksum");
+}
+END_TEST
+
 int main(void)
 {
-    const TTest *const tests[] = {damage_is_found_on_primary_and_standby, unusual_files,
+    const TTest *const tests[] = {damage_is_found_on_primary_and_standby,
+                                  unusual_files,
+                                  what_pg_checksums_finds_is_found,
+                                  an_extension_that_failed_is_no_damage,
                                   a_write_that_stops_halfway_is_awaited,
                                   a_torn_page_that_recovery_has_repaired_is_no_damage,
-                                  twenty_checks_under_pgbench_find_nothing};
+                                  twenty_checks_under_pgbench_find_nothing,
+                                  a_crash_during_vacuum_full_leaves_no_damage,
+                                  only_files_of_relations_count,
+                                  damage_in_an_uncommitted_table_counts};
 
     postgres_fixture_reap();
     return run_suite("pages", 180, up, down, tests, sizeof tests / sizeof tests[0]);
