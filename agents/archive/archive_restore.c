@@ -23,6 +23,7 @@
 #include "agents/archive/slow_store.h"
 #include "agents/archive/trial_view.h"
 #include "agents/core/log_quote.h"
+#include "agents/postgres/copy/backup_files.h"
 #include "agents/postgres/postgres_files.h"
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
@@ -44,6 +45,7 @@ struct restore {
     int64_t deadline_ns;
     json_t *reply;
     const struct trial_view *view; /* or NULL */
+    struct backup_files *files;
 };
 
 /* The restored server as the other methods know one. */
@@ -186,10 +188,16 @@ static enum status run_archiver(const struct restore *restore, struct error *err
     if (filled < 0)
         return error_system(err, "could not create an eventfd");
     TRY(process_fork(watch_volume, &(struct volume_watch){restore, filled}, &watcher, err));
-    enum status status = private_places_run(restore->session, request->places, request->argv.items,
+    enum status status = private_places_run(restore->session, request->places, restore->files->argv,
                                             restore->deadline_ns, err);
     process_kill(&watcher);
     return eventfd_read(filled, &count) == 0 ? refuse_full_volume(restore->session, err) : status;
+}
+
+static void put_ms_since(const struct restore *restore, const char *key, int64_t begun_ns)
+{
+    json_object_set_new(restore->reply, key,
+                        json_integer((clock_boot_ns() - begun_ns) / NS_PER_MS));
 }
 
 /* The directory must be empty, or an earlier restore would be taken for this one. */
@@ -201,11 +209,15 @@ static enum status fetch(const struct restore *restore, struct error *err)
     work_follow(getpid());
     TRY(scratch_create(restore->session, request->data, restore->deadline_ns, err));
     TRY(postgres_files_create(restore->session, scratch_annex(restore->arena, request->data), err));
-    if (restore->view == NULL)
-        return run_archiver(restore, err);
-    TRY(trial_view_mount(restore->view, err));
-    TRY(run_archiver(restore, err));
-    return trial_view_relink(restore->view, err);
+    if (restore->view != NULL)
+        TRY(trial_view_mount(restore->view, err));
+    TRY(backup_files_check_stored(restore->files, request->argv.items, err));
+    int64_t begun_ns = clock_boot_ns();
+    if (run_archiver(restore, err) != STATUS_OK)
+        return error_context(err, "could not fetch backup %s", restore->files->name);
+    put_ms_since(restore, "fetch_ms", begun_ns);
+    TRY(backup_files_check_fetched(restore->files, err));
+    return restore->view != NULL ? trial_view_relink(restore->view, err) : STATUS_OK;
 }
 
 /* WAL-G leaves these out of a backup if they are symbolic links, and the server needs them. */
@@ -489,10 +501,28 @@ static enum status check_running(const struct restore *restore, struct error *er
 
 /* --- the whole restore ------------------------------------------------------------------------ */
 
-static void put_ms_since(const struct restore *restore, const char *key, int64_t begun_ns)
+/* Like a missing file of the backup, this fails the restore. */
+static enum status check_relation_files(const struct restore *restore, struct error *err)
 {
-    json_object_set_new(restore->reply, key,
-                        json_integer((clock_boot_ns() - begun_ns) / NS_PER_MS));
+    const struct method_call call = {.session = restore->session,
+                                     .deadline_ns = restore->deadline_ns};
+    struct backup_files *files = restore->files;
+    OWNED_JSON json_t *json = NULL;
+
+    TRY(postgres_relation_files(&call, &json, err));
+    const struct postgres_relation_files_reply *found =
+        REPLY_OF(restore->arena, postgres_relation_files, json);
+    if (found->problems.count > 0)
+        return error_set(err, STATUS_FAILED, "backup %s is incomplete: %s%s", files->name,
+                         found->problems.items[0],
+                         found->problems.count > 1 ? ", and more is missing" : "");
+    json_t *unchecked = json_array();
+    EACH (text, files->unchecked)
+        json_array_append_new(unchecked, json_lossy_string(*text));
+    EACH (text, found->unchecked)
+        json_array_append_new(unchecked, json_string(*text));
+    json_object_set_new(restore->reply, "unchecked", unchecked);
+    return STATUS_OK;
 }
 
 static enum status use_server(const struct restore *restore, struct process *server,
@@ -503,6 +533,7 @@ static enum status use_server(const struct restore *restore, struct process *ser
     TRY(start(restore, server, err));
     TRY(await(restore, server, err));
     put_ms_since(restore, "recovery_ms", begun_ns);
+    TRY(check_relation_files(restore, err));
     TRY(read_content(restore, err));
     quote_archiver(restore->session, restore->reply);
     return restore->request->examine ? check_running(restore, err) : STATUS_OK;
@@ -511,13 +542,10 @@ static enum status use_server(const struct restore *restore, struct process *ser
 static enum status run(const struct restore *restore, struct error *err)
 {
     struct process server = {.pidfd = -1};
-    int64_t begun_ns = clock_boot_ns();
 
-    if (fetch(restore, err) != STATUS_OK)
-        return error_context(err, "could not fetch the latest backup");
+    TRY(fetch(restore, err));
     TRY(restored_tablespaces_relocate(restore->session, err));
     TRY(create_omitted(restore, err));
-    put_ms_since(restore, "fetch_ms", begun_ns);
     TRY(configure(restore, err));
     enum status status = use_server(restore, &server, err);
     if (server.pidfd >= 0)
@@ -571,8 +599,9 @@ enum status archive_restore_in(const struct method_call *call, const struct tria
     const struct session session = on_the_side(call, request->data);
     int64_t deadline_ns =
         request->stall_ms.value > 0 ? call->deadline_ns : deadline_in_ms(request->within_ms);
+    struct backup_files files = {.arena = arena, .session = &session, .deadline_ns = deadline_ns};
     const struct restore restore = {
-        arena, request, &session, deadline_ns, json_own(arena, json_object()), view};
+        arena, request, &session, deadline_ns, json_own(arena, json_object()), view, &files};
     struct error removal = {0};
     enum status status = view != NULL              ? run_in_view(&restore, err)
                          : request->rate.value > 0 ? run_slowly(&restore, err)

@@ -29,7 +29,7 @@
  */
 /* clang-format off */
 static const char problems_query[] =
-    "SET jit = off; WITH relations AS MATERIALIZED ("
+    "WITH relations AS MATERIALIZED ("
     " SELECT oid, relpages, relpersistence, pg_relation_filepath(oid) AS path FROM pg_class"
     " WHERE relpersistence <> 't' AND (relkind IN ('i', 'S') OR relkind IN ('r', 'm', 't')"
     " AND relam IN (SELECT oid FROM pg_am WHERE amhandler = 'heap_tableam_handler'::regproc))),"

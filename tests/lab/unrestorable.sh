@@ -79,7 +79,7 @@ for tool in "${tools[@]}"; do
     on c1 mount -t tmpfs tmpfs /var/lib/postgresql
     for node in $members c1; do on "$node" ln -s "$config" "$erased"; done
     sed "s#config: $config#config: $erased#" "$topology" >"$work/erased.yaml"
-    refused config 'could not fetch the latest backup' "$work/erased.yaml"
+    refused config 'could not fetch backup' "$work/erased.yaml"
 
     for fault in node.erase 'node.power-loss --for 1s'; do
         # shellcheck disable=SC2086

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "agents/postgres/copy/backup_fetch.h"
+#include "agents/postgres/copy/backup_files.h"
 #include "agents/postgres/copy/clean_shutdown.h"
 #include "agents/postgres/copy/own_files.h"
 #include "agents/postgres/copy/pending_wal.h"
@@ -41,6 +42,7 @@ struct rejoin {
     struct pending_wal wal;
     int64_t stall_ms;        /* of a step that must leave time for another way if it hangs */
     struct texts fetch_argv; /* of a rebuild from the archive */
+    struct backup_files files;
 };
 
 static enum status wait_slot_free(struct rejoin *rejoin, PGconn *connection, struct error *err)
@@ -378,9 +380,22 @@ static enum status run_fetch(void *argument, struct error *err)
 {
     struct rejoin *rejoin = argument;
 
-    TRY(backup_fetch(rejoin->session, replace_fetch_argv(&rejoin->layout, rejoin->fetch_argv),
-                     FETCH_ALL_RETRIES, rejoin->call->deadline_ns, err));
+    TRY(backup_fetch(rejoin->session, rejoin->files.argv, FETCH_ALL_RETRIES,
+                     rejoin->call->deadline_ns, err));
+    TRY(backup_files_check_fetched(&rejoin->files, err));
     return take_settings(rejoin, replace_staging(&rejoin->layout), err);
+}
+
+static enum status check_backup(struct rejoin *rejoin, struct error *err)
+{
+    rejoin->files = (struct backup_files){.arena = rejoin->arena,
+                                          .session = rejoin->session,
+                                          .deadline_ns = rejoin->call->deadline_ns};
+    TRY(backup_files_check_stored(&rejoin->files,
+                                  replace_fetch_argv(&rejoin->layout, rejoin->fetch_argv), err));
+    EACH (text, rejoin->files.unchecked)
+        work_warn(*text);
+    return STATUS_OK;
 }
 
 /* Earlier versions made their copy beside the data directory. */
@@ -408,6 +423,8 @@ static enum status run_rebuild(struct rejoin *rejoin, bool keep_old, struct erro
     TRY(ask_sizes(rejoin, err));
     TRY(require_senders(rejoin, err));
     TRY(remove_leftovers(rejoin, err));
+    if (from_archive)
+        TRY(check_backup(rejoin, err));
     const struct replacement replacement = {.layout = &rejoin->layout,
                                             .source = rejoin->sizes,
                                             .from_archive = from_archive,

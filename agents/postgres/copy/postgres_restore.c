@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "agents/postgres/copy/backup_fetch.h"
+#include "agents/postgres/copy/backup_files.h"
 #include "agents/postgres/copy/own_files.h"
 #include "agents/postgres/copy/replace.h"
 #include "agents/postgres/copy/tree.h"
@@ -81,36 +82,30 @@ static enum status want_command(const struct method_call *call, struct arena *ar
     return auto_conf_write(data, &text, err);
 }
 
-struct fetching {
-    const struct method_call *call;
-    const struct data_layout *layout;
-};
-
 static enum status run_archiver(void *argument, struct error *err)
 {
-    const struct fetching *fetching = argument;
-    const struct method_call *call = fetching->call;
-    const struct postgres_restore_request *request = call->request;
-    const char *const *argv = replace_fetch_argv(fetching->layout, request->argv);
+    const struct backup_files *files = argument;
 
-    return backup_fetch(call->session, argv, FETCH_ALL_RETRIES, call->deadline_ns, err);
+    TRY(backup_fetch(files->session, files->argv, FETCH_ALL_RETRIES, files->deadline_ns, err));
+    return backup_files_check_fetched(files, err);
 }
 
 static enum status fetch(const struct method_call *call, const struct data_layout *layout,
-                         struct error *err)
+                         struct backup_files *files, struct error *err)
 {
+    const struct postgres_restore_request *request = call->request;
     const struct session *session = call->session;
     const char *data = session->database.data;
     struct arena *arena = layout->arena;
-    struct fetching fetching = {call, layout};
     const struct replacement replacement = {.layout = layout,
                                             .from_archive = true,
                                             .keep_wal = true,
                                             .copy = run_archiver,
-                                            .argument = &fetching};
+                                            .argument = files};
 
     work_begin("restoring the latest backup", 0, NULL);
     work_follow(getpid());
+    TRY(backup_files_check_stored(files, replace_fetch_argv(layout, request->argv), err));
     TRY(own_files_keep(layout, err));
     TRY(replace_data(&replacement, err));
     TRY(own_files_restore(layout, err));
@@ -119,9 +114,10 @@ static enum status fetch(const struct method_call *call, const struct data_layou
     return replace_finish(session, err);
 }
 
-static enum status restore(const struct method_call *call, struct error *err)
+static enum status restore(const struct method_call *call, struct backup_files *files,
+                           struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
+    struct arena *arena = files->arena;
     const struct session *session = call->session;
     struct data_layout layout;
     OWNED_FD int lock = -1;
@@ -134,13 +130,17 @@ static enum status restore(const struct method_call *call, struct error *err)
     TRY(postgres_files_lock(session, call->deadline_ns, &lock, err));
     TRY(data_layout_read(arena, session, &layout, err));
     TRY(check_empty(&layout, err));
-    return fetch(call, &layout, err);
+    return fetch(call, &layout, files, err);
 }
 
 enum status postgres_restore(const struct method_call *call, json_t **ret_result, struct error *err)
 {
-    if (restore(call, err) != STATUS_OK)
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct backup_files files = {
+        .arena = arena, .session = call->session, .deadline_ns = call->deadline_ns};
+
+    if (restore(call, &files, err) != STATUS_OK)
         return error_context(err, "could not restore %s", call->session->node);
-    *ret_result = json_object();
+    *ret_result = JSON_OF(postgres_restore_reply, .unchecked = files.unchecked);
     return STATUS_OK;
 }

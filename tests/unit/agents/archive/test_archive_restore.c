@@ -207,7 +207,8 @@ START_TEST(a_volume_that_fills_ends_it)
     snprintf(folder, sizeof folder, "/tmp/small/restored");
     changes = json_pack("{s:[s, s, s]}", "argv", "sh", "-c", fill);
     ck_assert_int_eq(restore(NULL, &result), STATUS_REFUSED);
-    ck_assert_ptr_nonnull(strstr(problem.message, "backup: not enough free space in /tmp/small"));
+    ck_assert_ptr_nonnull(
+        strstr(problem.message, "backup latest: not enough free space in /tmp/small"));
     changes = json_pack("{s:s}", "restore_command", fill);
     ck_assert_int_eq(restore(NULL, &result), STATUS_REFUSED);
     ck_assert_ptr_nonnull(strstr(problem.message, "c1: not enough free space in /tmp/small"));
