@@ -342,6 +342,8 @@ static const char *doubt_of(const struct restoring *all, const struct tokens *to
         return reasons_text(&holes);
     if (all->expected == 0 || (all->back == 0 && !none_was_waiting(event)))
         return "the archive ends before the first commit of the run";
+    if (all->back == 0 && event->unchecked.items != NULL) /* runs up to 1.2 keep their verdict */
+        return "no commit could be compared: none of the workload's WAL was archived";
     if (event->slowed_bytes.known && event->slowed_bytes.value == 0)
         return "the rate limit had no effect: the archiver bypassed the proxy of the object store";
     if (event->target != NULL)
@@ -385,6 +387,8 @@ static void conclude_pass(const struct restoring *all, struct check_result *resu
     if (event->late_ms.known)
         back = arena_printf(all->arena, "%s, after waiting %.1f s for the archiver's backlog", back,
                             (double) event->late_ms.value / 1000);
+    else if (event->late_lsn.known)
+        back = arena_printf(all->arena, "%s, after switching the WAL segment", back);
     if (all->missed_fork != NULL)
         check_warning(result,
                       "a restore at this moment follows the abandoned timeline %" PRId64
@@ -537,6 +541,8 @@ static void evaluate_restored(struct analysis *analysis, const struct event_rest
                             .most_ms = max_ms.known ? max_ms.value : 0};
     const char *problem = find_sets(&all);
 
+    EACH (text, event->unchecked)
+        check_warning(result, "%s", *text);
     all.missed_fork = problem == NULL ? find_missed_fork(&all, &analysis->history) : NULL;
     if (problem == NULL)
         compare(&all, tokens_of(analysis), result);
@@ -599,13 +605,14 @@ const struct check check_restore = {
     .name = "restore",
     .summary = "a restore from the archive contains every commit up to the end of the archive",
     .method = "After the load, a base backup is restored and the archive is replayed. The restored "
-              "rows are compared with the clients' ledgers.",
+              "rows are compared with the clients' ledgers. No file of the backup or of a relation "
+              "may be missing.",
     .negative_control =
         "tests/unit/orchestrator/checks/test_check_restore.c: a_commit_that_does_not_come_back",
     .params = params,
     .by_name = true,
-    .limitation = "Only the workload's data is compared; elsewhere only damage that recovery or "
-                  "the integrity checks find is seen.",
+    .limitation = "Only the workload's data is compared; elsewhere only missing files are seen, "
+                  "and damage that recovery or the integrity checks find.",
     .example = "at=time max=10m",
     .needs = CHECK_NEEDS_ARCHIVE,
     .needs_agents = true,

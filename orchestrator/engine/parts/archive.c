@@ -407,10 +407,23 @@ static enum status ensure_backup(struct engine *engine, struct error *err)
     return STATUS_OK;
 }
 
+static void note_load_position(struct engine *engine)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct ha_state state;
+    struct error error = {0};
+
+    if (engine_members(engine, arena, &state, &error) == STATUS_OK && ha_primary(&state) != NULL)
+        archive_of(engine)->load_lsn = ha_primary(&state)->lsn;
+}
+
 static enum status archive_begin(struct engine *engine, struct error *err)
 {
     TRY(ensure_backup(engine, err));
-    return archive_try_restore(engine, err);
+    TRY(archive_try_restore(engine, err));
+    if (restore_has(engine, "at", "end"))
+        note_load_position(engine);
+    return STATUS_OK;
 }
 
 /* ---- during ---- */
@@ -490,7 +503,8 @@ static json_t *server_before(struct engine *engine, const struct ha_member *prim
     uint64_t archived =
         status == STATUS_OK ? archive_archived_lsn(primary->lsn, bytes, backlog) : 0;
     bool late = self->late_lsn != 0;
-    return JSON_OF(event_restore, .late_lsn = {self->late_lsn, late},
+    uint64_t late_lsn = late ? self->late_lsn : self->unfinished_lsn;
+    return JSON_OF(event_restore, .late_lsn = {late_lsn, late_lsn != 0},
                    .late_ms = {self->late_ms, late}, .switched = self->traffic.next_switch_ns != 0,
                    .server_lsn = primary->lsn, .segment_bytes = (int64_t) bytes,
                    .archived_lsn = {archived, status == STATUS_OK});
@@ -558,6 +572,16 @@ static enum status ask_restore(struct engine *engine, const struct ha_member *pr
     return archive_check_restored(*ret_reply, request.examine, request.rate.known, err);
 }
 
+static json_t *unchecked_by_old_agent(struct engine *engine, const char *node)
+{
+    const char *text = arena_printf(engine->arena,
+                                    "the files of the backup and of its relations were not "
+                                    "checked: the agent on %s is too old; run `ordeal deploy`",
+                                    node);
+
+    return json_from_argv((const char *const[]){text, NULL});
+}
+
 /* False, and nothing is journaled, if `may_repeat` and it may have overtaken the archiver. */
 static bool try_restore(struct engine *engine, const struct ha_member *primary, bool may_repeat)
 {
@@ -583,6 +607,8 @@ static bool try_restore(struct engine *engine, const struct ha_member *primary, 
         status = error.code = STATUS_UNREACHABLE;
     json_t *result = status == STATUS_OK ? values_json(reply->source) : json_object();
     json_object_update_missing(result, server);
+    if (status == STATUS_OK && reply->unchecked.items == NULL)
+        schema_with(result, "unchecked", unchecked_by_old_agent(engine, node));
     if (target.at != NULL)
         schema_with(result, "target", JSON_FROM(restore_target, &target));
     archive_journal(engine, EVENT_restore, node, status, result, &error);
@@ -600,6 +626,22 @@ static void restore(struct engine *engine, const struct ha_member *primary)
     archive_name_at(primary, primary->lsn, last);
     archive_await(engine, primary, last);
     try_restore(engine, primary, false);
+}
+
+/*
+ * If the load has not completed a segment, the archive has none of its commits to compare. The
+ * segment is then switched, and counts as lost in the RPO all the same.
+ */
+static void archive_first_commits(struct engine *engine, const struct ha_member *primary)
+{
+    uint64_t segment_lsn = primary->lsn - primary->lsn % archive_segment_bytes(primary);
+    char last[WAL_NAME_SIZE];
+
+    if (segment_lsn > archive_of(engine)->load_lsn)
+        return;
+    archive_of(engine)->unfinished_lsn = segment_lsn;
+    if (archive_switch_segment(engine, primary, last))
+        archive_await(engine, primary, last);
 }
 
 /* The owner's retention goes on during a run: what it removes is no WAL gap. */
@@ -629,9 +671,10 @@ static void archive_collect(struct engine *engine)
     if (has_expired(engine, archiver))
         return;
     bool to_a_point = names(engine, "restore") && !restore_has(engine, "at", "end");
-    /* To its end, without a switch: what the archive lacks now is what a disaster costs. */
+    /* To its end: what the archive lacks now is what a disaster costs. */
     if (names(engine, "restore") && !to_a_point) {
         archive_await_backlog(engine, primary);
+        archive_first_commits(engine, primary);
         restore(engine, primary);
     }
     if (names(engine, "archive") || to_a_point)

@@ -36,6 +36,8 @@ struct archive_run {
     uint64_t stalled_lsn; /* of the segment at which a wait for the archiver gave up; 0: none */
     uint64_t late_lsn;    /* from where the restore waited for WAL; 0: it did not */
     int64_t late_ms;
+    uint64_t load_lsn;       /* of the primary before the load; 0: unknown */
+    uint64_t unfinished_lsn; /* of the segment that was switched for the restore; 0: none */
     const struct topology_node *trial_node; /* was asked for a trial restore; or NULL */
     struct opt_int spare_mib;               /* of the scratch space, after what a restore needs */
 };

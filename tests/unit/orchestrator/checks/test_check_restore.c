@@ -151,10 +151,35 @@ START_TEST(a_new_timeline_that_is_archived_must_be_followed)
 }
 END_TEST
 
+START_TEST(a_restore_that_compares_no_commit_is_no_pass)
+{
+    restored(0);
+    json_object_set_new(run_find_where(run, "restore", "node", "c1"), "unchecked", json_array());
+    expect(0, 0, 0, VERDICT_INCONCLUSIVE, "no commit could be compared");
+}
+END_TEST
+
+START_TEST(a_switch_for_the_restore_does_not_change_the_rpo)
+{
+    static const char rpo[] = "; the last 10.0 s (0.0 MiB) were not archived";
+    char lsn[PG_LSN_TEXT_SIZE];
+
+    restored(0);
+    expect(0, 0, 0, VERDICT_PASS, rpo);
+    setup();
+    restored(END_MS);
+    archived_until(0);
+    pg_lsn_text(run_lsn(0), lsn);
+    json_object_update_new(run_find_where(run, "restore", "node", "c1"),
+                           json_pack("{s:s, s:[]}", "late_lsn", lsn, "unchecked"));
+    expect(END_MS, 0, 0, VERDICT_PASS, rpo);
+}
+END_TEST
+
 START_TEST(no_segment_was_completed_during_the_run)
 {
     restored(0);
-    expect(0, 0, 0, VERDICT_PASS, "restored 0 of");
+    expect(0, 0, 0, VERDICT_PASS, "restored 0 of"); /* as recorded up to 1.2 */
 
     char lsn[PG_LSN_TEXT_SIZE]; /* one was, and it is still waiting */
     pg_lsn_text(run_lsn(0) + SEGMENT, lsn);
@@ -406,7 +431,9 @@ TEST_MAIN("check restore", 20, setup, NULL, all_up_to_the_end_came_back,
           a_restore_that_opens_short, one_that_ends_within_the_last_segment,
           one_that_opens_before_the_run_began, a_last_record_may_go_on_behind_the_archive,
           nobody_knows_how_far_the_archive_should_go, a_restore_that_follows_the_abandoned_timeline,
-          a_new_timeline_that_is_archived_must_be_followed, no_segment_was_completed_during_the_run,
+          a_new_timeline_that_is_archived_must_be_followed,
+          a_restore_that_compares_no_commit_is_no_pass,
+          a_switch_for_the_restore_does_not_change_the_rpo, no_segment_was_completed_during_the_run,
           the_archiver_is_quoted, the_restoring_node_is_not_the_cluster, a_store_that_was_not_slow,
           a_restore_that_takes_too_long, half_a_transaction_that_comes_back,
           a_set_that_ends_before_the_archive, a_restore_that_failed_is_a_failure,

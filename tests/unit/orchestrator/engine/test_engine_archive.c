@@ -37,6 +37,25 @@ START_TEST(what_was_not_asked_may_be_absent)
 }
 END_TEST
 
+START_TEST(a_load_within_one_segment_is_archived_for_the_restore)
+{
+    sim_prepare(WITH_ARCHIVE, RESTORE(""));
+    ASSERT_RUN(EXIT_PASS, "were not archived yet");
+    ASSERT_SENT(1, "archive.switch", NULL);
+}
+END_TEST
+
+START_TEST(what_a_restore_did_not_check_is_a_warning)
+{
+    sim_prepare(WITH_ARCHIVE, RESTORE(""));
+    SIM_RULE(.method = "archive.restore", .reply = "{'unchecked':null}");
+    ASSERT_RUN(EXIT_PASS, "is too old; run `ordeal deploy`");
+    sim_prepare(WITH_ARCHIVE, RESTORE(""));
+    SIM_RULE(.method = "archive.restore", .reply = "{'unchecked':['it has no list of files']}");
+    ASSERT_RUN(EXIT_PASS, "it has no list of files");
+}
+END_TEST
+
 START_TEST(a_restore_to_a_point_follows_the_failover)
 {
     sim_prepare(WITH_ARCHIVE, "method: [" KILL_PRIMARY ", { pause: 3s }]\n"
@@ -158,7 +177,8 @@ END_TEST
 TEST_MAIN("archive", 60, NULL, sim_remove,
           with_containers_the_primary_proves_the_origin_and_fetches_nothing,
           a_restore_that_omits_what_was_asked_is_an_error, what_was_not_asked_may_be_absent,
-          a_restore_to_a_point_follows_the_failover,
+          a_load_within_one_segment_is_archived_for_the_restore,
+          what_a_restore_did_not_check_is_a_warning, a_restore_to_a_point_follows_the_failover,
           a_restore_that_overtakes_the_archiver_is_repeated,
           no_fault_is_injected_without_a_base_backup,
           a_backup_that_expires_during_the_run_is_no_gap,
