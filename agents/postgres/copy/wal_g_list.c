@@ -168,7 +168,7 @@ static const char *describe(struct loss *loss, const char *list)
 
 /* --- the comparisons -------------------------------------------------------------------------- */
 
-/* A line is "obj SIZE TIME NAME ...". WAL-G takes an empty object for a part without files. */
+/* A line is "obj SIZE TIME NAME ...". An empty object counts as lost. */
 static json_t *stored_parts(struct arena *arena, const char *listing)
 {
     json_t *parts = json_own(arena, json_object());

@@ -85,11 +85,10 @@ START_TEST(each_object_of_a_backup_and_its_delta_is_removed)
 }
 END_TEST
 
-/* Runs the command on the object that has the table. */
-static void damage_orders(const char *command)
+/* Removes the object that has the table. */
+static void remove_orders(void)
 {
-    site_shell(TEXT("f=$(psql -XAt shop -c \"SELECT pg_relation_filepath('orders')\"); %s $(%s)",
-                    command,
+    site_shell(TEXT("f=$(psql -XAt shop -c \"SELECT pg_relation_filepath('orders')\"); rm $(%s)",
                     site_is("pgbackrest") ? "ls archive/backup/main/2*/pg_data/$f.*"
                                           : "for p in archive/base*/*/tar*/part*; do lz4 -dc $p | "
                                             "tar -t | grep -qx /$f && echo $p; done"));
@@ -102,7 +101,7 @@ START_TEST(no_kind_of_restore_accepts_a_lost_table)
     site_configure(site_is("wal-g") ? DELTAS : "job-retry=0\n");
     add_shop();
     site_back_up();
-    damage_orders(site_is("wal-g") ? "truncate -s 0" : "rm");
+    remove_orders();
     in_shop("INSERT INTO orders VALUES (0)");
     site_expect_failure(site_restore_member("archive.trial", NULL), what);
     site_archive_and_stop();
@@ -122,7 +121,7 @@ START_TEST(without_a_list_only_the_relations_are_checked)
     SUCCEEDS(site_restore_member("archive.trial", &result));
     OWNED_MEMORY char *text = json_dumps(result, 0);
     ck_assert_msg(strstr(text, "were not checked: it has no list of files") != NULL, "%s", text);
-    damage_orders("rm");
+    remove_orders();
     site_expect_failure(site_restore_member("archive.trial", NULL), "\"shop.public.orders\" lacks");
 }
 END_TEST
@@ -179,7 +178,7 @@ START_TEST(an_encrypted_backup_with_a_large_list_in_a_second_storage)
     site_shell("f=$(echo archive/base*/*/files*); printf %20000000s | cat - $f >padded; mv padded "
                "$f; cp -a archive/base* second; rm -r archive/base*");
     passes_with_all_checked();
-    site_shell("rm second/*/*/tar*/part_001*");
+    site_shell("truncate -s 0 second/*/*/tar*/part_001*");
     site_expect_failure(site_restore(false, NULL), "lacks part_001");
 }
 END_TEST
