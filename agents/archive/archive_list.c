@@ -232,6 +232,7 @@ enum status archive_list(const struct method_call *call, json_t **ret_result, st
     __attribute__((cleanup(free_tree))) struct summary summary = {.arena = arena,
                                                                   .since_s = request->since_s};
 
+    archive_learn_secrets(call->session, request->argv.items);
     if (request->argv.count > 0)
         TRY(list_by(call, request->argv.items,
                     container_for_programs(database->data, database->container_data), &summary,

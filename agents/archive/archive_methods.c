@@ -14,9 +14,11 @@
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "lib/kernel/proc_work.h"
+#include "lib/os/container.h"
 #include "lib/os/work.h"
-#include "lib/pg/backup_mark.h"
+#include "lib/pg/backup_environment.h"
 #include "lib/pg/wal_segment.h"
 
 enum { MINUTE = 60000, HOUR = 60 * MINUTE, BUSY_MS = 1000, BACKLOG_POLL_MS = 200 };
@@ -200,15 +202,18 @@ static enum status make_backup(const struct method_call *call, const char *const
 
 static enum status back_up(const struct method_call *call, json_t **ret_result, struct error *err)
 {
-    static const char *const marks[] = {BACKUP_MARK_VARIABLES};
+    const struct session_database *database = &call->session->database;
     OWNED_ARENA struct arena *arena = arena_new();
     int64_t begun_ns = clock_boot_ns();
     struct backup_service service;
     enum status status = backup_service_begin(arena, call->session, &service, err);
     struct texts variables = service.variables;
+    const char *const *common = backup_environment(
+        arena, database->data, container_for_programs(database->data, database->container_data),
+        json_text(call->session->archive, "config", ""));
 
-    for (size_t i = 0; i < sizeof marks / sizeof *marks; i++)
-        LIST_ADD(arena, variables, marks[i]);
+    for (; *common != NULL; common++)
+        LIST_ADD(arena, variables, *common);
     LIST_ADD(arena, variables, NULL);
     session_secrets(arena, call->session); /* after a failure, their container may be gone */
     if (status == STATUS_OK)
@@ -221,12 +226,32 @@ static enum status back_up(const struct method_call *call, json_t **ret_result, 
     return STATUS_OK;
 }
 
+void archive_learn_secrets(const struct session *session, const char *const *argv)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct session with_archive = *session;
+    const char *config = "";
+
+    if (session->archive != NULL || argv == NULL)
+        return;
+    for (const char *const *word = argv; *word != NULL; word++) {
+        if (strcmp(*word, "--config") == 0 && word[1] != NULL)
+            config = word[1];
+        if (strncmp(*word, "--config=", strlen("--config=")) == 0)
+            config = *word + strlen("--config=");
+    }
+    with_archive.archive =
+        json_own(arena, json_pack("{s:s, s:o}", "config", config, "back_up", json_from_argv(argv)));
+    session_secrets(arena, &with_archive);
+}
+
 static enum status ask_archiver(const struct method_call *call, json_t **ret_result,
                                 struct error *err)
 {
     const struct archive_ask_request *request = call->request;
     OWNED_RESULT struct process_result result = {0};
 
+    archive_learn_secrets(call->session, request->argv.items);
     work_begin("querying the archiver", 0, NULL);
     work_follow(getpid());
     if (postgres_run(call->session, request->argv.items, NULL, call->deadline_ns, &result, err) !=

@@ -27,5 +27,7 @@ MUST_CHECK enum status archive_restore_in(const struct method_call *call,
                                           struct error *err);
 /* Where a trial puts its copy if the scratch directory has no room. */
 const char *archive_trial_beside_data(struct arena *arena, const struct session *session);
+/* A session lacks an archive that is only listed, so `argv` tells where its secrets are. */
+void archive_learn_secrets(const struct session *session, const char *const *argv);
 
 #endif

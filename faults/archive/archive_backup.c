@@ -22,7 +22,7 @@
 #include "lib/os/owner.h"
 #include "lib/os/process.h"
 #include "lib/os/program_output.h"
-#include "lib/pg/backup_mark.h"
+#include "lib/pg/backup_environment.h"
 
 enum { SETTLE_MS = 2000, PACE_MS = 2, REAP_MS = 5000 };
 enum { BOARD_STATE, BOARD_READ_BYTES, BOARD_EXIT_CODE, BOARD_ERROR /* a text */ };
@@ -41,7 +41,7 @@ static enum status supported(const struct fault_context *context, const struct f
     (void) params;
     if (context->archive == NULL) {
         error_set(err, STATUS_UNSUPPORTED, "the topology has no archive");
-        error_hint(err, "Add an archive section to the topology.");
+        error_hint(err, "Add an archive section to the topology, without list-only.");
         return STATUS_UNSUPPORTED;
     }
     if (access("/proc/self/io", R_OK) != 0) {
@@ -108,6 +108,7 @@ static enum state watch(const struct undo_record *record, struct process *archiv
 struct plan {
     const struct undo_record *record;
     pid_t container;
+    const char *const *variables; /* with the mark, since it may finish before the kill */
 };
 
 /* It stays until the undo, since the board lives no longer than it does. */
@@ -115,9 +116,8 @@ static int back_up(void *argument, struct burden_board *board)
 {
     const struct plan *plan = argument;
     const struct undo_record *record = plan->record;
-    const char *const mark[] = {BACKUP_MARK_VARIABLES, NULL}; /* it may finish before the kill */
     const struct process_spec spec = {.argv = record->argv.items,
-                                      .env = mark,
+                                      .env = plan->variables,
                                       .user = record->user,
                                       .container = plan->container};
     struct process archiver;
@@ -141,8 +141,11 @@ static int back_up(void *argument, struct burden_board *board)
 static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
-    struct plan plan = {record,
-                        container_for_programs(context->data_directory, context->container_data)};
+    OWNED_ARENA struct arena *arena = arena_new();
+    pid_t container = container_for_programs(context->data_directory, context->container_data);
+    struct plan plan = {
+        record, container,
+        backup_environment(arena, context->data_directory, container, context->archive->config)};
 
     return burden_start(&record->burden, "archive.backup", back_up, &plan, context->deadline_ns,
                         err);

@@ -93,5 +93,16 @@ START_TEST(a_failure_is_not_an_empty_archive)
 }
 END_TEST
 
-TEST_MAIN("archive_list", 60, setup, teardown, all_ways_agree, a_listing_may_be_large,
-          timelines_before_the_cluster_are_omitted, a_failure_is_not_an_empty_archive)
+START_TEST(secrets_are_hidden_without_an_archive_in_the_session)
+{
+    must_shell("echo AWS_SECRET_ACCESS_KEY: very-private-words >%s/config", directory);
+    const char *error = summary("argv", json_pack("[s, s, s, s, s+]", "sh", "-c",
+                                                  "echo ERROR: denied $(cut -d: -f2 $1) >&2; false",
+                                                  "--config", directory, "/config"));
+    ck_assert_msg(strstr(error, "denied") != NULL && strstr(error, "private") == NULL, "%s", error);
+}
+END_TEST
+
+TEST_MAIN("archive_list", 60, setup, teardown, secrets_are_hidden_without_an_archive_in_the_session,
+          all_ways_agree, a_listing_may_be_large, timelines_before_the_cluster_are_omitted,
+          a_failure_is_not_an_empty_archive)
