@@ -134,7 +134,9 @@ struct topology {
         const char *const *off, *const *cut, *const *on;
     } power;
     struct {
-        const char *tool;             /* of topologies/archive; NULL: no archive */
+        const char *tool;        /* of topologies/archive; NULL: no archive to test */
+        const char *listed_tool; /* instead of `tool`, if only its origin is checked */
+        bool list_only;
         const char *program, *config; /* on the nodes; `config` may be NULL */
         const char *const *prefix;    /* argv before `program` that sets its environment, or NULL */
         const char *includes;         /* pgBackRest's config-include-path; NULL: the usual */

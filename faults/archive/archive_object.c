@@ -250,7 +250,7 @@ static enum status supported(const struct fault_context *context, const struct f
     (void) params;
     if (context->archive == NULL) {
         error_set(err, STATUS_UNSUPPORTED, "the topology has no archive");
-        error_hint(err, "Name the archiver in the topology's archive section.");
+        error_hint(err, "Name the archiver in the topology's archive section, without list-only.");
         return STATUS_UNSUPPORTED;
     }
     if (context->container_data != NULL) {

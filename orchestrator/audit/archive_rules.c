@@ -18,7 +18,46 @@ static bool has_archive(const struct facts *facts)
     return facts->topology->archive.tool != NULL;
 }
 
+static bool has_section(const struct facts *facts)
+{
+    return has_archive(facts) || facts->topology->archive.list_only;
+}
+
+static bool lacks_section(const struct facts *facts)
+{
+    return !has_section(facts);
+}
+
 /* ---- other clusters ---- */
+
+/* These keep archive_mode on without an archive. An empty command may mean an archive_library. */
+static bool discards_wal(const char *command)
+{
+    static const char *const idle[] = {"true", "/bin/true", "/usr/bin/true", ":", "cd .", "exit 0"};
+
+    for (size_t i = 0; command != NULL && i < sizeof idle / sizeof *idle; i++)
+        if (strcmp(command, idle[i]) == 0)
+            return true;
+    return false;
+}
+
+static void no_section(const struct audit *audit)
+{
+    const struct preflight_settings *settings = &audit->server->settings;
+
+    if (!audit->server->in_recovery && strcmp(settings->archive_mode, "off") != 0 &&
+        !discards_wal(settings->archive_command))
+        audit_found(audit,
+                    "WAL is archived, but the topology has no archive section, so Ordeal cannot "
+                    "check whether the archive is another cluster's; `ordeal init` writes one");
+}
+
+static void list_only(const struct audit *audit)
+{
+    if (audit->topology->archive.list_only)
+        audit_found(audit,
+                    "the archive section has list-only, so no backup is checked or restored");
+}
 
 static void foreign(const struct audit *audit)
 {
@@ -53,14 +92,14 @@ static void origin_unchecked(const struct audit *audit)
 
 static void no_backup(const struct audit *audit)
 {
-    if (json_array_size(audit->fact->json) == 0)
-        audit_found(audit, "%s lists no base backup", audit->topology->archive.tool);
+    if (json_array_size(facts_own_backups(audit->facts)) == 0)
+        audit_found(audit, "%s", facts_no_backup_text(audit->facts));
 }
 
 static void old_backup(const struct audit *audit)
 {
     const char *limit = param_find(check_find("backup")->params, "max-age")->fallback;
-    const struct values newest = {archiver_newest(audit->fact->json, 1)};
+    const struct values newest = {archiver_newest(facts_own_backups(audit->facts), 1)};
     int64_t age_ms = (audit->fact->number - values_int(newest, "ended_s").value) * 1000,
             limit_ms = 0;
 
@@ -138,16 +177,31 @@ const struct audit_rule archive_rules[] = {
      .fix = "Give this cluster an archive of its own, in the archiver's configuration on all nodes "
             "and in the topology.",
      .check = foreign,
-     .applies = has_archive},
+     .applies = has_section},
     {.id = "archive-origin",
      .source = FACT_ORIGIN,
      .risk = RISK_DATA,
      .preflight = true,
      .why = "If this cluster is a copy that kept the original's archive, a run writes there.",
      .fix = "Check that the archiver can list the archive, upgrade the agents with `ordeal "
-            "deploy`, and add any line shown here to `allow` in that node's policy.",
+            "deploy`, and add any line shown here to `allow` in the members' policies.",
      .check = origin_unchecked,
-     .applies = has_archive},
+     .applies = has_section},
+    {.id = "no-archive-section",
+     .source = FACT_SERVER,
+     .risk = RISK_DATA,
+     .preflight = true,
+     .why = "If this cluster is a copy that kept the original's archive, a run writes there.",
+     .fix = "Let `ordeal init` write a new topology, and copy its archive section. With another "
+            "archiver than WAL-G or pgBackRest, check yourself that the archive is this cluster's.",
+     .check = no_section,
+     .applies = lacks_section},
+    {.id = "archive-list-only",
+     .source = FACT_TOPOLOGY,
+     .why = "Scenarios that need the archive are refused, or left out of a certification.",
+     .fix = "Give the first client PostgreSQL, the archiver and access to the archive. Then remove "
+            "list-only, and run `ordeal deploy`.",
+     .check = list_only},
     {.id = "archiver",
      .source = FACT_SERVER,
      .risk = RISK_RESTORE,

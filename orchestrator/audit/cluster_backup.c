@@ -14,11 +14,9 @@
 #include <sys/stat.h>
 
 #include "lib/base/owned.h"
-#include "lib/base/timestamp.h"
 #include "lib/base/units.h"
 #include "lib/pg/wal_segment.h"
 #include "orchestrator/audit/costs.h"
-#include "orchestrator/audit/origin_facts.h"
 #include "orchestrator/record/record.h"
 #include "topologies/archive/requests.h"
 
@@ -176,31 +174,29 @@ struct cluster_backup cluster_backup_find(struct facts *facts, const char *run_d
 {
     const struct topology *topology = facts->topology;
     const struct fact *listed = &facts->facts[FACT_BACKUPS];
-    int64_t foreign_s = 0; /* what is older may be another cluster's */
 
     if (topology->archive.tool == NULL || archiver_reader(topology) == NULL)
-        return (struct cluster_backup){.text = "the topology has no archive"};
+        return (struct cluster_backup){.text = "the topology has no archive to restore from"};
     if (listed->state != FACT_KNOWN)
         facts_ask_backups(facts);
     if (listed->state != FACT_KNOWN)
         return unknown(facts, listed->problem);
-    if (topology->archive.accept_until != NULL)
-        timestamp_parse(topology->archive.accept_until, &foreign_s);
+    const json_t *own = facts_own_backups(facts);
+    if (json_array_size(own) == 0)
+        return (struct cluster_backup){.text = facts_no_backup_text(facts),
+                                       .hint = "Run the cluster's own backup job."};
     const struct texts taken = taken_by_runs(facts, run_directory);
-    for (size_t rank = 1; rank <= json_array_size(listed->json); rank++) {
-        const struct values backup = {archiver_newest(listed->json, rank)};
-        const char *name = values_text(backup, "name");
-        struct error error = {0};
-        bool marked = false;
+    for (size_t rank = 1; rank <= json_array_size(own); rank++) {
+        const struct values backup = {archiver_newest(own, rank)};
 
-        if (is_among(taken, name) || values_int(backup, "ended_s").value <= foreign_s)
+        if (is_among(taken, values_text(backup, "name")))
             continue;
-        if (origin_is_marked(facts, name, &marked, &error) != STATUS_OK)
-            return unknown(facts, error.message);
-        if (!marked)
+        if (values_has(backup, "problem"))
+            return unknown(facts, values_text(backup, "problem"));
+        if (!values_is_true(backup, "marked"))
             return describe(facts, backup);
     }
     return (struct cluster_backup){
-        .text = "the archive has no base backup that the cluster took itself",
+        .text = "the archive has no base backup that the cluster took itself, only Ordeal's",
         .hint = "Run the cluster's own backup job. Backups that Ordeal took do not count."};
 }

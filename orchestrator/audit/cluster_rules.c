@@ -141,13 +141,14 @@ static void not_listed(const struct audit *audit)
         return;
     const json_t *missing =
         topology_unlisted(arena, audit->topology, audit->node, policy->allow.json);
+    if (json_array_size(missing) == 0)
+        return;
+    missing = topology_unlisted_listings(arena, audit->topology, audit->node, policy->allow.json);
     size_t count = json_array_size(missing);
-    if (count > 0)
-        audit_found_lines(audit, allow_list_lines(arena, missing),
-                          "the policy %s does not list %s%s",
-                          policy->path != NULL ? policy->path : "?",
-                          allow_entry_name(arena, values_at((struct values){missing}, 0).json),
-                          count > 1 ? arena_printf(arena, " and %zu more", count - 1) : "");
+    audit_found_lines(audit, allow_list_lines(arena, missing), "the policy %s does not list %s%s",
+                      policy->path != NULL ? policy->path : "?",
+                      allow_entry_name(arena, values_at((struct values){missing}, 0).json),
+                      count > 1 ? arena_printf(arena, " and %zu more", count - 1) : "");
 }
 
 static void run_in_progress(const struct audit *audit)

@@ -221,23 +221,45 @@ const char *facts_asynchronous(const struct facts *facts)
 
 /* ---- the archive ---- */
 
-struct fact facts_backups_on(const struct facts *facts, const char *node)
+struct archiver_host {
+    struct cluster *cluster;
+    const char *node;
+};
+
+static enum status ask_archiver(void *argument, struct arena *arena, json_t *argv,
+                                const char **ret_text, struct error *err)
+{
+    const struct archiver_host *host = argument;
+    const struct archive_ask_reply *reply = NULL;
+
+    TRY(CLUSTER_CALL(arena, host->cluster, host->node, archive_ask, LIST_MS + ASK_MS, &reply, err,
+                     .run = cluster_run(host->cluster), .timeout_ms = KNOWN(LIST_MS),
+                     .argv = texts_of_json(arena, argv)));
+    *ret_text = reply->text;
+    return STATUS_OK;
+}
+
+struct fact facts_backups_on(const struct facts *facts, const char *node,
+                             struct archive_repositories *repositories)
 {
     const struct archive_use use = archiver_use(facts->topology);
-    const struct texts argv = texts_of_json(facts->arena, archiver_argv(use.archiver->list, &use));
+    struct archiver_host host = {facts->ha->cluster, node};
     json_t *backups = json_own(facts->arena, json_array());
-    const struct archive_ask_reply *reply = NULL;
+    const char *text = "";
     struct error error = {0};
-    enum status status = CLUSTER_CALL(
-        facts->arena, facts->ha->cluster, node, archive_ask, LIST_MS + ASK_MS, &reply, &error,
-        .run = cluster_run(facts->ha->cluster), .timeout_ms = KNOWN(LIST_MS), .argv = argv);
+    enum status status =
+        ask_archiver(&host, facts->arena, archiver_argv(use.archiver->list, &use), &text, &error);
 
+    /* One repository that cannot be read does not hide the others. */
+    if (repositories != NULL)
+        *repositories = backup_list_repositories(facts->arena, use.archiver, text);
     if (status == STATUS_REFUSED) /* by the node's policy, which says nothing about the archive */
         return fact_not_asked(arena_strdup(facts->arena, error.message));
     if (status == STATUS_OK)
-        status = backup_list_read(use.archiver, reply->text, backups, &error);
+        status = backup_list_read(use.archiver, text, backups, &error);
     if (status != STATUS_OK)
         return fact_of_status(facts->arena, status, &error);
+    backup_list_describe(&use, &(struct archiver_asker){ask_archiver, &host}, backups);
     return (struct fact){.state = FACT_KNOWN, .json = backups, .number = time(NULL)};
 }
 
@@ -248,8 +270,26 @@ void facts_ask_backups(struct facts *facts)
     if (facts->topology->archive.tool == NULL || reader == NULL)
         return;
     const char *no_session = facts->nodes[reader - facts->topology->nodes].no_session;
-    facts->facts[FACT_BACKUPS] =
-        no_session != NULL ? fact_not_asked(no_session) : facts_backups_on(facts, reader->name);
+    facts->facts[FACT_BACKUPS] = no_session != NULL ? fact_not_asked(no_session)
+                                                    : facts_backups_on(facts, reader->name, NULL);
+}
+
+const json_t *facts_own_backups(const struct facts *facts)
+{
+    return json_own(facts->arena,
+                    origin_own_backups(ha_primary(&facts->state), facts->facts[FACT_BACKUPS].json));
+}
+
+const char *facts_no_backup_text(const struct facts *facts)
+{
+    const struct values newest = {archiver_newest(facts->facts[FACT_BACKUPS].json, 1)};
+    const char *tool = facts->topology->archive.tool;
+
+    if (newest.json == NULL)
+        return arena_printf(facts->arena, "%s lists no base backup", tool);
+    return arena_printf(facts->arena, "%s lists no base backup of this cluster: the newest, %s, %s",
+                        tool, values_text(newest, "name"),
+                        origin_backup_problem(ha_primary(&facts->state), newest));
 }
 
 void facts_ask_scratch(struct facts *facts)

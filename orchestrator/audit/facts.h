@@ -16,7 +16,7 @@ enum fact_source {
     FACT_MANAGER_SETTINGS, /* facts.ha->settings */
     FACT_MEMBERS,          /* facts.state */
     FACT_PAUSE,            /* number: 1 if the topology's paused-script says so */
-    FACT_BACKUPS,          /* json: of backup_list_read(); number: when, in seconds since 1970 */
+    FACT_BACKUPS,          /* json: of backup_list_describe(); number: when, in s since 1970 */
     FACT_ORIGIN,           /* facts.archive */
     FACT_SCRATCH,          /* number: free bytes for a test restore */
     FACT_CLOCKS,           /* node_facts.clock */
@@ -48,6 +48,8 @@ struct node_facts {
         int64_t offset_ns, error_ns; /* of its wall clock, from a reference common to all nodes */
     } clock;
 };
+
+struct archive_repositories;
 
 struct facts {
     struct arena *arena;
@@ -81,8 +83,13 @@ MUST_CHECK enum status facts_ask_members(struct facts *facts, struct error *err)
 void facts_ask_nodes(struct facts *facts, enum fact_source source, const char *method);
 /* After facts_ask_members(). */
 void facts_ask_servers(struct facts *facts);
-/* What FACT_BACKUPS would be with the archiver of that node. */
-struct fact facts_backups_on(const struct facts *facts, const char *node);
+/* What FACT_BACKUPS would be with the archiver of that node. `repositories` may be NULL. */
+struct fact facts_backups_on(const struct facts *facts, const char *node,
+                             struct archive_repositories *repositories);
+/* Those of FACT_BACKUPS that belong to this cluster. */
+const json_t *facts_own_backups(const struct facts *facts);
+/* Says that there are none, and why the newest one that is listed does not count. */
+const char *facts_no_backup_text(const struct facts *facts);
 /* These do nothing if the topology has no archive. */
 void facts_ask_backups(struct facts *facts);
 void facts_ask_scratch(struct facts *facts);

@@ -13,6 +13,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "lib/base/timestamp.h"
@@ -151,10 +152,22 @@ static void check_arrival(struct decision *decision, const struct archived_file 
         decision->origin.watch_s = MAX(watch_s - quiet_s, decision->origin.watch_s);
 }
 
+static bool standbys_archive(const struct ha_state *state)
+{
+    for (size_t i = 0; i < state->count; i++) {
+        const char *mode = values_text(state->members[i].server.settings, "archive_mode");
+
+        if (mode != NULL && strcmp(mode, "always") == 0)
+            return true;
+    }
+    return false;
+}
+
 /*
  * A standby that follows a promotion may keep the old timeline's last, incomplete segment. Once it
  * is promoted itself, the checkpoint that would remove that file has it archived. If the fork is at
- * the start of a segment, the promoted server keeps an unused file of that name, too.
+ * the start of a segment, the promoted server keeps an unused file of that name, too. With
+ * archive_mode = always, a standby archives that segment whenever it learns of the promotion.
  */
 static bool is_in_history(const struct decision *decision, const struct archived_file *file)
 {
@@ -163,8 +176,9 @@ static bool is_in_history(const struct decision *decision, const struct archived
     uint32_t timeline = timeline_of(file);
 
     EACH (ancestor, decision->primary->server.history) {
-        bool with_last =
-            (--later_promotions > 0 || ancestor->lsn % bytes == 0) && file->backup == NULL;
+        bool with_last = (--later_promotions > 0 || ancestor->lsn % bytes == 0 ||
+                          standbys_archive(&decision->evidence->state)) &&
+                         file->backup == NULL;
 
         if (ancestor->timeline == timeline)
             return reach_of(decision, file) <=
@@ -232,4 +246,39 @@ struct origin origin_decide(struct arena *arena, const struct origin_evidence *e
         check_file(&decision, file);
     check_system(&decision);
     return decision.origin;
+}
+
+const char *origin_backup_problem(const struct ha_member *primary, struct values backup)
+{
+    const char *system = values_text(backup, "system");
+    const struct archived_file file = {.wal = values_text(backup, "first"),
+                                       .backup = values_text(backup, "name")};
+    uint32_t timeline = timeline_of(&file);
+
+    if (primary == NULL)
+        return NULL;
+    if (system != NULL && strtoull(system, NULL, 10) != identifier_of(primary))
+        return "has another system identifier, as from before an upgrade";
+    if (timeline == 0 || timeline == primary->timeline)
+        return NULL;
+    if (timeline < primary->timeline && primary->server.history.count == 0)
+        return NULL; /* its history file is missing */
+    EACH (ancestor, primary->server.history)
+        if (ancestor->timeline == timeline &&
+            reach_of(&(struct decision){.primary = primary}, &file) < ancestor->lsn)
+            return NULL;
+    return "lies outside the primary's timeline history";
+}
+
+json_t *origin_own_backups(const struct ha_member *primary, const json_t *backups)
+{
+    json_t *own = json_array();
+
+    for (size_t i = 0; i < json_array_size(backups); i++) {
+        const struct values backup = values_at((struct values){backups}, i);
+
+        if (origin_backup_problem(primary, backup) == NULL)
+            json_array_append_new(own, values_json(backup));
+    }
+    return own;
 }

@@ -16,7 +16,7 @@ struct origin_evidence {
         size_t count;
         const struct archived_file *items;
     } files;              /* the base backups, and the WAL of archive.list */
-    struct {              /* of archiver.identify() */
+    struct {              /* of a repository, or else of the newest backup */
         const char *name; /* for a message; NULL: unknown */
         uint64_t identifier;
         int64_t version, written_s;
@@ -43,5 +43,12 @@ struct origin {
 /* When initdb ran, which is the upper half of the system identifier. */
 int64_t origin_created_s(const struct ha_member *primary);
 struct origin origin_decide(struct arena *arena, const struct origin_evidence *evidence);
+/*
+ * Why an entry of backup_list_describe() is no backup of this cluster, as the rest of a sentence
+ * that begins with its name. NULL if nothing says so, or if `primary` is NULL.
+ */
+const char *origin_backup_problem(const struct ha_member *primary, struct values backup);
+/* The entries without such a problem, as a new array. */
+json_t *origin_own_backups(const struct ha_member *primary, const json_t *backups);
 
 #endif

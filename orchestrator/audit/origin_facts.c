@@ -5,10 +5,12 @@
  * allows. What cannot be read limits the decision, and refuses nothing.
  *
  * The reader has only a copy of a container's settings, which may name another archive than the one
- * that a run writes to. So with containers, the evidence comes from the primary.
+ * that a run writes to. So with containers, the evidence comes from the primary. It also does if
+ * the archive is only listed, and the primary says which repositories there are.
  */
 #include "orchestrator/audit/origin_facts.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <time.h>
@@ -20,6 +22,7 @@
 #include "lib/pg/wal_segment.h"
 #include "orchestrator/audit/audit.h"
 #include "topologies/archive/requests.h"
+#include "topologies/file/topology_policy.h"
 
 enum { LIST_MS = 30000 /* for all ways together */, ASK_MS = 15000, ANSWER_MS = 5000 };
 
@@ -29,12 +32,14 @@ struct inquiry {
     struct cluster *cluster;
     const char *reader;
     const char *witness; /* the node whose archiver is asked */
+    struct archive_repositories repositories;
     struct origin_evidence evidence;
 };
 
-static bool in_containers(const struct inquiry *inquiry)
+static bool only_primary_lists(const struct inquiry *inquiry)
 {
-    return inquiry->facts->topology->database.container_data != NULL;
+    return inquiry->facts->topology->database.container_data != NULL ||
+           inquiry->facts->topology->archive.list_only;
 }
 
 static void not_checked(const struct inquiry *inquiry, const char *what, const char *why)
@@ -45,51 +50,35 @@ static void not_checked(const struct inquiry *inquiry, const char *what, const c
 
 /* ---- base backups ---- */
 
-static enum status ask_witness(void *argument, struct arena *arena, json_t *argv,
-                               const char **ret_text, struct error *err)
+static void identify_by_backup(struct inquiry *inquiry, struct values newest)
 {
-    const struct inquiry *inquiry = argument;
-    struct cluster *cluster = inquiry->cluster;
-    const struct archive_ask_reply *reply = NULL;
-
-    TRY(CLUSTER_CALL(arena, cluster, inquiry->witness, archive_ask, ASK_MS + ANSWER_MS, &reply, err,
-                     .run = cluster_run(cluster), .timeout_ms = KNOWN(ASK_MS),
-                     .argv = texts_of_json(arena, argv)));
-    *ret_text = reply->text;
-    return STATUS_OK;
-}
-
-enum status origin_is_marked(struct facts *facts, const char *backup, bool *ret_marked,
-                             struct error *err)
-{
-    struct archive_use use = archiver_use(facts->topology);
-    struct inquiry inquiry = {.cluster = facts->ha->cluster,
-                              .witness = archiver_reader(facts->topology)->name};
-
-    use.backup = backup;
-    return use.archiver->is_marked(&use, &(struct archiver_asker){ask_witness, &inquiry},
-                                   ret_marked, err);
-}
-
-static void identify(struct inquiry *inquiry, struct values newest)
-{
-    struct archive_use use = archiver_use(inquiry->facts->topology);
     struct origin_evidence *evidence = &inquiry->evidence;
-    struct archive_system system = {0};
-    struct error error = {0};
 
-    use.backup = values_text(newest, "name");
-    if (use.archiver->identify(&use, &(struct archiver_asker){ask_witness, inquiry}, &system,
-                               &error) != STATUS_OK)
-        not_checked(inquiry, "system identifier", error.message);
-    if (system.identifier == 0)
+    if (!values_has(newest, "system"))
         return;
-    evidence->system.name = system.of_stanza
-                                ? arena_printf(inquiry->arena, "stanza %s", use.stanza)
-                                : arena_printf(inquiry->arena, "base backup %s", use.backup);
-    evidence->system.identifier = system.identifier;
-    evidence->system.version = system.version;
-    evidence->system.written_s = system.of_stanza ? INT64_MAX : values_int(newest, "ended_s").value;
+    evidence->system.name =
+        arena_printf(inquiry->arena, "base backup %s", values_text(newest, "name"));
+    evidence->system.identifier = strtoull(values_text(newest, "system"), NULL, 10);
+    evidence->system.version = values_int(newest, "version").value;
+    evidence->system.written_s = values_int(newest, "ended_s").value;
+}
+
+/* One that belongs to another cluster decides. */
+static void identify_by_repositories(struct inquiry *inquiry)
+{
+    struct origin_evidence *evidence = &inquiry->evidence;
+    uint64_t own = strtoull(ha_primary(&evidence->state)->answer.system_identifier, NULL, 10);
+
+    EACH (repository, inquiry->repositories) {
+        if (repository->identifier == own || repository->version < evidence->system.version)
+            continue;
+        evidence->system.name =
+            arena_printf(inquiry->arena, "stanza %s in repo%s",
+                         inquiry->facts->topology->archive.stanza, repository->key);
+        evidence->system.identifier = repository->identifier;
+        evidence->system.version = repository->version;
+        evidence->system.written_s = INT64_MAX;
+    }
 }
 
 /* The reader must have listed its backups last, since one may end in between. */
@@ -108,24 +97,39 @@ static void check_reader(const struct inquiry *inquiry, const struct fact *of_wi
         .state = FACT_FAILED,
         .problem = arena_printf(inquiry->arena, "%s lists the base backup %s, but %s does not",
                                 inquiry->witness, newest, inquiry->reader),
-        .hint = "Give the archiver on the restoring node the storage settings of the containers."};
+        .hint = "Give the archiver on the restoring node the storage settings of the members."};
 }
 
 /* Returns those of the witness, and sets FACT_BACKUPS. */
-static struct fact list_backups(const struct inquiry *inquiry)
+static struct fact list_backups(struct inquiry *inquiry)
 {
-    if (strcmp(inquiry->witness, inquiry->reader) == 0) {
-        facts_ask_backups(inquiry->facts);
-        return inquiry->facts->facts[FACT_BACKUPS];
+    struct facts *facts = inquiry->facts;
+    const struct topology_node *primary = inquiry->evidence.state.primary;
+    bool has_several = archiver_use(facts->topology).archiver->read_repositories != NULL;
+
+    if (primary == NULL || !(has_several || only_primary_lists(inquiry))) {
+        facts_ask_backups(facts);
+        return facts->facts[FACT_BACKUPS];
     }
-    const struct fact backups = facts_backups_on(inquiry->facts, inquiry->witness);
-    facts_ask_backups(inquiry->facts);
+    inquiry->witness = primary->name;
+    const struct fact backups = facts_backups_on(facts, primary->name, &inquiry->repositories);
+    if (backups.state != FACT_KNOWN && inquiry->repositories.count == 0 &&
+        !only_primary_lists(inquiry)) {
+        not_checked(inquiry, "repositories as the primary sees them", backups.problem);
+        inquiry->witness = inquiry->reader;
+        facts->facts[FACT_BACKUPS] =
+            facts_backups_on(facts, inquiry->reader, &inquiry->repositories);
+        return facts->facts[FACT_BACKUPS];
+    }
+    facts_ask_backups(facts);
     check_reader(inquiry, &backups);
     return backups;
 }
 
 static void add_backups(struct inquiry *inquiry, const struct fact *backups)
 {
+    const char *problem = NULL;
+
     if (backups->state != FACT_KNOWN) {
         not_checked(inquiry, "base backups", backups->problem);
         return;
@@ -133,11 +137,17 @@ static void add_backups(struct inquiry *inquiry, const struct fact *backups)
     for (size_t i = 0; i < json_array_size(backups->json); i++) {
         const struct values backup = values_at((struct values){backups->json}, i);
 
-        LIST_ADD(inquiry->arena, inquiry->evidence.files, .wal = values_text(backup, "first"),
-                 .written_s = values_int(backup, "ended_s").value,
-                 .backup = values_text(backup, "name"));
+        if (values_has(backup, "problem"))
+            problem = values_text(backup, "problem");
+        if (!values_is_true(backup, "former"))
+            LIST_ADD(inquiry->arena, inquiry->evidence.files, .wal = values_text(backup, "first"),
+                     .written_s = values_int(backup, "ended_s").value,
+                     .backup = values_text(backup, "name"));
     }
-    identify(inquiry, (struct values){archiver_newest(backups->json, 1)});
+    if (problem != NULL)
+        not_checked(inquiry, "base backups", problem);
+    if (inquiry->repositories.count == 0)
+        identify_by_backup(inquiry, (struct values){archiver_newest(backups->json, 1)});
 }
 
 /* ---- WAL ---- */
@@ -173,7 +183,7 @@ static bool list_wal(struct inquiry *inquiry, int64_t deadline_ns, struct error 
     const char *reader = inquiry->reader, *primary = inquiry->evidence.state.primary->name;
     bool direct_first = topology->archive.files == NULL && topology->archive.prefix == NULL;
 
-    if (in_containers(inquiry))
+    if (only_primary_lists(inquiry))
         return list_on(inquiry, primary, archiver, deadline_ns, err) == STATUS_OK;
     return (direct_first && list_on(inquiry, reader, direct, deadline_ns, NULL) == STATUS_OK) ||
            list_on(inquiry, reader, archiver, deadline_ns, err) == STATUS_OK ||
@@ -212,22 +222,39 @@ static bool probe_wal(struct inquiry *inquiry)
     return status == STATUS_OK || status == STATUS_NOT_FOUND;
 }
 
-static void add_wal(struct inquiry *inquiry, int64_t deadline_ns)
+/* False if the archive is to be listed as a whole: that is the same, or this has failed. */
+static bool list_repositories(struct inquiry *inquiry)
 {
-    const struct archive_list_request request =
-        archiver_list_wal(inquiry->arena, inquiry->facts->topology);
-    json_t *entries = json_own(inquiry->arena, json_array());
+    struct archive_use use = archiver_use(inquiry->facts->topology);
+    bool listed = false;
+
+    EACH (repository, inquiry->repositories) {
+        struct error error = {0};
+
+        if (repository->is_all)
+            return false;
+        use.repository = repository->key;
+        use.directory = repository->directory;
+        const struct archive_list_request way = {
+            .argv =
+                texts_of_json(inquiry->arena, archiver_argv(use.archiver->list_repository, &use))};
+        if (list_on(inquiry, inquiry->witness, way, deadline_in_ms(LIST_MS), &error) == STATUS_OK)
+            listed = true;
+        else
+            not_checked(inquiry, arena_printf(inquiry->arena, "WAL in repo%s", repository->key),
+                        error.message);
+    }
+    return listed;
+}
+
+static void add_wal(struct inquiry *inquiry)
+{
     struct error error = {0};
 
-    if (list_wal(inquiry, deadline_ns, &error))
-        return;
-    not_checked(inquiry, probe_wal(inquiry) ? "WAL, except the primary's current segment" : "WAL",
-                error.message);
-    if (error.code != STATUS_REFUSED)
-        return;
-    allow_list_add(entries, "archive.list",
-                   json_own(inquiry->arena, JSON_FROM(archive_list_request, &request)));
-    inquiry->facts->archive.allow_lines = allow_list_lines(inquiry->arena, entries);
+    if (!list_repositories(inquiry) && !list_wal(inquiry, deadline_in_ms(LIST_MS), &error))
+        not_checked(inquiry,
+                    probe_wal(inquiry) ? "WAL, except the primary's current segment" : "WAL",
+                    error.message);
 }
 
 /* ---- all of it ---- */
@@ -238,9 +265,9 @@ static enum status require_primary(const struct ha_state *state, struct error *e
                                   : error_set(err, STATUS_FAILED, "%s", ha_no_primary_text(state));
 }
 
-static enum status decide(struct inquiry *inquiry, int64_t deadline_ns, struct error *err)
+static enum status decide(struct inquiry *inquiry, struct error *err)
 {
-    add_wal(inquiry, deadline_ns);
+    add_wal(inquiry);
     TRY(ha_await(inquiry->facts->ha, inquiry->arena, &inquiry->evidence.state, err));
     TRY(require_primary(&inquiry->evidence.state, err));
     inquiry->facts->archive.origin = origin_decide(inquiry->arena, &inquiry->evidence);
@@ -250,21 +277,36 @@ static enum status decide(struct inquiry *inquiry, int64_t deadline_ns, struct e
 static enum status inquire(struct inquiry *inquiry, struct error *err)
 {
     const struct origin *origin = &inquiry->facts->archive.origin;
-    int64_t deadline_ns = deadline_in_ms(LIST_MS);
-    const struct topology_node *primary = inquiry->evidence.state.primary;
-
-    inquiry->witness = in_containers(inquiry) && primary != NULL ? primary->name : inquiry->reader;
     const struct fact backups = list_backups(inquiry);
+
     TRY(require_primary(&inquiry->evidence.state, err));
     add_backups(inquiry, &backups);
-    TRY(decide(inquiry, deadline_ns, err));
+    identify_by_repositories(inquiry);
+    TRY(decide(inquiry, err));
     if (origin->kind == ORIGIN_OWN && origin->watch_s > 0) {
         TRY(cluster_pause(inquiry->cluster, origin->watch_s * 1000, err));
-        TRY(decide(inquiry, deadline_in_ms(LIST_MS), err));
+        TRY(decide(inquiry, err));
     }
     if (origin->kind == ORIGIN_UNCHECKED)
         not_checked(inquiry, "earlier timelines", origin->text);
     return STATUS_OK;
+}
+
+/* What the primary's policy lacks, or NULL. */
+static const char *missing_lines(const struct facts *facts)
+{
+    const struct topology_node *node = facts->state.primary;
+    const struct hello_reply *hello =
+        node == NULL
+            ? NULL
+            : REPLY_OF(facts->arena, hello,
+                       facts->nodes[node - facts->topology->nodes].facts[FACT_GREETING].json);
+
+    if (hello == NULL || hello->policy == NULL || hello->policy->allow.json == NULL)
+        return NULL;
+    const json_t *missing =
+        topology_unlisted_listings(facts->arena, facts->topology, node, hello->policy->allow.json);
+    return json_array_size(missing) > 0 ? allow_list_lines(facts->arena, missing) : NULL;
 }
 
 void facts_ask_origin(struct facts *facts)
@@ -273,18 +315,20 @@ void facts_ask_origin(struct facts *facts)
     const struct topology_node *reader = archiver_reader(topology);
     struct error error = {0};
 
-    if (topology->archive.tool == NULL || reader == NULL)
+    if (archiver_use(topology).archiver == NULL || reader == NULL)
         return;
     struct inquiry inquiry = {
         .facts = facts,
         .arena = facts->arena,
         .cluster = facts->ha->cluster,
         .reader = reader->name,
+        .witness = reader->name,
         .evidence = {.state = facts->state, .version = topology->database.version}};
     if (topology->archive.accept_until != NULL)
         timestamp_parse(topology->archive.accept_until, &inquiry.evidence.accepted_s);
     if (inquire(&inquiry, &error) != STATUS_OK)
         not_checked(&inquiry, "files", error.message);
+    facts->archive.allow_lines = missing_lines(facts);
     facts->facts[FACT_ORIGIN].state = FACT_KNOWN;
 }
 
@@ -313,7 +357,7 @@ enum status origin_require_own(const struct topology *topology, struct cluster *
     struct facts *facts = facts_new(state->arena, &ha);
 
     *ret_warning = NULL;
-    if (topology->archive.tool == NULL)
+    if (archiver_use(topology).archiver == NULL)
         return STATUS_OK;
     TRY(origin_require_archiving(state, err));
     facts->state = *state;

@@ -7,9 +7,6 @@
 
 /* FACT_BACKUPS and FACT_ORIGIN, after facts_ask_members(). Does nothing without an archive. */
 void facts_ask_origin(struct facts *facts);
-/* Has Ordeal marked that base backup as one that it took? */
-MUST_CHECK enum status origin_is_marked(struct facts *facts, const char *backup, bool *ret_marked,
-                                        struct error *err);
 /* Refuses if archive_mode is off on the primary: a base backup would be useless, or misplaced. */
 MUST_CHECK enum status origin_require_archiving(const struct ha_state *state, struct error *err);
 /*

@@ -112,7 +112,8 @@ static const struct param params[] = {
 const struct check check_backup = {
     .name = "backup",
     .summary = "enough base backups exist, and the newest is recent enough",
-    .method = "The archiver lists its finished backups before the run adds one.",
+    .method = "The archiver lists its finished backups before the run adds one. Those of another "
+              "cluster or an abandoned timeline do not count.",
     .negative_control =
         "tests/unit/orchestrator/checks/test_check_backup.c: a_backup_that_is_too_old",
     .params = params,

@@ -186,7 +186,9 @@ static void summarize_cluster(const struct init *init, struct buffer *text)
 
     buffer_printf(text, "Wrote %s: PostgreSQL %" PRId64 ", HA manager %s, archive %s\n", init->file,
                   topology->database.version, topology->ha.manager,
-                  topology->archive.tool != NULL ? topology->archive.tool : "none");
+                  topology->archive.tool != NULL ? topology->archive.tool
+                  : topology->archive.list_only  ? "only listed"
+                                                 : "none");
     for (size_t i = 0; i < topology->node_count; i++)
         if (strlen(topology->nodes[i].name) > name_width)
             name_width = strlen(topology->nodes[i].name);

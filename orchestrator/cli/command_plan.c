@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "lib/base/owned.h"
+#include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/capacity.h"
 #include "orchestrator/audit/cluster_backup.h"
 #include "orchestrator/audit/costs.h"
@@ -29,6 +30,15 @@ static void print_cluster(const struct topology *topology, const struct ha_state
 
     plan_cluster(topology, state, &text);
     fputs(buffer_text(&text), stdout);
+}
+
+static void warn_of_archive(const struct facts *facts)
+{
+    const struct audit_findings findings = audit_preflight(facts, FACT_SERVER);
+
+    EACH (finding, findings)
+        if (finding->rule == audit_rule_find("no-archive-section"))
+            printf("warning: %s\n\n", finding->text);
 }
 
 static void write_backup(struct facts *facts, const struct scenario *scenario, struct buffer *text)
@@ -113,6 +123,7 @@ static enum status plan(struct arena *arena, const struct invocation *invocation
         facts_ask_nodes(facts, FACT_GREETING, "hello");
         facts_ask_servers(facts);
         facts_ask_scratch(facts);
+        warn_of_archive(facts);
     }
     size_t count = file.profile != NULL ? file.profile->count : 1;
     for (size_t i = 0; status == STATUS_OK && i < count; i++) {

@@ -350,6 +350,11 @@ static bool advise(const struct site *site, const struct topology_node *node,
     }
     const json_t *allowed = policy->allow.json;
     const json_t *missing = topology_unlisted(site->arena, site->topology, node, allowed);
+    const json_t *wanted = topology_unlisted_listings(site->arena, site->topology, node, allowed);
+    if (json_array_size(missing) == 0 && json_array_size(wanted) > 0)
+        add_with_list(site->arena, advice, node->name,
+                      "To check which cluster wrote the archive, add to `allow:` in " POLICY ":",
+                      wanted);
     if (json_array_size(missing) == 0)
         return true;
     add_with_list(site->arena, advice, node->name,
@@ -357,7 +362,7 @@ static bool advise(const struct site *site, const struct topology_node *node,
                       ? "Runs are refused until " POLICY " has the key `allow:` with these lines:"
                       : "The orchestrator's key is root here. To restrict it, add to " POLICY
                         ":\nallow:",
-                  missing);
+                  wanted);
     return !json_is_array(allowed);
 }
 

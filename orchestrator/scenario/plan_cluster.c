@@ -36,7 +36,10 @@ static void write_archive(const struct topology *topology, struct buffer *text)
 {
     const char *config = topology->archive.config;
 
-    buffer_printf(text, "  archive  %s", topology->archive.tool);
+    if (topology->archive.list_only)
+        buffer_printf(text, "  archive  %s, only listed", topology->archive.listed_tool);
+    else
+        buffer_printf(text, "  archive  %s", topology->archive.tool);
     if (topology->archive.files != NULL)
         buffer_printf(text, " in %s", topology->archive.files);
     buffer_printf(text, ", configured by %s", config != NULL ? config : "its default file");
@@ -63,7 +66,7 @@ void plan_cluster(const struct topology *topology, const struct ha_state *state,
     if (topology->endpoint.address != NULL)
         buffer_printf(text, "  endpoint %s port %d\n", topology->endpoint.address,
                       (int) topology->endpoint.port);
-    if (topology->archive.tool != NULL)
+    if (topology->archive.tool != NULL || topology->archive.list_only)
         write_archive(topology, text);
     buffer_printf(text, "  power    %s\n\n",
                   topology_has_power(topology)

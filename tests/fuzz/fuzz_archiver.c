@@ -34,6 +34,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (const struct archiver *const *archiver = archiver_list(); *archiver != NULL; archiver++) {
         if (is_json)
             read_list(*archiver, answer);
+        if ((*archiver)->read_repositories != NULL)
+            (*archiver)->read_repositories(arena, answer);
         read_verify(*archiver, text);
     }
     return 0;

@@ -41,9 +41,12 @@ static const char *fill(struct arena *arena, const char *text, const struct arch
     const char *includes = has_includes ? use->archiver->includes(arena, use) : "";
     const struct {
         const char *name, *value;
-    } places[] = {{"{program}", use->program}, {"{config}", use->config}, {"{stanza}", use->stanza},
-                  {"{data}", use->data},       {"{backup}", use->backup}, {"{keep}", use->keep},
-                  {"{host}", use->host},       {"{port}", use->port},     {"{includes}", includes}};
+    } places[] = {{"{program}", use->program},    {"{config}", use->config},
+                  {"{stanza}", use->stanza},      {"{data}", use->data},
+                  {"{backup}", use->backup},      {"{keep}", use->keep},
+                  {"{host}", use->host},          {"{port}", use->port},
+                  {"{includes}", includes},       {"{repository}", use->repository},
+                  {"{directory}", use->directory}};
     enum { PLACES = sizeof places / sizeof places[0] };
     OWNED_BUFFER struct buffer filled = BUFFER(TEXT_MAX);
 
@@ -120,7 +123,9 @@ const json_t *archiver_newest(const json_t *backups, size_t rank)
 
 struct archive_use archiver_use(const struct topology *topology)
 {
-    const char *tool = topology->archive.tool, *inside = topology->database.container_data;
+    const char *tool =
+        topology->archive.list_only ? topology->archive.listed_tool : topology->archive.tool;
+    const char *inside = topology->database.container_data;
 
     return (struct archive_use){.archiver = tool != NULL ? archiver_find(tool) : NULL,
                                 .program = topology->archive.program,

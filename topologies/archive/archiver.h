@@ -4,7 +4,8 @@
  * puts the files. One file a program, one line in archivers.def; nothing else asks which is in use.
  *
  * Texts have places for the members of struct archive_use: {program}, {config}, {stanza}, {data},
- * {backup}, {keep}, {host}, {port}. {includes} is the option that archiver.includes() returns.
+ * {backup}, {keep}, {host}, {port}, {repository}, {directory}. {includes} is the option that
+ * archiver.includes() returns.
  */
 #ifndef ORDEAL_TOPOLOGIES_ARCHIVE_ARCHIVER_H
 #define ORDEAL_TOPOLOGIES_ARCHIVE_ARCHIVER_H
@@ -28,6 +29,7 @@ struct archive_use {
     const char *backup;           /* by its name; NULL: the last one */
     const char *keep;             /* how many backups */
     const char *host, *port;      /* of its store, "host:port"; of a proxy on the loopback */
+    const char *repository, *directory; /* as in struct archive_repository */
 };
 
 struct topology;
@@ -72,11 +74,18 @@ struct archiver_asker {
     void *argument;
 };
 
-/* The cluster that a backup or a stanza belongs to. */
-struct archive_system {
-    uint64_t identifier; /* 0: the archive names none */
-    int64_t version;     /* major */
-    bool of_stanza;
+/* One of the repositories that an archiver writes to, and the cluster that it now belongs to. */
+struct archive_repository {
+    const char *key;       /* its number */
+    const char *directory; /* of that cluster's WAL, below `wal_folder` */
+    uint64_t identifier;
+    int64_t version; /* major */
+    bool is_all;     /* `list_wal` shows this cluster's WAL in it, and nothing else */
+};
+
+struct archive_repositories {
+    size_t count;
+    const struct archive_repository *items;
 };
 
 struct archiver {
@@ -108,25 +117,27 @@ struct archiver {
      */
     enum status (*find_places)(const struct archive_use *use, const struct archiver_asker *asker,
                                json_t *places, struct error *err);
-    const char *const *const *describe; /* each argv that find_places() may run; or NULL */
+    const char *const *const *describe; /* each argv that reads metadata; or NULL */
     bool stages_tablespaces; /* `fetch` puts their files below {data}, not in their locations */
     bool ignores_pgoptions;  /* but it reads a connection service file */
     const char *latest;      /* how `fetch` calls the last one; NULL: not at all */
     const char *const *list; /* argv: which backups there are, as JSON */
     /*
      * Appends {"name", "ended_s" (since 1970, UTC), "first" (segment that it needs)} for each whole
-     * one in that answer.
+     * one in that answer. Where a backup's metadata has them, it also gets "system" (identifier, as
+     * text), "version" (major), "marked" (see lib/pg/backup_mark.h) and "former" (its repository
+     * has been given to a later cluster).
      */
     void (*read_list)(const json_t *answer, json_t *backups);
     /* An error if that answer is a report of one, and no list. NULL: its exit code says so. */
     enum status (*check_list)(const json_t *answer, struct error *err);
     const char *const *list_wal; /* argv: the files in `wal_folder`, as archive.list reads them */
-    /* Of {stanza}, or else of {backup}, which may be NULL. Runs only `list` or `describe`. */
-    enum status (*identify)(const struct archive_use *use, const struct archiver_asker *asker,
-                            struct archive_system *system, struct error *err);
-    /* Has {backup} the mark of lib/pg/backup_mark.h? Runs only `list` or `describe`. */
-    enum status (*is_marked)(const struct archive_use *use, const struct archiver_asker *asker,
-                             bool *ret_marked, struct error *err);
+    /* Completes the entry of {backup} from its metadata; NULL: `list` prints all of that. */
+    enum status (*read_metadata)(const struct archive_use *use, const struct archiver_asker *asker,
+                                 json_t *entry, struct error *err);
+    /* From the answer to `list`; NULL: there is one repository, which names no cluster. */
+    struct archive_repositories (*read_repositories)(struct arena *arena, const json_t *answer);
+    const char *const *list_repository; /* argv: as `list_wal`, for one of those */
     /* argv, on the primary: its own verification; NULL if that reads the whole repository. */
     const char *const *verify;
     /*
@@ -158,7 +169,7 @@ const json_t *archiver_newest(const json_t *backups, size_t rank);
 const char *archiver_text(struct arena *arena, const char *text, const struct archive_use *use);
 /* The same of `archive_command` or `restore_command`: each value is quoted as one word. */
 const char *archiver_command(struct arena *arena, const char *text, const struct archive_use *use);
-/* On the nodes of a cluster that has an archive. */
+/* On the nodes of a cluster that has an archive, also one that is only listed. */
 struct archive_use archiver_use(const struct topology *topology);
 /* The file from which Ordeal may read where the store is; "": only the archiver knows that. */
 const char *archiver_store_config(const struct archive_use *use);

@@ -18,3 +18,31 @@ enum status backup_list_read(const struct archiver *archiver, const char *text, 
     archiver->read_list(answer, backups);
     return STATUS_OK;
 }
+
+struct archive_repositories
+backup_list_repositories(struct arena *arena, const struct archiver *archiver, const char *text)
+{
+    if (archiver->read_repositories == NULL)
+        return (struct archive_repositories){0};
+    OWNED_JSON json_t *answer = json_loads(text, 0, NULL);
+    return archiver->read_repositories(arena, answer);
+}
+
+/* The newest come first. After a timeout or a refusal, the others would fare no better. */
+void backup_list_describe(const struct archive_use *use, const struct archiver_asker *asker,
+                          json_t *backups)
+{
+    struct archive_use of = *use;
+    struct error error = {0};
+    enum status status = STATUS_OK;
+
+    for (size_t i = json_array_size(backups); use->archiver->read_metadata != NULL && i > 0; i--) {
+        json_t *entry = json_array_get(backups, i - 1);
+
+        of.backup = json_text(entry, "name", "");
+        if (status == STATUS_OK || status == STATUS_FAILED || status == STATUS_UNSUPPORTED)
+            status = use->archiver->read_metadata(&of, asker, entry, &error);
+        if (status != STATUS_OK)
+            json_object_set_new(entry, "problem", json_string(error.message));
+    }
+}

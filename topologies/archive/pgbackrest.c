@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/pg/backup_mark.h"
+#include "lib/schema/schema.h"
 
 #define CALL "{program} --config={config} {includes} --stanza={stanza} "
 #define CALL_WORDS "{program}", "--config={config}", "{includes}", "--stanza={stanza}"
@@ -61,6 +61,41 @@ static void advise(struct error *err)
 
 static const char *const list[] = {CALL_WORDS, "--output=json", "info", NULL};
 
+static int64_t repository_of(const json_t *database)
+{
+    return json_number(database, "repo-key", 1);
+}
+
+/* Each stanza-upgrade appends an entry to "db" for each repository. `id` 0 is the last one. */
+static const json_t *find_database(const json_t *stanza, int64_t repository, int64_t id)
+{
+    const json_t *one, *found = NULL;
+    size_t i;
+
+    json_array_foreach(json_object_get(stanza, "db"), i, one)
+    {
+        if (repository_of(one) == repository && (id == 0 || json_number(one, "id", 0) == id))
+            found = one;
+    }
+    return found;
+}
+
+static json_t *read_backup(const json_t *stanza, const json_t *one)
+{
+    const json_t *named = json_object_get(one, "database");
+    const json_t *database =
+        find_database(stanza, repository_of(named), json_number(named, "id", 0));
+    long long system = json_number(database, "system-id", 0);
+
+    return json_pack("{s:s, s:I, s:s, s:o*, s:b, s:b}", "name", json_text(one, "label", "?"),
+                     "ended_s",
+                     (json_int_t) json_number(json_object_get(one, "timestamp"), "stop", 0),
+                     "first", json_text(json_object_get(one, "archive"), "start", ""), "system",
+                     system != 0 ? json_sprintf("%lld", system) : NULL, "marked",
+                     json_object_get(json_object_get(one, "annotation"), BACKUP_MARK) != NULL,
+                     "former", database != find_database(stanza, repository_of(named), 0));
+}
+
 /* One with an error has pages whose checksums were wrong. */
 static void read_list(const json_t *answer, json_t *backups)
 {
@@ -71,13 +106,8 @@ static void read_list(const json_t *answer, json_t *backups)
     {
         json_array_foreach(json_object_get(stanza, "backup"), j, one)
         {
-            const json_t *times = json_object_get(one, "timestamp");
             if (!json_flag(one, "error", false))
-                json_array_append_new(
-                    backups,
-                    json_pack("{s:s, s:I, s:s}", "name", json_text(one, "label", "?"), "ended_s",
-                              (json_int_t) json_number(times, "stop", 0), "first",
-                              json_text(json_object_get(one, "archive"), "start", "")));
+                json_array_append_new(backups, read_backup(stanza, one));
         }
     }
 }
@@ -119,44 +149,33 @@ static enum status check_list(const json_t *answer, struct error *err)
 static const char *const list_wal[] = {CALL_WORDS, "--output=json",    "--recurse",
                                        "repo-ls",  "archive/{stanza}", NULL};
 
-/* Each stanza-upgrade appends an entry to "db". */
-static enum status identify(const struct archive_use *use, const struct archiver_asker *asker,
-                            struct archive_system *system, struct error *err)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *answer = NULL;
-    const char *text = NULL;
+static const char *const list_repository[] = {CALL_WORDS,
+                                              "--repo={repository}",
+                                              "--output=json",
+                                              "--recurse",
+                                              "repo-ls",
+                                              "archive/{stanza}/{directory}",
+                                              NULL};
 
-    TRY(asker->ask(asker->argument, arena, archiver_argv(list, use), &text, err));
-    TRY(json_parse_text(text, strlen(text), &answer, err));
-    const json_t *all = json_object_get(json_array_get(answer, 0), "db");
-    const json_t *current = json_array_get(all, json_array_size(all) - 1);
-    *system =
-        (struct archive_system){.identifier = (uint64_t) json_number(current, "system-id", 0),
-                                .version = strtol(json_text(current, "version", ""), NULL, 10),
-                                .of_stanza = true};
-    return STATUS_OK;
-}
-
-static enum status is_marked(const struct archive_use *use, const struct archiver_asker *asker,
-                             bool *ret_marked, struct error *err)
+static struct archive_repositories read_repositories(struct arena *arena, const json_t *answer)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *answer = NULL;
-    const char *text = NULL;
-    const json_t *one;
+    const json_t *stanza = json_array_get(answer, 0), *all = json_object_get(stanza, "db"), *one;
+    struct archive_repositories repositories = {0};
     size_t i;
 
-    TRY(asker->ask(asker->argument, arena, archiver_argv(list, use), &text, err));
-    TRY(json_parse_text(text, strlen(text), &answer, err));
-    json_array_foreach(json_object_get(json_array_get(answer, 0), "backup"), i, one)
+    json_array_foreach(all, i, one)
     {
-        if (strcmp(json_text(one, "label", ""), use->backup) != 0)
-            continue;
-        *ret_marked = json_object_get(json_object_get(one, "annotation"), BACKUP_MARK) != NULL;
-        return STATUS_OK;
+        const char *major = json_text(one, "version", "");
+        long long key = repository_of(one), id = json_number(one, "id", 0);
+
+        if (one == find_database(stanza, key, 0))
+            LIST_ADD(arena, repositories, .key = arena_printf(arena, "%lld", key),
+                     .directory = arena_printf(arena, "%s-%lld", major, id),
+                     .identifier = (uint64_t) json_number(one, "system-id", 0),
+                     .version = strtol(major, NULL, 10),
+                     .is_all = key == 1 && json_array_size(all) == 1);
     }
-    return error_set(err, STATUS_NOT_FOUND, "backup %s is no longer listed", use->backup);
+    return repositories;
 }
 
 static void write_bucket(const struct archive_bucket *bucket, struct buffer *text)
@@ -209,8 +228,8 @@ const struct archiver archiver_pgbackrest = {
     .read_list = read_list,
     .check_list = check_list,
     .list_wal = list_wal,
-    .identify = identify,
-    .is_marked = is_marked,
+    .read_repositories = read_repositories,
+    .list_repository = list_repository,
     .s3 = {.bucket = "repo1-s3-bucket",
            .path = "repo1-path",
            .usual_path = "/var/lib/pgbackrest",

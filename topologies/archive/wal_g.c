@@ -50,18 +50,16 @@ static enum status print_sentinel(struct arena *arena, const struct archive_use 
 }
 
 /* Several storages may each print it, and a system identifier can exceed a JSON integer. */
-static enum status read_sentinel(const struct archive_use *use, const struct archiver_asker *asker,
+static enum status read_sentinel(struct arena *arena, const struct archive_use *use,
+                                 const struct archiver_asker *asker, const char **ret_text,
                                  json_t **ret_sentinel, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    const char *text = NULL;
-
-    if (print_sentinel(arena, use, asker, &text, err) != STATUS_OK)
+    if (print_sentinel(arena, use, asker, ret_text, err) != STATUS_OK)
         return error_context(err, "could not read the description of backup %s", use->backup);
-    *ret_sentinel = json_loads(text, JSON_DISABLE_EOF_CHECK | JSON_DECODE_INT_AS_REAL, NULL);
+    *ret_sentinel = json_loads(*ret_text, JSON_DISABLE_EOF_CHECK | JSON_DECODE_INT_AS_REAL, NULL);
     if (*ret_sentinel != NULL)
         return STATUS_OK;
-    if (strlen(text) >= SENTINEL_MAX) /* the agent has cut it off */
+    if (strlen(*ret_text) >= SENTINEL_MAX) /* the agent has cut it off */
         return error_set(err, STATUS_UNSUPPORTED, "the description of backup %s is too large",
                          use->backup);
     return error_set(err, STATUS_FAILED, "the description of backup %s is not JSON", use->backup);
@@ -110,7 +108,8 @@ static enum status find_places(const struct archive_use *use, const struct archi
         return error_context(err, "could not find the latest backup");
     for (int i = 0; i < DELTAS_MAX && of.backup != NULL; i++) {
         json_t *sentinel = NULL;
-        TRY(read_sentinel(&of, asker, &sentinel, err));
+        const char *text = NULL;
+        TRY(read_sentinel(arena, &of, asker, &text, &sentinel, err));
         add_places(json_object_get(json_own(arena, sentinel), "Spec"), places);
         of.backup = json_text(sentinel, "DeltaFrom", NULL);
     }
@@ -134,31 +133,29 @@ static uint64_t number_after(const char *text, const char *key)
     return at != NULL ? strtoull(at + strlen(key), NULL, 10) : 0;
 }
 
-/* WAL-G does not encrypt the sentinel. */
-static enum status identify(const struct archive_use *use, const struct archiver_asker *asker,
-                            struct archive_system *system, struct error *err)
+/* WAL-G does not encrypt the sentinel. One that an old version wrote has no FinishTime. */
+static enum status read_metadata(const struct archive_use *use, const struct archiver_asker *asker,
+                                 json_t *entry, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const char *text = "";
-
-    if (use->backup != NULL)
-        TRY(print_sentinel(arena, use, asker, &text, err));
-    system->identifier = number_after(text, "\"SystemIdentifier\":");
-    system->version = (int64_t) (number_after(text, "\"PgVersion\":") / 10000);
-    return STATUS_OK;
-}
-
-static enum status is_marked(const struct archive_use *use, const struct archiver_asker *asker,
-                             bool *ret_marked, struct error *err)
-{
     OWNED_JSON json_t *sentinel = NULL;
+    const char *text = "";
+    int64_t ended_s = 0;
+    enum status status = read_sentinel(arena, use, asker, &text, &sentinel, err);
+    unsigned long long system = number_after(text, "\"SystemIdentifier\":");
 
-    TRY(read_sentinel(use, asker, &sentinel, err));
-    *ret_marked = json_object_get(json_object_get(sentinel, "UserData"), BACKUP_MARK) != NULL;
-    return STATUS_OK;
+    if (system != 0)
+        json_object_set_new(entry, "system", json_sprintf("%llu", system));
+    json_object_set_new(entry, "version",
+                        json_integer((json_int_t) (number_after(text, "\"PgVersion\":") / 10000)));
+    if (timestamp_parse(json_text(sentinel, "FinishTime", ""), &ended_s) && ended_s > 0)
+        json_object_set_new(entry, "ended_s", json_integer(ended_s));
+    if (json_object_get(json_object_get(sentinel, "UserData"), BACKUP_MARK) != NULL)
+        json_object_set_new(entry, "marked", json_true());
+    return status;
 }
 
-/* Only a backup that ended has the file by whose time it is listed. */
+/* Only a backup that ended has the file by whose time it is listed. A copy changes that time. */
 static void read_list(const json_t *answer, json_t *backups)
 {
     const json_t *one;
@@ -265,8 +262,7 @@ const struct archiver archiver_wal_g = {
     .list = list,
     .read_list = read_list,
     .list_wal = list_wal,
-    .identify = identify,
-    .is_marked = is_marked,
+    .read_metadata = read_metadata,
     .verify = verify,
     .read_verify = read_verify,
     .s3 = {.bucket = "WALG_S3_PREFIX",

@@ -73,6 +73,7 @@ static const struct yaml_field archive_fields[] = {
     MEMBER("files", YAML_PATH, archive.files),
     MEMBER("zone", YAML_TEXT, archive.zone),
     MEMBER("scratch", YAML_PATH, archive.scratch),
+    MEMBER("list-only", YAML_BOOLEAN, archive.list_only),
     MEMBER("accept-until", YAML_TEXT, archive.accept_until),
     MEMBER("backup-within", YAML_DURATION, archive.backup_ms, .minimum = 1000, .maximum = DAY_MS),
     MEMBER("restore-libraries", YAML_TEXTS, archive.restore_libraries),
@@ -448,6 +449,10 @@ static void read_archive(struct loading *loading, const struct yaml_node *sectio
         yaml_complain(loading->errors, yaml_get(section, "tool"),
                       "unknown tool %s, expected one of: wal-g, pgbackrest",
                       topology->archive.tool);
+    if (topology->archive.list_only) {
+        topology->archive.listed_tool = topology->archive.tool;
+        topology->archive.tool = topology->archive.files = NULL;
+    }
 }
 
 static const struct yaml_field log_fields[] = {

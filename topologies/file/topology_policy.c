@@ -73,21 +73,45 @@ static void add_for_reader(struct arena *arena, json_t *list, const struct topol
     add_restore(list, archiver_restore(arena, topology, &latest));
 }
 
+/* With these, a node shows which cluster wrote the archive. */
+static void add_listings(struct arena *arena, json_t *list, const struct topology *topology)
+{
+    struct archive_use any = archiver_use_aside(arena, topology, ALLOW_ANY_BACKUP);
+    bool has_several = any.archiver->list_repository != NULL;
+
+    any.repository = any.directory = ALLOW_ANY_BACKUP;
+    if (has_several || topology->archive.list_only)
+        add_backup_questions(list, &any);
+    if (has_several)
+        add_question(list, any.archiver->list_repository, &any);
+    if (topology->archive.list_only && topology->database.container_data == NULL)
+        add_scan(list, archiver_scan_fetched(arena, topology));
+    add_question(list, any.archiver->list_wal, &any);
+}
+
 const json_t *topology_unlisted(struct arena *arena, const struct topology *topology,
                                 const struct topology_node *node, const json_t *allowed)
 {
     OWNED_JSON json_t *needed = json_array();
     const struct archive_use use = archiver_use(topology);
     bool is_member = use.archiver != NULL && (node->roles & ROLE_DATABASE) != 0;
-    bool is_reader = use.archiver != NULL && node == archiver_reader(topology);
+    bool is_reader = topology->archive.tool != NULL && node == archiver_reader(topology);
 
     add(needed, "session.open", topology_session(topology, node, "", 0));
-    if (is_member)
+    if (is_member && !topology->archive.list_only)
         add_for_member(arena, needed, topology);
     if (is_reader)
         add_for_reader(arena, needed, topology);
-    /* A new list gets this entry. Those of 1.1 lack it, and a run can do without. */
+    /* A new list gets these entries. Those of earlier releases lack some, and a run can do without.
+     */
     if ((is_member || is_reader) && json_array_size(allowed) == 0)
-        add_question(needed, use.archiver->list_wal, &use);
+        add_listings(arena, needed, topology);
     return json_own(arena, allow_list_missing(allowed, needed));
+}
+
+const json_t *topology_unlisted_listings(struct arena *arena, const struct topology *topology,
+                                         const struct topology_node *node, const json_t *allowed)
+{
+    return json_own(arena,
+                    allow_list_missing(allowed, topology_unlisted(arena, topology, node, NULL)));
 }

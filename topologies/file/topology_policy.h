@@ -8,5 +8,8 @@
 /* The entries that `allowed` lacks; all of them if it is no list. They belong to the arena. */
 const json_t *topology_unlisted(struct arena *arena, const struct topology *topology,
                                 const struct topology_node *node, const json_t *allowed);
+/* Those, and the entries without which a run only warns that it could not list the archive. */
+const json_t *topology_unlisted_listings(struct arena *arena, const struct topology *topology,
+                                         const struct topology_node *node, const json_t *allowed);
 
 #endif

@@ -100,7 +100,7 @@ static const struct opened_archive *describe_archive(struct arena *arena,
     const struct archive_use use = archiver_use(topology);
     const struct archiver *archiver = use.archiver;
 
-    if (archiver == NULL)
+    if (archiver == NULL || topology->archive.list_only)
         return NULL;
     *opened = (struct opened_archive){
         .tool = archiver->name,

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* The section `archive`. It is commented out unless a run could back up and restore with it. */
+/*
+ * The section `archive`. It has list-only unless a run could back up and restore with it. It is
+ * commented out if the primary's settings are unknown, since it might then list another archive.
+ */
 #include <string.h>
 
 #include "orchestrator/discovery/describe/describing.h"
@@ -15,8 +18,6 @@ static const struct {
                "command that sets its environment"},
     {"includes", "archive_command tells pgBackRest where its further configuration files are; "
                  "name their directory as includes"},
-    {"repository-host", "pgBackRest before 2.55 takes backups only on its repository host, and "
-                        "Ordeal takes them on the primary"},
 };
 
 static const char *setup_problem(const struct found_archiver *archiver)
@@ -85,10 +86,13 @@ static const char *repository_problem(const struct describing *describing)
     return NULL;
 }
 
-static const char *first_problem(const struct describing *describing)
+static const char *restore_problem(const struct describing *describing)
 {
-    const char *problem = setup_problem(&describing->primary->archiver);
+    const char *problem = NULL;
 
+    if (text_list_has(&describing->primary->archiver.obstacles, "repository-host"))
+        return "pgBackRest before 2.55 takes backups only on its repository host, and Ordeal takes "
+               "them on the primary";
     for (size_t i = 0; i < describing->member_count && problem == NULL; i++)
         problem = member_problem(describing, &describing->nodes[i]);
     if (problem == NULL)
@@ -119,13 +123,17 @@ void describe_archive(struct describing *describing)
         describe_absence(describing);
         return;
     }
-    const char *problem = first_problem(describing);
+    const char *problem = setup_problem(archiver);
+    const char *no_restore = restore_problem(describing);
     draft_comment(draft, "Each run that checks the archive adds a base backup to it.");
     if (problem != NULL)
         draft_guess(draft, "archive", "commented out, because %s", problem);
     else if (archiver->wrapper != NULL)
         draft_guess(draft, "archive", "read from the script %s, which Ordeal will bypass",
                     archiver->wrapper);
+    if (problem == NULL && no_restore != NULL)
+        draft_guess(draft, "archive", "has list-only, so no backup is tested, because %s",
+                    no_restore);
     if (archiver->inherited != NULL)
         draft_guess(draft, "archive",
                     "the containers' environment sets %s; the archiver's files on %s must have "
@@ -140,4 +148,6 @@ void describe_archive(struct describing *describing)
     draft_text(draft, "config", archiver->config);
     draft_text(draft, "stanza", archiver->stanza);
     draft_text(draft, "files", archiver->repository);
+    if (no_restore != NULL)
+        draft_line(draft, "list-only: yes");
 }

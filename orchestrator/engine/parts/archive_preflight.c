@@ -9,6 +9,7 @@
 #include "orchestrator/engine/parts/archive.h"
 #include "orchestrator/engine/parts/load_table.h"
 #include "orchestrator/scenario/wal_plan.h"
+#include "topologies/archive/archiver.h"
 
 static void check_archive(struct engine *engine)
 {
@@ -17,8 +18,14 @@ static void check_archive(struct engine *engine)
     if (check == NULL || engine->topology->archive.tool != NULL)
         return;
     engine->preflight.lacks++;
-    preflight_refuse(engine, "no-archive", NULL, "Add an archive section to the topology.",
-                     "the check %s needs an archive", check->name);
+    if (engine->topology->archive.list_only)
+        preflight_refuse(engine, "no-archive", NULL, audit_rule_find("archive-list-only")->fix,
+                         "the check %s needs an archive that a node can restore from, but the "
+                         "archive section has list-only",
+                         check->name);
+    else
+        preflight_refuse(engine, "no-archive", NULL, "Add an archive section to the topology.",
+                         "the check %s needs an archive", check->name);
 }
 
 static void check_restore(struct engine *engine)
@@ -62,7 +69,7 @@ static void check_origin(struct engine *engine, struct facts *facts)
 {
     struct error off = {0};
 
-    if (engine->topology->archive.tool == NULL || engine->preflight.refusals > 0)
+    if (archiver_use(engine->topology).archiver == NULL || engine->preflight.refusals > 0)
         return;
     facts_ask_origin(facts);
     const struct audit_findings findings = audit_preflight(facts, FACT_ORIGIN);
@@ -70,7 +77,7 @@ static void check_origin(struct engine *engine, struct facts *facts)
         if (audit_refuses(found, false))
             preflight_refuse(engine, found->rule->id, NULL, found->fix, "%s", found->text);
         else
-            preflight_warn(engine, found->rule->id, NULL, found->text, NULL);
+            preflight_warn(engine, found->rule->id, NULL, found->text, found->fix);
     }
     if ((writes_to_archive(engine->scenario) || archive_needs_trial(engine)) &&
         origin_require_archiving(&facts->state, &off) != STATUS_OK)

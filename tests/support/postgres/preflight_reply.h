@@ -11,6 +11,7 @@ static const char preflight_reply[] =
     "'settings': {'fsync': 'on', 'full_page_writes': 'on', 'data_checksums': 'on',"
     " 'synchronous_commit': 'on', 'synchronous_standby_names': 'ANY 1 (n2, n3)',"
     " 'max_slot_wal_keep_size': '1024', 'max_replication_slots': '10', 'archive_mode': 'on',"
+    " 'archive_command': '/bin/true',"
     " 'recovery_min_apply_delay': '0', 'track_activities': 'on', 'track_counts': 'on',"
     " 'wal_log_hints': 'on', 'hot_standby_feedback': 'on'},"
     "'workload': {'user': 'app', 'database': 'app', 'synchronous_commit': 'on',"

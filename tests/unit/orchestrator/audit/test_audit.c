@@ -347,8 +347,13 @@ static void with_archive(void)
     for (size_t i = 0; i < NODES; i++)
         answer(i, FACT_GREETING, "{'policy': {'allow': null}}");
     facts->facts[FACT_SCRATCH].number = INT64_MAX;
-    facts->facts[FACT_BACKUPS].json =
-        parse("[{'name': 'new', 'ended_s': 100}, {'name': 'old', 'ended_s': 1}]");
+    facts->facts[FACT_BACKUPS].json = parse("[{'name': 'new', 'ended_s': 100, 'first': ''}, "
+                                            "{'name': 'old', 'ended_s': 1, 'first': ''}]");
+}
+
+static void list_only(bool bad)
+{
+    topology.archive.list_only = bad;
 }
 
 static void foreign_archive(bool bad)
@@ -443,6 +448,10 @@ static const struct example {
     {"no-rewind", "both are off", .change = no_hints},
     {"foreign-archive", "has written to the archive: a file", .change = foreign_archive},
     {"archive-origin", "the archive's WAL: no listing", .change = foreign_archive},
+    {"no-archive-section", "`ordeal init`", NULL, PRIMARY, FACT_SERVER,
+     "{'settings': {'archive_command': 'push %p'}}",
+     "{'settings': {'archive_command': 'push %p', 'archive_mode': 'off'}}"},
+    {"archive-list-only", "no backup is checked", .change = list_only},
     {"backup-list", "it went wrong", .change = no_listing},
     {"no-backup", "wal-g lists no base backup", .change = no_backup},
     {"old-backup", "new, is 24.0h old", .change = old_backup},

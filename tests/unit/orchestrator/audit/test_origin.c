@@ -3,6 +3,7 @@
 /* Whose files an archive holds. The primary is in segment 0x20 of timeline 3, which left 1 in 0x10.
  */
 #include "lib/base/timestamp.h"
+#include "lib/data/json.h"
 #include "orchestrator/audit/origin.h"
 #include "tests/support/suite.h"
 
@@ -189,7 +190,42 @@ START_TEST(another_system_identifier_needs_an_upgrade)
 }
 END_TEST
 
-TEST_MAIN("origin", 10, setup, teardown, one_file_decides_and_only_a_doubt_can_be_accepted,
+START_TEST(a_standby_that_always_archives_may_send_the_segment_of_the_fork)
+{
+    add(WAL(1, 10), NOW);
+    ASSERT_ORIGIN(ORIGIN_FOREIGN);
+    members[1].server.settings.json = json_own(arena, json_pack("{s:s}", "archive_mode", "always"));
+    ASSERT_ORIGIN(ORIGIN_OWN);
+    add(WAL(1, 11), NOW);
+    ASSERT_ORIGIN(ORIGIN_FOREIGN);
+}
+END_TEST
+
+static bool counts(const char *first, const char *system)
+{
+    json_t *backup = json_pack("{s:s, s:s, s:s*}", "name", "b", "first", first, "system", system);
+
+    return origin_backup_problem(members, (struct values){json_own(arena, backup)}) == NULL;
+}
+
+START_TEST(a_backup_counts_by_its_identifier_and_timeline)
+{
+    ck_assert(counts(WAL(3, 15), members[0].answer.system_identifier));
+    ck_assert(counts(WAL(1, 10), NULL));
+    ck_assert(counts("", NULL));
+    ck_assert(!counts(WAL(3, 15), "8"));
+    ck_assert(!counts(WAL(1, 11), NULL));
+    ck_assert(!counts(WAL(2, 05), NULL));
+    members[0].server.history.count = 0;
+    ck_assert(counts(WAL(2, 05), NULL));
+    ck_assert(!counts(WAL(4, 15), NULL));
+}
+END_TEST
+
+TEST_MAIN("origin", 10, setup, teardown,
+          a_standby_that_always_archives_may_send_the_segment_of_the_fork,
+          a_backup_counts_by_its_identifier_and_timeline,
+          one_file_decides_and_only_a_doubt_can_be_accepted,
           the_suggested_time_accepts_all_doubts_but_no_later_file,
           the_old_cluster_may_archive_between_initdb_and_pg_upgrade,
           a_primary_that_was_removed_archived_until_the_promotion,

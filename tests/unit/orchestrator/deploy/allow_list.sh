@@ -118,13 +118,13 @@ cp out printed
 check 'with the same lines' same_lines
 check 'no argument is in the run directory' lacks second-secret refused
 
-lines_of db | on 11 tee -a $policy >/dev/null
-lines_of app | on 12 tee -a $policy >/dev/null
+# Like a list of 1.1, these allow no listing of WAL.
+lines_of db | grep -v repo-ls | on 11 tee -a $policy >/dev/null
+lines_of app | grep -v repo-ls | on 12 tee -a $policy >/dev/null
 lines_of bmc | on 13 tee -a $policy >/dev/null
 check 'a run with pgBackRest, after the lines are added' says 0 '' ordeal run scenario.yaml -o pgbackrest
-on 12 cat $policy >printed
-check 'like a list of 1.1, they allow no listing of WAL' lacks repo-ls printed
-check 'so the run has read the directory' lacks archive-origin pgbackrest
+check 'the run has read the directory' lacks archive-origin pgbackrest
+check 'deploy still names the listings' says 0 'To check which cluster wrote*repo-ls' ordeal deploy --yes
 
 on 12 sh -c "sed '/^allow:/,\$d' $policy >/tmp/policy && cat /tmp/policy >$policy"
 on 13 rm $policy

@@ -312,13 +312,14 @@ START_TEST(comments_out_an_archive_that_cannot_work)
     pg1->settings.archive_command = "AWS_SECRET_ACCESS_KEY=hidden wal-g";
     tell_members("archiver|wal-g|/bin/wal-g|/etc/w.yaml||\nrepository|/repo\npath|/repo|network\n");
     ck_assert(described()->archive.tool == NULL && guessed("app, which lacks /usr/pgsql-16/bin"));
-    ck_assert_ptr_nonnull(strstr(description.text, "\n#   config: /etc/w.yaml\n"));
+    ck_assert_str_eq(described()->archive.listed_tool, "wal-g");
     tell(app, "path|/usr/pgsql-16/bin/postgres|1\npath|/bin/wal-g|2\npath|/etc/w.yaml|3\n");
     ck_assert(described()->archive.tool == NULL && guessed("shared with app"));
     tell(app, "path|/repo|network\n");
     ck_assert_str_eq(described()->archive.files, "/repo");
     tell(pg1, "obstacle|environment\n");
     ck_assert(described()->archive.tool == NULL && guessed("environment"));
+    ck_assert_ptr_nonnull(strstr(description.text, "\n#   config: /etc/w.yaml\n"));
     ck_assert_ptr_null(strstr(description.text, "hidden"));
 }
 END_TEST

@@ -60,6 +60,32 @@ START_TEST(no_backup_is_taken_while_archive_mode_is_off)
 }
 END_TEST
 
-TEST_MAIN("origin", 60, NULL, sim_remove, a_run_without_archive_checks_is_refused_too,
-          the_topology_accepts_a_doubt, without_a_listing_the_current_segment_decides,
-          an_unreadable_archive_only_warns, no_backup_is_taken_while_archive_mode_is_off)
+START_TEST(an_archive_that_is_only_listed_is_checked_but_not_tested)
+{
+    static const char section[] = "archive: { tool: wal-g, program: /wal-g, list-only: yes }\n";
+
+    sim_prepare(section, SHORT_FAULT);
+    SIM_RULE(.method = "archive.list", .node = "n1", .reply = LISTED("000000010000000000000090"));
+    ASSERT_RUN(EXIT_REFUSED, "lies beyond the primary's position");
+    sim_prepare(section, SHORT_FAULT);
+    ASSERT_PASSES();
+    sim_prepare(section, SHORT_FAULT "checks: { restore: {} }\n");
+    ASSERT_RUN(EXIT_REFUSED, "has list-only");
+    ck_assert(sim_run.result.unsupported);
+}
+END_TEST
+
+START_TEST(a_policy_that_does_not_let_the_primary_list_only_warns)
+{
+    sim_prepare("archive: { tool: pgbackrest, program: /pgbackrest }\n", SHORT_FAULT);
+    SIM_RULE(.method = "archive.ask", .node = "n1", .status = STATUS_REFUSED);
+    ASSERT_RUN(EXIT_PASS, "`ordeal deploy");
+    ASSERT_SENT(1, "archive.list", NULL);
+}
+END_TEST
+
+TEST_MAIN("origin", 60, NULL, sim_remove, a_policy_that_does_not_let_the_primary_list_only_warns,
+          an_archive_that_is_only_listed_is_checked_but_not_tested,
+          a_run_without_archive_checks_is_refused_too, the_topology_accepts_a_doubt,
+          without_a_listing_the_current_segment_decides, an_unreadable_archive_only_warns,
+          no_backup_is_taken_while_archive_mode_is_off)
