@@ -29,11 +29,14 @@ static const char *in_data(struct arena *arena, const struct session *session, c
 uint32_t postgres_kept_timeline(const struct session *session)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    char line[16];
+    OWNED_JSON json_t *own = postgres_incarnation(session);
+    char line[128], *rest;
 
-    return postgres_file_line(in_data(arena, session, mark), 1, line, sizeof line)
-               ? (uint32_t) strtoul(line, NULL, 10)
-               : 0;
+    if (own == NULL || !postgres_file_line(in_data(arena, session, mark), 1, line, sizeof line))
+        return 0;
+    uint32_t timeline = (uint32_t) strtoul(line, &rest, 10);
+    /* A base backup copies the mark of a server that was started by hand. */
+    return strcmp(rest + strspn(rest, " "), json_string_value(own)) == 0 ? timeline : 0;
 }
 
 void postgres_kept_unmark(const struct session *session)
@@ -47,13 +50,14 @@ enum status postgres_keep(const struct method_call *call, json_t **ret_result, s
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct postgres_keep_request *request = call->request;
-    const char *text = arena_printf(
-        arena,
-        "%u\nRun %s has kept this copy of the data, on that timeline. See `ordeal recover`.\n",
-        (unsigned) request->timeline, request->run);
-    OWNED_JSON json_t *fenced = NULL;
-    int64_t f0_ns = clock_boot_ns();
+    OWNED_JSON json_t *fenced = NULL, *own = postgres_incarnation(call->session);
 
+    if (own == NULL)
+        return error_set(err, STATUS_NOT_FOUND, "%s has no data to keep", call->session->node);
+    const char *text =
+        arena_printf(arena, "%u %s\nRun %s has kept this copy. See `ordeal recover`.\n",
+                     (unsigned) request->timeline, json_string_value(own), request->run);
+    int64_t f0_ns = clock_boot_ns();
     TRY(postgres_fence(call, &fenced, err));
     int64_t f1_ns = clock_boot_ns();
     TRY(postgres_write_file(call->session, in_data(arena, call->session, mark), text, strlen(text),

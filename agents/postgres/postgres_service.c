@@ -275,9 +275,10 @@ enum status postgres_start(const struct method_call *call, json_t **ret_result, 
         status = already ? wait_accepting(session, call->deadline_ns, err)
                          : start_stopped(session, call->deadline_ns, err);
 
+    if (postmaster_alive(session))
+        postgres_kept_unmark(session);
     if (status != STATUS_OK)
         return error_context(err, "could not start PostgreSQL on %s", session->node);
-    postgres_kept_unmark(session);
     *ret_result = since("started_ns", already);
     return STATUS_OK;
 }

@@ -93,7 +93,7 @@ static void set(json_t *object, const char *key, json_t *value)
 }
 
 /* Birth time and inode of PG_VERSION: a restart and a rewind keep the file, a rebuild does not. */
-static json_t *incarnation(const struct session *session)
+json_t *postgres_incarnation(const struct session *session)
 {
     char path[4096];
     struct statx info;
@@ -385,7 +385,7 @@ enum status postgres_describe(const struct session *session, int64_t ask_ms, int
     set(state, "kept_timeline", json_integer(postgres_kept_timeline(session)));
     set(state, "room_bytes", room(session));
     if (exists)
-        set(state, "incarnation", incarnation(session));
+        set(state, "incarnation", postgres_incarnation(session));
     set(state, "birth_times", birth_times(session));
     if (may_answer && ask(session, answer_ns, &answer, &why) == STATUS_OK) {
         take_answer(session, state, answer);

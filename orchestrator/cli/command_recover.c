@@ -175,10 +175,6 @@ static enum status recover_died(struct arena *arena, const struct invocation *in
     struct engine_result result = {0};
     struct sequence sequence;
     const struct recover_actions actions = {arena, invocation, topology, record};
-
-    if (!record->complete)
-        TRY(recover_kept_start(arena, topology, record, invocation_option(invocation, "start-from"),
-                               err));
     bool settled = record->complete || recover_actions_settle(&actions);
     enum status status = engine_resume(&options, &result, err);
 
@@ -210,10 +206,11 @@ static enum status recover_recorded(struct arena *arena, const struct invocation
     enum status status = files_topology_of(arena, invocation, record->topology, &topology, err);
     if (status == STATUS_OK)
         status = files_require_idle(arena, topology, record->start->run, err);
-    if (status == STATUS_OK)
-        status = ended_unclean(record)
-                     ? recover_finished(arena, invocation, topology, record, ret_exit_code, err)
-                     : recover_died(arena, invocation, topology, record, ret_exit_code, err);
+    if (status == STATUS_OK && !ended_unclean(record))
+        status = recover_died(arena, invocation, topology, record, ret_exit_code, err);
+    if (status == STATUS_OK &&
+        (ended_unclean(record) || invocation_option(invocation, "start-from") != NULL))
+        status = recover_finished(arena, invocation, topology, record, ret_exit_code, err);
     if (status != STATUS_OK && topology != NULL)
         hint_add_topology(err, topology->file);
     return status;

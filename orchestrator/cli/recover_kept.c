@@ -2,6 +2,7 @@
 #include "orchestrator/cli/recover_kept.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "lib/base/owned.h"
 #include "orchestrator/cli/files.h"
@@ -33,6 +34,10 @@ bool recover_kept_advise(struct arena *arena, const struct topology *topology,
     if (files_members(arena, topology, cluster, &state, &ignored) == STATUS_OK)
         kept = ha_kept_member(&state);
     cluster_free(cluster);
+    if (kept != NULL && state.primary != NULL && state.primary != kept->node)
+        printf("%s runs as a primary, but may be an incomplete restore. `ordeal recover RUN` finds "
+               "that out, and then stops it. In that case:\n",
+               state.primary->name);
     if (kept != NULL)
         printf("%s.\n", last_copy_advice(arena, topology, kept->node->name,
                                          record != NULL ? record->folder : NULL));
@@ -63,6 +68,9 @@ enum status recover_kept_start(struct arena *arena, const struct topology *topol
         return error_set(err, STATUS_USAGE, "--start-from: %s is no database node", name);
     if (ha.driver->start_from == NULL || topology->archive.tool == NULL)
         return error_set(err, STATUS_USAGE, "--start-from needs `ha: manual` and an archive");
+    const struct event_copy_kept *kept = record != NULL ? RECORD_LAST(record, copy_kept) : NULL;
+    if (record != NULL && (kept == NULL || strcmp(kept->node, name) != 0))
+        return error_set(err, STATUS_REFUSED, "run %s has not kept %s", record->start->run, name);
     TRY(connect_members(arena, topology, record, &ha.cluster, err));
     enum status status =
         ha.driver->start_from(&ha, node, memory != NULL ? memory->head.source.json : NULL, err);

@@ -100,7 +100,18 @@ case_killed() {
     expect 0 "$ordeal" recover -t "$topology"
 }
 
+# The primary has the last copy, so another member restores.
+case_one_by_one() {
+    sed 's/role: database, mode: all }/role: standby, mode: all }\n  - { name: last, fault: node.erase, target: { role: primary } }/' \
+        "$work/scenario.yaml" >"$work/one-by-one.yaml"
+    expect 0 "$ordeal" run "$work/one-by-one.yaml" -t "$topology" -o "$work/one-by-one"
+    says 'the restored primary is complete'
+    all_have_data
+}
+
 case_again() {
+    expect 4 "$ordeal" recover --start-from n1 -t "$topology"
+    says 'no member is kept'
     run 0 again
     all_have_data
 }
@@ -117,7 +128,7 @@ done
 sql n1 'VACUUM FREEZE'
 wanted=$(digest n1)
 cases=("${@:2}")
-[ $# -gt 1 ] || cases=(missing_part archive_on_standby destroyed wal_gap killed again)
+[ $# -gt 1 ] || cases=(missing_part archive_on_standby destroyed wal_gap killed one_by_one again)
 for name in "${cases[@]}"; do
     "case_$name"
     echo "passed: $name"

@@ -347,10 +347,12 @@ const struct ha_member *ha_kept_member(const struct ha_state *state)
     const struct ha_member *kept = NULL;
 
     for (size_t i = 0; i < state->count; i++) {
-        if (state->members[i].streaming)
+        const struct ha_member *member = &state->members[i];
+
+        if (member->server.kept_timeline.value > 0)
+            kept = member;
+        else if (member->streaming)
             return NULL;
-        if (state->members[i].server.kept_timeline.value > 0)
-            kept = &state->members[i];
     }
     return kept;
 }

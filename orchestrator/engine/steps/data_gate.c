@@ -167,9 +167,16 @@ static const char *restore_failure(const struct step_run *run, const struct targ
 }
 
 /* Up to date, then running, and then not the member that is to restore. */
-static int rank_to_keep(const struct engine *engine, const struct ha_member *member)
+static int rank_to_keep(const struct engine *engine, const struct ha_state *state,
+                        const struct ha_member *member)
 {
-    bool current = !member->delayed && (member->primary || member->streaming);
+    enum { LAG_BYTES = 16 * 1024 * 1024 };
+    const struct ha_member *primary = ha_primary(state);
+    bool current = member->running && !member->delayed &&
+                   (primary == NULL || member->primary || member->streaming);
+
+    for (size_t i = 0; i < state->count; i++)
+        current &= !state->members[i].running || member->lsn + LAG_BYTES >= state->members[i].lsn;
 
     return 4 * current + 2 * member->running + (member->node != engine->ha.restorer);
 }
@@ -187,8 +194,9 @@ static const struct ha_member *member_to_keep(const struct step_run *run,
         return target_includes(targets, holder) ? ha_member_of(state, holder) : NULL;
     for (size_t i = 0; takes_last && i < state->count; i++) {
         const struct ha_member *member = &state->members[i];
-        int lead =
-            best == NULL ? 1 : rank_to_keep(run->engine, member) - rank_to_keep(run->engine, best);
+        int lead = best == NULL ? 1
+                                : rank_to_keep(run->engine, state, member) -
+                                      rank_to_keep(run->engine, state, best);
 
         if (target_includes(targets, member->node) && !member->erased &&
             !is_being_erased(run, member->node) &&

@@ -22,7 +22,7 @@ enum { KEEP_MS = 20000, BACKLOG_MS = 3000 };
 struct last_copy {
     const struct topology_node *node, *primary; /* the latter may be NULL */
     uint32_t timeline;
-    uint64_t primary_lsn, segment_bytes;
+    uint64_t lsn, segment_bytes; /* of the primary, or else of that member */
     bool asked;
 };
 
@@ -49,8 +49,8 @@ void last_copy_choose(struct step_run *run, const struct ha_member *member,
         .node = member->node,
         .timeline = MAX(MAX(member->timeline, 1), (uint32_t) member->server.kept_timeline.value),
         .primary = state->primary,
-        .primary_lsn = primary != NULL ? primary->lsn : 0,
-        .segment_bytes = primary != NULL ? archive_segment_bytes(primary) : 0};
+        .lsn = primary != NULL ? primary->lsn : member->lsn,
+        .segment_bytes = archive_segment_bytes(primary != NULL ? primary : member)};
 }
 
 bool last_copy_is_on(const struct step_run *run, const struct topology_node *node)
@@ -139,23 +139,33 @@ static void on_kept(void *argument, enum status status, const json_t *result,
     step_asked(run);
 }
 
-/* The restore must get into the last segment that the primary has archived. */
+/*
+ * The restore must get into the last segment that the primary has archived. Without its `backlog`,
+ * only the latest complete segment may be missing.
+ */
+static void require_archived(const struct step_run *run,
+                             const struct archive_backlog_reply *backlog)
+{
+    const struct last_copy *self = run->last_copy;
+    struct ha_kept *kept = &run->engine->ha.kept;
+    uint64_t bytes = self->segment_bytes, margin = backlog != NULL ? bytes : 2 * bytes;
+    uint64_t end = backlog != NULL ? archive_archived_lsn(self->lsn, bytes, backlog)
+                                   : self->lsn - self->lsn % bytes;
+
+    if (end > margin)
+        kept->least_lsn = MAX(kept->least_lsn, end - margin + 1);
+}
+
 static void on_backlog(void *argument, enum status status, const json_t *result,
                        const struct error *error)
 {
     struct step_run *run = argument;
-    const struct last_copy *self = run->last_copy;
-    struct ha_kept *kept = &run->engine->ha.kept;
 
     (void) error;
     if (run->state != STEP_RUNNING)
         return;
-    if (status == STATUS_OK) {
-        uint64_t end = archive_archived_lsn(self->primary_lsn, self->segment_bytes,
-                                            REPLY_OF(run->engine->arena, archive_backlog, result));
-
-        kept->least_lsn = MAX(kept->least_lsn, end - self->segment_bytes + 1);
-    }
+    require_archived(
+        run, status == STATUS_OK ? REPLY_OF(run->engine->arena, archive_backlog, result) : NULL);
     step_asked(run);
 }
 
@@ -185,6 +195,8 @@ bool last_copy_stop(struct step_run *run)
             engine->cluster, self->primary->name,
             REQUEST_OF(archive_backlog, .run = engine->run, .timeout_ms = KNOWN(BACKLOG_MS)),
             BACKLOG_MS + ARCHIVE_ANSWER_MS, on_backlog, run);
+    else if (engine->ha.kept.node == NULL)
+        require_archived(run, NULL);
     cluster_post(engine->cluster, self->node->name,
                  REQUEST_OF(postgres_keep, .run = engine->run, .timeline = self->timeline,
                             .timeout_ms = KNOWN(KEEP_MS)),

@@ -96,10 +96,11 @@ static void restore(struct sim_message *request)
     request->reply = sim_spool_tokens(request->agent, "restored.tokens", primary);
     json_object_update_new(
         request->reply,
-        sim_json("{'timeline':%u, 'history':[{'timeline':%u, 'lsn':'%s'}], 'examined':["
-                 "{'method':'write', 'ok':true}, {'method':'amcheck', 'ok':true},"
-                 "{'method':'pages', 'ok':true}, {'method':'checksums', 'ok':true}]}",
-                 primary->timeline + 1, primary->timeline, model_lsn(primary->lsn)));
+        sim_json(
+            "{'timeline':%u, 'history':[{'timeline':%u, 'lsn':'%s'}], 'unchecked':[], 'examined':["
+            "{'method':'write', 'ok':true}, {'method':'amcheck', 'ok':true},"
+            "{'method':'pages', 'ok':true}, {'method':'checksums', 'ok':true}]}",
+            primary->timeline + 1, primary->timeline, model_lsn(primary->lsn)));
 }
 
 static void try_restore(struct sim_message *request)

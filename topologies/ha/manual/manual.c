@@ -278,6 +278,8 @@ static enum status manual_start_from(struct ha *ha, const struct topology_node *
     enum status status = STATUS_OK;
 
     TRY(ha_await(ha, arena, &state, err));
+    if (ha_kept_member(&state) == NULL && (saved == NULL || state.primary != node))
+        return error_set(err, STATUS_REFUSED, "no member is kept as the last copy");
     struct runbook *runbook = new_runbook(ha, &state);
     for (size_t i = 0; status == STATUS_OK && i < state.count; i++)
         status =

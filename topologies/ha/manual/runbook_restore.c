@@ -172,7 +172,7 @@ static enum status restore(struct runbook *runbook, int64_t deadline_ns, struct 
     return STATUS_OK;
 }
 
-/* A member whose erase has failed, or a restored primary that was found complete. */
+/* A member whose erase has failed, a primary that was found complete, or a repair by hand. */
 static bool has_other_copy(const struct runbook *runbook, const struct ha_state *state)
 {
     const struct memory *memory = &runbook->memory;
@@ -181,7 +181,7 @@ static bool has_other_copy(const struct runbook *runbook, const struct ha_state 
         const struct ha_member *member = &state->members[i];
 
         if (member->node != runbook->ha->kept.node && member->running &&
-            (memory_votes(memory, member) ||
+            (member->streaming || memory_votes(memory, member) ||
              (member->node == memory->primary &&
               strcmp(ha_incarnation(member), memory->incarnation) == 0)))
             return true;
@@ -195,8 +195,7 @@ static enum status restore_beside_kept(struct runbook *runbook, const struct ha_
     struct ha *ha = runbook->ha;
     const struct ha_member *kept = ha_member_of(state, ha->kept.node);
 
-    if ((kept->reachable && kept->server.kept_timeline.value == 0) ||
-        has_other_copy(runbook, state)) {
+    if (has_other_copy(runbook, state)) {
         ha->kept.node = NULL;
         return STATUS_OK;
     }
@@ -204,6 +203,8 @@ static enum status restore_beside_kept(struct runbook *runbook, const struct ha_
         return error_set(err, STATUS_FAILED, "the restore did not finish");
     if (!runbook_all_is_lost(runbook, state))
         return STATUS_OK;
+    if (kept->server.running) /* after a reboot */
+        TRY(ha_kill_server(ha->cluster, kept->node, err));
     if (restore(runbook, deadline_ns, err) != STATUS_OK)
         return error_context(err, "the restore failed");
     runbook_care(runbook, kept->node)->patient.deposed = true;
@@ -232,11 +233,19 @@ static enum status promote_kept(const struct repair_step *step, const struct ha_
                                 struct error *err)
 {
     struct runbook *runbook = step->runbook;
-    const struct ha_member *kept = ha_kept_member(state);
+    const struct ha_member *kept = ha_member_of(state, step->node);
 
-    if (kept == NULL)
-        return error_set(err, STATUS_REFUSED, "%s is neither the kept member nor the only primary",
-                         step->node->name);
+    for (size_t i = 0; i < state->count; i++) {
+        if (!state->members[i].primary || &state->members[i] == kept)
+            continue;
+        error_set(err, STATUS_REFUSED, "%s runs as a primary, and would lose its data",
+                  state->members[i].node->name);
+        error_hint(err,
+                   "If it is the restored server, stop it, and repeat this command. Otherwise, "
+                   "start %s as its standby.",
+                   kept->node->name);
+        return STATUS_REFUSED;
+    }
     for (size_t i = 0; i < state->count; i++)
         TRY(ha_kill_server(runbook->ha->cluster, state->members[i].node, err));
     return repair_call_copy(
@@ -259,7 +268,7 @@ enum status runbook_start_from(struct runbook *runbook, const struct ha_state *s
     if (kept != NULL && kept->node != node)
         return error_set(err, STATUS_REFUSED, "the kept member is %s, not %s", kept->node->name,
                          node->name);
-    if (kept != NULL || state->primary != node)
+    if (kept != NULL)
         TRY(promote_kept(&step, state, err));
     TRY(start_primary(&step, &now, err));
     /* Neither a rewind of the restored copy nor a rebuild from the archive would be complete. */

@@ -83,6 +83,15 @@ START_TEST(nothing_is_erased_unless_every_member_can_take_part)
 }
 END_TEST
 
+START_TEST(the_primary_is_kept_if_the_standbys_lag)
+{
+    sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL));
+    SIM_RULE(.method = "postgres.state", .phase = "method", .node = "n1", .reply = "{'lsn':'1/0'}");
+    ASSERT_RUN(EXIT_NOT_RECOVERED, "n1 holds the last copy");
+    ASSERT_SENT(1, "postgres.restore", "{'node':'n2'}");
+}
+END_TEST
+
 START_TEST(an_old_agent_still_erases_one_member)
 {
     sim_prepare("", "method: [" ERASE("n3") "]\n");
@@ -120,7 +129,8 @@ START_TEST(an_interrupted_run_restores_but_erases_no_more)
 }
 END_TEST
 
-TEST_MAIN("last copy", 120, NULL, sim_remove, the_kept_member_is_erased_after_the_check,
+TEST_MAIN("last copy", 120, NULL, sim_remove, the_primary_is_kept_if_the_standbys_lag,
+          the_kept_member_is_erased_after_the_check,
           any_doubt_about_the_restore_leaves_the_member_alone,
           a_restore_that_ends_at_a_wal_gap_is_not_complete,
           nothing_is_erased_unless_every_member_can_take_part, an_old_agent_still_erases_one_member,
