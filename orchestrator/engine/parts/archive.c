@@ -13,6 +13,7 @@
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
 #include "lib/pg/wal_segment.h"
+#include "orchestrator/audit/origin.h"
 #include "orchestrator/engine/parts/archive.h"
 #include "orchestrator/scenario/data_risk.h"
 #include "topologies/archive/backup_list.h"
@@ -155,12 +156,44 @@ static enum status ask_backups(struct engine *engine, const struct archiver *arc
     return backup_list_read(archiver, text, backups, err);
 }
 
+static enum status ask_reader(void *argument, struct arena *arena, json_t *argv,
+                              const char **ret_text, struct error *err)
+{
+    struct engine *engine = argument;
+
+    return archive_ask(engine, arena, archive_reader(engine)->name, argv,
+                       archive_restore_ms(engine), ret_text, err);
+}
+
+static enum status ask_own_backups(struct engine *engine, const struct ha_member *primary,
+                                   json_t *own, struct error *err)
+{
+    const struct archive_use use = archiver_use(engine->topology);
+    OWNED_JSON json_t *all = json_array();
+
+    TRY(ask_backups(engine, use.archiver, all, err));
+    backup_list_describe(&use, &(struct archiver_asker){ask_reader, engine}, all);
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const struct values backup = values_at((struct values){all}, i);
+        const char *name = values_text(backup, "name");
+        const char *problem = origin_backup_problem(primary, backup);
+
+        if (problem != NULL)
+            journal_note(engine->journal, "base backup %s does not count: it %s", name, problem);
+        else
+            json_array_append_new(own, JSON_OF(run_backup, .name = name,
+                                               .ended_s = values_int(backup, "ended_s").value,
+                                               .first = values_text(backup, "first")));
+    }
+    return STATUS_OK;
+}
+
 /* Before this run adds one of its own; the caller owns them. NULL: the listing failed. */
-static json_t *list_backups(struct engine *engine, const struct archiver *archiver)
+static json_t *list_backups(struct engine *engine, const struct ha_member *primary)
 {
     json_t *backups = json_array();
     struct error error = {0};
-    enum status status = ask_backups(engine, archiver, backups, &error);
+    enum status status = ask_own_backups(engine, primary, backups, &error);
 
     archive_journal(
         engine, EVENT_backups, archive_reader(engine)->name, status,
@@ -391,11 +424,11 @@ static enum status ensure_backup(struct engine *engine, struct error *err)
         return STATUS_OK;
     const struct archiver *archiver = archiver_find(tool);
     journal_version(engine, archiver);
-    OWNED_JSON json_t *earlier = list_backups(engine, archiver);
-    if (!is_asked(engine))
-        return STATUS_OK;
     TRY(engine_members(engine, arena, &state, err));
     const struct ha_member *primary = ha_primary(&state);
+    OWNED_JSON json_t *earlier = list_backups(engine, primary);
+    if (!is_asked(engine))
+        return STATUS_OK;
     if (primary == NULL)
         return error_set(err, STATUS_FAILED, "there is no single primary to back up");
     archive_name_at(primary, primary->lsn, first);
@@ -514,15 +547,6 @@ static json_t *server_before(struct engine *engine, const struct ha_member *prim
 static bool met_partial_file(enum status status, const struct error *error)
 {
     return status == STATUS_FAILED && strstr(error->message, "has wrong size") != NULL;
-}
-
-static enum status ask_reader(void *argument, struct arena *arena, json_t *argv,
-                              const char **ret_text, struct error *err)
-{
-    struct engine *engine = argument;
-
-    return archive_ask(engine, arena, archive_reader(engine)->name, argv,
-                       archive_restore_ms(engine), ret_text, err);
 }
 
 enum status archive_check_restored(const struct archive_restore_reply *reply, bool examined,
