@@ -56,10 +56,9 @@ static void add_failovers(struct result *result, const struct record *record)
                       fence->node, fence->text);
     RECORD_EACH (record, ha_promote, promotion)
         if (promotion->allow_loss.value && promotion->node != NULL)
-            texts_add(
-                result->arena, &result->warnings,
-                "%s was promoted although acknowledged commits might be lost (promote: allow-loss)",
-                promotion->node);
+            texts_add(result->arena, &result->warnings,
+                      "%s was promoted although acknowledged commits might be lost",
+                      promotion->node);
 }
 
 static void add_user_load(struct result *result, const struct user_load *load)

@@ -83,8 +83,7 @@ START_TEST(a_promotion_that_might_lose_commits)
     struct run_builder *run = standard();
 
     json_object_set_new(run_find(run, "ha.promote"), "allow_loss", json_true());
-    expect(run, RUN_PASS,
-           "n2 was promoted although acknowledged commits might be lost (promote: allow-loss)");
+    expect(run, RUN_PASS, "n2 was promoted although acknowledged commits might be lost");
 }
 END_TEST
 
