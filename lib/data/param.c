@@ -68,11 +68,12 @@ static size_t edit_distance(const char *left, const char *right)
 const char *nearest_word(const char *word, const char *const *words)
 {
     const char *nearest = NULL;
-    size_t best = strlen(word) / 2 + 1; /* further away is another word, not a slip */
+    size_t best = SIZE_MAX;
 
     for (; *words != NULL; words++) {
         size_t distance = edit_distance(word, *words);
-        if (distance < best) {
+        /* further away is another word, not a slip */
+        if (distance < best && distance <= MIN(strlen(word), strlen(*words) + 1) / 2) {
             best = distance;
             nearest = *words;
         }

@@ -69,7 +69,8 @@ const struct command command_validate = {
     .text =
         "Validates scenario, profile, topology, lab, policy and Redfish files, and prints every "
         "error with file, line and column. Scenarios listed after a topology are also checked "
-        "against its nodes and zones. The command does not connect to the cluster or resolve "
+        "against what it has, such as nodes and volumes. The command does not connect to the "
+        "cluster or resolve "
         "host names. The FILE - is standard input.",
     .options = options,
     .run = run_validate,

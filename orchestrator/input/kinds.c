@@ -6,6 +6,7 @@
 #include "faults/policy_file.h"
 #include "lib/base/buffer.h"
 #include "lib/base/owned.h"
+#include "orchestrator/scenario/lacks.h"
 #include "orchestrator/scenario/scenario.h"
 #include "orchestrator/scenario/scenario_reading.h"
 #include "orchestrator/scenario/scenario_schema.h"
@@ -14,8 +15,15 @@
 
 static void check_scenario(struct input_file *file)
 {
-    scenario_read(file->errors.arena, file->path, file->root, file->topology, &file->errors,
-                  &(struct scenario_file){0});
+    struct scenario_file read = {0};
+
+    scenario_read(file->errors.arena, file->path, file->root, file->topology, &file->errors, &read);
+    if (file->topology == NULL || file->errors.count > 0)
+        return;
+    if (read.scenario != NULL)
+        lacks_complain(read.scenario, file->topology, &file->errors);
+    for (size_t i = 0; read.profile != NULL && i < read.profile->count; i++)
+        lacks_complain(read.profile->scenarios[i], file->topology, &file->errors);
 }
 
 static void check_topology(struct input_file *file)

@@ -11,6 +11,7 @@
 #include "lib/data/wrap.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/scenario/data_risk.h"
+#include "orchestrator/scenario/lacks.h"
 #include "orchestrator/scenario/step_outlook.h"
 #include "topologies/ha/blast_radius.h"
 
@@ -251,10 +252,13 @@ static void write_unsupported(struct writing *writing, const struct step *step)
     const char *lack = plan_needs_power(step) && !topology_has_power(writing->topology)
                            ? "the topology has no power driver"
                            : lack_of(writing, step);
+    const char *outcome = lack != NULL ? "the run is refused" : "the run cannot pass";
 
+    if (lack == NULL)
+        lack = lacks_on_target(writing->arena, step, writing->topology);
     if (lack != NULL)
         buffer_printf(writing->text, "  cannot   %s: %s\n", lack,
-                      step->optional ? "the step is skipped" : "the run is refused");
+                      step->optional ? "the step is skipped" : outcome);
 }
 
 static void write_target(struct writing *writing, const struct step *step,
@@ -572,6 +576,9 @@ enum status plan_text(struct arena *arena, const struct scenario *scenario,
         buffer_printf(
             text, "consumer with the fault postgres.consumer-slot on every member%s\n",
             promises_permanent_slots(&topology->consumers) ? "; the standbys restart for it" : "");
+    const char *lack = lacks_for_checks(arena, scenario, topology);
+    if (lack != NULL)
+        buffer_printf(text, "cannot   %s: the run is refused\n", lack);
     write_stops(scenario, text);
     for (size_t i = 0; i < scenario->step_count; i++)
         write_step(&writing, i);

@@ -427,9 +427,14 @@ static void check_accept_until(struct loading *loading, const struct yaml_node *
     const char *text = loading->topology->archive.accept_until;
     int64_t until_s = 0;
 
-    if (text != NULL && (!timestamp_parse(text, &until_s) || until_s > time(NULL)))
+    if (text != NULL && !timestamp_parse(text, &until_s))
+        yaml_complain(
+            loading->errors, yaml_get(section, "accept-until"),
+            "accept-until: %s must have a date and a time of day, as in 2025-01-31T12:00:00Z",
+            text);
+    else if (until_s > time(NULL))
         yaml_complain(loading->errors, yaml_get(section, "accept-until"),
-                      "accept-until: %s is not a past time such as 2025-01-31T12:00:00Z", text);
+                      "accept-until: %s is not a past time", text);
 }
 
 static void read_archive(struct loading *loading, const struct yaml_node *section)

@@ -145,6 +145,11 @@ void topology_check_ha(struct loading *loading, const struct yaml_node *root)
         yaml_complain(loading->errors, at, "rebuild: archive needs the key archive");
     if (driver == NULL)
         return;
+    if (topology->database.container_data != NULL && driver->process == NULL)
+        yaml_complain(loading->errors, at,
+                      "container-data: PostgreSQL in a container is supported only under Patroni, "
+                      "but ha.manager is %s; test other clusters with --url",
+                      driver->name);
     if (!ha_may(driver, HA_ROUTE) && topology->endpoint.managed)
         yaml_complain(loading->errors, yaml_get(root, "endpoint"),
                       "routing: manager is not supported with the HA manager %s; use routing: "

@@ -353,7 +353,7 @@ static const char *const mistakes[][3] = {
      "archive: { tool: wal-g, program: /a, config: /b, restore-libraries: 'a,b' }\nnodes:",
      "restore-libraries: a,b is not one library"},
     {"nodes:", "archive: { tool: wal-g, program: /a, accept-until: yes }\nnodes:",
-     "accept-until: yes is not a past time"},
+     "accept-until: yes must have a date and a time of day"},
     {"nodes:", "archive: { tool: wal-g, program: /a, accept-until: 2999-01-01T00:00:00Z }\nnodes:",
      "is not a past time"},
     {"power: {", "power: { cut: prog cut,", "cut: expected a list"},

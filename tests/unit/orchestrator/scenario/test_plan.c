@@ -229,6 +229,12 @@ START_TEST(a_step_that_cannot_be_done_says_so)
         STATUS_OK);
     ck_assert_ptr_nonnull(strstr(buffer_text(&text), "no power driver: the step is skipped"));
     ck_assert_ptr_nonnull(strstr(buffer_text(&text), "no power driver: the run is refused"));
+    const struct scenario *lacking =
+        load("  - { fault: disk.fill, target: n1, for: 5s, with: { volume: wal } }\n"
+             "checks: { restore: {} }\n");
+    ck_assert_int_eq(plan_text(arena, lacking, &topology, &state, 1, &text, &err), STATUS_OK);
+    ck_assert_ptr_nonnull(strstr(buffer_text(&text), "no volume \"wal\": the run cannot pass"));
+    ck_assert_ptr_nonnull(strstr(buffer_text(&text), "the check restore needs an archive"));
 }
 END_TEST
 
