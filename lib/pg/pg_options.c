@@ -169,6 +169,18 @@ static int printable_length(const char *message, const char *quoted)
     return (int) (start + strcspn(message + start, "\"\n"));
 }
 
+/* Only the first pair tells: a later value may be a password with a semicolon. */
+static enum status refuse_semicolons(const char *text, struct error *err)
+{
+    if (!matches(text, "^[[:alnum:] _]+=[^=]*;[[:alnum:][:space:]_]+="))
+        return STATUS_OK;
+    error_set(err, STATUS_INVALID,
+              "invalid connection string: it has the form of .NET or ODBC, with semicolons");
+    error_hint(err, "Write libpq's keywords with spaces between them: host=HOST port=PORT "
+                    "user=USER dbname=DATABASE.");
+    return STATUS_INVALID;
+}
+
 enum status pg_options_error(const char *message, const char *text, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -179,6 +191,7 @@ enum status pg_options_error(const char *message, const char *text, struct error
     const char *keyword = in_file ? keyword_in_file(arena, quoted, message) : quoted;
     int length = printable_length(message, quoted);
 
+    TRY(refuse_semicolons(text, err));
     for (const struct newer_option *option = newer; option->keyword != NULL; option++)
         if (option->since > pg_libpq_version() && strcmp(option->keyword, keyword) == 0)
             return too_new(option, in_file ? quoted : "the connection string", err);
