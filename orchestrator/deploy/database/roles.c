@@ -20,6 +20,14 @@ enum { SQL_MS = 600000 };
 /* A commit must not wait for a synchronous standby that is gone, nor a lock be awaited for ever. */
 #define SETTINGS "SET synchronous_commit = local; SET lock_timeout = '20s';\n"
 
+/*
+ * For the rest of a transaction. Every kind of logging, also pgaudit's, passes log_min_messages.
+ * Other processes log a session's activity after a crash or a deadlock.
+ */
+#define UNRECORDED                                                                                 \
+    "SET LOCAL track_activities = off; SET LOCAL pg_stat_statements.track_utility = off;"          \
+    "SET LOCAL log_min_messages = panic;\n"
+
 static const char *const attributes[ACCOUNT_API] = {
     [ACCOUNT_SUPERUSER] = " SUPERUSER",
     [ACCOUNT_WORKLOAD] = "",
@@ -141,15 +149,16 @@ void roles_describe(const struct database_plan *plan, struct buffer *text)
         buffer_printf(text, "make a superuser the owner of database %s\n", plan->database);
 }
 
-/* The server gets a verifier, so that no password can reach its log. */
+/* The verifier has a statement of its own, so that the server can log the role's creation. */
 static void append_role(const struct database_plan *plan, const struct account *account,
-                        struct buffer *sql)
+                        struct buffer *sql, struct buffer *secret_sql)
 {
     const char *role = quote_identifier(plan->arena, account->user);
 
-    buffer_printf(sql, "%s ROLE %s %s PASSWORD '%s'; COMMENT ON ROLE %s IS '%s';\n",
+    buffer_printf(sql, "%s ROLE %s %s; COMMENT ON ROLE %s IS '%s';\n",
                   account->origin == ORIGIN_MISSING ? "CREATE" : "ALTER", role,
-                  attributes_of(plan, account->user), account->verifier, role, DATABASE_MARK);
+                  attributes_of(plan, account->user), role, DATABASE_MARK);
+    buffer_printf(secret_sql, "ALTER ROLE %s PASSWORD '%s';\n", role, account->verifier);
 }
 
 /* Nobody can connect to it, and so prevent the renaming, before it is complete. */
@@ -262,6 +271,7 @@ static enum status creation_failed(const struct database_plan *plan, struct erro
 enum status roles_create(struct database_plan *plan, const char **ret_lsn, struct error *err)
 {
     OWNED_BUFFER struct buffer roles = BUFFER(SQL_MAX);
+    OWNED_BUFFER struct buffer passwords = BUFFER(SQL_MAX);
     OWNED_BUFFER struct buffer sql = BUFFER(SQL_MAX);
     const char *lsn = "";
     bool lags = false; /* as after an interrupted deploy */
@@ -272,10 +282,11 @@ enum status roles_create(struct database_plan *plan, const char **ret_lsn, struc
         lags |= host_serves(host) && !host->awaits_roles && !knows_accounts(plan, host);
     for (const struct account *at = plan->accounts; at < plan->accounts + ACCOUNT_API; at++)
         if (at->user != NULL && at->set_password)
-            append_role(plan, at, &roles);
+            append_role(plan, at, &roles, &passwords);
     if (roles.length == 0 && !plan->create_database && !lags)
         return STATUS_OK;
-    buffer_printf(&sql, "BEGIN; %s COMMIT;\n", buffer_text(&roles));
+    buffer_printf(&sql, "BEGIN; %s" UNRECORDED "%s COMMIT;\n", buffer_text(&roles),
+                  buffer_text(&passwords));
     if (plan->create_database)
         append_database(plan, &sql);
     buffer_puts(&sql, "SELECT pg_current_wal_flush_lsn();\n");
