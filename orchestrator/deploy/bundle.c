@@ -17,7 +17,7 @@
 #include "lib/os/process.h"
 #include "orchestrator/deploy/site.h"
 
-enum { LDD_MS = 30000 };
+enum { LDD_MS = 30000, OLDEST_GLIBC_MINOR = 34 };
 
 #define LIBRARIES SITE_PROGRAMS "/lib"
 #define NFT_WRAPPER SITE_PROGRAMS "/tools/nft"
@@ -249,11 +249,18 @@ enum status bundle_check_host(const struct bundle *bundle, const char *machine, 
         error_hint(err, OTHER_AGENT_HINT);
         return STATUS_UNSUPPORTED;
     }
-    if (strncmp(libc, prefix, strlen(prefix)) == 0 &&
-        strtol(libc + strlen(prefix), NULL, 10) >= bundle->glibc_minor)
+    long minor =
+        strncmp(libc, prefix, strlen(prefix)) == 0 ? strtol(libc + strlen(prefix), NULL, 10) : -1;
+    if (minor >= bundle->glibc_minor)
         return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED, "the host's C library is %s, but %s needs glibc 2.%d",
               *libc != '\0' ? libc : "not glibc", bundle->glibc_needed_by, bundle->glibc_minor);
-    error_hint(err, OTHER_AGENT_HINT);
+    if (minor >= OLDEST_GLIBC_MINOR)
+        error_hint(err, OTHER_AGENT_HINT);
+    else
+        error_hint(err,
+                   "Every build of the agent needs glibc 2.%d and OpenSSL 3.0, which RHEL 8, for "
+                   "example, lacks. Test this cluster from another host with --url.",
+                   OLDEST_GLIBC_MINOR);
     return STATUS_UNSUPPORTED;
 }

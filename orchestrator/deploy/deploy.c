@@ -120,6 +120,20 @@ static enum status check_distinct(const struct deployment *deployment, size_t in
     return STATUS_INVALID;
 }
 
+/* An agent that runs has been allowed in some other way than by its path. */
+static enum status check_fapolicyd(const struct inspection *inspection, struct error *err)
+{
+    if (!inspection_has(inspection, "fapolicyd") || inspection->running)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED,
+              "fapolicyd is enforcing, and no rule or trust file names " SITE_PROGRAMS);
+    error_hint(err,
+               "If the host's policy permits it, write `allow perm=any all : dir=" SITE_PROGRAMS
+               "/` to /etc/fapolicyd/rules.d/25-ordeal.rules, and restart fapolicyd. Otherwise "
+               "test with --url.");
+    return STATUS_UNSUPPORTED;
+}
+
 static enum status check_host(const struct deployment *deployment, size_t index, struct error *err)
 {
     struct arena *arena = deployment->site->arena;
@@ -135,6 +149,7 @@ static enum status check_host(const struct deployment *deployment, size_t index,
         return error_set(err, STATUS_UNSUPPORTED,
                          "programs in " SITE_PROGRAMS " cannot run: %s is mounted with noexec",
                          noexec);
+    TRY(check_fapolicyd(inspection, err));
     TRY(check_vacant(arena, deployment->site->hosts[index].node, inspection, err));
     TRY(check_space(arena, inspection, "programs", SITE_PROGRAMS, bytes, err));
     TRY(check_space(arena, inspection, "config", SITE_CONFIG, 0, err));

@@ -51,12 +51,21 @@ file_system() { # KEY PATH: its identity, its free KiB, and whether it runs prog
               if (options ~ /(^|,)noexec(,|$)/) print key "-noexec", mount }'
 }
 
+# Its default rules deny programs and libraries that no package has installed, also to root.
+fapolicyd_denies() {
+    daemon=$(grep -lsx fapolicyd /proc/[0-9]*/comm | head -n 1)
+    [ -n "$daemon" ] && ! grep -sqa -e --permissive "${daemon%comm}cmdline" &&
+        ! grep -sqE '^ *permissive *= *1' /etc/fapolicyd/fapolicyd.conf &&
+        ! grep -rsqE "^(allow.*=)?$programs" /etc/fapolicyd
+}
+
 # Prints "KEY VALUE" lines and changes nothing.
 inspect() { # ADDRESS PORT
     echo "host $(cat /proc/sys/kernel/random/boot_id) $(readlink /proc/self/ns/mnt)"
     echo "machine $(uname -m)"
     echo "libc $(getconf GNU_LIBC_VERSION 2>/dev/null)"
     getent ahosts "$1" | awk 'NR == 1 { print "address", $1 }'
+    ! fapolicyd_denies || echo "fapolicyd denies"
     open_faults
     sockets "$2"
     file_system programs "$programs"

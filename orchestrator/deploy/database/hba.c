@@ -188,8 +188,8 @@ static void check_valid(struct database_host *host, long long line)
     host_fail(host, &error, NULL);
 }
 
-/* Whether a container writes a file at its start cannot be seen from outside. */
-static void warn_of_restart(struct database_plan *plan, const struct database_host *host)
+/* Only the data directory is certain to outlive its container. */
+static void warn_of_loss(struct database_plan *plan, const struct database_host *host)
 {
     if (!in_containers(plan) || plan->warned_of_restart || !changes(host) ||
         changes_in(host, HBA_IN_DCS))
@@ -199,9 +199,8 @@ static void warn_of_restart(struct database_plan *plan, const struct database_ho
         return;
     plan->warned_of_restart = true;
     fprintf(stderr,
-            "ordeal: warning: a container that writes %s at its start, as Spilo does, loses "
-            "Ordeal's pg_hba rules in a restart; add them to its own configuration, without the "
-            "comment, or run deploy again then\n",
+            "ordeal: warning: a container that is recreated loses Ordeal's pg_hba rules, unless %s "
+            "is kept in a volume; run `ordeal deploy` again then\n",
             path);
 }
 
@@ -213,7 +212,7 @@ void hba_locate(struct database_plan *plan)
             check_valid(host, json_number(host->server, "hba_error", 0));
         if (changes_in(host, HBA_IN_MANAGER_FILE))
             prepare_edit(plan, host, host->hba.manager->name, host->hba.source.file);
-        warn_of_restart(plan, host);
+        warn_of_loss(plan, host);
     }
 }
 

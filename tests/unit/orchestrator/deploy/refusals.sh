@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: MIT
 # tier: full
 # takes: 20 s
-# Hosts that share /opt, production, servers that admit only certificates, and an API that the agent cannot use.
+# Hosts that share /opt or cannot run the agent, production, servers that admit only certificates,
+# and an API that the agent cannot use.
 # shellcheck disable=SC2317 # cases are called through check
 # shellcheck source=tests/support/deploy_hosts.sh
 . "$(dirname "$0")/../../../support/deploy_hosts.sh"
@@ -11,6 +12,18 @@ mkdir shared
 for number in 1 2; do on $number mount --bind $work/shared /opt; done
 check 'a shared /opt' gives 4 'db2: /opt/ordeal*shares with db1*nothing was changed' deploy --yes
 for number in 1 2; do on $number umount -l /opt; done
+
+on 2 sh -ec 'echo "echo glibc 2.28" >/srv/getconf; chmod +x /srv/getconf; mount --bind /srv/getconf /usr/bin/getconf'
+check 'RHEL 8' gives 4 'db2: *glibc 2.28*RHEL 8*--url*nothing was changed' deploy --yes
+on 2 umount /usr/bin/getconf
+
+# The real daemon would act on the file systems that these hosts share with the machine.
+cp /bin/sleep host2/fapolicyd
+on 2 /srv/fapolicyd 600 &
+eventually on 2 pgrep -x fapolicyd >/dev/null
+check 'fapolicyd' gives 4 'db2: fapolicyd is enforcing*rules.d*nothing was changed' deploy --yes
+on 2 sh -ec 'mkdir -p /etc/fapolicyd/rules.d; cat >/etc/fapolicyd/rules.d/25-ordeal.rules' \
+    <<<'allow perm=any all : dir=/opt/ordeal/'
 
 sql 1 "COMMENT ON DATABASE postgres IS 'ordeal: production'"
 check 'production' gives 4 'postgres on db1 is marked as production*--production' deploy --yes
