@@ -4,9 +4,9 @@
 # owner of the data directory. Follows lib/os/owner.sh.
 
 # patroni_processes USER_ID: prints the trusted processes that are "python [OPTION...] [-m] patroni",
-# without their forked children and without those of containers.
+# without their forked children and without those of containers. Alpine's grep has no -z.
 patroni_processes() {
-    grep -lsazE '(^|/)patroni(\.py)?$' /proc/[0-9]*/cmdline | while IFS=/ read -r _ _ found _; do
+    grep -lsaE 'patroni(\.py)?([^[:print:]]|$)' /proc/[0-9]*/cmdline | while IFS=/ read -r _ _ found _; do
         is_trusted "$found" "$1" || continue
         # A set-user-ID program can become root entirely, and keep its caller's command line.
         [ ! -u "/proc/$found/exe" ] || continue
