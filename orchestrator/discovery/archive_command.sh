@@ -184,6 +184,7 @@ read_argument() { # WORD
 }
 
 read_program() { # DEPTH WORD
+    [ "${2##*/}" != wal-e ] || [ -d "$2" ] || record obstacle wal-e
     case ${2##*/} in
     wal-g | wal-g-pg*) take_program wal-g "$2" ;;
     pgbackrest) take_program pgbackrest "$2" ;;

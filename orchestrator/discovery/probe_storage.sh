@@ -41,6 +41,9 @@ volume() { # NAME PATH
     path=$(readlink -e "$2") || return 0
     source=$(column source "$path")
     record volume "$1" "$(column target "$path")" "$(column fstype "$path")" "$(file_system "$path")"
+    case $path/ in # a named volume of Docker or Podman, wherever the engine has its storage
+    */volumes/*/_data/*) record protected "${path%/*/_data*}" "$(file_system "${path%/*/_data*}")" ;;
+    esac
     number=$(stat -c %d "$path")
     block=/sys/dev/block/$((number >> 8 & 0xfff)):$((number & 0xff | number >> 12 & 0xfff00))
     [ -e "$block" ] || [ ! -b "$source" ] || block=/sys/class/block/$(basename "$(readlink -f "$source")")

@@ -156,7 +156,9 @@ static struct remote_command ask_storage(struct survey *survey, const struct fou
                            "/usr",
                            "/home",
                            "/var/log",
-                           "/tmp"};
+                           "/tmp",
+                           "/var/lib/docker",
+                           "/var/lib/containers"};
     struct text_list arguments = {0};
 
     if (host->server == NULL)

@@ -107,6 +107,10 @@ static void describe_absence(struct describing *describing)
     if (settings->archive_library != NULL)
         draft_guess(describing->draft, "archive",
                     "left out, because WAL is archived by an archive_library");
+    else if (text_list_has(&describing->primary->archiver.obstacles, "wal-e"))
+        draft_guess(describing->draft, "archive",
+                    "left out, because archive_command runs WAL-E, which is not supported; Spilo "
+                    "uses WAL-G if its environment has USE_WALG=true");
     else if (settings->archive_command != NULL)
         draft_guess(describing->draft, "archive",
                     "left out, because neither WAL-G nor pgBackRest was found in archive_command");

@@ -211,7 +211,26 @@ static bool name_all(struct describing *describing, naming *name_of)
     return seen.count == describing->count;
 }
 
+/* The user may have named one host, while the others were reached by their members' names. */
+static bool logins_are_mixed(const struct describing *describing)
+{
+    size_t by_hostname = 0;
+
+    for (size_t i = 0; i < describing->member_count; i++)
+        by_hostname += text_equals(login_name(describing->arena, &describing->nodes[i]),
+                                   short_hostname(describing->arena, &describing->nodes[i]));
+    return by_hostname > 0 && by_hostname < describing->member_count;
+}
+
 /* ---- application names ---- */
+
+/* The default host name under Docker and Podman. */
+static bool is_container_id(const char *name)
+{
+    enum { DIGITS = 12 };
+
+    return strlen(name) == DIGITS && strspn(name, "0123456789abcdef") == DIGITS;
+}
 
 static bool is_taken(const struct describing *describing, const struct described_node *node,
                      const char *name)
@@ -278,6 +297,9 @@ static void choose_application_name(struct describing *describing, struct descri
                          "several standbys are called %s; runs are refused until this one has the "
                          "application_name %s, in primary_conninfo or as its cluster_name",
                          known, node->name);
+    } else if (host->server->container_data != NULL && is_container_id(known)) {
+        node->application_name_guess = "this looks like the container's id, which changes when it "
+                                       "is recreated; give the container a fixed hostname";
     }
 }
 
@@ -299,9 +321,9 @@ void describe_choose_nodes(struct describing *describing)
         check_login(describing, &describing->nodes[i]);
         check_listening(describing, &describing->nodes[i]);
     }
-    for (size_t i = 0; i < sizeof namings / sizeof namings[0]; i++)
-        if (name_all(describing, namings[i]))
-            break;
+    bool named = logins_are_mixed(describing) && name_all(describing, short_hostname);
+    for (size_t i = 0; !named && i < sizeof namings / sizeof namings[0]; i++)
+        named = name_all(describing, namings[i]);
     qsort(describing->nodes, describing->member_count, sizeof describing->nodes[0], by_name);
     for (size_t i = 0; i < describing->member_count; i++)
         choose_application_name(describing, &describing->nodes[i]);

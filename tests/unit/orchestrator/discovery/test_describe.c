@@ -469,14 +469,49 @@ START_TEST(an_archiver_under_envdir_needs_no_file)
 }
 END_TEST
 
+START_TEST(does_not_mix_names_of_hosts_and_members)
+{
+    use_patroni(API, "{}");
+    pg2->destination = "deploy@m2";
+    ck_assert_str_eq(described()->nodes[1].name, "pg2");
+    pg1->destination = "deploy@m1";
+    ck_assert_str_eq(described()->nodes[1].name, "m2");
+}
+END_TEST
+
+START_TEST(marks_a_member_named_after_its_container)
+{
+    use_patroni(API, "{}");
+    struct found_manager manager = *pg2->manager;
+    struct found_server server = *pg2->server;
+
+    manager.name = "3f9c0a1be27d";
+    server.container_data = "/inside";
+    pg2->manager = &manager;
+    pg1->server = pg2->server = &server;
+    described();
+    ck_assert(guessed("pg2.application-name: this looks like the container's id"));
+    ck_assert(!guessed("pg1.application-name"));
+}
+END_TEST
+
+START_TEST(names_the_variable_that_replaces_wal_e)
+{
+    pg1->settings.archive_command = "wal-e wal-push %p";
+    tell_members("obstacle|wal-e\n");
+    ck_assert(described()->archive.tool == NULL && guessed("WAL-E") && guessed("USE_WALG=true"));
+}
+END_TEST
+
 TEST_MAIN("describe", 10, setup, teardown, describes_a_patroni_cluster,
-          promises_what_the_settings_deliver, reads_tls_as_patronictl_does,
-          lists_a_dcs_outside_the_nodes_by_address, observes_a_cluster_without_patroni,
-          marks_standbys_with_the_same_name, chooses_addresses_that_the_members_use,
-          gives_every_node_a_name_of_its_own, reads_the_checks_of_the_endpoints_backend,
-          offers_only_volumes_that_faults_may_harm, comments_out_an_archive_that_cannot_work,
-          text_from_the_cluster_stays_text, derives_logins_from_the_first,
-          only_a_slot_without_an_owner_is_unused, a_command_that_does_nothing_is_no_archive,
-          each_member_uses_its_own_certificate, allows_for_a_virtual_ip_to_move,
-          a_virtual_ip_is_not_a_nodes_own, names_the_servers_behind_an_agent_or_proxy,
-          an_archiver_under_envdir_needs_no_file)
+          does_not_mix_names_of_hosts_and_members, marks_a_member_named_after_its_container,
+          names_the_variable_that_replaces_wal_e, promises_what_the_settings_deliver,
+          reads_tls_as_patronictl_does, lists_a_dcs_outside_the_nodes_by_address,
+          observes_a_cluster_without_patroni, marks_standbys_with_the_same_name,
+          chooses_addresses_that_the_members_use, gives_every_node_a_name_of_its_own,
+          reads_the_checks_of_the_endpoints_backend, offers_only_volumes_that_faults_may_harm,
+          comments_out_an_archive_that_cannot_work, text_from_the_cluster_stays_text,
+          derives_logins_from_the_first, only_a_slot_without_an_owner_is_unused,
+          a_command_that_does_nothing_is_no_archive, each_member_uses_its_own_certificate,
+          allows_for_a_virtual_ip_to_move, a_virtual_ip_is_not_a_nodes_own,
+          names_the_servers_behind_an_agent_or_proxy, an_archiver_under_envdir_needs_no_file)

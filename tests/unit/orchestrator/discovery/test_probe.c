@@ -258,9 +258,31 @@ START_TEST(asks_the_consul_agent_for_its_servers)
 }
 END_TEST
 
+START_TEST(tells_wal_e_from_its_directory)
+{
+    must_shell("cd %s && mkdir wal-e && cp /bin/true bin/envdir", folder);
+    struct found_archiver found = archiver_of("envdir \"@/wal-e\" wal-e wal-push \"%p\"");
+
+    ck_assert(found.tool == NULL && text_list_has(&found.obstacles, "wal-e"));
+    ck_assert_uint_eq(archiver_of("cp %p @/wal-e").obstacles.count, 0);
+}
+END_TEST
+
+START_TEST(protects_the_storage_of_a_container_engine)
+{
+    must_shell("mkdir -p %s/volumes/pg/_data/pg_data", folder);
+    struct found_host host = probed_alone("set -- @/volumes/pg/_data/pg_data", PROBE_STORAGE);
+
+    ck_assert_pstr_eq(host.data.shared_with, here("@/volumes"));
+    host = probed_alone("set -- @/volumes/pg/_data; mount -t tmpfs none $1", PROBE_STORAGE);
+    ck_assert_ptr_null(host.data.shared_with);
+}
+END_TEST
+
 TEST_MAIN("probe", 20, setup, teardown, finds_wal_g_and_its_repository,
           finds_the_directory_that_wal_g_uses, reads_a_wrapper_without_running_it,
           finds_the_settings_in_a_containers_environment,
           the_prefix_gives_the_archiver_its_environment, names_what_no_prefix_can_supply,
           follows_lvm_and_raid_to_the_disks, tells_added_addresses_from_the_first,
-          asks_the_consul_agent_for_its_servers)
+          asks_the_consul_agent_for_its_servers, tells_wal_e_from_its_directory,
+          protects_the_storage_of_a_container_engine)
