@@ -715,6 +715,10 @@ enum status cluster_wait_connected(struct cluster *cluster, const char *node, in
     if (status == STATUS_OK)
         status = cluster_wait(cluster, connect_over, &wait,
                               deadline_ns + (clock_boot_ns() - began_ns), err);
+    if (status == STATUS_TIMEOUT && tunnels_awaited_ns(cluster) != 0) {
+        error_clear(err);
+        status = cluster_wait(cluster, connect_over, &wait, tunnels_awaited_ns(cluster), err);
+    }
     if (status != STATUS_ABORTED && node == NULL && cluster->misaddressed.code != STATUS_OK) {
         if (err != NULL)
             *err = cluster->misaddressed;

@@ -116,6 +116,8 @@ void link_stop_dialling(struct link *link);
 bool cluster_is_via(const struct cluster *cluster, const char *word); /* of control.via */
 /* Gives a tunnel to each link that may need one; the logins start with the loop. */
 MUST_CHECK enum status tunnels_open(struct cluster *cluster, struct error *err);
+/* When the first logins that wait for the end of a rate limit are overdue; 0 if none waits. */
+int64_t tunnels_awaited_ns(const struct cluster *cluster);
 /* The member `tunnels` of session.tunnels. */
 json_t *tunnels_json(const struct cluster *cluster);
 /* The link has become ready through it. */

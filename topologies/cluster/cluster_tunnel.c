@@ -5,6 +5,12 @@
  *
  * Under `control.via: auto`, a node whose port does not answer at once may be firewalled, far away
  * or down. Its link tries both ways at the same time and keeps the first that works.
+ *
+ * `ufw limit ssh` rejects the sixth connection within 30 s, and counts rejected ones, so retries
+ * keep the block up. A booting host rejects connections too, but only for seconds. A tunnel
+ * therefore pauses once rejections have lasted longer than that. It pauses at once if its first
+ * login is rejected by a host that this process has reached before, as between the scenarios of a
+ * profile.
  */
 #include <errno.h>
 #include <poll.h>
@@ -24,7 +30,9 @@ enum {
     PAUSE_FIRST_MS = 200, /* before the next login; doubled after each failure */
     PAUSE_MAX_MS = 3000,
     PAUSE_REFUSED_MS = 10000, /* tools like fail2ban count refused logins */
-    PASSPHRASES_MAX = 4,      /* each hop may have its own key */
+    PAUSE_LIMITED_MS = 31000,
+    BOOT_REJECTS_MS = 20000,
+    PASSPHRASES_MAX = 4, /* each hop may have its own key */
     LINE_SIZE = 512
 };
 
@@ -42,13 +50,18 @@ struct tunnel {
     bool carried; /* the link has been ready through it, so a refusal is temporary: a boot */
     loop_handle watch, timer;
     int64_t pause_ms;
-    int passphrases; /* logins that were repeated with one */
+    int64_t limited_from_ns; /* unbroken rejections then count as a rate limit; 0: there are none */
+    int64_t awaited_ns;      /* see tunnels_awaited_ns() */
+    int passphrases;         /* logins that were repeated with one */
     char line[LINE_SIZE];
     size_t line_length;
     struct error failure; /* of the last login; STATUS_OK: none */
     char ends[LINE_SIZE]; /* SSH_CONNECTION of the last login that reached the agent */
     bool has_ends;
 };
+
+/* Its keys are the destinations that have carried a link of this process. */
+static json_t *reached;
 
 /* ---- a login ---- */
 
@@ -77,6 +90,7 @@ static void set_timer(struct tunnel *tunnel, int64_t ms, void (*call)(void *argu
 static void note_failure(struct tunnel *tunnel, const struct error *reason)
 {
     tunnel->tried = true;
+    tunnel->limited_from_ns = tunnel->awaited_ns = 0;
     tunnel->failure = *reason;
     error_context(&tunnel->failure, "through SSH");
     if (tunnel->carried || !link_is_final(reason->code))
@@ -164,6 +178,27 @@ static void take_line(struct tunnel *tunnel)
         relay_is_missing(tunnel);
 }
 
+static void login_rejected(struct tunnel *tunnel, const struct error *reason)
+{
+    const struct topology_node *node = tunnel->link->node;
+    bool sudden = !tunnel->tried && json_object_del(reached, node->ssh) == 0;
+    int64_t from_ns =
+        tunnel->limited_from_ns != 0 ? tunnel->limited_from_ns : deadline_in_ms(BOOT_REJECTS_MS);
+
+    tunnel_lost(tunnel, reason);
+    if (tunnel->link->state == LINK_CLOSED || !(sudden || deadline_passed(from_ns))) {
+        tunnel->limited_from_ns = from_ns;
+        return;
+    }
+    fprintf(stderr,
+            "ordeal: warning: %s rejects SSH connections; waiting %d s in case that is a rate "
+            "limit, such as `ufw limit ssh`\n",
+            node->name, PAUSE_LIMITED_MS / 1000);
+    set_timer(tunnel, PAUSE_LIMITED_MS, log_in);
+    if (sudden)
+        tunnel->awaited_ns = deadline_in_ms(PAUSE_LIMITED_MS + TUNNEL_LOGIN_MS);
+}
+
 /* A prompt stops the heartbeats, so there is none once a fault may be active. */
 static void login_ended(struct tunnel *tunnel)
 {
@@ -175,7 +210,10 @@ static void login_ended(struct tunnel *tunnel)
         return;
     }
     ssh_failure(&tunnel->stream, &error);
-    tunnel_lost(tunnel, &error);
+    if (tunnel->stream.rejected)
+        login_rejected(tunnel, &error);
+    else
+        tunnel_lost(tunnel, &error);
 }
 
 /* Nothing follows the relay's last line: in TLS the client speaks first. */
@@ -230,6 +268,20 @@ void tunnel_ready(struct tunnel *tunnel)
 {
     tunnel->carried = true;
     tunnel->pause_ms = PAUSE_FIRST_MS;
+    tunnel->awaited_ns = 0;
+    if (reached == NULL)
+        reached = json_object();
+    json_object_set_new(reached, tunnel->link->node->ssh, json_true());
+}
+
+int64_t tunnels_awaited_ns(const struct cluster *cluster)
+{
+    int64_t latest_ns = 0;
+
+    for (const struct link *link = cluster->links; link < cluster->links + cluster->count; link++)
+        if (link->tunnel != NULL && link->tunnel->awaited_ns > latest_ns)
+            latest_ns = link->tunnel->awaited_ns;
+    return latest_ns;
 }
 
 void tunnel_close(struct link *link)

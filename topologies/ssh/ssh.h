@@ -30,6 +30,7 @@ struct ssh_stream {
     struct ssh_client *client;
     size_t passphrase_count; /* that were known at the start */
     char destination[SSH_DESTINATION_SIZE];
+    bool rejected; /* set by ssh_failure(): a host refused the TCP connection */
 };
 
 /*

@@ -250,6 +250,13 @@ static enum status config_error(const struct ssh_client *client, const char *lin
                      in_copy ? line + strlen(copy->path) : line);
 }
 
+static bool was_rejected(const struct hop *hop)
+{
+    const char *cause = hop->unconnected != NULL ? hop->unconnected : hop->not_forwarded;
+
+    return cause != NULL && strstr(cause, "Connection refused") != NULL;
+}
+
 static enum status connection_error(const char *destination, const struct hop *hop,
                                     struct error *err)
 {
@@ -266,7 +273,8 @@ static enum status connection_error(const char *destination, const struct hop *h
     return with_hint(err, STATUS_UNREACHABLE,
                      "Check the address and the port, that sshd runs there, and that no firewall "
                      "is in the way. --jump or ssh.jump names a jump host. After failed logins, "
-                     "sshd may block this address for a while (PerSourcePenalties).");
+                     "sshd may block this address for a while (PerSourcePenalties). A rate limit, "
+                     "such as `ufw limit ssh`, ends after 30 s without a connection.");
 }
 
 enum status ssh_failure(struct ssh_stream *stream, struct error *err)
@@ -274,6 +282,7 @@ enum status ssh_failure(struct ssh_stream *stream, struct error *err)
     OWNED_ARENA struct arena *arena = arena_new();
     struct hop hop = read_log(arena, stream);
 
+    stream->rejected = hop.command == NULL && was_rejected(&hop);
     if (hop.command != NULL)
         return error_set(err, STATUS_UNREACHABLE, "the SSH connection to %s was closed%s%s",
                          stream->destination, hop.last != NULL ? ": " : "",
