@@ -77,7 +77,8 @@ static const char *lack_of_step(struct arena *arena, const struct step *step,
 void lacks_complain(const struct scenario *written, const struct topology *topology,
                     struct yaml_errors *errors)
 {
-    if (written->optional)
+    /* What works through a connection string depends on the server's free connections. */
+    if (written->optional || topology->url != NULL)
         return;
     const struct scenario *scenario = scenario_resolve(errors->arena, written, topology, NULL);
     const char *file = errors->file, *lack = lacks_for_checks(errors->arena, scenario, topology);

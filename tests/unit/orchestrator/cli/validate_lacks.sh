@@ -65,4 +65,6 @@ topology 'archive: { tool: wal-g, program: /a, accept-until: 2020-12-30 }'
 expect 4 'a time of day' baseline
 topology '  container-data: /inside'
 expect 4 'only under Patroni' baseline
+printf 'schema: ordeal/topology-1\nname: u\nconnection: { url: "postgres://a@db.test/x" }\n' >"$work/topology.yaml"
+step 0 valid 'fault: postgres.connect-storm, target: client, for: 10s, with: { clients: 20 }'
 exit $failures
