@@ -13,8 +13,17 @@ connect() { # COUNT
 
 forget_connections() { on 2 sh -c 'echo / >/proc/net/xt_recent/DEFAULT'; }
 
+# However long the first scenario takes, the login of the second one is over the limit.
+use_up_limit() {
+    until grep -q 'phase prepare' out; do sleep 0.1; done
+    while grep -q 'phase prepare' out && ! grep -q '== 2/2' out; do connect 6 && sleep 1; done
+}
+
+for number in 1 2 3; do # the files of other tests would count as leftovers
+    for path in /tmp /var/tmp; do on $number mount -t tmpfs none $path; done
+done
 check 'deploy' gives 0 'db1: ready' deploy --yes
-sed -i 's/^control: {/& via: ssh,/' topology.yaml
+sed -i 's/^control: {/& via: ssh,/; s/name: db2,/& application-name: walreceiver,/' topology.yaml
 rule=(iptables -A INPUT -p tcp --dport 22 -m conntrack --ctstate NEW -m recent)
 on 2 "${rule[@]}" --set
 on 2 "${rule[@]}" --update --seconds 30 --hitcount 6 -j REJECT
@@ -24,7 +33,7 @@ for name in one two; do
         'recovery: { settle: 1s }' 'method: [{ pause: 1s }]' 'checks: { durability: {} }' >$name.yaml
 done
 printf '%s\n' 'schema: ordeal/profile-1' 'title: P' 'scenarios: [one.yaml, two.yaml]' >profile.yaml
-connect 4
+use_up_limit &
 check 'a profile waits for the block to end' gives 0 'db2 rejects SSH connections*rate limit' run profile.yaml
 
 connect 6
