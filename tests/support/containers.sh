@@ -5,7 +5,11 @@
 . tests/support/shapes.sh
 engine=${2/spilo/podman}
 findmnt -t cgroup -O memory >/dev/null || skip "the hosts of containers need cgroup v1"
-[ "$2" != spilo ] || command -v wal-g >/dev/null || skip "WAL-G is not installed: docs/wal-g.md"
+if [ "$2" = spilo ]; then
+    command -v wal-g >/dev/null || skip "WAL-G is not installed: docs/wal-g.md"
+    PATH=$PATH:/var/cache/ordeal/bin command -v versitygw >/dev/null || skip "versitygw is not installed: make s3 builds it"
+    settings=/run/etc/wal-e.d/env
+fi
 
 inside() { staging on "$1" "$engine" exec -u postgres pg "${@:2}"; } # HOST COMMAND...
 no_fault() { [[ $(site status) == *'no fault is active'* ]]; }
@@ -58,4 +62,20 @@ partition_outlasts_restart() { # TARGET PEER
     until_ok 60 are_connected "$1" "$2"
     until_ok 20 no_fault
     staging healthy
+}
+
+# The volume stays, and all other files are the image's again.
+recreate_container() { # HOST
+    expect 0 staging on "$1" sh -ec "$engine stop pg; $engine rm pg; create-pg; $engine start pg"
+    until_ok 90 host_reaches app-01 "$1"
+    staging healthy
+}
+
+copy_to_client() { staging on pg-01 "$engine" exec pg tar -chC / "${@#/}" | staging on app-01 tar -xC /; } # PATH...
+
+# The shape spilo, with a client that can restore.
+deploy_with_archive() {
+    STAGING_SHAPE=spilo staging_up
+    copy_to_client /usr/local/bin/wal-g /usr/bin/envdir "$settings" /usr/lib/locale/locale-archive
+    deploy_site
 }

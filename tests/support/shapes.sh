@@ -2,11 +2,12 @@
 # shellcheck shell=bash disable=SC2154
 # A user's way through a cluster of external/shapes, without any edit. Sourced after staging.sh.
 
-# Without what Patroni, PostgreSQL and WAL-G write after a failover or a read of the archive.
+# Without what Patroni, PostgreSQL and WAL-G write after a failover or a read of the archive, and
+# without the processes that Spilo starts on a new primary.
 snapshot() { # NAME
     local host
     for host in "${hosts[@]}"; do staging snapshot "$host" | sed "s/^/$host: /"; done |
-        grep -vE "pgpass|walg_decompressor_cache|PGSQL|/postgresql\.conf|\.backup'|process root pgrep" >"$work/$1"
+        grep -vE "pgpass|walg_decompressor_cache|PGSQL|/postgresql\.conf|\.backup'|process root pgrep|process 5101 (once_primary|pgqd|psql)" >"$work/$1"
     # An archive_command may be running now. One that runs at the end must exit.
     [ "$1" != before ] || sed -Ei '/: process (postgres|5101) (timeout|sh|pgbackrest|wal-g)$/d' "$work/$1"
 }
@@ -15,6 +16,10 @@ has_endpoint() { [ -n "$(staging on "$1" ip address show to "$(staging endpoint 
 
 deploy_shape() { # SHAPE; leaves the output of doctor
     STAGING_SHAPE=$1 staging_up
+    deploy_site
+}
+
+deploy_site() {
     snapshot before
     expect 0 user init deploy@pg-01 --client app-01 --endpoint "$(staging endpoint)" -o site
     expect 0 site deploy --yes
@@ -22,7 +27,24 @@ deploy_shape() { # SHAPE; leaves the output of doctor
     expect 0 site doctor
 }
 
-# No shape has a watchdog or synchronous replication. Whether the thawed primary of primary-freeze
+unwrap() { sed -zEi 's/\n +/ /g' "$work/out"; }
+run_doctor() { expect 0 site doctor; unwrap; } # a finding is one line, with its fix
+
+printed_commands() { # RULE; after run_doctor
+    sed -n "s/^warning \[$1\].* fix: //p" "$work/out" | awk -F '`' '{ for (i = 2; i < NF; i += 2) print $i }'
+}
+
+nothing_is_missing() {
+    run_doctor
+    ! grep -E '^Missing for|\[archive-list-only\]' "$work/out" || fail "doctor still names a need"
+}
+
+smoke_passes() {
+    expect 0 site run smoke -o smoke
+    sed '/^$/Q; s/^/table: /' "$work/out"
+}
+
+# For shapes without synchronous replication or a watchdog. Whether the thawed primary of primary-freeze
 # commits before Patroni demotes it is a race; doctor predicts that failure, and no other may occur.
 smoke() { # after doctor
     head -n 1 "$work/out" | grep -q '^warning \[no-watchdog\]' || fail "doctor does not begin with the watchdog"

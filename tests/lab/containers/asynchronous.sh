@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 120 s
+# takes: 210 s
 # With asynchronous replication, the cluster of certify.sh fails for lost commits.
 # It is a variant of tests/lab/certificate/asynchronous.sh.
 . tests/support/containers.sh "$1" spilo

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 600 s
+# takes: 900 s
 # limit: 3000 s
 # From init to a certificate with its archive part, under Podman and without any edit. The hosts
 # have no swap.
@@ -9,7 +9,7 @@
 . tests/support/certificate.sh
 certificate=$root/runner/certificate
 
-deploy_shape spilo
+deploy_with_archive
 says '^Not checked: failover-slow \(' # and nothing else; init cannot see the HAProxy of app-01
 expect 0 site certify -o certificate --without swap
 sed 's/^/table: /' "$work/out"

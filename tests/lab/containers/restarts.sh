@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 150 s
+# takes: 210 s
 # A container under Podman is restarted during a partition and during a memory limit, and then
 # ordeal is killed. Independent clients confirm the partition, and nothing remains of either fault.
 # It is a variant of the restart in docker.sh.
@@ -23,7 +23,8 @@ until_ok 60 no_fault
 has_limit 1024 || fail "the container does not have its own limit"
 staging healthy
 
-# The restart has written pg_hba.conf anew, and the agent must still be admitted.
+# A restart keeps Ordeal's pg_hba rules.
+expect 0 inside pg-02 grep ordeal_replication pgdata/pgroot/data/pg_hba.conf
 expect 0 site status
 says 'the cluster is healthy'
 expect 0 site recover

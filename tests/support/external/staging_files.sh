@@ -9,7 +9,9 @@ api_scheme=http
 api_port=8008
 endpoint=10.92.0.9:5000
 
-# For a shape: further files of a member, what follows once the cluster runs, and more of a snapshot.
+# For a shape: its object storage, further files of a member, what follows once the cluster runs, and
+# more of a snapshot.
+start_store() { :; }
 add_shape() { :; }
 provision() { :; }
 describe_shape() { :; }
@@ -189,7 +191,7 @@ add_systemd() { # HOST ETCD_COMMAND PATRONI_COMMAND
     printf '[Service]\nRuntimeDirectory=sshd\nExecStart=/usr/sbin/sshd -D\nKillMode=process\n' | add_unit "$1" ssh.service
     printf '[Service]\nUser=etcd\nExecStart=%s\nRestart=always\n' "$2" | add_unit "$1" etcd.service
     printf '[Mount]\nWhat=%s\nWhere=%s\nOptions=noinit_itable\n' "$(cat "$root/$1/device")" "$home" |
-        add_unit "$1" var-lib-postgresql.mount
+        add_unit "$1" "$(tr / - <<<"${home#/}").mount"
     add_unit "$1" patroni-staging.service <<UNIT
 [Unit]
 After=etcd.service

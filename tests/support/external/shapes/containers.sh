@@ -4,7 +4,7 @@
 # its data below the host's /srv/pg. The hosts have cgroup v1 and /dev/kmsg, and neither PostgreSQL,
 # Python, WAL-G nor a user postgres. On them, /usr/local/sbin/create-pg creates the container.
 #
-# A shape sets engine, storage, data and config, and defines add_shape and services.
+# A shape sets engine, image_kind, storage, data and config, and defines add_shape and services.
 STAGING_INIT=plain
 home=/srv/pg
 owner=5101
@@ -41,7 +41,7 @@ SCRIPT
 }
 
 add_member() { # HOST ARGUMENT...
-    add_container "$1" pg --hostname "$1" --memory 1g --workdir /home/postgres \
+    add_container "$1" pg --memory 1g --workdir /home/postgres \
         -e "PATH=/usr/local/bin:/usr/sbin:/usr/bin:$bin" "${@:2}"
 }
 
@@ -50,7 +50,7 @@ make_database_root() {
     local bare engines image
     bare=$("$here/bare-root" openssh-server sudo)
     engines=$("$here/container-files" engines)
-    image=$("$here/container-files" image)
+    image=$("$here/container-files" "$image_kind")
     mount_root "$1" "$bare:$engines"
     echo "$bare" >"$root/$1/lower"
     add_logins "$1"

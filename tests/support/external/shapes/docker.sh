@@ -7,6 +7,7 @@
 . "$here/shapes/containers.sh"
 STAGING_HBA=dcs
 engine=docker
+image_kind=image
 storage=/var/lib/docker
 data=$home/data
 config=$data
@@ -32,7 +33,7 @@ add_shape() { # HOST
         SUPERUSER_{USERNAME=postgres,PASSWORD=super-secret} REPLICATION_{USERNAME=replicator,PASSWORD=copy-secret}; do
         options+=(-e "PATRONI_$setting")
     done
-    add_member "$1" -u postgres -v "$home:/pgdata" "${options[@]}" localhost/member patroni "${file[@]}"
+    add_member "$1" --hostname "$1" -u postgres -v "$home:/pgdata" "${options[@]}" localhost/member patroni "${file[@]}"
     in_root "$1" install -d -o 5102 -m 700 /var/lib/etcd
     # shellcheck disable=SC2046
     add_container "$1" etcd -u 5102:5102 -p 2379:2379 -p 2380:2380 -v /var/lib/etcd:/etcd-data localhost/member \

@@ -1,23 +1,31 @@
 #!/bin/sh
 # SPDX-License-Identifier: MIT
-# /launch.sh of the image of container-files. It produces the processes, paths and pg_hba rules of
-# Spilo, and writes all configuration anew at each start. Patroni does not inherit the environment.
+# /launch.sh of `container-files spilo`. It produces the processes, paths and pg_hba rules of Spilo.
+# It writes only missing files, so a change survives a restart of the container, but not its
+# recreation. Patroni does not inherit the environment.
 #
 # usage: /launch.sh init       with PostgreSQL's programs on PATH
 #
-# Environment: POD_IP, ETCD3_HOSTS, WALG_FILE_PREFIX, and SPILO_CONFIGURATION for further YAML.
+# Environment: POD_IP, ETCD3_HOSTS, WALG_S3_PREFIX, AWS_*, and SPILO_CONFIGURATION for more YAML.
 set -eu
 [ "${1-}" != init ] || exec /usr/bin/dumb-init -c -- /bin/sh /launch.sh
 top=/home/postgres/pgdata/pgroot
 settings=/run/etc/wal-e.d/env
+temporary=/home/postgres/pgdata/tmp
+as_postgres="chpst -u postgres env -i PATH=$PATH LC_ALL=$LC_ALL HOME=/home/postgres"
 
-mkdir -p $top/data $top/pg_log $settings /run/postgresql /run/certs /run/service/patroni
+add_service() { # NAME COMMAND
+    printf '#!/bin/sh\nexec %s 2>&1\n' "$2" | install -D /dev/stdin "/run/service/$1/run"
+}
+
+mkdir -p $top/data $top/pg_log $temporary $settings /run/postgresql /run/certs
 [ -s /run/certs/server.crt ] || openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=spilo \
     -config /dev/null -keyout /run/certs/server.key -out /run/certs/server.crt
-printf %s "$WALG_FILE_PREFIX" >$settings/WALG_FILE_PREFIX
-printf 5432 >$settings/PGPORT
+env PGPORT=5432 TMPDIR=$temporary | grep -E '^(AWS_|WALG_S3_|PGPORT=|TMPDIR=)' | while IFS='=' read -r name value; do
+    [ -e "$settings/$name" ] || printf %s "$value" >"$settings/$name"
+done
 
-cat >/run/postgres.yml <<YAML
+[ -e /run/postgres.yml ] || cat >/run/postgres.yml <<YAML
 ${SPILO_CONFIGURATION-}
 scope: staging
 restapi:
@@ -35,6 +43,8 @@ postgresql:
   use_unix_socket: true
   use_unix_socket_repl: true
   basebackup: [{ checkpoint: fast }, no-sync]
+  callbacks:
+    on_role_change: /scripts/on_role_change.sh
   authentication:
     superuser: { username: postgres, password: super-secret }
     replication: { username: standby, password: copy-secret }
@@ -47,11 +57,15 @@ postgresql:
     log_directory: ../pg_log
     log_filename: postgresql-%u.log
     log_file_mode: '0644'
+    log_connections: 'on'
+    log_disconnections: 'on'
+    log_statement: ddl
+    shared_preload_libraries: pg_stat_statements
     ssl: 'on'
     ssl_cert_file: /run/certs/server.crt
     ssl_key_file: /run/certs/server.key
   recovery_conf:
-    restore_command: envdir "$settings" timeout "0" wal-g wal-fetch "%f" "%p"
+    restore_command: envdir "$settings" timeout "0" /scripts/restore_command.sh "%f" "%p"
   pg_hba:
   - local all all trust
   - host all all 127.0.0.1/32 md5
@@ -62,14 +76,18 @@ postgresql:
   - hostssl all all all md5
 YAML
 ln -sf /run/postgres.yml /home/postgres/postgres.yml
-chown -R postgres: $top $settings /run/postgresql /run/certs /run/postgres.yml
+chown -R postgres: $top $temporary $settings /run/postgresql /run/certs /run/postgres.yml
 chmod 700 $top/data
 
-cat >/run/service/patroni/run <<RUN
-#!/bin/sh
-exec chpst -u postgres env -i PATH=$PATH LC_ALL=C.UTF-8 HOME=/home/postgres patroni /home/postgres/postgres.yml 2>&1
-RUN
-chmod 755 /run/service/patroni/run
+backup="envdir $settings /scripts/backup.sh $top/data"
+printf '%s\n' "PATH=$PATH" "0 1 * * * postgres $backup" >/etc/cron.d/backup
+printf '[pgqd]\nsyslog = 0\n' >/run/pgqd.ini
+add_service cron 'cron -f'
+add_service pgqd "$as_postgres /scripts/once_primary.sh never pgqd /run/pgqd.ini"
+add_service patroni "$as_postgres patroni /home/postgres/postgres.yml"
+ln -sf /scripts/patroni_finish.sh /run/service/patroni/finish
+# shellcheck disable=SC2086
+$as_postgres /scripts/once_primary.sh 3600 $backup &
 ln -sfT /run/service /etc/service
 trap 'sv -w 600 stop patroni' TERM INT
 runsvdir -P /etc/service &
