@@ -218,10 +218,10 @@ enum status backup_files_check_stored(struct backup_files *files, const char *co
     for (size_t i = 1; i < count; i++) {
         if (strcmp(argv[i], FETCH) == 0 && i + 2 < count)
             return check_chain(files, &files->argv[i + 1], err);
-        if (strncmp(argv[i], set, strlen(set)) == 0) { /* pgBackRest */
+        if (strncmp(argv[i], set, strlen(set)) == 0)
             files->name = argv[i] + strlen(set);
+        if (strcmp(argv[i], "restore") == 0) /* pgBackRest */
             return STATUS_OK;
-        }
     }
     add_unchecked(files, files->name, "the archiver is unknown");
     return STATUS_OK;
