@@ -256,7 +256,7 @@ static void quote_archiver(const struct session *session, json_t *result)
     if (output[0] == '\0')
         return;
     error_set(&error, STATUS_FAILED, "restore_command said");
-    program_explain("", output, &error);
+    log_quote(session, output, false, &error);
     json_object_set_new(result, "archiver_error", json_lossy_string(error.message));
 }
 

@@ -1,26 +1,35 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Only the first line of a text is ever shown, and only if log_messages.c knows it. So no quote or
- * record is followed across lines, and a log may begin, end or be torn anywhere.
+ * record is followed across lines, and a log may begin, end or be torn anywhere. A line without
+ * a label is shown only if it is of a known program, or continues a traceback or an error of one.
  */
 #include "lib/pg/log_filter.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/data/log_time.h"
 #include "lib/pg/log_messages.h"
 
 #define DIGITS "0123456789"
 #define CAPITALS "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
 
-enum { SQLSTATE_BYTES = 5, LEVEL_WITHIN = 48, TAG_WITHIN = 160, NESTED_MESSAGES = 4 };
+enum { SQLSTATE_BYTES = 5, LEVEL_WITHIN = 80, TAG_WITHIN = 160, NESTED_MESSAGES = 4 };
 enum { CSV_SESSION = 5, CSV_SEVERITY = 11, CSV_SQLSTATE, CSV_MESSAGE, CSV_INTERNAL_QUERY = 16 };
 enum { CSV_QUERY = 19, CSV_COLUMNS = 26 };
 enum { JOURNALD_LINE_BYTES = 48 * 1024 }; /* where it splits a line, by default */
-enum writer { WROTE_SHOWN, WROTE_OMITTED, WROTE_PART };
+enum writer {
+    WROTE_SHOWN,
+    WROTE_OMITTED,
+    WROTE_PART,  /* of a line that journald split */
+    WROTE_FRAME, /* of a traceback */
+    WROTE_HEAD   /* of another program's message, whose further lines are indented */
+};
 
 static bool starts(const char *text, const char *word)
 {
@@ -263,56 +272,125 @@ static struct tag tag_of(const char *line)
     return starts(end, "] ") ? (struct tag){(size_t) (end - line) + 2, tag.pid, part} : tag;
 }
 
-/* "cp: cannot stat", or a line with a level as Patroni, WAL-G and pgBackRest write it. */
-static bool is_of_program(const char *text)
+static enum writer show(struct log_filter *filter, enum writer wrote, struct buffer *output)
 {
-    size_t name = strspn(text, "abcdefghijklmnopqrstuvwxyz/._-");
-    const char *colon = strstr(text, ": ");
-
-    /* the last words of a process that Python, an assertion or glibc ends */
-    for (const char *const *start =
-             WORDS("Traceback (", "TRAP: ", "free(): ", "malloc(): ", "double free or ",
-                   "*** stack smashing ", "*** buffer overflow ");
-         *start != NULL; start++)
-        if (starts(text, *start))
-            return true;
-    if (colon == NULL)
-        return false;
-    return (name > 0 && colon == text + name) || starts(text, "{\"asctime\": ") ||
-           (colon - text < LEVEL_WITHIN &&
-            ends_in(text, colon, WORDS("INFO", "WARN", "WARNING", "ERROR", "CRITICAL")));
+    buffer_puts(output, filter->line);
+    buffer_puts(output, "\n");
+    filter->marked = false;
+    return wrote;
 }
 
-/* Returns whether an unknown line after this one can be taken for another program's. */
-static bool put_plain(struct buffer *output, const char *line, struct tag tag, enum writer before)
+static enum writer omit(struct log_filter *filter, struct buffer *output)
 {
-    const char *text = line + tag.length, *colon = find_label(text);
+    if (!filter->marked)
+        buffer_puts(output, LOG_OMITTED "\n");
+    filter->marked = true;
+    return WROTE_OMITTED;
+}
 
-    if (colon == NULL) {
-        if (tag.part > 0 || strchr(text, '\t') != NULL || strstr(text, "#011") != NULL ||
-            (before != WROTE_SHOWN && !is_of_program(text)))
-            return false;
-        buffer_puts(output, line);
-        buffer_puts(output, "\n");
+static bool has_level(const char *text)
+{
+    for (const char *const *level = WORDS("INFO", "WARNING", "ERROR", "CRITICAL"); *level != NULL;
+         level++)
+        if (memmem(text, strnlen(text, LEVEL_WITHIN), *level, strlen(*level)) != NULL)
+            return true;
+    return false;
+}
+
+/* "etcd.EtcdConnectionFailed: No more machines" */
+static bool is_exception(const char *text)
+{
+    size_t name = strspn(text, "abcdefghijklmnopqrstuvwxyz._" CAPITALS DIGITS);
+
+    return text[name] == '\0' || starts(text + name, ": ");
+}
+
+/* WROTE_OMITTED for a line of an unknown form. */
+static enum writer recognize(const struct log_filter *filter, const char *text, enum writer before)
+{
+    if (strchr(text, '\t') != NULL || strstr(text, "#011") != NULL)
+        return WROTE_OMITTED;
+    if (log_line_begins(text, WORDS("  File \"/", "  File \"<", "  File \"~\", line #")) ||
+        (before == WROTE_FRAME && starts(text, "    ")))
+        return WROTE_FRAME;
+    if (*text == ' ')
+        return before == WROTE_HEAD ? WROTE_HEAD : WROTE_OMITTED;
+    if ((filter->of_manager && has_level(text)) ||
+        log_line_begins(text, WORDS("ERROR: [#]: ", "P#  ERROR: ", "#-#-# #:#:#.# P#  ERROR: ")))
+        return WROTE_HEAD;
+    return log_line_is_of_program(text) || starts(text, "Traceback (most recent call last):") ||
+                   (before == WROTE_FRAME && is_exception(text)) ||
+                   ends_in(filter->line, text, WORDS(" systemd[1]: "))
+               ? WROTE_SHOWN
+               : WROTE_OMITTED;
+}
+
+/* `postgres --single` does not end its prompt's line, and Patroni quotes pg_rewind's output. */
+static const char *after_lead(const char *text)
+{
+    while (starts(text, "backend> "))
+        text += strlen("backend> ");
+    return log_line_begins(text, WORDS("#-#-# #:#:#,# ~:  stderr=", "INFO:  stderr=pg_"))
+               ? strchr(text, '=') + 1
+               : text;
+}
+
+/* All before a label is shown, so capitals such as "ID:  " count only after a time. */
+static bool is_label(const char *text, const char *colon)
+{
+    char prefix[LEVEL_WITHIN];
+
+    if (colon == NULL)
+        return false;
+    if (is_english(text, colon) || kind_of(text, colon) != LOG_TEXT_MESSAGE || !isascii(colon[-1]))
         return true;
+    snprintf(prefix, sizeof prefix, "%.*s", (int) (colon - text), text);
+    return log_time_of(prefix).found;
+}
+
+/* A memory context is named after its statement, which may hold anything, also a label. */
+static bool is_memory_context(const char *text, const char *label)
+{
+    const char *sizes = strstr(text, " total in ");
+
+    return sizes != NULL && (label == NULL || sizes < label);
+}
+
+static enum writer put_plain(struct log_filter *filter, struct tag tag, enum writer before,
+                             struct buffer *output)
+{
+    const char *start = filter->line + tag.length, *text = after_lead(start);
+    const char *colon = find_label(text);
+
+    if (is_memory_context(text, colon))
+        return omit(filter, output);
+    if (colon == NULL && tag.part == 0) {
+        enum writer wrote = *text == '\0' ? WROTE_SHOWN : recognize(filter, text, before);
+        return wrote != WROTE_OMITTED ? show(filter, wrote, output) : omit(filter, output);
     }
-    enum log_text kind = kind_of(text, colon);
+    if (!is_label(text, colon))
+        return omit(filter, output);
+    if (filter->again)
+        return show(filter, WROTE_SHOWN, output);
     if (tag.part > 1) { /* it may begin within a value, so what looks like a prefix is none */
         if (!ends_in(text, colon, WORDS("DETAIL")))
-            return false;
-        text = colon - strlen("DETAIL");
+            return omit(filter, output);
+        start = colon - strlen("DETAIL");
     }
-    buffer_append(output, line, tag.length);
-    put_span(output, text, after_label(colon));
-    bool all = put_text(output, kind, after_label(colon));
+    buffer_append(output, filter->line, tag.length);
+    put_span(output, start, after_label(colon));
+    bool all = put_text(output, kind_of(text, colon), after_label(colon));
     buffer_puts(output, "\n");
-    return all && is_english(text, colon);
+    filter->marked = false;
+    return all ? WROTE_SHOWN : WROTE_OMITTED;
 }
 
 /* PostgreSQL indents further lines by a tab, which rsyslog and journalctl replace. */
-static bool is_continuation(const struct log_filter *filter, const char *text)
+static bool is_continuation(const struct log_filter *filter, const char *text, enum writer before)
 {
-    return *text == '\t' || starts(text, "#011") || (filter->tagged && starts(text, "        "));
+    return *text == '\t' || starts(text, "#011") ||
+           (filter->tagged && before != WROTE_HEAD && before != WROTE_FRAME &&
+            starts(text, "        "));
 }
 
 static void put_line(struct log_filter *filter, struct buffer *output)
@@ -322,22 +400,26 @@ static void put_line(struct log_filter *filter, struct buffer *output)
     char *text = line + tag.length;
     uint8_t *writer = &filter->writers[tag.pid % LOG_FILTER_WRITERS];
     enum writer before = *writer;
+    bool csv = tag.part == 0 && before != WROTE_PART && is_csv_record(text);
+    bool json = tag.part == 0 && strstr(text, "\"error_severity\":") != NULL;
 
     filter->tagged = filter->tagged || tag.length > 0;
-    if (tag.part == 0 && before != WROTE_PART && is_csv_record(text)) {
+    if (filter->again && (csv || (json && *text == '{') || starts(line, "[ordeal] "))) {
+        *writer = show(filter, WROTE_SHOWN, output);
+    } else if (csv) {
         filter->csv = true;
         put_csv(output, text);
     } else if (filter->csv || before == WROTE_PART) {
         *writer = WROTE_OMITTED;
-    } else if (!is_continuation(filter, text)) {
-        char *json = tag.part == 0 ? strstr(text, "\"error_severity\":") : NULL;
-        bool shown = false;
-
-        if (json != NULL && *text == '{')
-            put_json(output, text);
-        else if (json == NULL)
-            shown = put_plain(output, line, tag, before);
-        *writer = shown ? WROTE_SHOWN : WROTE_OMITTED;
+    } else if (is_continuation(filter, text, before)) {
+        if (before != WROTE_OMITTED)
+            *writer = omit(filter, output);
+    } else if (json && *text == '{') {
+        put_json(output, text);
+        filter->marked = false;
+        *writer = WROTE_OMITTED;
+    } else {
+        *writer = json ? omit(filter, output) : put_plain(filter, tag, before, output);
     }
     if (filter->length >= JOURNALD_LINE_BYTES && tag.length > 0)
         *writer = WROTE_PART;

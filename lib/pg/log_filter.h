@@ -16,9 +16,12 @@ enum { LOG_FILTER_LINE_BYTES = 8192, LOG_FILTER_WRITERS = 4096 };
 
 /* Begins zeroed, at the start of any line of one file. */
 struct log_filter {
-    bool csv;      /* set it for csvlog that may begin within a record */
-    bool tagged;   /* lines came through journald or syslog */
-    size_t length; /* of the current line, whose start is in `line` */
+    bool csv;        /* set it for csvlog that may begin within a record */
+    bool of_manager; /* set it for an HA manager's log, whose format the user chooses */
+    bool again;      /* set it for what an agent has filtered: its notes and labeled lines stay */
+    bool marked;     /* the last line of the output stands for omitted lines */
+    bool tagged;     /* lines came through journald or syslog */
+    size_t length;   /* of the current line, whose start is in `line` */
     char line[LOG_FILTER_LINE_BYTES + 1];
     uint8_t writers[LOG_FILTER_WRITERS]; /* what each process wrote last */
 };

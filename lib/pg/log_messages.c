@@ -121,6 +121,38 @@ static const char *const statements[] = {
     "/*ordeal ", "START_REPLICATION ", "CREATE_REPLICATION_SLOT ", "BASE_BACKUP ",
     "TIMELINE_HISTORY ", "IDENTIFY_SYSTEM",
     NULL};
+
+/* Lines without a label. They may begin with the directory of the program. */
+static const char *const programs[] = {
+    /* Patroni, WAL-G, pgBackRest, Barman and WAL-E */
+    "#-#-# #:#:#,# ~INFO: ", "#-#-# #:#:#,# ~WARNING: ", "#-#-# #:#:#,# ~ERROR: ",
+    "#-#-# #:#:#,# ~CRITICAL: ", "{\"asctime\": ", "INFO: #/#/# #:", "WARNING: #/#/# #:",
+    "ERROR: #/#/# #:", "#-#-# #:#:#.# P# ", "P#   INFO: ", "P#   WARN: ", "P#  ERROR: ",
+    "ERROR: [#]: ", "WARN: ", "wal_e.",
+    /* PostgreSQL's programs */
+    "postgres: ", "postmaster: ", "pg_ctl: ", "pg_rewind: ", "pg_basebackup: ", "pg_waldump: ",
+    "pg_controldata: ", "pg_archivecleanup: ", "pg_ctlcluster: ", "initdb: ",
+    "PostgreSQL stand-alone backend #", "waiting for server to ", "server started$",
+    "server stopped$", "server signaled$", "server promoting$", "server promoted$",
+    "~:# - accepting connections$", "~:# - rejecting connections$", "~:# - no response$",
+    /* what an archive_command is usually made of */
+    "wal-g: ", "pgbackrest: ", "cp: ", "mv: ", "mkdir: ", "test: ", "gzip: ", "lz4: ", "zstd: ",
+    "rsync: ", "rsync error: ", "scp: ", "ssh: ", "curl: (#) ", "env: ", "envdir: ", "timeout: ",
+    "sh: ", "bash: ", "~.sh: line #: ", "~.sh: #: ", "upload failed: ", "download failed: ",
+    "Host key verification failed.", "~: Permission denied (publickey",
+    /* the loader */
+    "~: error while loading shared libraries: ", "~: symbol lookup error: ", "ERROR: ld.so: ",
+    "~: /lib", "~: /usr/lib",
+    /* the end of a process, from an assertion, glibc, a shell, Go or Python */
+    "TRAP: ", "free(): ", "malloc(): ", "realloc(): ", "munmap_chunk(): ", "double free or ",
+    "corrupted size vs. ", "corrupted double-linked list", "*** stack smashing ",
+    "*** buffer overflow ", "terminate called ", "LLVM ERROR: ", "Killed$", "Terminated$",
+    "Aborted$", "Aborted (core dumped)$", "Segmentation fault", "Bus error", "Illegal instruction",
+    "panic: runtime error: ", "fatal error: runtime: ", "Fatal Python error: ",
+    "During handling of the above exception, ", "The above exception was the direct cause ",
+    /* the sum of a dump of the memory contexts, and journalctl's note of a reboot */
+    "Grand total: # bytes in # blocks; ", "-- Boot ", "-- Reboot --$",
+    NULL};
 /* clang-format on */
 
 /* Matches up to a ~. Returns the text after the match, or NULL. */
@@ -147,7 +179,7 @@ static const char *match(const char *pattern, const char *text)
     if (words == NULL)
         return rest;
     size_t length = strcspn(rest, ":'");
-    const char *limit = rest + (length < WORDS_BYTES ? length : WORDS_BYTES);
+    const char *limit = rest + (length < WORDS_BYTES ? length + 1 : WORDS_BYTES);
     for (; (rest = memchr(rest, words[1], (size_t) (limit - rest))) != NULL; rest++) {
         const char *end = match_part(words + 1, rest);
         if (end != NULL)
@@ -161,9 +193,21 @@ static const char *match_any(const char *const *patterns, const char *text)
     const char *end = NULL;
 
     for (; *patterns != NULL && end == NULL; patterns++)
-        if (**patterns == *text || **patterns == '~')
+        if (**patterns == *text || **patterns == '~' || **patterns == '#')
             end = match(*patterns, text);
     return end;
+}
+
+bool log_line_begins(const char *line, const char *const *patterns)
+{
+    return match_any(patterns, line) != NULL;
+}
+
+bool log_line_is_of_program(const char *line)
+{
+    const char *slash = *line == '/' ? memrchr(line, '/', strcspn(line, ": ")) : NULL;
+
+    return log_line_begins(slash != NULL ? slash + 1 : line, programs);
 }
 
 size_t log_message_shown(enum log_text kind, const char *text)

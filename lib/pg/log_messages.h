@@ -3,6 +3,7 @@
 #ifndef ORDEAL_LIB_PG_LOG_MESSAGES_H
 #define ORDEAL_LIB_PG_LOG_MESSAGES_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 enum log_text {
@@ -13,5 +14,9 @@ enum log_text {
 
 /* How many bytes at the start of that line may be shown. Its quotes may be escaped. */
 size_t log_message_shown(enum log_text kind, const char *text);
+/* Whether a line without a label is of a known program, such as an archiver or the loader. */
+bool log_line_is_of_program(const char *line);
+/* Whether it begins with one of these patterns, which log_messages.c explains. NULL ends them. */
+bool log_line_begins(const char *line, const char *const *patterns);
 
 #endif

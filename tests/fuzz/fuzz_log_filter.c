@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Input: a log. It is also logged as a statement, of which nothing may be shown. */
-/* Reaches: put_csv put_json put_plain is_of_program */
+/* Reaches: put_csv put_json put_plain recognize */
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -32,7 +32,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (size_t i = 0; i < size && text[i] != '\0'; i++)
         buffer_append(&log, text[i] == '\n' ? "\n\t" : text + i, text[i] == '\n' ? 2 : 1);
     OWNED_BUFFER struct buffer shown = filtered(log.data, log.length, 0);
-    assert(shown.length == 0 ||
+    assert(strcmp(shown.data, LOG_OMITTED "\n") == 0 ||
            strcmp(shown.data, "2027-01-01 10:00:00 UTC LOG:  statement: " LOG_OMITTED "\n") == 0);
     return 0;
 }

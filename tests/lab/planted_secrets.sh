@@ -34,7 +34,7 @@ END
 cat >"$work/talk" <<END
 echo "action \$ACTION_TOKEN"
 "$ordeal" lab exec --name $lab n1 -- psql -X -U ordeal_admin -d postgres \
-    -c "COPY (SELECT WHERE false) TO PROGRAM 'echo server: $admin sesame-archiver radiussecrets=sesame-server >&2'"
+    -c "COPY (SELECT WHERE false) TO PROGRAM 'echo wal-g: $admin sesame-archiver radiussecrets=sesame-server >&2'"
 END
 # shellcheck disable=SC2016 # for the action's shell
 ACTION_TOKEN=sesame-action UNDO_KEY=sesame-undo expect 0 "$ordeal" run "$work/talk.yaml" -t "$topology" \
@@ -45,7 +45,7 @@ arrived run/actions/a.log 'undo .redacted.'
 arrived run/logs/c1-load-app.log 'load .redacted.'
 arrived run/logs/c1-load-app.log 'ordeal_load:.redacted.'
 arrived run/journal.ndjson '"--token",".redacted."'
-arrived run/logs/n1-postgresql.log 'server: .redacted. .redacted. radiussecrets=.redacted.'
+arrived run/logs/n1-postgresql.log 'wal-g: .redacted. .redacted. radiussecrets=.redacted.'
 for report in summary.txt report.html result.json junit.xml; do arrived "run/$report" durability; done
 
 sed -i 's/^method:.*/method: []/' "$work/talk.yaml"

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* SEED=N in the environment generates other logs. */
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/pg/log_filter.h"
 #include "tests/support/suite.h"
 
 #define TIME "2027-01-01 10:00:00.123 UTC"
+#define PATRONI "2027-01-01 10:00:00,123"
 #define TAG "2027-01-01T10:00:00+0000 db1 postgres[7]: "
 #define CRASH "server process (PID 7) was terminated by signal 9: Killed"
 #define ANY(...) any((const char *const[]){__VA_ARGS__, NULL})
@@ -29,16 +31,27 @@ static const char *any(const char *const *words)
     return words[below(count)];
 }
 
-static struct buffer filtered(const char *text, size_t length, bool csv)
+static struct buffer filtered_by(struct log_filter filter, const char *text, size_t length)
 {
     struct buffer output = BUFFER(BYTES);
-    struct log_filter filter = {.csv = csv};
 
     for (size_t part; length > 0; text += part, length -= part) {
         part = 1 + below(length);
         log_filter_add(&filter, text, part, &output);
     }
     log_filter_end(&filter, &output);
+    return output;
+}
+
+/* The orchestrator filters it again, which must change nothing. */
+static struct buffer filtered(const char *text, size_t length, bool csv)
+{
+    struct buffer output = filtered_by((struct log_filter){.csv = csv}, text, length);
+    OWNED_BUFFER struct buffer again =
+        filtered_by((struct log_filter){.again = true}, output.data, output.length);
+
+    if (length > 0 && text[length - 1] == '\n' && strstr(buffer_text(&output), "{}") == NULL)
+        ck_assert_str_eq(buffer_text(&again), buffer_text(&output));
     return output;
 }
 
@@ -52,13 +65,22 @@ START_TEST(examples)
         {"LOG:  redo starts at 0/" TIME " STATEMENT:  x\n",
          "LOG:  redo starts at 0/" TIME " STATEMENT:  [omitted]\n"},
         {"ERROR:  x\ny\ncp: no space\nupload failed\n",
-         "ERROR:  [omitted]\ncp: no space\nupload failed\n"},
-        {"ERROR:  x\n" TIME " INFO: promoted self\n",
-         "ERROR:  [omitted]\n" TIME " INFO: promoted self\n"},
+         "ERROR:  [omitted]\n[omitted]\ncp: no space\n[omitted]\n"},
+        {"LOG:  shutting down\nx\ny\n", "LOG:  shutting down\n[omitted]\n"},
+        {"FATAL:  no\n\tx\n", "FATAL:  no\n[omitted]\n"},
+        {PATRONI " INFO:  stderr=pg_rewind: error: could not find previous WAL record\n", NULL},
+        {PATRONI " INFO:  stderr=x\n", "[omitted]\n"},
+        {"backend> backend> " TIME " LOG:  starting PostgreSQL 17\n", NULL},
+        {"localhost:5432 - no response\n", NULL},
+        {"2027-01-01T10:00:00+0000 db1 systemd[1]: patroni.service: Failed with result "
+         "'oom-kill'.\n",
+         NULL},
+        {"ERROR:  x\n" PATRONI " INFO: promoted self\n",
+         "ERROR:  [omitted]\n" PATRONI " INFO: promoted self\n"},
         {"ERROR:  x\nfree(): invalid pointer\n", "ERROR:  [omitted]\nfree(): invalid pointer\n"},
         {"ERROR:  MultiXactId 7 does no longer exist",
          "ERROR:  MultiXactId 7 does no longer exist\n"},
-        {"오류:  x\n[7] 쿼리:x\n", "오류:  [omitted]\n"},
+        {TIME " 오류:  x\n[7] 쿼리:x\n", TIME " 오류:  [omitted]\n[omitted]\n"},
         {"{\"record\":{\"error_severity\":\"LOG\",\"message\":\"x\"}}\n", "{}\n"},
         {"DETAIL:  Key (a)=(x (PID 7)) already exists.\n", "DETAIL:  [omitted]\n"},
         {"PANIK:  konnte nicht in Datei schreiben\n", NULL},
@@ -68,8 +90,9 @@ START_TEST(examples)
         {"FATAL:  could not receive data: ERROR:  requested WAL segment 1 has been removed\n",
          NULL},
         {"LOG:  new timeline 2 forked off current database system timeline 1\n", NULL},
-        {"upload failed\nLOG:  archive command failed with exit code 1\n", NULL},
-        {"Traceback (most recent call last):\n  File \"ha.py\"\nOperationalError: FATAL:  no\n",
+        {"upload failed: a to b\nLOG:  archive command failed with exit code 1\n", NULL},
+        {"Traceback (most recent call last):\n  File \"ha.py\", line 1\nOperationalError: FATAL:  "
+         "no\n",
          NULL},
         {TAG "[3-2] DETAIL:  End of WAL reached on timeline 1\n", NULL},
     };
@@ -171,6 +194,72 @@ START_TEST(no_value_is_shown_and_the_crash_is)
 }
 END_TEST
 
+static void put_unknown(struct buffer *log, const char *tag)
+{
+    bool context = below(3) == 0;
+
+    buffer_puts(log, tag);
+    if (context)
+        buffer_printf(log,
+                      "%*sCachedPlanSource: 4096 total in 3 blocks; 8 free (0 chunks); 4088 used: ",
+                      (int) below(12), "");
+    else
+        buffer_puts(log, ANY("", "mail: ", "user=", "{\"mail\": \"",
+                             "ERROR: ", "INFO: ", "[ordeal] ", "/home/", "backend> ", "7,",
+                             "Traceback of ", "[omitted] ", "DEBUG: 2027/01/01 10:00:00 "));
+    buffer_puts(log, "ALICE");
+    for (size_t count = below(8); count > 0; count--)
+        buffer_puts(log, ANY("ALICE", " ", ": ", "'", "\"", "\t",
+                             " cp: ", " ID:  ", " INFO: ", CRASH, context ? " PANIC:  " : "="));
+    buffer_puts(log, "\n");
+}
+
+/* That file has real output of failing programs, with an empty line after each. */
+START_TEST(real_lines_stay_among_lines_of_unknown_forms)
+{
+    static char real[16 * 1024];
+    const char *given = getenv("SEED");
+
+    seed = given != NULL ? (unsigned) strtoul(given, NULL, 10) : 1;
+    ck_assert_int_gt(file_read_text("tests/support/postgres/programs.log", real, sizeof real), 0);
+    for (int round = 0; round < ROUNDS / 10; round++) {
+        OWNED_BUFFER struct buffer log = BUFFER(BYTES);
+        OWNED_BUFFER struct buffer expected = BUFFER(BYTES);
+        const char *tag = ANY("", TAG);
+
+        for (const char *line = real; *line != '\0'; line = strchr(line, '\n') + 1) {
+            int length = (int) strcspn(line, "\n");
+            size_t unknown = length == 0 ? below(4) : 0;
+
+            if (length > 0) {
+                buffer_printf(&log, "%s%.*s\n", tag, length, line);
+                buffer_printf(&expected, "%s%.*s\n", tag, length, line);
+            }
+            buffer_puts(&expected, unknown > 0 ? LOG_OMITTED "\n" : "");
+            for (; unknown > 0; unknown--)
+                put_unknown(&log, tag);
+        }
+        OWNED_BUFFER struct buffer output = filtered(log.data, log.length, false);
+        size_t same = 0;
+        while (same < expected.length && output.data[same] == expected.data[same])
+            same++;
+        ck_assert_msg(output.data[same] == expected.data[same],
+                      "round %d: %.300s\ninstead of: %.300s", round, output.data + same,
+                      expected.data + same);
+    }
+}
+END_TEST
+
+START_TEST(a_manager_may_have_any_log_format)
+{
+    static const char log[] = "[INFO] pg_controldata:\n  TimeLineID: 2\n  Plan: 8 total in x\nx\n";
+    OWNED_BUFFER struct buffer output =
+        filtered_by((struct log_filter){.of_manager = true}, log, strlen(log));
+
+    ck_assert_str_eq(output.data, "[INFO] pg_controldata:\n  TimeLineID: 2\n[omitted]\n");
+}
+END_TEST
+
 START_TEST(the_rest_of_a_split_or_torn_line_is_omitted)
 {
     static const char hole[] = "LOG:  shutting down\n\0\0\0ALICE')\n";
@@ -179,9 +268,11 @@ START_TEST(the_rest_of_a_split_or_torn_line_is_omitted)
     buffer_append(&log, hole, sizeof hole - 1);
     buffer_printf(&log, TAG "STATEMENT:  %49140d\n" TAG "name: ALICE\n", 1);
     OWNED_BUFFER struct buffer output = filtered(log.data, log.length, false);
-    ck_assert_str_eq(buffer_text(&output), "LOG:  shutting down\n" TAG "STATEMENT:  [omitted]\n");
+    ck_assert_str_eq(buffer_text(&output),
+                     "LOG:  shutting down\n[omitted]\n" TAG "STATEMENT:  [omitted]\n");
 }
 END_TEST
 
 TEST_MAIN("log filter", 60, NULL, NULL, examples, no_value_is_shown_and_the_crash_is,
+          real_lines_stay_among_lines_of_unknown_forms, a_manager_may_have_any_log_format,
           the_rest_of_a_split_or_torn_line_is_omitted)

@@ -4,9 +4,11 @@
 # takes: 60 s
 # An application's values reach a run only if the node's policy says so.
 # EXTENT=full: also csvlog and jsonlog.
+real_output=$(cat tests/support/postgres/programs.log)
 . tests/support/loopback_cluster.sh "$@"
 
 value=alice.private
+echo "$real_output" >programs.log
 cat >application.sql <<SQL
 LOAD 'auto_explain';
 SET auto_explain.log_min_duration = 0;
@@ -26,6 +28,10 @@ DO 'BEGIN EXECUTE ''SELECT "$value"''; END';
 COPY people FROM STDIN (FORMAT csv);
 a,$value
 \\.
+COPY (SELECT WHERE false) TO PROGRAM 'cat $work/programs.log >&2; echo mail: $value >&2';
+PREPARE known AS SELECT '$value';
+COPY (SELECT WHERE false) TO PROGRAM 'prlimit --pid \$PPID --data=200000000';
+SELECT length(repeat('x', 500000000));
 COPY (SELECT '$value') TO PROGRAM 'kill -KILL \$PPID';
 SQL
 cat >scenario.yaml <<YAML
@@ -73,12 +79,20 @@ for format in "${formats[@]}"; do
     reported 'Failed process was running: [omitted]'
     reported 'automatic recovery in progress'
     reported 'duplicate key value violates unique constraint'
+    reported 'Failed on request of size'
+    if [ "$format" = stderr ]; then # the other formats have only the server's messages
+        for line in 'Grand total: ' 'Failed to configure multi-storage' 'has a stanza-create been performed' \
+            'pg_rewind: error: ' 'error while loading shared libraries' 'OperationalError: '; do
+            reported "$line"
+        done
+    fi
     [ -z "$(find run/logs -type f -perm /007)" ]
 done
 
 policy everything
 crash "the logs of db1 may hold applications' statements and values"
 reported "$value"
+grep -rq "CachedPlanSource: .*$value" volume/db1/data/log
 
 policy nothing
 crash 'db1 withheld its logs'

@@ -409,11 +409,24 @@ START_TEST(logs_are_redacted_whatever_the_agent_sends)
     char text[64];
 
     sim_prepare("", PAUSE);
-    model[0].log = "SET a.b = 'sesame'";
+    model[0].log = "LOG:  SET a.b = 'sesame'";
     SIM_RULE(.method = "logs.collect", .times = 1, .reply = "{'cut_bytes':2097152}");
     ASSERT_RUN(EXIT_PASS, "logs/n1-postgresql.log exceeds its size limit: 2.0 MiB were omitted");
     ck_assert_int_gt(file_read_text("run/logs/n1-postgresql.log", text, sizeof text), 0);
-    ck_assert_str_eq(text, "SET a.b [redacted]");
+    ck_assert_str_eq(text, "LOG:  SET a.b [redacted]\n");
+}
+END_TEST
+
+START_TEST(unknown_lines_are_omitted_whatever_the_agent_keeps)
+{
+    char text[128];
+
+    sim_prepare("", PAUSE);
+    model[0].log =
+        "[ordeal] a note\n  CachedPlan: 8 total in 1 blocks: alice\nERROR:  out of memory\n";
+    ASSERT_RUN(EXIT_PASS, "all 2 checks passed");
+    ck_assert_int_gt(file_read_text("run/logs/n1-postgresql.log", text, sizeof text), 0);
+    ck_assert_str_eq(text, "[ordeal] a note\n[omitted]\nERROR:  out of memory\n");
 }
 END_TEST
 
@@ -490,6 +503,8 @@ TEST_MAIN("phases", 60, NULL, sim_remove, a_refused_run_changes_nothing,
           the_time_to_react_counts_from_the_end_of_the_fault,
           a_second_signal_ends_the_wait_for_a_demotion,
           the_load_stops_when_late_answers_hold_up_the_driver_or_the_recovery,
-          logs_are_redacted_whatever_the_agent_sends, an_agent_that_does_not_filter_is_named,
-          missing_evidence_is_no_pass, a_damaged_page_on_a_standby_fails_the_run,
-          pages_that_were_not_verified_are_named, old_agents_get_no_new_requests)
+          logs_are_redacted_whatever_the_agent_sends,
+          unknown_lines_are_omitted_whatever_the_agent_keeps,
+          an_agent_that_does_not_filter_is_named, missing_evidence_is_no_pass,
+          a_damaged_page_on_a_standby_fails_the_run, pages_that_were_not_verified_are_named,
+          old_agents_get_no_new_requests)
