@@ -18,6 +18,7 @@
 #include "agents/core/halt_file.h"
 #include "agents/core/permission.h"
 #include "agents/fingerprint/fingerprint.h"
+#include "agents/logs/follower.h"
 #include "agents/postgres/kept_session.h"
 #include "agents/service/manager.h"
 #include "lib/base/clock.h"
@@ -84,6 +85,7 @@ void agent_end_session(struct agent *agent)
     loop_remove(agent->loop, agent->lonely);
     jobs_kill(agent);
     kept_session_stop();
+    log_follower_stop();
     session_free(agent->session);
     json_decref(agent->session_params);
     agent->session = NULL;
@@ -214,6 +216,7 @@ static enum status new_session(struct agent *agent, const struct method_call *ca
     agent->session = session;
     agent->session_params = json_deep_copy(call->params);
     adopt(agent);
+    log_follower_resume(agent);
     log_line(LOG_INFO, "opened a session for run %s from %s", session->run,
              session->control_address);
     return STATUS_OK;

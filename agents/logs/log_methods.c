@@ -12,6 +12,7 @@
 #include "agents/core/policy.h"
 #include "agents/core/spool.h"
 #include "agents/logs/files.h"
+#include "agents/logs/follower.h"
 #include "agents/logs/journald.h"
 #include "agents/logs/kernel.h"
 #include "agents/logs/sources.h"
@@ -59,6 +60,15 @@ static void locate(const struct session *session, const struct log *log, json_t 
 
 /* --- logs.mark ------------------------------------------------------------------------------- */
 
+static void before_mark(const struct method_call *call)
+{
+    const struct logs_mark_request *request = call->request;
+
+    remember_tls(call);
+    if (strcmp(request->source, "postgresql") == 0)
+        log_follower_start(call->agent);
+}
+
 static enum status logs_mark(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     const struct logs_mark_request *request = call->request;
@@ -74,13 +84,33 @@ static enum status logs_mark(const struct method_call *call, json_t **ret_result
     } else if (call->session->is_database) {
         TRY(log_access_init(arena, call->session, call->state_folder, &agent_tls, &access, err));
         locate(call->session, &log, mark);
-        json_object_set_new(mark, "positions",
-                            log_files_mark(&access, json_object_get(mark, "files")));
+        const char *data = log.of_manager ? NULL : log_follower_data(arena, call->session, mark);
+        log_files_mark(&(struct log_reader){.access = &access, .data = data}, mark);
     }
     return json_write_file(log.mark_path, mark, err);
 }
 
 /* --- logs.collect ---------------------------------------------------------------------------- */
+
+static enum status read_files(const struct log_access *access, const struct session *session,
+                              const struct log *log, json_t *mark, struct excerpt *excerpt,
+                              struct error *err)
+{
+    const struct log_reader reader = {
+        .access = access,
+        .data = log->of_manager ? NULL : log_follower_data(access->arena, session, mark),
+        .take = log_part_to_excerpt,
+        .argument = excerpt};
+    struct error problem = {0};
+
+    log_follower_read(session, mark, excerpt);
+    if (log_files_read(&reader, mark, &problem) == STATUS_OK)
+        return STATUS_OK;
+    if (excerpt->read_bytes == 0)
+        return error_set(err, problem.code, "%s", problem.message);
+    excerpt_note(excerpt, "%s; later lines may be missing", problem.message);
+    return STATUS_OK;
+}
 
 static enum status read_daemon(struct arena *arena, const struct method_call *call,
                                const struct log *log, json_t *mark, struct excerpt *excerpt,
@@ -97,8 +127,7 @@ static enum status read_daemon(struct arena *arena, const struct method_call *ca
                          log->name);
     TRY(log_access_init(arena, call->session, call->state_folder, &agent_tls, &access, err));
     if (files != NULL)
-        return log_files_read(&access, files, json_object_get(mark, "positions"), since_ns, excerpt,
-                              err);
+        return read_files(&access, call->session, log, mark, excerpt, err);
     TRY(log_access_unit(unit, json_text(mark, "own_unit", NULL), err));
     return journald_read(arena_printf(arena, "--unit=%s", unit), since_ns,
                          call->deadline_ns - WRITE_MS * NS_PER_MS, excerpt, err);
@@ -146,8 +175,10 @@ static enum status logs_collect(const struct method_call *call, json_t **ret_res
         *ret_result = json_pack("{s:s}", "policy", log.policy);
         return STATUS_OK;
     }
-    if (!log.of_kernel && strcmp(log.policy, POLICY_LOGS_EVERYTHING) != 0)
+    if (!log.of_kernel && strcmp(log.policy, POLICY_LOGS_EVERYTHING) != 0) {
         excerpt.filter = arena_alloc(arena, sizeof *excerpt.filter);
+        excerpt.filter->of_manager = log.of_manager;
+    }
     if (json_read_file(log.mark_path, &mark, err) != STATUS_OK)
         return error_context(err, "the log position at the start of the run is not known");
     work_begin(arena_printf(arena, "reading the %s log", log.name), 0, NULL);
@@ -167,7 +198,7 @@ static enum status logs_collect(const struct method_call *call, json_t **ret_res
 }
 
 const struct method log_methods[] = {
-    {.name = "logs.mark", .timeout_ms = MARK_MS, .call = logs_mark, .before = remember_tls},
+    {.name = "logs.mark", .timeout_ms = MARK_MS, .call = logs_mark, .before = before_mark},
     {.name = "logs.collect",
      .timeout_ms = COLLECT_MS,
      .call = logs_collect,

@@ -212,6 +212,118 @@ START_TEST(the_logging_collector_is_followed_to_its_next_file)
 }
 END_TEST
 
+/* Each server begins its lines with the name of its directory. */
+static void as_postgres(const char *script)
+{
+    setenv("SCRIPT", script, 1);
+    shell(
+        arena_printf(arena,
+                     "cd /tmp/node; PATH=%s:$PATH PGHOST=/tmp/node runuser -u postgres -- sh -ec '"
+                     "start() { pg_ctl start -s -D $1 -l $1.out -o \"-k /tmp/node -p $2 "
+                     "--log-line-prefix=of-$1:\"; }; eval \"$SCRIPT\"'",
+                     test_postgres_bin()));
+}
+
+static void start_pair(const char *log_filename)
+{
+    as_postgres(arena_printf(arena,
+                             "initdb -N -k --locale=C data; printf '%%s\\n' logging_collector=on "
+                             "fsync=off wal_keep_size=1GB "
+                             "\"log_filename='%s'\" >>data/postgresql.conf; start data 5432; "
+                             "pg_basebackup -N -R -c fast -D other; start other 5433",
+                             log_filename));
+    begin("postgresql", NULL);
+}
+
+static size_t count_of(const char *text, const char *word)
+{
+    size_t count = 0;
+
+    for (; (text = strstr(text, word)) != NULL; text++)
+        count++;
+    return count;
+}
+
+#define PROMOTE "pg_ctl promote -D other; psql -p 5433 -c CHECKPOINT; "
+#define REWIND "pg_rewind -N -R -D data --source-server=port=5433"
+
+static const char *log_after(const char *replacement)
+{
+    as_postgres(replacement);
+    shell("grep -rq of-other: /tmp/node/data/log");
+    ck_assert_ptr_null(strstr(collect("postgresql"), "of-other:"));
+    as_postgres("touch data/standby.signal; start data 5432");
+    AWAIT(strstr(collect("postgresql"), "ready to accept read") != NULL);
+    as_postgres("pg_ctl stop -m immediate -D data; pg_ctl stop -m immediate -D other");
+    const char *text = collect("postgresql");
+    expect(text, "was rewound, rebuilt or damaged", "of-other:");
+    ck_assert_uint_eq(count_of(text, "of-data:LOG:  starting PostgreSQL"), 1);
+    return text;
+}
+
+static void diverge_and_stop(void)
+{
+    as_postgres(PROMOTE "psql -c 'CREATE TABLE lost ()'; pg_ctl stop -D data");
+    /* until the copy has all */
+    shell(arena_printf(
+        arena, "until grep -qs 'is shut down' %s/runs/run-1/.postgresql.copy; do sleep 0.02; done",
+        agent_fixture_state()));
+}
+
+START_TEST(a_rewind_does_not_replace_the_lines_of_the_node)
+{
+    start_pair("postgresql-%a.log");
+    diverge_and_stop();
+    ck_assert_uint_eq(count_of(log_after(REWIND), "received fast shutdown"), 1);
+}
+END_TEST
+
+START_TEST(nor_does_a_rebuild_after_a_restart_of_the_agent)
+{
+    start_pair("postgresql-%Y-%m-%d_%H%M%S.log");
+    agent_peer_free(peer);
+    agent_fixture_restart();
+    peer = agent_peer_new("control");
+    json_decref(agent_call(peer, "session.open", json_deep_copy(session)));
+    diverge_and_stop();
+    const char *text = log_after("rm -r data; pg_basebackup -N -c fast -p 5433 -D data");
+    ck_assert_uint_eq(count_of(text, "received fast shutdown"), 1);
+}
+END_TEST
+
+/* The other server's file begins with all of this one's. */
+START_TEST(nor_does_a_rewind_of_a_server_that_died_silently)
+{
+    start_pair("postgresql-%a.log");
+    log_after(PROMOTE
+              "psql -c 'CREATE TABLE lost ()'; p=$(head -1 data/postmaster.pid); kill -STOP $p; "
+              "all=\"$(pgrep -P $p) $p\"; kill -KILL $all; for p in $all; do while [ -e /proc/$p "
+              "]; do sleep 0.02; done; done; " REWIND);
+}
+END_TEST
+
+START_TEST(a_followed_volume_can_be_unmounted)
+{
+    const char *spool = arena_printf(arena, "%s/runs/run-1", agent_fixture_state());
+
+    shell("cd /tmp/node; mount -t tmpfs data data; echo old >data/postgresql.log");
+    begin("postgresql", "/tmp/node/data/postgresql.log");
+    shell(arena_printf(arena,
+                       "echo 'PANIC:  no disk' >>/tmp/node/data/postgresql.log; "
+                       "until grep -q copied %s/postgresql.mark; do sleep 0.02; done",
+                       spool));
+    AWAIT(umount("/tmp/node/data") == 0);
+    expect(collect("postgresql"), "PANIC:  no disk", "old");
+    expect(agent_refusal(peer, "file.read",
+                         json_pack("{s:s, s:s, s:i}", "run", "run-1", "name", ".postgresql.copy",
+                                   "offset", 0)),
+           "not the name of a file", "PANIC");
+    json_decref(
+        agent_call(peer, "session.close", json_pack("{s:s, s:b}", "run", "run-1", "purge", true)));
+    ck_assert_int_ne(access(spool, F_OK), 0);
+}
+END_TEST
+
 START_TEST(patronis_open_log_is_found_and_rotated)
 {
     struct process patroni;
@@ -225,6 +337,7 @@ START_TEST(patronis_open_log_is_found_and_rotated)
                       &patroni, NULL),
         STATUS_OK);
     AWAIT(access("/tmp/node/ready", F_OK) == 0);
+    allow_everything();
     begin("patroni", NULL);
     process_kill(&patroni);
     shell("cd /tmp/node; echo one >>patroni.log; mv patroni.log patroni.log.1; echo two "
@@ -236,6 +349,7 @@ END_TEST
 
 START_TEST(positions_survive_a_restart_and_copytruncate)
 {
+    allow_everything();
     shell("echo old >" LOG);
     begin("postgresql", LOG);
     agent_peer_free(peer);
@@ -252,6 +366,7 @@ END_TEST
 
 START_TEST(a_large_log_keeps_its_start_and_end)
 {
+    allow_everything();
     shell(": >" LOG);
     begin("postgresql", "/tmp/node/log/*.log");
     shell("seq -f 'line %.0f of the run' 1000000 >" LOG);
@@ -307,7 +422,7 @@ START_TEST(an_error_quotes_what_the_policy_allows)
                           arena_printf(arena, "schema: ordeal/policy-1\nlogs: %s\n", cases[i][0]));
         log_quote(
             &(struct session){.spool = arena_printf(arena, "%s/runs/r", agent_fixture_state())},
-            "PANIC:  no room\nSTATEMENT:  alice\n", false, &err);
+            "PANIC:  no room\nalice\nSTATEMENT:  alice\n", false, &err);
         expect(err.detail, cases[i][1], cases[i][2]);
     }
 }
@@ -393,11 +508,11 @@ START_TEST(a_unit_is_read_from_journald)
     ck_assert_int_eq(process_start(&(struct process_spec){.argv = ARGV(JOURNALD)}, &journald, NULL),
                      STATUS_OK);
     AWAIT(access("/run/systemd/journal/socket", F_OK) == 0);
-    log_to_journald("patroni", "before the run");
+    log_to_journald("patroni", "INFO: before the run");
     begin("patroni", "journal:patroni");
-    log_to_journald("patroni", "promoted with password=abc");
+    log_to_journald("patroni", "INFO: promoted with password=abc");
     log_to_journald("patroni", "STATEMENT:  SELECT alice");
-    log_to_journald("other", "of another unit");
+    log_to_journald("other", "INFO: of another unit");
     const char *text = collect("patroni");
     expect(text, "promoted with password=[redacted]", "before the run");
     expect(text, "STATEMENT:  [omitted]", "alice");
@@ -432,6 +547,10 @@ int main(void)
     const TTest *const tests[] = {secrets_are_removed,
                                   the_stderr_of_a_server_that_is_dead_at_the_end,
                                   the_logging_collector_is_followed_to_its_next_file,
+                                  a_rewind_does_not_replace_the_lines_of_the_node,
+                                  nor_does_a_rebuild_after_a_restart_of_the_agent,
+                                  nor_does_a_rewind_of_a_server_that_died_silently,
+                                  a_followed_volume_can_be_unmounted,
                                   patronis_open_log_is_found_and_rotated,
                                   positions_survive_a_restart_and_copytruncate,
                                   a_large_log_keeps_its_start_and_end,
