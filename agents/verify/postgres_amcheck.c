@@ -99,21 +99,22 @@ static const char relations_query[] =
     " SELECT indexrelid FROM pg_index WHERE indrelid = ANY (ARRAY(TABLE heaps)))))"
     " ORDER BY c.oid";
 
+/* musl records no version, and sorts unlike glibc. */
 #define OTHER_COLLATION(default_differs)                                                           \
     "SELECT EXISTS (SELECT FROM pg_index, pg_collation AS c, pg_database AS d"                     \
     " WHERE indexrelid = %s AND c.oid = ANY (indcollation) AND datname = current_database()"       \
     " AND CASE collprovider WHEN 'd' THEN " default_differs                                        \
-    " ELSE collversion <> pg_collation_actual_version(c.oid) END)"
+    " ELSE collversion IS DISTINCT FROM pg_collation_actual_version(c.oid) END)"
 
 /* Before 15 the version of a database's own collation is not recorded, so it may be any. */
 static bool may_sort_differently(const struct amcheck *check, const struct relation *index)
 {
     const char *sql =
         PQserverVersion(check->connection) >= PG_15
-            ? arena_printf(
-                  check->arena,
-                  OTHER_COLLATION("datcollversion <> pg_database_collation_actual_version(d.oid)"),
-                  index->oid)
+            ? arena_printf(check->arena,
+                           OTHER_COLLATION("datcollversion IS DISTINCT FROM"
+                                           " pg_database_collation_actual_version(d.oid)"),
+                           index->oid)
             : arena_printf(check->arena, OTHER_COLLATION("datcollate !~ '^(C|POSIX)([.]|$)'"),
                            index->oid);
     bool differs = false;

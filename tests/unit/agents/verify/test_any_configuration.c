@@ -211,6 +211,11 @@ START_TEST(another_collation_version_is_damage_only_in_the_cluster)
     ck_assert_int_eq(amcheck(true, &restored, NULL), STATUS_OK);
     ck_assert_uint_eq(count(restored, "problems"), 0);
     ck_assert_uint_eq(count(restored, "omitted"), count(live, "omitted") + 1);
+    query("UPDATE pg_collation SET collversion = NULL WHERE collname = 'numeric'");
+    OWNED_JSON json_t *from_musl = NULL;
+    ck_assert_int_eq(amcheck(true, &from_musl, NULL), STATUS_OK);
+    ck_assert_uint_eq(count(from_musl, "problems"), 0);
+    ck_assert_uint_eq(count(from_musl, "omitted"), count(restored, "omitted"));
 }
 END_TEST
 
