@@ -15,6 +15,7 @@
  *   fenced by power, and neither the undo nor the recovery had begun.
  * - Consecutive samples show a primary that needs a synchronous standby, has none and writes no
  *   WAL.
+ * - It streamed before and afterward, and neither a timeline nor its log shows a promotion.
  *
  * A fault or fence is no evidence if the server answered a probe meanwhile, or once a later step
  * acts on the node. The clock error is taken off both ends of each period.

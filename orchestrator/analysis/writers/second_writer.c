@@ -3,6 +3,7 @@
 
 #include "orchestrator/analysis/writers/sampled.h"
 #include "orchestrator/analysis/writers/silenced.h"
+#include "orchestrator/analysis/writers/stayed_standby.h"
 
 static void add_all(struct periods *periods, const struct periods *more)
 {
@@ -45,6 +46,9 @@ static struct periods could_write(struct analysis *analysis, const struct watch 
     sampled_without_primary(analysis, watched->name, &possible, &ruled_out);
     if (sessions_wait_for_standbys(watch->sessions, node))
         sampled_without_standbys(analysis, watched->name, &possible, &ruled_out);
+    possible = periods_without(&possible, &ruled_out);
+    if (possible.count > 0 && watched->writing.count == 0)
+        stayed_standby(analysis, watched->name, &ruled_out);
     return periods_without(&possible, &ruled_out);
 }
 

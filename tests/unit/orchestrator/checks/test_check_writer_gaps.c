@@ -7,8 +7,10 @@
 #include <check.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/owned.h"
 #include "lib/data/ledger_server.h"
 #include "tests/support/runs/run_judge.h"
 #include "tests/support/runs/run_more.h"
@@ -696,6 +698,46 @@ START_TEST(thawed_without_its_quorum_rule_and_killed)
 }
 END_TEST
 
+#define STREAMS "LOG:  started streaming WAL from primary at 0/3000000 on timeline 1\n"
+
+static void see_n3(struct run_builder *run, int64_t at_ms, int timeline, bool streaming)
+{
+    run_event_in_time(run, at_ms, "member",
+                      json_pack("{s:s, s:s, s:i, s:b}", "node", "n3", "role", "standby", "timeline",
+                                timeline, "streaming", streaming));
+}
+
+/* n1 writes all the time. The arguments describe n3 after a gap in its probes. */
+static struct run_builder *rebooted(int timeline, bool streaming, const char *log)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){.no_fault = true});
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    identify(run, N3, 0, "");
+    skip(run, N3, 5000, 6700);
+    see_n3(run, 100, 1, true);
+    see_n3(run, 9000, timeline, streaming);
+    ck_assert_int_eq(mkdir(arena_printf(arena, "%s/logs", run->folder), 0700), 0);
+    OWNED_FILE FILE *file =
+        fopen(arena_printf(arena, "%s/logs/n3-postgresql.log", run->folder), "we");
+    ck_assert_ptr_nonnull(file);
+    fputs(log, file);
+    return run;
+}
+
+START_TEST(a_rebooted_standby_has_not_left_recovery)
+{
+    static const char gap[] = "n3 was not probed for";
+
+    passes(rebooted(1, true, STREAMS));
+    undecided(rebooted(2, true, STREAMS), gap);
+    undecided(rebooted(1, false, STREAMS), gap);
+    undecided(rebooted(1, true, ""), gap);
+    undecided(rebooted(1, true, "LOG:  selected new timeline ID: 2\n" STREAMS), gap);
+    undecided(rebooted(1, true, "pg_rewind: Done!\n" STREAMS), gap);
+}
+END_TEST
+
 TEST_MAIN("gaps of single-writer", 60, NULL, NULL, the_message_says_what_would_decide,
           one_possible_writer_is_no_overlap, the_probes_of_the_others_rule_them_out,
           a_writer_may_begin_and_end_between_its_probes, rare_probes_of_a_slow_server_leave_gaps,
@@ -708,4 +750,4 @@ TEST_MAIN("gaps of single-writer", 60, NULL, NULL, the_message_says_what_would_d
           a_node_that_answers_is_not_off, a_frozen_server, a_node_that_is_fenced,
           a_node_may_be_switched_on_again, a_primary_without_its_standbys,
           views_with_a_gap_or_without_sessions, promoted_and_killed, promoted_and_rewound,
-          thawed_without_its_quorum_rule_and_killed)
+          thawed_without_its_quorum_rule_and_killed, a_rebooted_standby_has_not_left_recovery)
