@@ -16,6 +16,7 @@
 #include "lib/pg/fork_failure.h"
 #include "topologies/ha/layout.h"
 #include "topologies/ha/quorum.h"
+#include "topologies/ha/role_text.h"
 
 /* An agent gives a hung server two seconds and then describes it from outside. */
 enum { ASK_TIMEOUT_MS = 3000, URL_ASK_MS = 10000, ASK_AGAIN_MS = 200, WHY_MAXIMUM = 900 };
@@ -110,6 +111,9 @@ static const char *problem_of(struct arena *arena, const struct ha_member *membe
     if (fork_failure_text(member->server.refusal) != NULL)
         return arena_printf(arena, "PostgreSQL is running but %s",
                             fork_failure_text(member->server.refusal));
+    if (role_is_stopping(member))
+        return arena_printf(arena, "PostgreSQL has not finished its shutdown%s",
+                            member->server.in_recovery ? " in recovery" : "");
     if (member->server.warm_standby)
         return "PostgreSQL accepts no connections because hot_standby is off";
     const char *what = member->erased           ? "data directory is missing"
@@ -457,8 +461,16 @@ static void look_at_sync_set(const struct ha_state *state, const struct ha_membe
         return;
     }
     size_t connected = layout_foreign_sync(state, primary);
-    for (size_t i = 0; i < state->count; i++)
-        connected += state->members[i].sync;
+    for (size_t i = 0; i < state->count; i++) {
+        const struct ha_member *member = &state->members[i];
+
+        connected += member->sync;
+        if (layout_has_namesake(primary, member))
+            miss(missing, member->node->name,
+                 "another replication client has its application_name %s, and can confirm commits "
+                 "in its place (find it in pg_stat_replication on %s, and rename or stop it)",
+                 member->node->application_name, primary->node->name);
+    }
     if (connected < set.k)
         miss(missing, primary->node->name, "commits wait for %zu of '%s', %zu connected", set.k,
              state->sync_set, connected);

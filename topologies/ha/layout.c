@@ -54,6 +54,45 @@ size_t layout_foreign_sync(const struct ha_state *state, const struct ha_member 
     return count;
 }
 
+static bool may_confirm_as(const struct server_standby *row, const struct ha_member *member)
+{
+    return strcasecmp(row->name, member->node->application_name) == 0 &&
+           (layout_confirms(row) ||
+            (is_streaming(row) && strcmp(row->sync_state, "potential") == 0));
+}
+
+static bool has_active_slot(const struct ha_member *sender, const char *name)
+{
+    EACH (slot, sender->server.slots)
+        if (strcmp(slot->name, name) == 0)
+            return slot->active;
+    return false;
+}
+
+/*
+ * Addresses prove nothing behind NAT or a proxy, so the walsenders are counted: a member explains
+ * one if it streams from the primary. Without a slot, which admits only one, it may also have left
+ * one behind when it reconnected. That one trails, and does no harm unless commits wait for it.
+ */
+bool layout_has_namesake(const struct ha_member *primary, const struct ha_member *member)
+{
+    const char *slot = member->streaming ? member->server.receiver->slot : NULL;
+    bool direct =
+        member->streaming && !member->cascading && (slot == NULL || has_active_slot(primary, slot));
+    uint64_t newest = 0;
+    size_t count = 0;
+
+    if (!member->primary && !member->streaming)
+        return false; /* its walsender may outlive it */
+    EACH (row, primary->server.standbys)
+        if (may_confirm_as(row, member) && row->flush_lsn.value > newest)
+            newest = row->flush_lsn.value;
+    EACH (row, primary->server.standbys)
+        count += may_confirm_as(row, member) && (slot != NULL || row->flush_lsn.value == newest ||
+                                                 strcmp(row->sync_state, "sync") == 0);
+    return count > (direct ? 1 : 0);
+}
+
 static bool is_host_of(const struct cluster *cluster, const char *host,
                        const struct topology_node *node)
 {

@@ -26,5 +26,7 @@ const char *layout_slot(const struct ha_member *member);
 const struct ha_member *layout_member(const struct ha_state *state, const char *application_name);
 /* Synchronous standbys of the primary that are no members, such as pg_receivewal. */
 size_t layout_foreign_sync(const struct ha_state *state, const struct ha_member *primary);
+/* Can something else than this member confirm the primary's commits under the member's name? */
+bool layout_has_namesake(const struct ha_member *primary, const struct ha_member *member);
 
 #endif

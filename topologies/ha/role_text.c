@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/ha/role_text.h"
 
+#include <string.h>
+
 #include "lib/pg/fork_failure.h"
 
 const char *role_text_of_member(const struct ha_member *member)
@@ -29,4 +31,11 @@ const char *role_text_of_node(const struct topology_node *node)
         if ((node->roles & roles[i].role) != 0)
             return roles[i].text;
     return "other";
+}
+
+/* The SQLSTATE is the same while it starts, so only the server's message tells. */
+bool role_is_stopping(const struct ha_member *member)
+{
+    return ha_starting(member) && member->server.error != NULL &&
+           strstr(member->server.error, "the database system is shutting down") != NULL;
 }

@@ -7,6 +7,8 @@
 
 /* "down", "cannot fork", "primary", "delayed standby", "sync standby" or "standby" */
 const char *role_text_of_member(const struct ha_member *member);
+/* Its postmaster refuses logins because it is shutting down. */
+bool role_is_stopping(const struct ha_member *member);
 /* The most important of its roles in the topology: "database", "client" ... */
 const char *role_text_of_node(const struct topology_node *node);
 

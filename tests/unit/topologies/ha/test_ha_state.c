@@ -424,6 +424,36 @@ START_TEST(a_restart_on_the_same_timeline_is_reported)
 }
 END_TEST
 
+/* The primary has this walsender besides those of its two standbys. */
+static bool has_namesake(const char *of_n2, const char *name, const char *sync, const char *lsn)
+{
+#define ROW "{'name':'%s', 'state':'streaming', 'sync_state':'%s', 'flush_lsn':'%s'}"
+    memset(sim.rules, 0, sizeof sim.rules);
+    SIM_RULE(.node = "n2", .method = "postgres.state", .reply = of_n2);
+    SIM_RULE(.node = "n1", .method = "postgres.state",
+             .reply = arena_printf(arena, "{'standbys':[" ROW "," ROW "," ROW "]}", name, sync, lsn,
+                                   "n2", "quorum", "0/5000000", "n3", "quorum", "0/5000000"));
+    if (healthy())
+        return false;
+    assert_ill("another replication client has its application_name");
+    return true;
+}
+
+START_TEST(a_namesake_is_told_from_a_walsender_that_was_left_behind)
+{
+    static const char slotless[] = "{}",
+                      slot[] = "{'receiver':{'status':'streaming', 'slot':'n2'}}";
+
+    ck_assert(!has_namesake(slot, "other", "quorum", "0/5000000"));
+    ck_assert(!has_namesake(slot, "n2", "async", "0/5000000"));
+    ck_assert(!has_namesake(slotless, "n2", "quorum", "0/4000000"));
+    ck_assert(has_namesake(slotless, "N2", "quorum", "0/5000000"));
+    ck_assert(has_namesake(slotless, "n2", "sync", "0/4000000"));
+    ck_assert(has_namesake(slot, "n2", "potential", "0/4000000"));
+    ck_assert(has_namesake(slot, "n1", "quorum", "0/5000000"));
+}
+END_TEST
+
 TEST_MAIN("ha state", 20, setup, teardown, drivers_are_found_by_name,
           a_healthy_cluster_is_read_whole, the_greater_of_received_and_replayed_counts,
           a_silent_agent_leaves_a_member_without_a_state, each_illness_is_named,
@@ -438,4 +468,5 @@ TEST_MAIN("ha state", 20, setup, teardown, drivers_are_found_by_name,
           a_new_timeline_on_the_same_node_is_a_restart,
           a_synchronous_standby_is_reported_once_it_is_attached,
           an_asynchronous_standby_is_not_reported_as_synchronous, observe_does_not_route,
-          a_restart_on_the_same_timeline_is_reported)
+          a_restart_on_the_same_timeline_is_reported,
+          a_namesake_is_told_from_a_walsender_that_was_left_behind)
