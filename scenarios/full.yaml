@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: MIT
 # The profile `standard`, failures at the worst moment under load and during a stress, a primary
-# without free connection slots, failures of the drives and the DCS, a switchover, and a restore of
-# the cluster's own backup. Certify with it before a cluster goes into production.
+# without free connection slots, failures of the drives, Patroni and the DCS, a switchover, and a
+# restore of the cluster's own backup. Certify with it before a cluster goes into production.
 schema: ordeal/profile-1
 title: Full certification
 scenarios:
   - restore-cluster-backup # first, so that it does not replay the WAL of the others
   - switchover
+  - patroni-kill
   - dcs-member-loss
   - primary-dcs-cut
   - standbys-cut-and-primary-kill
@@ -36,7 +37,7 @@ optional: [standbys-cut-and-primary-kill, archive-and-primary-kill, power-loss-p
            connect-storm-fixed-rate, backend-oom-before-checkpoint, replay-behind-and-primary-loss,
            backup-and-primary-loss, disk-stall, disk-hung, disk-vanished, flushes]
 # These do not apply to every cluster. Where one cannot run, it is listed as not tested.
-where-possible: [restore-cluster-backup, switchover, dcs-member-loss, primary-dcs-cut,
+where-possible: [restore-cluster-backup, switchover, patroni-kill, dcs-member-loss, primary-dcs-cut,
                  connection-slots, storm-and-primary-kill, multixact-and-primary-kill,
                  disk-vanished-wal]
 checks:

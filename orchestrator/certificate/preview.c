@@ -68,6 +68,10 @@ void preview_text(const struct entries *entries, const struct dry_run *runs, str
     for (const struct dry_run *run = runs; run < runs + entries->count; run++) {
         if (run->scenario == NULL || run->obstacle != NULL)
             continue;
+        if (run->warning != NULL)
+            certificate_line(
+                out, "warning",
+                arena_printf(arena, "%s: %s", entries->items[run - runs].name, run->warning));
         count++;
         table = table.bytes > 0 ? table : run->table;
         minutes += (double) run->expected_ms / 60000;

@@ -9,6 +9,7 @@
 #include "orchestrator/audit/costs.h"
 #include "orchestrator/base/hint.h"
 #include "orchestrator/engine/engine_state.h"
+#include "orchestrator/scenario/step_outlook.h"
 #include "orchestrator/scenario/step_possible.h"
 #include "orchestrator/scenario/wal_plan.h"
 
@@ -31,6 +32,7 @@ static enum status inspect(struct arena *arena, struct engine *engine, const str
         .scenario = json_own(arena, scenario_json(scenario)),
         .expected_ms = engine_expected_ms(scenario) + engine->ha.settings.reaction_ms +
                        costs_ms(facts, (struct values){scenario->checks}),
+        .warning = outlook_stays_down(arena, scenario, engine->topology),
         .wal_mib = scenario_wal_mib(scenario, engine->topology, &facts->state),
         .table = stated_load_new_table(engine)};
     return STATUS_OK;

@@ -9,6 +9,7 @@
 
 struct dry_run {
     const char *obstacle; /* why this cluster cannot run the scenario, or NULL */
+    const char *warning;  /* of outlook_stays_down(), or NULL */
     json_t *scenario;     /* as the run would record it */
     int64_t expected_ms;
     double wal_mib;          /* of the load; infinite if that is unknown */

@@ -221,6 +221,9 @@ enum status fit_settings(struct engine *engine, struct error *err)
     const char *fallback = outlook_ask_hosts(engine->arena, &engine->ha, scenario);
     if (fallback != NULL)
         preflight_warn(engine, "old-agent", NULL, fallback, NULL);
+    const char *stays_down = outlook_stays_down(engine->arena, scenario, engine->topology);
+    if (stays_down != NULL)
+        preflight_warn(engine, "manager-stays-down", NULL, stays_down, NULL);
     engine->scenario = scenario;
     TRY(record_limits(engine, before, err));
     refuse_lacks(engine);

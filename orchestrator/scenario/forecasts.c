@@ -107,6 +107,12 @@ static const struct fallback *fall_back(struct arena *arena, const struct ha *ha
     return fallback;
 }
 
+/* An agent finds out only at the injection that a daemon does not run. */
+static bool lacks_manager(const struct ha *ha, const struct step *step)
+{
+    return outlook_impact(step) == IMPACT_MANAGER && ha->driver->process == NULL;
+}
+
 const char *outlook_ask_hosts(struct arena *arena, struct ha *ha, struct scenario *scenario)
 {
     struct cluster *cluster = ha->cluster;
@@ -119,7 +125,9 @@ const char *outlook_ask_hosts(struct arena *arena, struct ha *ha, struct scenari
             continue;
         const struct fallback *fallback = fall_back(arena, ha, step);
         if (scenario->where_possible)
-            step->lack = step_obstacle(arena, ha, step);
+            step->lack = lacks_manager(ha, step)
+                             ? "ha.manager in the topology is not the HA manager that it acts on"
+                             : step_obstacle(arena, ha, step);
         if (step->fault->forecast != NULL && ask(arena, cluster, topology, step) &&
             step->without_swap != NULL && target_lacks_swap(arena, ha, step)) {
             step->params = step->without_swap;
@@ -135,6 +143,23 @@ const char *outlook_ask_hosts(struct arena *arena, struct ha *ha, struct scenari
         }
     }
     return warning;
+}
+
+const char *outlook_stays_down(struct arena *arena, const struct scenario *scenario,
+                               const struct topology *topology)
+{
+    for (size_t i = 0; i < scenario->step_count; i++)
+        for (size_t j = 0; j < topology->node_count; j++) {
+            const struct step *step = &scenario->steps[i];
+            const struct forecast *forecast = outlook_on(step, topology, &topology->nodes[j]);
+
+            if ((forecast->impact & IMPACT_LASTING) != 0 &&
+                (forecast->impact & IMPACT_MANAGER) != 0)
+                return arena_printf(
+                    arena, "if step %s hits %s: %s; `ordeal doctor` prints the lines for the unit",
+                    step->name, topology->nodes[j].name, forecast->text);
+        }
+    return NULL;
 }
 
 const struct forecast *outlook_on(const struct step *step, const struct topology *topology,

@@ -27,6 +27,9 @@ const char *outlook_ask_hosts(struct arena *arena, struct ha *ha, struct scenari
 /* That answer; an empty one if there is none. */
 const struct forecast *outlook_on(const struct step *step, const struct topology *topology,
                                   const struct topology_node *node);
+/* A warning if a step may end an HA manager that systemd would not restart; else NULL. */
+const char *outlook_stays_down(struct arena *arena, const struct scenario *scenario,
+                               const struct topology *topology);
 /* outlook_impact(), and what that host adds to it. */
 unsigned outlook_impact_on(const struct step *step, const struct topology *topology,
                            const struct topology_node *node);

@@ -3,12 +3,12 @@
 # tier: full
 # takes: 45 s
 # The archiver marks Ordeal's backups, so that the cluster's own is restored. The scenarios of the profile
-# full that need a DCS or a WAL volume change no exit code.
+# full that need Patroni, a DCS or a WAL volume change no exit code.
 # EXTENT=full: also with pgBackRest, and `run --strict` instead of `certify`.
 . tests/support/lab.sh "$1" "t-own-$$"
 . tests/support/certificate.sh
 
-added='restore-cluster-backup, dcs-member-loss, primary-dcs-cut, disk-vanished-wal'
+added='restore-cluster-backup, patroni-kill, dcs-member-loss, primary-dcs-cut, disk-vanished-wal'
 profile "$added"
 echo "where-possible: [$added]" >>"$work/profile.yaml"
 sed 's/restore: .*/archive: {}/' scenarios/restore-cluster-backup.yaml >"$work/back-up.yaml"
@@ -30,7 +30,7 @@ for tool in "${tools[@]}"; do
     else
         certify 2 --profile "$work/profile.yaml" --without swap,oom,multixact,connection-storm,node-kill
         states 'c["reason"] == "not tested: archive" and p["cluster-backup"]["verdict"] == "pass"'
-        states '[one["verdict"] for one in c["scenarios"]] == ["pass"] + 3 * ["unsupported"]'
+        states '[one["verdict"] for one in c["scenarios"]] == ["pass"] + 4 * ["unsupported"]'
         states "s['restore-cluster-backup']['note'] == 'the base backup $own was restored'"
     fi
     expect 0 "$ordeal" lab down --name "$lab"

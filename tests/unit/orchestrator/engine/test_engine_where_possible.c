@@ -8,6 +8,7 @@
 #include "lib/data/json.h"
 #include "lib/pg/backup_mark.h"
 #include "orchestrator/certificate/parts.h"
+#include "orchestrator/certificate/preview.h"
 #include "tests/support/sim/sim_run.h"
 
 #define FROM_EARLIER "checks: { restore: { from: earlier } }\n"
@@ -212,7 +213,35 @@ START_TEST(an_unmarked_backup_is_known_by_its_run)
 }
 END_TEST
 
+START_TEST(a_manager_that_would_stay_down_is_warned_of)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    for (int lasting = 0; lasting < 2; lasting++) {
+        prepare("",
+                "method: [{ fault: process.kill, target: { node: n3, process: postmaster } }]\n");
+        SIM_RULE(.method = "fault.forecast",
+                 .reply = arena_printf(arena, "{'impact':%d, 'text':'its unit'}",
+                                       IMPACT_MANAGER | (lasting ? IMPACT_LASTING : 0)));
+        ASSERT_PASSES();
+        ck_assert_int_eq(sim_says("hits n3: its unit"), lasting);
+    }
+    OWNED_BUFFER struct buffer text = BUFFER(4096);
+    preview_text(&(struct entries){.count = 1, .items = &(struct entry){.name = "patroni-kill"}},
+                 &(struct dry_run){.scenario = json_null(), .warning = "its unit"}, &text);
+    ck_assert_ptr_nonnull(strstr(buffer_text(&text), "patroni-kill: its unit"));
+}
+END_TEST
+
+START_TEST(a_kill_of_patroni_needs_patroni)
+{
+    prepare("", "method: [{ fault: process.kill, target: { role: primary, process: patroni } }]\n");
+    expect_unsupported("ha.manager in the topology");
+}
+END_TEST
+
 TEST_MAIN("where possible", 60, NULL, sim_remove, they_stand_for_no_other_part,
           what_a_host_cannot_or_may_not_do_is_unsupported, a_dcs_member_must_be_spare_and_a_target,
           a_switchover_needs_a_manager_that_accepts_it, a_marked_backup_is_passed_over,
-          that_restore_gets_no_generated_load, an_unmarked_backup_is_known_by_its_run)
+          that_restore_gets_no_generated_load, an_unmarked_backup_is_known_by_its_run,
+          a_kill_of_patroni_needs_patroni, a_manager_that_would_stay_down_is_warned_of)
