@@ -109,14 +109,16 @@ static bool is_due(const struct starting *starting, const struct host_unit *watc
 static const char *remedy_for(struct arena *arena, const struct unit *unit)
 {
     bool clean = strcmp(unit->result, "success") == 0;
-    const char *setting = strcmp(unit->result, "start-limit-hit") == 0
-                              ? "StartLimitIntervalSec=0 under [Unit]"
+    bool limited = strcmp(unit->result, "start-limit-hit") == 0;
+    bool restarts_on_failure =
+        strcmp(unit->restart, "on-failure") == 0 || strcmp(unit->restart, "always") == 0;
+    const char *setting = limited ? "StartLimitIntervalSec=0 under [Unit]"
                           : clean ? "Restart=always under [Service]"
                                   : "Restart=on-failure under [Service]";
 
     if (clean && strcmp(unit->unit_file_state, "disabled") == 0)
         return arena_printf(arena, "run `systemctl enable %s`", unit->name);
-    if (clean && unit_restarts(unit, UNIT_EXITS))
+    if (clean ? unit_restarts(unit, UNIT_EXITS) : !limited && restarts_on_failure)
         return "see in its journal what stopped it";
     return arena_printf(arena, "set %s in " UNIT_DROP_IN, setting, unit->name);
 }

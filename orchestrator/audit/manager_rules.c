@@ -230,8 +230,8 @@ const struct audit_rule manager_rules[] = {
      .source = FACT_MANAGER_SETTINGS,
      .risk = RISK_SPLIT_BRAIN,
      .why = "If the HA manager hangs, the primary keeps running while a standby is promoted.",
-     .fix = "Load a watchdog driver (`modprobe softdog`), let the HA manager's user write to "
-            "/dev/watchdog, and set watchdog.mode to automatic or required.",
+     .fix = "Load a watchdog driver (`modprobe softdog`), and let the HA manager's user write to "
+            "/dev/watchdog. It is used unless watchdog.mode is off.",
      .check = no_watchdog,
      .applies = can_use_watchdog},
     {.id = "dcs-members",

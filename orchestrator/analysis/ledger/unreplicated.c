@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/ledger/unreplicated.h"
 
+#include <string.h>
+
 #include "orchestrator/analysis/ledger/count_text.h"
 #include "orchestrator/analysis/periods.h"
 #include "orchestrator/analysis/samples/samples.h"
+
+#define NEVER_EMPTY "synchronous_standby_names must never be empty"
 
 struct findings {
     struct arena *arena;
@@ -19,8 +23,17 @@ const char *unreplicated_advice(const struct record *record)
 
     if (settings != NULL && settings->durability_advice != NULL)
         return settings->durability_advice;
-    return "synchronous_standby_names must never be empty (Patroni: set synchronous_mode and "
-           "synchronous_mode_strict)";
+    const char *mode = settings != NULL ? values_text(settings->values, "synchronous_mode") : NULL;
+    if (mode == NULL)
+        return NEVER_EMPTY;
+    bool strict = values_is_true(settings->values, "synchronous_mode_strict");
+    if (strcmp(mode, "off") == 0)
+        return strict ? NEVER_EMPTY ": set synchronous_mode"
+                      : NEVER_EMPTY ": set synchronous_mode and synchronous_mode_strict";
+    if (!strict)
+        return NEVER_EMPTY ": set synchronous_mode_strict";
+    return "that happened although synchronous_mode_strict was on when the run began: see "
+           "Patroni's log, or `docker logs` for a container";
 }
 
 static void add_text(struct arena *arena, struct texts *texts, const char *text)

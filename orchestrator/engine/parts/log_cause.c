@@ -15,21 +15,24 @@ static const struct log_sign {
     const char *line;   /* what the line contains; NULL: an HA manager's login_failure */
     const char *quote;  /* where the quotation begins */
     const char *repair; /* NULL: the line is about a client */
+    bool of_data;       /* a restart may not be enough */
 } signs[] = {
-    {"", "pg_basebackup: error: ", correct},
-    {"", "pg_rewind: error: ", correct},
-    {"", "pg_rewind: fatal: ", correct},
-    {NULL, "FATAL: ", NULL},
-    {NULL, "fe_sendauth: ", NULL},
-    {"No space left on device", "could not ", "free some space"},
-    {"", "PANIC: ", correct},
-    {"is not a child of", "requested timeline ", "rewind it"},
-    {"forked off", "new timeline ", "rewind it"},
-    {"has already been removed", "requested WAL segment ", "give it that WAL from the archive"},
-    {"", "FATAL:  could not ", correct},
-    {"authentication failed", "FATAL: ", NULL},
-    {"pg_hba.conf", "FATAL: ", NULL},
-    {"", "FATAL: ", correct},
+    {"", "pg_basebackup: error: ", correct, true},
+    {"", "pg_rewind: error: ", correct, true},
+    {"", "pg_rewind: fatal: ", correct, true},
+    {NULL, "FATAL: ", NULL, true},
+    {NULL, "fe_sendauth: ", NULL, true},
+    {"No space left on device", "could not ", "free some space", false},
+    {"", "PANIC: ", correct, true},
+    {"is not a child of", "requested timeline ", "rewind it", true},
+    {"forked off", "new timeline ", "rewind it", true},
+    {"has already been removed", "requested WAL segment ", "give it that WAL from the archive",
+     true},
+    {"", "FATAL:  could not locate ", correct, true},
+    {"", "FATAL:  could not ", correct, false},
+    {"authentication failed", "FATAL: ", NULL, false},
+    {"pg_hba.conf", "FATAL: ", NULL, false},
+    {"", "FATAL: ", correct, false},
 };
 
 /* Every restart of a healthy member logs these. */
@@ -76,5 +79,10 @@ void log_cause_read(struct log_cause *cause, const char *file, const char *line)
 
 const char *log_cause_repair(const struct log_cause *cause)
 {
-    return cause->sign != NULL ? cause->repair : "see that its services run";
+    return cause->sign != NULL ? cause->repair : "start or restart its services";
+}
+
+bool log_cause_is_of_data(const struct log_cause *cause)
+{
+    return cause->sign != NULL && cause->sign->of_data;
 }

@@ -3,6 +3,8 @@
 #ifndef ORDEAL_ORCHESTRATOR_ENGINE_LOG_CAUSE_H
 #define ORDEAL_ORCHESTRATOR_ENGINE_LOG_CAUSE_H
 
+#include <stdbool.h>
+
 struct log_cause {
     const struct log_sign *sign;
     const char *repair;
@@ -14,5 +16,7 @@ struct log_cause {
 void log_cause_read(struct log_cause *cause, const char *file, const char *line);
 /* Continues "To repair it, ". */
 const char *log_cause_repair(const struct log_cause *cause);
+/* Is the member's data damaged or unable to follow, so that a rebuild would help? */
+bool log_cause_is_of_data(const struct log_cause *cause);
 
 #endif

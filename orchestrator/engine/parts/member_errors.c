@@ -9,10 +9,21 @@
 #include "lib/data/json.h"
 #include "orchestrator/engine/parts/log_cause.h"
 #include "orchestrator/engine/parts/parts.h"
+#include "topologies/ha/role_text.h"
+
+struct missing_member {
+    const char *node;
+    const char *repair;  /* that its state calls for, whatever its logs say; or NULL */
+    const char *rebuild; /* how to rebuild it */
+    bool erased;
+};
 
 struct member_errors_run {
-    json_t *rebuilds; /* for each member that did not recover: how to rebuild it */
-    json_t *rebuilt;  /* has a key for each member that was rebuilt */
+    struct {
+        size_t count;
+        const struct missing_member *items;
+    } missing;       /* those that did not recover */
+    json_t *rebuilt; /* has a key for each member that was rebuilt */
 };
 
 static struct member_errors_run *state_of(const struct engine *engine)
@@ -40,6 +51,13 @@ static const char *rebuild_text(struct engine *engine, const struct ha_state *st
                         quote_shell(engine->arena, node->application_name));
 }
 
+static const char *repair_by_state(const struct ha_member *member)
+{
+    if (role_is_stopping(member))
+        return "end it with `pg_ctl stop -m immediate`, and start it unless its HA manager does";
+    return member->server.replay_paused ? "resume its replay" : NULL;
+}
+
 void member_errors_note(struct engine *engine, const struct ha_state *state,
                         const struct event_recovery_timeout *timeout)
 {
@@ -47,13 +65,15 @@ void member_errors_note(struct engine *engine, const struct ha_state *state,
 
     if (self == NULL)
         return;
-    self->rebuilds = json_own(engine->arena, json_object());
+    self->missing.count = 0;
     EACH (missing, timeout->missing) {
         const struct topology_node *node = topology_node(engine->topology, missing->node);
+        const struct ha_member *member = ha_member_of(state, node);
 
-        if (node != NULL && cluster_connected(engine->cluster, node->name))
-            json_object_set_new(self->rebuilds, node->name,
-                                json_string(rebuild_text(engine, state, node)));
+        if (member != NULL && cluster_connected(engine->cluster, node->name))
+            LIST_ADD(engine->arena, self->missing, .node = node->name,
+                     .repair = repair_by_state(member),
+                     .rebuild = rebuild_text(engine, state, node), .erased = member->erased);
     }
 }
 
@@ -92,11 +112,26 @@ void member_errors_note_rejoin(struct engine *engine, const char *node, const ch
         json_object_set_new(self->rebuilt, node, json_true());
 }
 
+static void journal_repair(struct engine *engine, const struct missing_member *member)
+{
+    if (member->repair != NULL) {
+        JOURNAL(engine->journal, member_error, .node = member->node, .repair = member->repair);
+        return;
+    }
+    struct log_cause cause = cause_on(engine, member->node);
+    bool of_data = member->erased || log_cause_is_of_data(&cause);
+
+    JOURNAL(engine->journal, member_error, .node = member->node, .file = cause.file,
+            .text = cause.file != NULL ? cause.text : NULL,
+            .repair = arena_printf(engine->arena, "%s%s", log_cause_repair(&cause),
+                                   of_data ? member->rebuild : ""));
+}
+
 /* After the logs were fetched. */
 static void journal_causes(struct engine *engine)
 {
     const struct member_errors_run *self = state_of(engine);
-    const struct values rebuilds = {self->rebuilds}, rebuilt = {self->rebuilt};
+    const struct values rebuilt = {self->rebuilt};
 
     EACH_KEY (node, rebuilt) {
         struct log_cause cause = cause_on(engine, node);
@@ -105,14 +140,8 @@ static void journal_causes(struct engine *engine)
             JOURNAL(engine->journal, member_rebuilt, .node = node, .file = cause.file,
                     .text = cause.text);
     }
-    EACH_KEY (node, rebuilds) {
-        struct log_cause cause = cause_on(engine, node);
-
-        JOURNAL(engine->journal, member_error, .node = node, .file = cause.file,
-                .text = cause.file != NULL ? cause.text : NULL,
-                .repair = arena_printf(engine->arena, "%s%s", log_cause_repair(&cause),
-                                       values_text(rebuilds, node)));
-    }
+    EACH (member, self->missing)
+        journal_repair(engine, member);
 }
 
 const struct run_part part_member_errors = {

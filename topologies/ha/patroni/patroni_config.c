@@ -195,6 +195,12 @@ static bool hasten(struct patroni_config *config)
     return true;
 }
 
+/* "ttl to 20, ", or nothing for a value that stays. */
+static const char *change_text(struct arena *arena, const char *name, int64_t from, int64_t to)
+{
+    return from == to ? "" : arena_printf(arena, "%s to %" PRId64 ", ", name, to);
+}
+
 static const char *remedy(struct arena *arena, const struct patroni_config *config,
                           const struct topology *topology)
 {
@@ -202,10 +208,11 @@ static const char *remedy(struct arena *arena, const struct patroni_config *conf
 
     while (hasten(&faster))
         if (worst_ms(&faster, topology) <= topology->promise.failover_ms)
-            return arena_printf(arena,
-                                "set ttl to %" PRId64 ", loop_wait to %" PRId64
-                                " and retry_timeout to %" PRId64 ", or raise promise.failover",
-                                faster.ttl, faster.loop_wait, faster.retry_timeout);
+            return arena_printf(
+                arena, "set %s%s%sor raise promise.failover",
+                change_text(arena, "ttl", config->ttl, faster.ttl),
+                change_text(arena, "loop_wait", config->loop_wait, faster.loop_wait),
+                change_text(arena, "retry_timeout", config->retry_timeout, faster.retry_timeout));
     return "raise promise.failover, since Patroni accepts no ttl below 20";
 }
 

@@ -484,6 +484,28 @@ START_TEST(old_agents_get_no_new_requests)
 }
 END_TEST
 
+static void expect_repair(const char *log, const char *state, const char *event)
+{
+    sim_prepare(OBSERVED, SHORT_FAULT);
+    model[2].log = log;
+    SIM_RULE(.method = "postgres.state", .node = "n3", .phase = "recovery", .reply = state);
+    ck_assert_int_eq(sim_execute(), EXIT_FAIL);
+    ASSERT_EVENTS(1, "member.error", event);
+}
+
+START_TEST(a_member_with_sound_data_is_not_to_be_rebuilt)
+{
+    expect_repair("", "{'receiver':null}", "{'repair':'start or restart its services'}");
+    expect_repair("FATAL:  could not connect to the primary server\n", "{'receiver':null}",
+                  "{'repair':'correct that'}");
+    expect_repair("", "{'replay_paused':true}", "{'repair':'resume its replay'}");
+    expect_repair("PANIC:  earlier\n",
+                  "{'accepting':false, 'error':'FATAL:  the database system is shutting down'}",
+                  "{'repair':'end it with `pg_ctl stop -m immediate`, and start it unless its HA "
+                  "manager does'}");
+}
+END_TEST
+
 TEST_MAIN("phases", 60, NULL, sim_remove, a_refused_run_changes_nothing,
           a_fault_that_needs_a_newer_agent_is_refused_in_the_preflight,
           a_run_is_unsupported_only_if_all_was_skipped_and_nothing_failed,
@@ -507,4 +529,4 @@ TEST_MAIN("phases", 60, NULL, sim_remove, a_refused_run_changes_nothing,
           unknown_lines_are_omitted_whatever_the_agent_keeps,
           an_agent_that_does_not_filter_is_named, missing_evidence_is_no_pass,
           a_damaged_page_on_a_standby_fails_the_run, pages_that_were_not_verified_are_named,
-          old_agents_get_no_new_requests)
+          old_agents_get_no_new_requests, a_member_with_sound_data_is_not_to_be_rebuilt)

@@ -233,10 +233,21 @@ static long number_after(const char *text, const char *words)
     return strtol(strstr(text, words) + strlen(words), NULL, 10);
 }
 
-static void follow_advice(const char *advice)
+static long advised(const char *advice, const char *words, long present)
 {
-    long ttl = number_after(advice, "set ttl to "), loop = number_after(advice, "loop_wait to ");
-    long retry = number_after(advice, "retry_timeout to ");
+    if (strstr(advice, words) == NULL)
+        return present;
+    ck_assert_int_ne(number_after(advice, words), present);
+    return number_after(advice, words);
+}
+
+static void follow_advice(const char *before)
+{
+    const char *advice = settings_of(before).failover_advice;
+    const struct patroni_config old = config_of(before);
+    long ttl = advised(advice, "set ttl to ", old.ttl),
+         loop = advised(advice, "loop_wait to ", old.loop_wait);
+    long retry = advised(advice, "retry_timeout to ", old.retry_timeout);
     const char *members =
         arena_printf(arena, "'synchronous_mode':true,'ttl':%ld,'loop_wait':%ld,'retry_timeout':%ld",
                      ttl, loop, retry);
@@ -257,7 +268,7 @@ START_TEST(the_advised_settings_keep_the_promise)
     ck_assert_ptr_null(settings_of(slow).failover_advice); /* without a promise */
     for (int64_t promise_ms = 30000; promise_ms < worst_ms; promise_ms += 1000) {
         topology.promise.failover_ms = promise_ms;
-        follow_advice(settings_of(slow).failover_advice);
+        follow_advice(slow);
     }
     topology.promise.failover_ms = worst_ms;
     ck_assert_ptr_null(settings_of(slow).failover_advice);
@@ -285,7 +296,7 @@ END_TEST
 START_TEST(a_shorter_loop_wait_is_advised_at_the_least_ttl)
 {
     topology.promise.failover_ms = 28000;
-    follow_advice(settings_of("'ttl':20," LAB).failover_advice);
+    follow_advice("'ttl':20," LAB);
 }
 END_TEST
 
