@@ -5,6 +5,8 @@
 
 #include "lib/base/owned.h"
 
+#define PREFIX "known defect "
+
 const struct known_defect known_defects[] = {
 #include "orchestrator/analysis/known_defects.def"
     {.name = NULL},
@@ -43,17 +45,24 @@ const char *known_defect_version(const struct known_defect *defect, const char *
 const char *known_defect_text(struct arena *arena, const struct known_defect *defect,
                               const char *version)
 {
-    return arena_printf(arena, "known defect %s of %s %s: %s", defect->name, defect->program,
+    return arena_printf(arena, PREFIX "%s of %s %s: %s", defect->name, defect->program,
                         number_of(arena, version), defect->text);
+}
+
+bool is_known_defect_warning(const char *warning)
+{
+    return strstr(warning, PREFIX) != NULL;
 }
 
 bool known_defect_is_enabled(const struct known_defect *defect, struct values settings)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     const char *value = values_text(settings, defect->setting);
 
     if (value == NULL)
         value = values_is_true(settings, defect->setting) ? "on" : "";
-    return strcmp(value, defect->value) == 0;
+    return strstr(arena_printf(arena, " %s ", defect->values),
+                  arena_printf(arena, " %s ", value)) != NULL;
 }
 
 /* A run records the settings of the HA manager, but not those of PostgreSQL. */

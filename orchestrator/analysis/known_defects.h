@@ -10,9 +10,10 @@ struct known_defect {
     const char *program;  /* PostgreSQL, or an HA manager */
     const char *versions; /* those affected: "17.8-17.9 18.2" */
     const char *text;
-    const char *setting, *value; /* of either program, without which it cannot occur; or NULL */
-    const char *check;           /* that it makes fail */
-    const char *symptom;         /* a part of that check's message, or of a member's symptom */
+    const char *setting; /* of either program, without which it cannot occur; or NULL */
+    const char *values;  /* of that setting: "on quorum" */
+    const char *check;   /* that it makes fail */
+    const char *symptom; /* a part of that check's message, or of a member's symptom */
 };
 
 extern const struct known_defect known_defects[];
@@ -20,10 +21,12 @@ extern const struct known_defect known_defects[];
 /* Whichever of the two versions is affected, or NULL. They may be NULL. */
 const char *known_defect_version(const struct known_defect *defect, const char *postgresql,
                                  const char *manager, const char *manager_version);
-/* Whether these settings have the value that the defect needs. It must name a setting. */
+/* Whether these settings have a value that the defect needs. It must name a setting. */
 bool known_defect_is_enabled(const struct known_defect *defect, struct values settings);
 const char *known_defect_text(struct arena *arena, const struct known_defect *defect,
                               const char *version);
+/* A certificate keeps its warnings only as texts. */
+bool is_known_defect_warning(const char *warning);
 /* The defect that fits a check's failure by version, setting and symptom, or NULL. */
 const char *known_defect_of(const struct record *record, const char *check, const char *message);
 

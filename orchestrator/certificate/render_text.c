@@ -4,6 +4,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/wrap.h"
+#include "orchestrator/analysis/known_defects.h"
 #include "orchestrator/analysis/samples/drive_health.h"
 #include "orchestrator/base/terminal.h"
 #include "orchestrator/certificate/render.h"
@@ -129,7 +130,7 @@ static void put_summary(const struct certificate *certificate, bool scenarios, s
     }
     put_longest(arena, certificate, out);
     EACH (warning, certificate->warnings)
-        if (is_drive_warning(*warning))
+        if (is_drive_warning(*warning) || is_known_defect_warning(*warning))
             certificate_line(out, "warning", *warning);
     EACH (scenario, certificate->scenarios)
         if (scenario->note != NULL)

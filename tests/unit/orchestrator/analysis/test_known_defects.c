@@ -5,6 +5,7 @@
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "orchestrator/analysis/known_defects.h"
+#include "orchestrator/analysis/ledger/unreplicated.h"
 #include "orchestrator/checks/check.h"
 #include "tests/support/runs/run_endpoint.h"
 #include "tests/support/runs/run_parts.h"
@@ -27,27 +28,39 @@ START_TEST(versions_compare_by_number)
 }
 END_TEST
 
-static bool names_the_restart(bool strict)
+/* The advice for an empty synchronous_standby_names, and the defect that fits this failure. */
+static const char *explained(struct arena *arena, const char *version, const char *mode,
+                             bool strict, const char *failure)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     struct run_builder *run = run_standard(&(struct run_plan){0});
     struct record *record = NULL;
 
     json_object_set_new(json_object_get(run_topology(run), "ha"), "manager",
                         json_string("patroni"));
     run_event_in_time(run, 100, "ha.settings",
-                      json_pack("{s:s, s:{s:s, s:b}, s:i, s:i, s:i}", "manager", "patroni",
-                                "values", "version", "4.1.5", "synchronous_mode_strict", strict,
-                                "failover_ms", 30000, "rejoin_ms", 0, "watchdog_ms", 0));
+                      json_pack("{s:s, s:{s:s, s:s, s:b}, s:i, s:i, s:i}", "manager", "patroni",
+                                "values", "version", version, "synchronous_mode", mode,
+                                "synchronous_mode_strict", strict, "failover_ms", 30000,
+                                "rejoin_ms", 0, "watchdog_ms", 0));
     run_event_in_time(run, 100, "member", json_pack("{s:s, s:s}", "node", "n1", "role", "primary"));
     run_write(run);
     ck_assert_int_eq(record_load(arena, run->folder, &record, NULL), STATUS_OK);
-    const char *text =
-        known_defect_of(record, "durability", "lost 17 while synchronous_standby_names was empty");
-    bool named = text != NULL && strstr(text, "restart-drops-synchronous-standbys") != NULL;
+    const char *advice = unreplicated_advice(record);
+    const char *defect =
+        known_defect_of(record, "durability", arena_printf(arena, "%s; %s", failure, advice));
+    const char *text = arena_printf(arena, "%s; %s", advice, defect != NULL ? defect : "no defect");
     record_close(record);
     run_free(run);
-    return named;
+    return text;
+}
+
+static bool names_the_restart(bool strict)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    return strstr(explained(arena, "4.1.5", "on", strict,
+                            "lost 17 while synchronous_standby_names was empty"),
+                  "restart-drops-synchronous-standbys") != NULL;
 }
 
 /* Without strict mode, Patroni is meant to empty that setting. */
@@ -74,6 +87,31 @@ START_TEST(each_defect_has_a_section_and_a_case)
 }
 END_TEST
 
+START_TEST(the_advice_names_only_settings_that_are_off)
+{
+    static const struct {
+        const char *version, *mode;
+        bool strict;
+        const char *says;
+    } cases[] = {
+        {"4.0.4", "off", false, "set synchronous_mode and synchronous_mode_strict; no defect"},
+        {"4.0.4", "off", true, "set synchronous_mode; no defect"},
+        {"4.0.4", "on", false, "set synchronous_mode_strict; no defect"},
+        {"3.3.6", "on", true, "known defect restart-ignores-synchronous-mode"},
+        {"4.0.5", "quorum", true, "known defect restart-ignores-synchronous-mode"},
+        {"3.3.7", "on", true, "`docker logs` for a container; no defect"},
+        {"4.0.6", "on", true, "`docker logs` for a container; no defect"},
+    };
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const char *text = explained(arena, cases[i].version, cases[i].mode, cases[i].strict, "");
+
+        ck_assert_msg(strstr(text, cases[i].says) != NULL, "%s", text);
+    }
+}
+END_TEST
+
 TEST_MAIN("known defects", 10, NULL, NULL, versions_compare_by_number,
           a_failure_is_named_only_under_the_setting_of_the_defect,
-          each_defect_has_a_section_and_a_case)
+          each_defect_has_a_section_and_a_case, the_advice_names_only_settings_that_are_off)
