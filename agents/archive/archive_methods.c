@@ -14,6 +14,7 @@
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "lib/kernel/proc_work.h"
 #include "lib/os/container.h"
@@ -263,19 +264,6 @@ static enum status ask_archiver(const struct method_call *call, json_t **ret_res
                : error_set(err, STATUS_PROTOCOL, "the archiver's output is not valid text");
 }
 
-static enum status require_server(struct arena *arena, const struct session *session,
-                                  struct error *err)
-{
-    const char *program = postgres_program(arena, session, "postgres");
-
-    if (access(program, X_OK) == 0)
-        return STATUS_OK;
-    error_set(err, STATUS_FAILED, "backups are restored on %s, which lacks %s", session->node,
-              program);
-    error_hint(err, "Install the server of PostgreSQL %d at that path.", session->database.version);
-    return STATUS_FAILED;
-}
-
 static enum status room(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -283,10 +271,11 @@ static enum status room(const struct method_call *call, json_t **ret_result, str
     const char *parent = dirname(arena_strdup(arena, request->folder));
     struct statvfs info;
 
-    if (call->session->has_database)
-        TRY(require_server(arena, call->session, err));
-    if (statvfs(parent, &info) != 0)
-        return error_system(err, "could not read the free space of %s", parent);
+    if (statvfs(parent, &info) != 0) {
+        error_system(err, "could not read the free space of %s", parent);
+        error_hint(err, "As root on that node, run `mkdir -p %s`.", quote_shell(arena, parent));
+        return err->code = STATUS_FAILED;
+    }
     *ret_result =
         json_pack("{s:I}", "free_bytes", (json_int_t) info.f_bavail * (json_int_t) info.f_frsize);
     return STATUS_OK;
@@ -321,6 +310,7 @@ const struct method archive_methods[] = {
     {.name = "archive.backup", .timeout_ms = HOUR, .call = back_up},
     {.name = "archive.ask", .timeout_ms = HOUR, .call = ask_archiver},
     {.name = "archive.room", .timeout_ms = MINUTE, .call = room},
+    {.name = "archive.needs", .timeout_ms = MINUTE, .call = archive_needs},
     {.name = "archive.list", .timeout_ms = HOUR, .call = archive_list},
     {.name = "archive.switch", .timeout_ms = MINUTE, .call = switch_wal},
     {.name = "archive.backlog", .timeout_ms = MINUTE, .call = backlog},

@@ -13,6 +13,8 @@ struct trial_view;
 
 extern const struct method archive_methods[];
 
+MUST_CHECK enum status archive_needs(const struct method_call *call, json_t **ret_result,
+                                     struct error *err);
 MUST_CHECK enum status archive_list(const struct method_call *call, json_t **ret_result,
                                     struct error *err);
 MUST_CHECK enum status archive_scan(const struct method_call *call, json_t **ret_result,

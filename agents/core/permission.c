@@ -44,6 +44,7 @@ static const char *const reads[] = {
     "ha.rewind-logins",
     "node.connections",
     "archive.room",
+    "archive.needs",
     "archive.list",
     "postgres.relation-files",
     NULL,

@@ -68,6 +68,13 @@ static const char server_query[] =
 static const char size_query[] =
     "SELECT json_build_object('data_bytes', sum(pg_database_size(oid))) FROM pg_database";
 
+/* datlocprovider is new in PostgreSQL 15. */
+static const char locales_query[] =
+    "SELECT coalesce(json_agg(l ORDER BY name, database), '[]') FROM (SELECT DISTINCT"
+    " datname AS database, name, pg_encoding_to_char(encoding) AS encoding,"
+    " to_jsonb(d) ->> 'datlocprovider' IS NOT DISTINCT FROM 'i' AS icu"
+    " FROM pg_database AS d, unnest(ARRAY[datcollate, datctype]) AS name WHERE datallowconn) AS l";
+
 static const char recycled_query[] =
     "SELECT json_build_object('recycled_wal_bytes', coalesce(sum(size), 0)) FROM pg_ls_waldir()"
     " WHERE NOT pg_is_in_recovery() AND name ~ '^[0-9A-F]{24}$'"
@@ -130,7 +137,7 @@ static void add_alter_system(const struct method_call *call, PGconn *connection,
 static enum status ask_server(const struct method_call *call, json_t **ret_facts, struct error *err)
 {
     OWNED_PG PGconn *connection = NULL;
-    json_t *size = NULL;
+    json_t *size = NULL, *locales = NULL;
     char pause[32] = "";
 
     TRY(postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err));
@@ -141,6 +148,8 @@ static enum status ask_server(const struct method_call *call, json_t **ret_facts
     if (postgres_query_json(connection, recycled_query, call->deadline_ns, &size,
                             &(struct error){0}) == STATUS_OK)
         json_object_update_new(*ret_facts, size);
+    TRY(postgres_query_json(connection, locales_query, call->deadline_ns, &locales, err));
+    json_object_set_new(*ret_facts, "locales", locales);
     add_alter_system(call, connection, *ret_facts);
     add_archiver(call, connection, *ret_facts);
     postgres_add_resources(connection, call->session->database.data, call->deadline_ns, *ret_facts);
@@ -156,6 +165,17 @@ static enum status ask_server(const struct method_call *call, json_t **ret_facts
     return STATUS_OK;
 }
 
+/* The check needs the library, whereas pg_available_extensions shows the control file. */
+static void try_amcheck(const struct method_call *call, PGconn *connection, json_t *amcheck)
+{
+    struct error error = {0};
+    bool loads = pg_query(connection, "LOAD '$libdir/amcheck'", call->deadline_ns, NULL, &error) ==
+                 STATUS_OK;
+
+    if (loads || strcmp(error.detail, "58P01") == 0 || strcmp(error.detail, "XX000") == 0)
+        json_object_set_new(amcheck, "available", json_boolean(loads));
+}
+
 /* What only the workload's database knows; its absence shows in the workload's login. */
 static enum status ask_database(const struct method_call *call, json_t *facts, struct error *err)
 {
@@ -168,6 +188,8 @@ static enum status ask_database(const struct method_call *call, json_t *facts, s
     TRY(hidden_query(connection, workload_database_query, NULL, call->deadline_ns, &answer, err));
     json_array_extend(json_object_get(facts, "own_settings"), json_object_get(answer, "functions"));
     json_object_del(answer, "functions");
+    if (session->url == NULL)
+        try_amcheck(call, connection, json_object_get(answer, "amcheck"));
     json_object_update(facts, answer);
     return STATUS_OK;
 }

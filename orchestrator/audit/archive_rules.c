@@ -6,7 +6,6 @@
 #include "lib/base/timestamp.h"
 #include "lib/base/units.h"
 #include "orchestrator/audit/audit.h"
-#include "orchestrator/audit/costs.h"
 #include "orchestrator/checks/check.h"
 #include "topologies/archive/archiver.h"
 
@@ -109,18 +108,6 @@ static void old_backup(const struct audit *audit)
                     values_text(newest, "name"), (double) age_ms / MS_PER_HOUR, limit);
 }
 
-static void no_scratch(const struct audit *audit)
-{
-    struct opt_int spare = costs_spare_mib(audit->facts);
-
-    if (audit->fact->state == FACT_FAILED)
-        audit_failure(audit);
-    else if (!spare.known)
-        audit_unchecked(audit, "the size of the data is unknown");
-    else if (spare.value < 0)
-        audit_found(audit, "%s", costs_scratch_text(audit->facts));
-}
-
 /* ---- the servers ---- */
 
 static bool has_mode(const struct audit *audit, const char *mode)
@@ -209,15 +196,6 @@ const struct audit_rule archive_rules[] = {
      .fix = "Repair archive_command or the store. The command's errors are in PostgreSQL's log.",
      .check = not_archiving,
      .applies = has_archive},
-    {.id = "backup-list",
-     .source = FACT_BACKUPS,
-     .risk = RISK_RESTORE,
-     .of_failure = true,
-     .why = "The base backups cannot be listed, so no scenario can check or restore the archive.",
-     .fix = "Check program, prefix and config in the topology's archive section, and that the node "
-            "with the role archive (or else client) has them and can read the store.",
-     .check = audit_failure,
-     .applies = has_archive},
     {.id = "no-backup",
      .source = FACT_BACKUPS,
      .risk = RISK_RESTORE,
@@ -231,13 +209,6 @@ const struct audit_rule archive_rules[] = {
      .why = "A restore replays all WAL since then, and the check `backup` fails by default.",
      .fix = "Take a base backup and check their schedule, or set max-age in that check.",
      .check = old_backup,
-     .applies = has_archive},
-    {.id = "scratch-space",
-     .source = FACT_SCRATCH,
-     .of_failure = true,
-     .why = "Scenarios with the check `restore` cannot pass.",
-     .fix = COSTS_SCRATCH_HINT,
-     .check = no_scratch,
      .applies = has_archive},
     {.id = "archive-timeout",
      .source = FACT_SERVER,

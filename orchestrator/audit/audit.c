@@ -12,7 +12,7 @@ const struct audit_rule *const *audit_tables(void)
 {
     static const struct audit_rule *const tables[] = {
         cluster_rules, manager_rules,  server_rules,  host_rules,     rewind_rules, archive_rules,
-        url_rules,     consumer_rules, version_rules, resource_rules, NULL};
+        url_rules,     consumer_rules, version_rules, resource_rules, need_rules,   NULL};
 
     return tables;
 }
@@ -34,6 +34,16 @@ bool audit_refuses(const struct audit_finding *finding, bool asynchronous)
            !(asynchronous && finding->rule->of_durability);
 }
 
+/* A slow answer, or one that only differs from another node's, proves no lack. */
+static bool stops_scenarios(const struct audit *audit)
+{
+    const struct fact *fact = audit->fact;
+
+    return audit->rule->need != NULL && !audit->rule->need->only_limits &&
+           (fact->state == FACT_KNOWN ||
+            (fact->failure != STATUS_OK && fact->failure != STATUS_TIMEOUT));
+}
+
 PRINTF_LIKE(3, 0)
 static void add(const struct audit *audit, struct audit_finding finding, const char *format,
                 va_list args)
@@ -44,6 +54,7 @@ static void add(const struct audit *audit, struct audit_finding finding, const c
 
     utf8_format(text, sizeof text, format, args);
     finding.rule = audit->rule;
+    finding.stops = finding.checked && stops_scenarios(audit);
     finding.text = arena_strdup(arena, text);
     if (finding.node == NULL && audit->node != NULL && audit->topology->url == NULL)
         finding.node = audit->node->name;
@@ -187,6 +198,16 @@ struct audit_findings audit_preflight(const struct facts *facts, enum fact_sourc
             for (const struct audit_rule *rule = *table; rule->id != NULL; rule++)
                 if (rule->preflight && rule->source == source)
                     apply(facts, rule, subject(facts, source, i), false, &findings);
+    return findings;
+}
+
+struct audit_findings audit_needs(const struct facts *facts, const struct scenario *scenario)
+{
+    struct audit_findings findings = {0};
+
+    for (const struct audit_rule *rule = need_rules; rule->id != NULL; rule++)
+        for (size_t i = 0; rule->need->is_of(scenario) && i < subjects_of(facts, rule->source); i++)
+            apply(facts, rule, subject(facts, rule->source, i), false, &findings);
     return findings;
 }
 

@@ -29,6 +29,14 @@ enum audit_risk {
 enum audit_access { WITH_AGENTS, WITH_EITHER, WITH_URL };
 
 struct audit;
+struct scenario;
+
+/* What only some scenarios need. A finding of a rule with a need refuses just those. */
+struct audit_need {
+    const char *scenarios; /* which they are, for the user */
+    bool only_limits;      /* they run with a warning, and their check says what it left out */
+    bool (*is_of)(const struct scenario *scenario);
+};
 
 struct audit_rule {
     const char *id; /* stable: journals and the JSON of `ordeal doctor` have it */
@@ -36,6 +44,7 @@ struct audit_rule {
     enum audit_severity severity;
     enum audit_risk risk;
     enum audit_access access;
+    const struct audit_need *need; /* or NULL */
     bool preflight;
     bool of_durability;    /* asynchronous replication violates it */
     bool of_failure;       /* `check` is also called when asking for the fact failed */
@@ -49,6 +58,7 @@ struct audit_rule {
 struct audit_finding {
     const struct audit_rule *rule;
     bool checked;     /* false: `text` says why the rule could not be applied */
+    bool stops;       /* the scenarios that have the rule's need */
     const char *node; /* NULL: the whole cluster */
     const char *text, *fix;
     const char *lines; /* to copy into a file; not for a journal, as they may be secret; or NULL */
@@ -66,6 +76,8 @@ const struct audit_rule *audit_rule_find(const char *id);
 struct audit_findings audit_all(const struct facts *facts);
 /* The preflight's rules of one source, node by node. A fact that is not known gives nothing. */
 struct audit_findings audit_preflight(const struct facts *facts, enum fact_source source);
+/* The rules for what this scenario needs. A fact that is not known gives nothing. */
+struct audit_findings audit_needs(const struct facts *facts, const struct scenario *scenario);
 /* "n1, n2: text" for the first of the findings that differ only in their node; NULL for the rest.
  */
 const char *audit_joint_text(struct arena *arena, const struct audit_findings *findings,
@@ -92,7 +104,7 @@ struct audit {
 
 extern const struct audit_rule cluster_rules[], manager_rules[], server_rules[], host_rules[],
     rewind_rules[], archive_rules[], url_rules[], consumer_rules[], version_rules[],
-    resource_rules[];
+    resource_rules[], need_rules[];
 
 void audit_found(const struct audit *audit, const char *format, ...) PRINTF_LIKE(2, 3);
 /* About another node than the fact's, or with another fix than the rule's; NULL keeps either. */
@@ -101,6 +113,8 @@ void audit_found_with(const struct audit *audit, const struct topology_node *nod
 void audit_found_lines(const struct audit *audit, const char *lines, const char *format, ...)
     PRINTF_LIKE(3, 4);
 void audit_unchecked(const struct audit *audit, const char *format, ...) PRINTF_LIKE(2, 3);
+/* Is it the replication login, under an HA manager that points the standbys without it? */
+bool login_is_only_a_need(const struct audit *audit, const struct preflight_login *login);
 /* A `check` that reports the failure of the fact, with its hint. */
 void audit_failure(const struct audit *audit);
 

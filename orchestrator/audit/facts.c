@@ -49,6 +49,7 @@ struct fact fact_of_status(struct arena *arena, enum status status, const struct
     if (status == STATUS_OK)
         return (struct fact){.state = FACT_KNOWN};
     return (struct fact){.state = FACT_FAILED,
+                         .failure = status,
                          .problem = arena_strdup(arena, error->message),
                          .hint = error->hint[0] != '\0' ? arena_strdup(arena, error->hint) : NULL};
 }
@@ -309,6 +310,34 @@ void facts_ask_scratch(struct facts *facts)
         facts->facts[FACT_SCRATCH].number = reply->free_bytes;
     else if (status != STATUS_FAILED) /* only that says that the node cannot restore */
         facts->facts[FACT_SCRATCH].state = FACT_NOT_ASKED;
+}
+
+void facts_ask_restorer(struct facts *facts)
+{
+    const struct topology_node *reader = archiver_reader(facts->topology);
+    const struct postgres_preflight_reply *server = facts_preflight(facts, facts->state.primary);
+    const struct texts preloaded = texts_of_argv(facts->topology->archive.restore_libraries);
+    const struct archive_needs_reply *reply = NULL;
+    struct texts locales = {0}, libraries = {0};
+    struct error error = {0};
+
+    if (facts->topology->archive.tool == NULL || reader == NULL)
+        return;
+    for (size_t i = 0; server != NULL && i < server->locales.count; i++)
+        if (i == 0 || strcmp(server->locales.items[i].name, server->locales.items[i - 1].name) != 0)
+            LIST_ADD(facts->arena, locales, server->locales.items[i].name);
+    LIST_ADD(facts->arena, libraries, "amcheck");
+    EACH (name, preloaded)
+        LIST_ADD(facts->arena, libraries, *name);
+    enum status status =
+        CLUSTER_CALL(facts->arena, facts->ha->cluster, reader->name, archive_needs, ASK_MS, &reply,
+                     &error, .locales = locales, .libraries = libraries);
+
+    facts->facts[FACT_RESTORER] = fact_of_status(facts->arena, status, &error);
+    if (status == STATUS_OK)
+        facts->facts[FACT_RESTORER].json = reply->source.json;
+    else if (status != STATUS_UNSUPPORTED) /* only that says that the agent is too old */
+        facts->facts[FACT_RESTORER].state = FACT_NOT_ASKED;
 }
 
 int64_t facts_archive_rpo_ms(const struct facts *facts)

@@ -19,6 +19,7 @@ enum fact_source {
     FACT_BACKUPS,          /* json: of backup_list_describe(); number: when, in s since 1970 */
     FACT_ORIGIN,           /* facts.archive */
     FACT_SCRATCH,          /* number: free bytes for a test restore */
+    FACT_RESTORER,         /* json: archive.needs of the restoring node */
     FACT_CLOCKS,           /* node_facts.clock */
     /* Of each node: */
     FACT_FAULTS,   /* json: fault.list */
@@ -36,6 +37,7 @@ struct fact {
     enum fact_state state;
     const json_t *json;
     int64_t number;
+    enum status failure;        /* of the request */
     const char *problem, *hint; /* why it is not known, and what to do; may be NULL */
 };
 
@@ -93,6 +95,7 @@ const char *facts_no_backup_text(const struct facts *facts);
 /* These do nothing if the topology has no archive. */
 void facts_ask_backups(struct facts *facts);
 void facts_ask_scratch(struct facts *facts);
+void facts_ask_restorer(struct facts *facts); /* after facts_ask_servers() */
 /* Does the HA manager rewind a former primary, with logins that its agents can try? */
 bool facts_manager_rewinds(const struct facts *facts);
 /* The node's answer to postgres.preflight; NULL if it is unknown, or `node` is NULL. */

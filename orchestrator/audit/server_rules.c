@@ -235,7 +235,7 @@ static bool ordeal_fails_over(const struct facts *facts)
 static void failed_logins(const struct audit *audit)
 {
     EACH (login, audit->server->logins)
-        if (!login->ok)
+        if (!login->ok && !login_is_only_a_need(audit, login))
             audit_found(audit, "user %s could not connect: %s", login->user,
                         login->error != NULL ? login->error : "no reason given");
 }
@@ -393,7 +393,8 @@ const struct audit_rule server_rules[] = {
      .severity = AUDIT_REFUSAL,
      .preflight = true,
      .why = "Any database node can become the primary during a run.",
-     .fix = "Check the password file on that node, pg_hba.conf and the role.",
+     .fix = "Check the password file on that node, pg_hba.conf and the role. `ordeal deploy` "
+            "restores those of Ordeal's own roles.",
      .check = failed_logins},
     {.id = "alter-system",
      .source = FACT_SERVER,

@@ -23,6 +23,7 @@ struct certification {
     struct state state;
     struct signer signer;
     struct sequence sequence;
+    struct dry_runner runner;
     struct entries entries;    /* one for each run of the sequence */
     const struct facts *facts; /* of the latest examination */
     bool not_recovered;        /* the last run */
@@ -154,7 +155,7 @@ static enum status dry_run(struct certification *self, size_t index, struct dry_
     options.risk_all_data = true; /* a finished run may have had that option */
     options.folder = state_path(&self->state, CERTIFICATE_RUNS "/.preflight");
     mkdir(self->sequence.folder, 0755); /* a failure shows in the next step */
-    return engine_dry_run(self->arena, options, self->facts, ret_run, err);
+    return engine_dry_run(self->arena, &self->runner, options, self->facts, ret_run, err);
 }
 
 static bool agents_are_upgraded(const struct facts *facts)
@@ -264,6 +265,9 @@ static enum status preview(struct certification *self, struct dry_run *runs, str
             err->code = STATUS_REFUSED;
         return err->hint[0] != '\0' ? err->code : resumable(err->code, err);
     }
+    dry_runner_report(&self->runner);
+    if (dry_runner_close(&self->runner))
+        return resumable(error_set(err, STATUS_ABORTED, "interrupted"), err);
     preview_text(&self->entries, runs, &text);
     fputs(buffer_text(&text), stderr);
     return STATUS_OK;
@@ -437,6 +441,7 @@ enum status certification_run(struct arena *arena, const struct certification_op
 
     engine_block_signals();
     enum status status = conduct(&self, ret_certificate, err);
+    dry_runner_close(&self.runner);
     drop_load_table(&self, status == STATUS_OK);
     if (self.not_recovered)
         *ret_exit_code = EXIT_NOT_RECOVERED;

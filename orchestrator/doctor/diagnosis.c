@@ -100,10 +100,12 @@ static json_t *finding_json(const struct audit_finding *finding)
     if (!finding->checked)
         return json_pack("{s:s, s:s?, s:s}", "id", rule->id, "node", finding->node, "reason",
                          finding->text);
-    return json_pack("{s:s, s:s, s:b, s:s?, s:s, s:s, s:o, s:s*}", "id", rule->id, "severity",
+    return json_pack("{s:s, s:s, s:b, s:s?, s:s, s:s, s:o, s:s*, s:s*}", "id", rule->id, "severity",
                      diagnosis_severity(rule), "refuses_run", rule->severity == AUDIT_REFUSAL,
                      "node", finding->node, "what", finding->text, "why", rule->why, "fix",
-                     text_or_null(finding->fix), "lines", finding->lines);
+                     text_or_null(finding->fix), "lines", finding->lines,
+                     finding->stops ? "stops" : "limits",
+                     rule->need != NULL ? rule->need->scenarios : NULL);
 }
 
 json_t *diagnosis_json(const struct diagnosis *diagnosis)

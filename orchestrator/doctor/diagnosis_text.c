@@ -237,6 +237,14 @@ static struct groups findings_of(const struct page *page, const struct audit_rul
     return groups;
 }
 
+static bool stops_scenarios(const struct page *page, const struct audit_rule *rule)
+{
+    EACH (finding, page->diagnosis->findings)
+        if (finding->rule == rule && finding->stops)
+            return true;
+    return false;
+}
+
 static void put_rule(const struct page *page, const struct audit_rule *rule)
 {
     const struct groups groups = findings_of(page, rule, true);
@@ -252,6 +260,9 @@ static void put_rule(const struct page *page, const struct audit_rule *rule)
         join(page->arena, &fixes, (struct group){.key = "", .text = groups.items[i].hint}, NULL);
     }
     put(page, "  why: ", 7, rule->why);
+    if (rule->need != NULL)
+        put(page, stops_scenarios(page, rule) ? "  stops: " : "  limits: ", 7,
+            rule->need->scenarios);
     for (size_t i = 0; i < fixes.count; i++)
         put(page, "  fix: ", 7, fixes.items[i].text);
     buffer_puts(page->out, "\n");
@@ -324,6 +335,17 @@ static void put_archive(const struct page *page)
             units_duration_text(rpo_ms, time, sizeof time));
 }
 
+static void put_needs(const struct page *page)
+{
+    struct groups line = {0};
+
+    EACH (finding, page->diagnosis->findings)
+        if (finding->checked && finding->rule->need != NULL)
+            join(page->arena, &line, (struct group){.key = "", .text = ""}, finding->rule->id);
+    if (line.count > 0)
+        put(page, "Missing for some scenarios: ", 2, list_of(page, line.items));
+}
+
 /* That a fault does not work on a proxy or a client is no news. */
 static bool is_missing(const struct page *page, size_t fault)
 {
@@ -384,6 +406,7 @@ void diagnosis_text(const struct diagnosis *diagnosis, bool verbose, struct buff
     put_findings(&page);
     (page.topology->url != NULL ? put_access : put_cluster)(&page);
     put_archive(&page);
+    put_needs(&page);
     if (verbose) {
         put_unchecked(&page);
         put_faults(&page);

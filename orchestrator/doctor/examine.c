@@ -203,6 +203,7 @@ static void ask_in_sessions(struct facts *facts, struct diagnosis *diagnosis)
         facts_ask_nodes(facts, FACT_REWIND, "ha.rewind-logins");
     facts_ask_origin(facts);
     facts_ask_scratch(facts);
+    facts_ask_restorer(facts);
     diagnosis_ask_faults(diagnosis);
     read_clocks(facts);
     hang_up(facts);

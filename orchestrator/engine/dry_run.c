@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/engine/dry_run.h"
 
+#include <string.h>
 #include <sys/stat.h>
 
 #include "lib/base/file.h"
@@ -8,6 +9,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/audit/costs.h"
 #include "orchestrator/base/hint.h"
+#include "orchestrator/base/terminal.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/scenario/step_outlook.h"
 #include "orchestrator/scenario/step_possible.h"
@@ -24,6 +26,8 @@ static enum status inspect(struct arena *arena, struct engine *engine, const str
     if (status != STATUS_OK &&
         (preflight->refusals == 0 || preflight->refusals != preflight->refusals_of_scenario))
         return status;
+    if (facts == NULL)
+        return STATUS_OK;
     for (size_t i = 0; i < scenario->step_count && obstacle == NULL; i++)
         if (scenario->steps[i].kind == STEP_FAULT && !scenario->steps[i].optional)
             obstacle = step_obstacle(engine->arena, &engine->ha, &scenario->steps[i]);
@@ -38,28 +42,110 @@ static enum status inspect(struct arena *arena, struct engine *engine, const str
     return STATUS_OK;
 }
 
-enum status engine_dry_run(struct arena *arena, struct engine_options options,
-                           const struct facts *facts, struct dry_run *ret_run, struct error *err)
+/* ---- what the scenarios lack ---- */
+
+static void add_notice(struct arena *arena, struct dry_runner *runner, const char *effect,
+                       const char *text, const char *scenario)
+{
+    size_t at = 0, count = runner->notices.count;
+
+    while (at < count && strcmp(runner->notices.items[at].text, text) != 0)
+        at++;
+    if (at == count) {
+        runner->notices.items =
+            arena_grow(arena, runner->notices.items, count, count + 1, sizeof(struct dry_notice));
+        runner->notices.items[runner->notices.count++] =
+            (struct dry_notice){.effect = effect, .text = arena_strdup(arena, text)};
+    }
+    EACH (name, runner->notices.items[at].scenarios)
+        if (strcmp(*name, scenario) == 0)
+            return;
+    LIST_ADD(arena, runner->notices.items[at].scenarios, scenario);
+}
+
+/* A certification prints the first reason itself, as the obstacle. */
+static void add_notices(struct arena *arena, struct dry_runner *runner, const struct engine *engine)
+{
+    const struct preflight *preflight = &engine->preflight;
+    const char *name = engine->options->scenario->name;
+
+    for (size_t i = engine->options->certifying;
+         i < preflight->reasons.count && !preflight->refused_lack; i++)
+        add_notice(arena, runner, "stops", preflight->reasons.items[i], name);
+    EACH (text, preflight->limits)
+        add_notice(arena, runner, "limits", *text, name);
+}
+
+void dry_runner_report(const struct dry_runner *runner)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    EACH (notice, runner->notices) {
+        fprintf(stderr, "warning: %s\n  %s:", terminal_plain(arena_strdup(arena, notice->text)),
+                notice->effect);
+        EACH (name, notice->scenarios)
+            fprintf(stderr, "%s %s", name == notice->scenarios.items ? "" : ",", *name);
+        fputc('\n', stderr);
+    }
+}
+
+/* ---- the runner ---- */
+
+static struct engine *add_engine(struct arena *arena, struct dry_runner *runner,
+                                 const struct engine_options *options)
+{
+    struct engine *engine =
+        engine_new(memcpy(arena_alloc(arena, sizeof *options), options, sizeof *options));
+
+    progress_free(engine->progress);
+    engine->progress = progress_new(runner->nowhere,
+                                    &(struct progress_options){.scenario = options->scenario->name,
+                                                               .directory = options->folder});
+    if (runner->connected != NULL) {
+        engine->cluster = engine->ha.cluster = runner->connected->cluster;
+        memcpy(engine->run, runner->connected->run, sizeof engine->run);
+    }
+    LIST_ADD(arena, runner->engines, engine);
+    return engine;
+}
+
+static bool is_interrupted(const struct dry_runner *runner)
+{
+    return runner->connected != NULL && runner->connected->signals > 0;
+}
+
+enum status engine_dry_run(struct arena *arena, struct dry_runner *runner,
+                           struct engine_options options, const struct facts *facts,
+                           struct dry_run *ret_run, struct error *err)
 {
     const char *folder = options.folder;
-    OWNED_FILE FILE *nowhere = fopen("/dev/null", "we");
 
+    if (runner->nowhere == NULL)
+        runner->nowhere = fopen("/dev/null", "we");
     file_remove_tree(folder); /* of one that was killed */
-    if (nowhere == NULL || mkdir(folder, 0700) != 0)
+    if (runner->nowhere == NULL || mkdir(folder, 0700) != 0)
         return error_system(err, "could not create %s", folder);
-    struct engine *engine = engine_new(&options);
-    progress_free(engine->progress);
-    engine->progress =
-        progress_new(nowhere, &(struct progress_options){.scenario = options.scenario->name,
-                                                         .directory = folder});
+    struct engine *engine = add_engine(arena, runner, &options);
     enum status status = journal_open(folder, NULL, NULL, &engine->journal, err);
-    if (status == STATUS_OK) {
+    if (status == STATUS_OK)
         status = inspect(arena, engine, facts, ret_run, err);
-        engine_close(engine);
-    }
-    if (engine->signals > 0)
-        status = error_set(err, STATUS_ABORTED, "interrupted");
-    engine_free(engine);
+    if (status == STATUS_OK)
+        add_notices(arena, runner, engine);
+    if (runner->connected == NULL && engine->cluster != NULL)
+        runner->connected = engine;
     file_remove_tree(folder);
-    return status;
+    return is_interrupted(runner) ? error_set(err, STATUS_ABORTED, "interrupted") : status;
+}
+
+bool dry_runner_close(struct dry_runner *runner)
+{
+    OWNED_FILE FILE *nowhere = runner->nowhere;
+
+    if (runner->connected != NULL)
+        engine_close(runner->connected);
+    bool interrupted = is_interrupted(runner);
+    EACH (engine, runner->engines)
+        engine_free(*engine);
+    *runner = (struct dry_runner){0};
+    return interrupted;
 }

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* What a run would come to, by its own preflight. It changes, prints and keeps nothing. */
+/* What a run would come to, by its own preflight. It changes and keeps nothing. */
 #ifndef ORDEAL_ORCHESTRATOR_ENGINE_DRY_RUN_H
 #define ORDEAL_ORCHESTRATOR_ENGINE_DRY_RUN_H
+
+#include <stdio.h>
 
 #include "orchestrator/audit/facts.h"
 #include "orchestrator/engine/engine.h"
@@ -16,9 +18,35 @@ struct dry_run {
     struct load_table table; /* to be built first, which the two above leave out */
 };
 
-/* Makes and removes `options.folder`. A refusal that would meet any scenario is an error. */
-MUST_CHECK enum status engine_dry_run(struct arena *arena, struct engine_options options,
-                                      const struct facts *facts, struct dry_run *ret_run,
-                                      struct error *err);
+struct dry_notice {
+    const char *effect, *text;
+    struct texts scenarios;
+};
+
+/* Dry runs that share one connection to each node, since a firewall may limit SSH logins. */
+struct dry_runner {
+    struct engine *connected; /* the first that has dialed */
+    FILE *nowhere;            /* for their progress */
+    struct {
+        size_t count;
+        struct engine *const *items;
+    } engines; /* kept for the requests that may be open */
+    struct {
+        size_t count;
+        struct dry_notice *items;
+    } notices;
+};
+
+/*
+ * Makes and removes `options.folder`. A refusal that would meet any scenario is an error. Without
+ * `facts`, `ret_run` is not used. The runner starts zeroed, and must be closed before a real run.
+ */
+MUST_CHECK enum status engine_dry_run(struct arena *arena, struct dry_runner *runner,
+                                      struct engine_options options, const struct facts *facts,
+                                      struct dry_run *ret_run, struct error *err);
+/* Prints each missing need once, with the scenarios that have it. */
+void dry_runner_report(const struct dry_runner *runner);
+/* Returns whether a signal has asked for an end. */
+bool dry_runner_close(struct dry_runner *runner);
 
 #endif

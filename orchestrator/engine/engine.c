@@ -439,7 +439,11 @@ enum status engine_preflight(struct engine *engine, struct error *err)
     engine_phase(engine, PHASE_PREFLIGHT);
     actions_warn_of_owed(engine);
     TRY(fit_topology(engine, err));
-    enum status status = engine_connect(engine, err);
+    /* a dry run may have the connections of an earlier one */
+    enum status status =
+        engine->cluster == NULL
+            ? engine_connect(engine, err)
+            : cluster_wait_connected(engine->cluster, NULL, deadline_in_ms(CONNECT_MS), err);
     if (status != STATUS_OK) {
         preflight_refuse(engine, "connect", NULL, err->hint, "%s", err->message);
         return status;

@@ -27,6 +27,8 @@ enum engine_stage {
 /* What the preflight has found. */
 struct preflight {
     struct error refusal; /* the first finding that refuses the run */
+    struct texts reasons; /* all such findings, with their hints */
+    struct texts limits;  /* likewise, the missing needs that only limit a check */
     size_t refusals;
     size_t refusals_of_scenario; /* those that would not hold for other scenarios */
     size_t lacks;                /* those for what the topology or its HA driver lacks */

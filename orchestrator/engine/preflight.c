@@ -46,6 +46,19 @@ void preflight_warn(struct engine *engine, const char *finding, const char *node
     journal_finding(engine, FINDING_WARN, finding, node, text, hint);
 }
 
+static const char *summary_of(const struct engine *engine, const char *node, const char *text,
+                              const char *hint)
+{
+    struct arena *arena = engine->arena;
+
+    if (node != NULL)
+        text = arena_printf(arena, "%s: %s", node, text);
+    if (hint == NULL || hint[0] == '\0')
+        return arena_strdup(arena, text);
+    return arena_printf(arena, "%s. %s", text,
+                        hint_with_topology(arena, hint, engine->topology->file));
+}
+
 void preflight_refuse(struct engine *engine, const char *finding, const char *node,
                       const char *hint, const char *format, ...)
 {
@@ -56,8 +69,10 @@ void preflight_refuse(struct engine *engine, const char *finding, const char *no
     utf8_format(text, sizeof text, format, args);
     va_end(args);
     journal_finding(engine, FINDING_REFUSE, finding, node, text, hint);
+    LIST_ADD(engine->arena, engine->preflight.reasons, summary_of(engine, node, text, hint));
+    const struct audit_rule *rule = audit_rule_find(finding);
     engine->preflight.refusals_of_scenario +=
-        audit_rule_find(finding) == NULL && strcmp(finding, no_room) != 0;
+        rule != NULL ? rule->need != NULL : strcmp(finding, no_room) != 0;
     if (engine->preflight.refusals++ > 0)
         return;
     error_set(&engine->preflight.refusal, STATUS_REFUSED, "%s", text);
@@ -110,6 +125,28 @@ static void apply_rules(const struct inspection *inspection, enum fact_source so
             warn_once(inspection, &findings, found);
         if (found->lines != NULL)
             progress_quote(inspection->engine->progress, found->lines);
+    }
+}
+
+/* archive_check() has compared the scratch space, since only it knows of the load's table. */
+static void check_needs(const struct inspection *inspection)
+{
+    struct engine *engine = inspection->engine;
+    const struct audit_findings findings = audit_needs(inspection->facts, engine->scenario);
+    bool compared = inspection->facts->facts[FACT_SCRATCH].state == FACT_KNOWN;
+
+    EACH (found, findings) {
+        const char *text = audit_joint_text(inspection->arena, &findings, found);
+
+        if (text == NULL || !found->checked || (compared && found->rule->source == FACT_SCRATCH))
+            continue;
+        if (found->stops) {
+            preflight_refuse(engine, found->rule->id, NULL, found->fix, "%s", text);
+        } else {
+            preflight_warn(engine, found->rule->id, NULL, text, found->fix);
+            LIST_ADD(engine->arena, engine->preflight.limits,
+                     summary_of(engine, NULL, text, found->fix));
+        }
     }
 }
 
@@ -453,6 +490,8 @@ enum status preflight_run(struct engine *engine, struct error *err)
     EACH_PART_WITH (part, engine, check)
         part->check(engine, inspection.facts);
     check_scopes(engine);
+    if (engine->preflight.lacks == 0) /* otherwise the scenario could not run with them either */
+        check_needs(&inspection);
     if (engine->preflight.refusals == 0)
         return journal_failure(engine->journal, err);
     engine->preflight.refused_lack = engine->preflight.refusals == engine->preflight.lacks;

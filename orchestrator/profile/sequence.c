@@ -3,6 +3,7 @@
 
 #include "lib/base/version.h"
 #include "orchestrator/base/exit_code.h"
+#include "orchestrator/engine/dry_run.h"
 
 static struct sequence with_parts(struct sequence sequence)
 {
@@ -149,6 +150,32 @@ const char *sequence_version(const struct sequence *sequence)
     return ordeal_version;
 }
 
+/* Each run decides for itself later, so a problem of the whole cluster is left to the first. */
+static enum status preview(const struct sequence *sequence, const struct sequence_options *options,
+                           struct error *err)
+{
+    struct dry_runner runner = {0};
+    struct error ignored = {0};
+
+    for (size_t i = 0; i < sequence->wanted; i++) {
+        const struct scenario *scenario = sequence->planned[i].scenario;
+        struct engine_options own = {0};
+
+        if (i > 0 && scenario == sequence->planned[i - 1].scenario)
+            continue;
+        if (options->prepare(options->argument, scenario, &own, &ignored) != STATUS_OK ||
+            own.topology->url != NULL)
+            break;
+        if (i == 0)
+            fprintf(stderr, "checking what the scenarios need\n");
+        own.folder = arena_printf(sequence->arena, "%s/.preflight", sequence->folder);
+        if (engine_dry_run(sequence->arena, &runner, own, NULL, NULL, &ignored) != STATUS_OK)
+            break;
+    }
+    dry_runner_report(&runner);
+    return dry_runner_close(&runner) ? error_set(err, STATUS_ABORTED, "interrupted") : STATUS_OK;
+}
+
 /* runs.json follows the runs, so that `ordeal report` knows what a killed sequence had planned. */
 static enum status run_all(struct sequence *sequence, const struct sequence_options *options,
                            struct error *err)
@@ -158,6 +185,8 @@ static enum status run_all(struct sequence *sequence, const struct sequence_opti
     while (status == STATUS_OK && sequence->count < sequence->wanted) {
         sequence->exit_code = sequence_worst(sequence);
         status = sequence_record(sequence, err);
+        if (status == STATUS_OK && sequence->count == 0 && !sequence->repeats)
+            status = preview(sequence, options, err);
         if (status == STATUS_OK)
             status = sequence_run_next(sequence, options, err);
         if (status == STATUS_OK && ends_sequence(sequence, &sequence->parts[sequence->count - 1]))
@@ -175,6 +204,8 @@ enum status sequence_run(struct sequence *sequence, const struct sequence_option
     enum status status = run_all(sequence, options, err);
 
     sequence->exit_code = sequence_worst(sequence);
+    if (status == STATUS_ABORTED && sequence->count == 0) /* in the preview */
+        sequence->exit_code = EXIT_ABORTED;
     if (status == STATUS_OK)
         return sequence_write_reports(sequence, err);
     struct sequence failed = *sequence;

@@ -110,8 +110,10 @@ void archive_check(struct engine *engine, struct facts *facts)
     const struct values checks = {engine->scenario->checks};
 
     check_origin(engine, facts);
-    if (values_has(checks, "restore"))
+    if (values_has(checks, "restore")) {
         facts_ask_scratch(facts);
+        facts_ask_restorer(facts);
+    }
     const char *text = costs_text(facts, checks);
     archive_of(engine)->spare_mib = costs_spare_mib(facts);
     long long table_mib = stated_load_new_table(engine).bytes >> 20;

@@ -6,7 +6,7 @@
 /* JSON with single quotes. */
 static const char preflight_reply[] =
     "{'version': '17.2', 'version_number': 170002, 'in_recovery': false, 'sessions': 0,"
-    "'replay_pause': null, 'superuser': true, 'data_bytes': 100, 'databases': {},"
+    "'replay_pause': null, 'superuser': true, 'data_bytes': 100, 'databases': {}, 'locales': [],"
     "'setting_sources': {}, 'own_settings': [], 'prepared_transactions': [], 'logins': [],"
     "'settings': {'fsync': 'on', 'full_page_writes': 'on', 'data_checksums': 'on',"
     " 'synchronous_commit': 'on', 'synchronous_standby_names': 'ANY 1 (n2, n3)',"

@@ -114,6 +114,8 @@ static void try_restore(struct sim_message *request)
 
 const struct sim_method sim_archive_methods[] = {
     {"archive.room", .reply = "{'free_bytes':1000000000000}"},
+    {"archive.needs", .reply = "{'missing_locales':[],'missing_libraries':[],'lacks_icu':false,"
+                               "'locale_sources':true,'apt':true}"},
     {"archive.list", .reply = "{'files':[]}"},
     {"archive.ask", .serve = ask_archiver},
     {"archive.backup", SIM_PRIMARY, .serve = back_up},

@@ -122,8 +122,6 @@ START_TEST(nothing_is_restored_on_its_host)
     json_object_update_new(params, json_pack("{s:s, s:s, s:i}", "data", copy, "restore_command",
                                              "true", "within_ms", 10000));
     ck_assert_ptr_nonnull(strstr(call_with("archive.restore", params), "in a container"));
-    ck_assert_ptr_nonnull(strstr(call_with("archive.room", json_pack("{s:s}", "folder", copy)),
-                                 "lacks /none/postgres"));
 }
 END_TEST
 

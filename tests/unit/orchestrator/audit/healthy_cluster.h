@@ -133,6 +133,9 @@ static inline void make_healthy(void)
     for (enum fact_source source = 0; !fact_is_of_nodes(source); source++)
         facts->facts[source].state = FACT_KNOWN;
     facts->facts[FACT_CA].number = facts->facts[FACT_CERTIFICATE].number = 800;
+    facts->facts[FACT_RESTORER].json =
+        parse("{'missing_locales': [], 'missing_libraries': [], 'lacks_icu': false,"
+              "'locale_sources': false, 'apt': true}");
     facts->state =
         (struct ha_state){.primary = &nodes[PRIMARY],
                           .primary_count = 1,

@@ -650,7 +650,8 @@ START_TEST(each_rule_has_an_example_and_a_row_in_the_docs)
     for (const struct audit_rule *const *table = audit_tables(); *table != NULL; table++)
         for (const struct audit_rule *rule = *table; rule->id != NULL; rule++, rules++) {
             ck_assert_ptr_eq(audit_rule_find(rule->id), rule);
-            ck_assert_msg(has_example(rule->id), "%s has no example", rule->id);
+            ck_assert_msg(has_example(rule->id) || rule->need != NULL /* see needs.sh */,
+                          "%s has no example", rule->id);
             ck_assert(rule->why != NULL && rule->fix != NULL);
             assert_documented(text, rule);
         }

@@ -50,7 +50,7 @@ static void lacks(size_t node, const char *prefix, const char *reason)
 static void add(const char *id, bool checked, const char *node, const char *text)
 {
     findings[diagnosis->findings.count++] =
-        (struct audit_finding){audit_rule_find(id), checked, node, text, "Fix it.", NULL};
+        (struct audit_finding){audit_rule_find(id), checked, false, node, text, "Fix it.", NULL};
 }
 
 static size_t occurrences(bool verbose, const char *words)
