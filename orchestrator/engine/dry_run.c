@@ -74,6 +74,9 @@ static void add_notices(struct arena *arena, struct dry_runner *runner, const st
         add_notice(arena, runner, "stops", preflight->reasons.items[i], name);
     EACH (text, preflight->limits)
         add_notice(arena, runner, "limits", *text, name);
+    const char *stays_down = outlook_stays_down(arena, engine->scenario, engine->topology);
+    if (stays_down != NULL && !engine->options->certifying)
+        add_notice(arena, runner, "affects", stays_down, name);
 }
 
 void dry_runner_report(const struct dry_runner *runner)

@@ -136,7 +136,9 @@ void describe_archive(struct describing *describing)
         draft_guess(draft, "archive", "read from the script %s, which Ordeal will bypass",
                     archiver->wrapper);
     if (problem == NULL && no_restore != NULL)
-        draft_guess(draft, "archive", "has list-only, so no backup is tested, because %s",
+        draft_guess(draft, "archive",
+                    "has list-only, so no backup is tested, because %s. To test backups, provide "
+                    "that and remove list-only before you deploy",
                     no_restore);
     if (archiver->inherited != NULL)
         draft_guess(draft, "archive",

@@ -7,14 +7,6 @@
 # attempt, although a container was recreated since the last deploy.
 . tests/support/containers.sh "$1" spilo
 
-allow_printed_lines() { # after deploy
-    local host
-    for host in "${hosts[@]}"; do
-        awk -v host="$host" '/^[^ ]/ { applies = index($0, host) } applies && /^  - /' "$work/out" |
-            staging on "$host" sed -i '/^allow:/r /dev/stdin' /var/lib/ordeal/policy.yaml
-    done
-}
-
 STAGING_SHAPE=spilo staging_up
 init_site
 unwrap
@@ -22,13 +14,12 @@ says 'app-01, which lacks /'
 read -ra missing < <(sed -En 's/,//g; s/.*which lacks ([^;]+);.*/\1/p' "$work/out")
 expect 0 site deploy --yes
 run_doctor
-says '^warning \[archive-list-only\].*remove list-only, and run `ordeal deploy'
+says '^warning \[archive-list-only\].*remove list-only, and run `ordeal undeploy.*`ordeal deploy'
 
 copy_to_client "${missing[@]}"
 staging runner sed -i '/^  list-only:/d' site/topology.yaml
+expect 0 site undeploy --yes
 expect 0 site deploy --yes
-says 'Runs are refused until /var/lib/ordeal/policy.yaml has the key .allow:. with these lines'
-allow_printed_lines
 run_doctor
 says '^Missing for some scenarios: restore-locale$'
 says '^warning \[restore-locale\] on app-01: .*en_US.UTF-8'
