@@ -110,7 +110,10 @@ struct stored_backup {
     const char *list, *listing;
 };
 
-/* `st` reads only the first storage, unless it is given an option that WAL-G 2 lacks. */
+/*
+ * STATUS_NOT_FOUND: it has no usable list. `st` reads only the first storage, unless it is given an
+ * option that WAL-G 2 lacks.
+ */
 static enum status read_backup(const struct backup_files *files, struct arena *arena,
                                struct stored_backup *backup, struct error *err)
 {
@@ -133,9 +136,15 @@ static enum status read_backup(const struct backup_files *files, struct arena *a
         return error_set(err, STATUS_NOT_FOUND,
                          "it has no list of files, because of WALG_WITHOUT_FILES_METADATA");
     path = arena_printf(arena, BACKUPS "%s/files_metadata.json", backup->name);
-    TRY(ask(files, arena, WORDS_OF("st", "cat", path, target), &backup->list, err));
+    if (ask(files, arena, WORDS_OF("st", "cat", path, target), &backup->list, err) != STATUS_OK) {
+        path = arena_printf(arena, BACKUPS "%s/", backup->name);
+        TRY(ask(files, arena, WORDS_OF("st", "ls", path, target), &backup->listing, err));
+        return strstr(backup->listing, "files_metadata.json") != NULL
+                   ? STATUS_FAILED
+                   : error_set(err, STATUS_NOT_FOUND, "its files_metadata.json is missing");
+    }
     if (!wal_g_list_is_usable(backup->list))
-        return error_set(err, STATUS_PROTOCOL, "its list of files is empty or invalid");
+        return error_set(err, STATUS_NOT_FOUND, "its list of files is empty or invalid");
     path = arena_printf(arena, BACKUPS "%s/tar_partitions/", backup->name);
     return ask(files, arena, WORDS_OF("st", "ls", path, target), &backup->listing, err);
 }
@@ -162,10 +171,13 @@ static enum status check_parts(struct backup_files *files, struct stored_backup 
     bool is_newest = backup->name == files->name;
     struct error error = {0};
 
-    if (read_backup(files, is_newest ? files->arena : arena, backup, &error) != STATUS_OK) {
+    enum status status = read_backup(files, is_newest ? files->arena : arena, backup, &error);
+    if (status == STATUS_NOT_FOUND)
         add_unchecked(files, backup->name, error.message);
-        return STATUS_OK;
-    }
+    else if (status != STATUS_OK)
+        files->unread = arena_strdup(files->arena, error.message);
+    if (status != STATUS_OK)
+        return STATUS_OK; /* if the fetch fails as well, its error says more */
     if (is_newest)
         files->list = backup->list;
     else if (!wal_g_list_has_parts(backup->list))
@@ -187,7 +199,7 @@ static enum status check_chain(struct backup_files *files, const char **operands
     files->directory = operands[0];
     files->name = operands[1];
     if (strcmp(files->name, "LATEST") == 0 && name_latest(files, &error) != STATUS_OK) {
-        add_unchecked(files, files->name, error.message);
+        files->unread = arena_strdup(files->arena, error.message);
         return STATUS_OK;
     }
     const char *next = operands[1] = files->name;
@@ -232,6 +244,9 @@ enum status backup_files_check_fetched(const struct backup_files *files, struct 
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_ACTING struct acting acting = {0};
 
+    if (files->unread != NULL)
+        return error_set(err, STATUS_UNREACHABLE, "could not check the files of backup %s: %s",
+                         files->name, files->unread);
     if (files->list == NULL)
         return STATUS_OK;
     TRY(acting_begin(files->session, &acting, err));

@@ -21,6 +21,7 @@ struct backup_files {
     const char *directory;  /* into which it is fetched */
     struct texts unchecked; /* sentences; `items` is never NULL */
     const char *list;       /* the text of WAL-G's list of files, or NULL */
+    const char *unread;     /* why the storage did not answer, or NULL */
 };
 
 /* `argv` is the command that fetches the backup. */

@@ -119,8 +119,12 @@ static enum status try_restore(struct engine *engine, struct error *err)
         return error_set(err, STATUS_FAILED, "%s has not archived its WAL", primary->node->name);
     TRY(ask_trial(engine, primary->node, last, &reply, err));
     TRY(require_position(reply, primary, err));
-    if (reply->unchecked.count > 0)
-        return error_set(err, STATUS_FAILED, "%s", reply->unchecked.items[0]);
+    if (reply->unchecked.count > 0) {
+        error_set(err, STATUS_FAILED, "%s", reply->unchecked.items[0]);
+        error_hint(err, "Before the last erase, backups need their list of files, and every "
+                        "database except template0 must allow connections.");
+        return STATUS_FAILED;
+    }
     journal_note(engine->journal, "%s has restored the latest backup and the WAL through %s",
                  primary->node->name, last);
     JOURNAL(engine->journal, restore_trial, .node = primary->node->name, .passed = true);

@@ -25,6 +25,9 @@ START_TEST(a_backup_passes_only_with_all_its_files)
     site_archive_and_stop();
     SUCCEEDS(site_restore(false, &result));
     ck_assert(json_equal(json_object_get(result, "unchecked"), json_own(site.arena, json_array())));
+    site_shell("chmod 0 archive/base*/*/files_metadata.json");
+    ck_assert_int_eq(site_restore(false, NULL), STATUS_UNREACHABLE);
+    site_shell("chmod 644 archive/base*/*/files_metadata.json");
     site_shell(TEXT("part=$(echo archive/base*/*/tar*/part_001*); mkdir all; lz4 -dc $part | tar "
                     "-xC all; rm all/%s; chmod 700 all; tar -cC all . | lz4 >$part",
                     file));
