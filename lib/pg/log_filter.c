@@ -288,12 +288,19 @@ static enum writer omit(struct log_filter *filter, struct buffer *output)
     return WROTE_OMITTED;
 }
 
+/* "INFO: ", or a level after a time, a bracket or the start of a JSON object. */
 static bool has_level(const char *text)
 {
+    bool has_prefix = log_line_begins(text, WORDS("#-#-#", "#/#/#", "#:#:#", "[", "{\""));
+
     for (const char *const *level = WORDS("INFO", "WARNING", "ERROR", "CRITICAL"); *level != NULL;
-         level++)
-        if (memmem(text, strnlen(text, LEVEL_WITHIN), *level, strlen(*level)) != NULL)
+         level++) {
+        const char *at = memmem(text, strnlen(text, LEVEL_WITHIN), *level, strlen(*level));
+
+        if (at == text ? starts(at + strlen(*level), ": ")
+                       : at != NULL && has_prefix && strchr(":]\" ", at[strlen(*level)]) != NULL)
             return true;
+    }
     return false;
 }
 

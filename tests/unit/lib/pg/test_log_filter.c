@@ -252,7 +252,8 @@ END_TEST
 
 START_TEST(a_manager_may_have_any_log_format)
 {
-    static const char log[] = "[INFO] pg_controldata:\n  TimeLineID: 2\n  Plan: 8 total in x\nx\n";
+    static const char log[] = "[INFO] pg_controldata:\n  TimeLineID: 2\n  Plan: 8 total in x\nx\n"
+                              "ERROR bad row x\nrow x has INFO: y\n";
     OWNED_BUFFER struct buffer output =
         filtered_by((struct log_filter){.of_manager = true}, log, strlen(log));
 
