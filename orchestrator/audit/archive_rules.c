@@ -179,7 +179,8 @@ const struct audit_rule archive_rules[] = {
      .risk = RISK_DATA,
      .preflight = true,
      .why = "If this cluster is a copy that kept the original's archive, a run writes there.",
-     .fix = "Let `ordeal init` write a new topology, and copy its archive section. With another "
+     .fix = "Let `ordeal init` write a new topology, and copy its archive section; if that is "
+            "commented out, complete it. With another "
             "archiver than WAL-G or pgBackRest, check yourself that the archive is this cluster's.",
      .check = no_section,
      .applies = lacks_section},

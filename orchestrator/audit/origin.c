@@ -259,13 +259,14 @@ const char *origin_backup_problem(const struct ha_member *primary, struct values
         return NULL;
     if (system != NULL && strtoull(system, NULL, 10) != identifier_of(primary))
         return "has another system identifier, as from before an upgrade";
+    uint64_t start = reach_of(&(struct decision){.primary = primary}, &file);
     if (timeline == 0 || timeline == primary->timeline)
-        return NULL;
+        return start > primary->lsn ? "begins beyond the primary's position" : NULL;
     if (timeline < primary->timeline && primary->server.history.count == 0)
         return NULL; /* its history file is missing */
     EACH (ancestor, primary->server.history)
-        if (ancestor->timeline == timeline &&
-            reach_of(&(struct decision){.primary = primary}, &file) < ancestor->lsn)
+        if (ancestor->timeline == timeline && start < ancestor->lsn &&
+            (uint64_t) values_int(backup, "end_lsn").value <= ancestor->lsn)
             return NULL;
     return "lies outside the primary's timeline history";
 }

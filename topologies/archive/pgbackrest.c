@@ -8,6 +8,7 @@
 
 #include "lib/data/json.h"
 #include "lib/pg/backup_mark.h"
+#include "lib/pg/pg.h"
 #include "lib/schema/schema.h"
 
 #define CALL "{program} --config={config} {includes} --stanza={stanza} "
@@ -87,13 +88,14 @@ static json_t *read_backup(const json_t *stanza, const json_t *one)
         find_database(stanza, repository_of(named), json_number(named, "id", 0));
     long long system = json_number(database, "system-id", 0);
 
-    return json_pack("{s:s, s:I, s:s, s:o*, s:b, s:b}", "name", json_text(one, "label", "?"),
-                     "ended_s",
-                     (json_int_t) json_number(json_object_get(one, "timestamp"), "stop", 0),
-                     "first", json_text(json_object_get(one, "archive"), "start", ""), "system",
-                     system != 0 ? json_sprintf("%lld", system) : NULL, "marked",
-                     json_object_get(json_object_get(one, "annotation"), BACKUP_MARK) != NULL,
-                     "former", database != find_database(stanza, repository_of(named), 0));
+    return json_pack(
+        "{s:s, s:I, s:s, s:o*, s:b, s:b, s:I}", "name", json_text(one, "label", "?"), "ended_s",
+        (json_int_t) json_number(json_object_get(one, "timestamp"), "stop", 0), "first",
+        json_text(json_object_get(one, "archive"), "start", ""), "system",
+        system != 0 ? json_sprintf("%lld", system) : NULL, "marked",
+        json_object_get(json_object_get(one, "annotation"), BACKUP_MARK) != NULL, "former",
+        database != find_database(stanza, repository_of(named), 0), "end_lsn",
+        (json_int_t) pg_lsn_parse(json_text(json_object_get(one, "lsn"), "stop", "0/0")));
 }
 
 /* One with an error has pages whose checksums were wrong. */

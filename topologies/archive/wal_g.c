@@ -148,6 +148,8 @@ static enum status read_metadata(const struct archive_use *use, const struct arc
         json_object_set_new(entry, "system", json_sprintf("%llu", system));
     json_object_set_new(entry, "version",
                         json_integer((json_int_t) (number_after(text, "\"PgVersion\":") / 10000)));
+    json_object_set_new(entry, "end_lsn",
+                        json_integer((json_int_t) number_after(text, "\"FinishLSN\":")));
     if (timestamp_parse(json_text(sentinel, "FinishTime", ""), &ended_s) && ended_s > 0)
         json_object_set_new(entry, "ended_s", json_integer(ended_s));
     if (json_object_get(json_object_get(sentinel, "UserData"), BACKUP_MARK) != NULL)

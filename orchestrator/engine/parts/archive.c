@@ -277,11 +277,12 @@ static bool is_among(const json_t *backups, const char *name)
  * begin after the recovery target, and an earlier one would hide that this one was lost.
  */
 static enum status keep_name(struct engine *engine, const struct archiver *archiver,
-                             const json_t *earlier, struct error *err)
+                             struct ha_member primary, const json_t *earlier, struct error *err)
 {
     OWNED_JSON json_t *backups = json_array();
 
-    TRY(ask_backups(engine, archiver, backups, err));
+    primary.lsn = UINT64_MAX; /* it was read before the backup began */
+    TRY(ask_own_backups(engine, &primary, backups, err));
     const char *name = backup_text(backups, 1, "name");
     if (name == NULL || is_among(earlier, name))
         return error_set(err, STATUS_FAILED,
@@ -319,9 +320,9 @@ static enum status take_backup(struct engine *engine, const struct archiver *arc
     archive_of(engine)->shared =
         (struct shared_backup){.lsn = primary->lsn, .timeline = primary->timeline};
     if (restore_has(engine, "from", "own"))
-        return keep_name(engine, archiver, earlier, err);
+        return keep_name(engine, archiver, *primary, earlier, err);
     if (engine->options->backup != NULL &&
-        keep_name(engine, archiver, earlier, &unnamed) != STATUS_OK)
+        keep_name(engine, archiver, *primary, earlier, &unnamed) != STATUS_OK)
         engine_routine_note(engine, "%s", unnamed.message);
     return STATUS_OK;
 }

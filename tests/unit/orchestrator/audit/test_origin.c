@@ -215,6 +215,11 @@ START_TEST(a_backup_counts_by_its_identifier_and_timeline)
     ck_assert(counts("", NULL));
     ck_assert(!counts(WAL(3, 15), "8"));
     ck_assert(!counts(WAL(1, 11), NULL));
+    ck_assert(!counts(WAL(3, F0), NULL));
+    json_t *spanning =
+        json_pack("{s:s, s:s, s:i}", "name", "b", "first", WAL(1, 10), "end_lsn", 0x12000000);
+    ck_assert_ptr_nonnull(origin_backup_problem(members, (struct values){spanning}));
+    json_decref(spanning);
     ck_assert(!counts(WAL(2, 05), NULL));
     members[0].server.history.count = 0;
     ck_assert(counts(WAL(2, 05), NULL));
