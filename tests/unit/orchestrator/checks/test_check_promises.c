@@ -123,7 +123,7 @@ START_TEST(quorum_fails_without_a_loss)
                      "n1 acknowledged %lld commits without the quorum (synchronous_standby_names = "
                      "'') between -4.4 s and -2.4 s from the first fault",
                      (long long) commits));
-    has(judged.result.text, "synchronous_mode_strict");
+    has(judged.result.text, "synchronous_standby_names must never be empty");
     judged_free(&judged);
 }
 END_TEST
@@ -232,7 +232,7 @@ START_TEST(asynchronous_replication_is_named_as_the_cause)
         lose(run, 5);
         struct judged judged = judge(run, VERDICT_FAIL);
         has(judged.result.text, "asynchronous replication: 5 of them");
-        has(judged.result.text, "synchronous_mode_strict");
+        has(judged.result.text, "synchronous_standby_names must never be empty");
         judged_free(&judged);
     }
 }

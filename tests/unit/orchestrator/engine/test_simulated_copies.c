@@ -82,6 +82,15 @@ static void break_archive(void *unused)
     sim.unrestorable = true;
 }
 
+START_TEST(an_archive_that_breaks_after_the_trial_costs_no_data)
+{
+    sim_prepare(WITH_ARCHIVE, ERASE_ALL);
+    SIM_RULE(.method = "fault.inject", .then = break_archive);
+    ASSERT_RUN(EXIT_NOT_RECOVERED, "n2 holds the last copy");
+    ck_assert(!was_replaced(model_at("n2")));
+}
+END_TEST
+
 static void erase_n1_and_n2(void *unused)
 {
     (void) unused;
@@ -92,10 +101,6 @@ static void erase_n1_and_n2(void *unused)
 /* The other copies go while the fault is on its way, when the engine can no longer refuse it. */
 START_TEST(losing_the_last_copy_breaks_the_invariant)
 {
-    sim_prepare(WITH_ARCHIVE, ERASE_ALL);
-    SIM_RULE(.method = "fault.inject", .then = break_archive);
-    assert_loses_last_copy();
-
     sim_prepare("", CUT_N3);
     sim.power_erases = true;
     SIM_RULE(.method = "fault.inject", .then = erase_n1_and_n2);
@@ -103,6 +108,7 @@ START_TEST(losing_the_last_copy_breaks_the_invariant)
 }
 END_TEST
 
-TEST_MAIN("simulated copies", 60, NULL, sim_remove, an_erased_member_is_rebuilt,
+TEST_MAIN("simulated copies", 60, NULL, sim_remove,
+          an_archive_that_breaks_after_the_trial_costs_no_data, an_erased_member_is_rebuilt,
           a_power_loss_costs_a_copy_only_if_the_driver_erases, the_archive_is_a_copy,
           an_unrestorable_archive_fails_its_check, losing_the_last_copy_breaks_the_invariant)
