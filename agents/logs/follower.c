@@ -96,11 +96,11 @@ static void take(void *argument, struct log_part part)
     struct copy *copy = argument;
     json_t *parts = json_object_get(copy->mark, "parts");
     int64_t copied = json_number(copy->mark, "copied", 0), length = part.to - part.from;
+    off_t offset = part.from;
 
-    copy->failed =
-        copy->failed || copied + length > COPY_BYTES || json_array_size(parts) >= PARTS_MAX ||
-        lseek(copy->fd, copied, SEEK_SET) < 0 ||
-        (length > 0 && sendfile(copy->fd, part.fd, &(off_t){part.from}, (size_t) length) != length);
+    copy->failed = copy->failed || copied + length > COPY_BYTES ||
+                   json_array_size(parts) >= PARTS_MAX || lseek(copy->fd, copied, SEEK_SET) < 0 ||
+                   (length > 0 && sendfile(copy->fd, part.fd, &offset, (size_t) length) != length);
     list_part(parts, part);
     json_object_set_new(copy->mark, "copied", json_integer(copied + length));
     copy->unsaved = true;

@@ -297,8 +297,10 @@ static bool has_level(const char *text)
          level++) {
         const char *at = memmem(text, strnlen(text, LEVEL_WITHIN), *level, strlen(*level));
 
-        if (at == text ? starts(at + strlen(*level), ": ")
-                       : at != NULL && has_prefix && strchr(":]\" ", at[strlen(*level)]) != NULL)
+        if (at == NULL)
+            continue;
+        const char *after = at + strlen(*level);
+        if (at == text ? starts(after, ": ") : has_prefix && strchr(":]\" ", *after) != NULL)
             return true;
     }
     return false;

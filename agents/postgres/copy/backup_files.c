@@ -204,7 +204,7 @@ static enum status check_chain(struct backup_files *files, const char **operands
     }
     const char *next = operands[1] = files->name;
     for (int i = 0; next != NULL; i++) {
-        struct stored_backup backup = {.name = next};
+        struct stored_backup backup = {.name = next, .listing = ""};
 
         if (i > DELTAS_MAX)
             return error_set(err, STATUS_UNSUPPORTED, "backup %s is based on more than %d others",

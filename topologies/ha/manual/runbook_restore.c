@@ -263,7 +263,7 @@ enum status runbook_start_from(struct runbook *runbook, const struct ha_state *s
     const struct ha_member *kept = ha_kept_member(state);
     const struct repair_step step = {
         .runbook = runbook, .node = node, .deadline_ns = deadline_in_ms(START_FROM_MS)};
-    struct ha_state now;
+    struct ha_state now = {0};
 
     if (kept != NULL && kept->node != node)
         return error_set(err, STATUS_REFUSED, "the kept member is %s, not %s", kept->node->name,
