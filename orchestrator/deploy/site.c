@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "lib/base/utf8.h"
+#include "topologies/node_mark.h"
 
 static void close_remote(void *remote)
 {
@@ -20,10 +21,14 @@ enum status site_open(struct arena *arena, const struct topology *topology, stru
     struct site *site = arena_alloc(arena, sizeof *site);
     struct remote_login *logins = arena_array(arena, topology->node_count, sizeof *logins);
     struct ssh_client *client;
-    enum status status = ssh_client_new(arena, &topology->ssh, &client, err);
 
-    if (status != STATUS_OK)
-        return status;
+    if (topology->database.data != NULL && strstr(topology->database.data, NODE_MARK) != NULL) {
+        error_set(err, STATUS_REFUSED,
+                  "deploy and undeploy do not support " NODE_MARK " in database.data");
+        error_hint(err, "Set up such a cluster by hand; see docs/how-to/set-up-by-hand.md.");
+        return STATUS_REFUSED;
+    }
+    TRY(ssh_client_new(arena, &topology->ssh, &client, err));
     *site = (struct site){.arena = arena, .topology = topology, .count = topology->node_count};
     site->hosts = arena_array(arena, site->count, sizeof *site->hosts);
     fprintf(stderr, "inspecting %zu hosts\n", site->count);

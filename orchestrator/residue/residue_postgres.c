@@ -11,6 +11,7 @@
 #include "lib/pg/setting_value.h"
 #include "lib/pg/slot_name.h"
 #include "orchestrator/residue/residue_class.h"
+#include "topologies/node_mark.h"
 
 /* psql as the superuser with one or two statements. `database` NULL: the superuser's own. */
 static const char *residue_psql(const struct residue_item *item, const char *database,
@@ -201,6 +202,8 @@ static const char *setting_remedy(const struct residue_item *item)
         return arena_printf(item->arena, "%s && %s",
                             quote_shell_words(item->arena, topology->database.stop),
                             quote_shell_words(item->arena, topology->database.start));
+    if (item->question->node != NULL)
+        topology = topology_on(item->arena, topology, item->question->node->name);
     return arena_printf(item->arena, "runuser -u $(stat -c %%U %s) -- %s/pg_ctl -D %s restart",
                         quote_shell(item->arena, topology->database.data),
                         quote_shell(item->arena, topology->database.bin),

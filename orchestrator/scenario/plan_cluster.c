@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* The cluster that a plan is about: who is what, and who would do what to it. */
+#include <string.h>
+
 #include "orchestrator/scenario/plan.h"
 #include "topologies/ha/role_text.h"
+#include "topologies/node_mark.h"
 
 static const char *role_of(const struct topology_node *node, const struct ha_state *state)
 {
@@ -21,7 +24,9 @@ static void write_service(const struct topology *topology, struct buffer *text)
 {
     if (topology->database.start == NULL) {
         buffer_printf(text, "  service  pg_ctl of %s, as the owner of %s\n", topology->database.bin,
-                      topology->database.data);
+                      strstr(topology->database.data, NODE_MARK) != NULL
+                          ? "each node's data directory"
+                          : topology->database.data);
         return;
     }
     buffer_puts(text, "  service ");

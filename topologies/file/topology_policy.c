@@ -6,6 +6,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "topologies/archive/requests.h"
+#include "topologies/node_mark.h"
 
 /* Takes `params`. */
 static void add(json_t *list, const char *method, json_t *params)
@@ -99,7 +100,7 @@ const json_t *topology_unlisted(struct arena *arena, const struct topology *topo
 
     add(needed, "session.open", topology_session(topology, node, "", 0));
     if (is_member && !topology->archive.list_only)
-        add_for_member(arena, needed, topology);
+        add_for_member(arena, needed, topology_on(arena, topology, node->name));
     if (is_reader)
         add_for_reader(arena, needed, topology);
     /* A new list gets these entries. Those of earlier releases lack some, and a run can do without.

@@ -7,6 +7,7 @@
 #include "lib/rpc/rpc.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/ha/ha.h"
+#include "topologies/node_mark.h"
 #include "topologies/topology.h"
 
 static struct opened_node describe_node(struct arena *arena, const struct topology_node *node)
@@ -135,7 +136,8 @@ json_t *topology_session(const struct topology *topology, const struct topology_
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *logs = json_pack("{s:s*, s:s*}", "postgresql", topology->logs.postgresql,
                                         "patroni", topology->logs.patroni);
-    const struct opened_database database = describe_database(arena, topology);
+    const struct topology *local = topology_on(arena, topology, node->name);
+    const struct opened_database database = describe_database(arena, local);
     const struct opened_ha ha = describe_ha(arena, topology, node);
     const struct opened_power power = {.off = texts_of_argv(topology->power.off),
                                        .cut = texts_of_argv(topology->power.cut),
@@ -150,7 +152,7 @@ json_t *topology_session(const struct topology *topology, const struct topology_
         /* only the power agent gets the commands that switch nodes off */
         .power = (node->roles & ROLE_POWER) != 0 && topology->power.off != NULL ? &power : NULL,
         .endpoint = describe_endpoint(arena, topology),
-        .archive = describe_archive(arena, topology),
+        .archive = describe_archive(arena, local),
         .ha = &ha,
         .logs = {logs}};
 

@@ -18,6 +18,7 @@
 #include "orchestrator/scenario/data_risk.h"
 #include "topologies/archive/backup_list.h"
 #include "topologies/archive/requests.h"
+#include "topologies/node_mark.h"
 
 enum { LIST_MS = 30000, BACKLOG_MS = 10000, CLEAN_MS = 20000 };
 enum { RESTORE_END_MS = 10000 /* to stop the restored server */ };
@@ -296,8 +297,8 @@ static enum status take_backup(struct engine *engine, const struct archiver *arc
                                const struct ha_member *primary, const json_t *earlier,
                                int64_t *ret_took_ms, struct error *err)
 {
-    const struct archive_use use = archiver_use(engine->topology);
     const char *node = primary->node->name;
+    const struct archive_use use = archiver_use(topology_on(engine->arena, engine->topology, node));
     int64_t within_ms = engine->topology->archive.backup_ms;
     const struct texts argv = texts_of_json(engine->arena, archiver_argv(archiver->backup, &use));
     const struct archive_backup_reply *reply = NULL;

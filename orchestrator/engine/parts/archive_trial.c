@@ -11,6 +11,7 @@
 #include "orchestrator/record/record.h"
 #include "orchestrator/scenario/data_risk.h"
 #include "topologies/archive/requests.h"
+#include "topologies/node_mark.h"
 
 enum { MIB = 1024 * 1024 };
 
@@ -48,7 +49,7 @@ static enum status ask_trial(struct engine *engine, const struct topology_node *
                              struct error *err)
 {
     struct arena *arena = engine->arena;
-    const struct topology *topology = engine->topology;
+    const struct topology *topology = topology_on(arena, engine->topology, node->name);
     const struct archive_use own = archiver_use(topology), use = archiver_latest(own.archiver, own);
     const struct job_limits limits =
         engine_job_limits(engine, ARCHIVE_STALL_MS, topology->archive.restore_ms);

@@ -159,7 +159,7 @@ static enum status do_rebuild(const struct repair_step *step, struct error *err)
         patient->last != REPAIR_REBUILD) {
         ha_report_text(runbook->ha, HA_EVENT_OF(restore, step->node->name),
                        "rebuilding from the latest backup in the archive");
-        argv = runbook_fetch(runbook);
+        argv = runbook_fetch(runbook, step->node);
     }
     return copy_from_primary(step,
                              REQUEST_OF(postgres_rebuild, .run = runbook_run(runbook),

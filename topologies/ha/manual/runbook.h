@@ -183,7 +183,7 @@ MUST_CHECK enum status runbook_act(struct runbook *runbook, const struct ha_stat
 /* Every member answers, and only a kept one may have a data directory. */
 bool runbook_all_is_lost(const struct runbook *runbook, const struct ha_state *state);
 /* Argv of the archiver: the last backup into the data folder of a node. */
-struct texts runbook_fetch(const struct runbook *runbook);
+struct texts runbook_fetch(const struct runbook *runbook, const struct topology_node *node);
 /*
  * Restores the archive if no member has data, apart from a kept one. While ha.kept.node is set
  * afterward, nothing else may be repaired; an error then says why that member stays kept.

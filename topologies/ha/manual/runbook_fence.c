@@ -12,13 +12,9 @@
 #include "lib/os/process.h"
 #include "lib/os/program_output.h"
 #include "topologies/ha/manual/runbook.h"
+#include "topologies/node_mark.h"
 
-enum {
-    FENCE_TIMEOUT_MS = 5000,
-    POWER_TIMEOUT_MS = 20000,
-    SCRIPT_TIMEOUT_MS = 20000,
-    ARGUMENT_MAXIMUM = 4096
-};
+enum { FENCE_TIMEOUT_MS = 5000, POWER_TIMEOUT_MS = 20000, SCRIPT_TIMEOUT_MS = 20000 };
 
 /* ---- control ---- */
 
@@ -62,42 +58,14 @@ static enum status fence_by_power(struct runbook *runbook, const struct topology
 
 /* ---- script ---- */
 
-/* One argument with every "{node}" replaced. */
-static enum status fill_argument(struct arena *arena, const char *text, const char *node,
-                                 const char **ret_argument, struct error *err)
+static const char **fill_arguments(struct arena *arena, const char *const *script, const char *node)
 {
-    static const char mark[] = "{node}";
-    OWNED_BUFFER struct buffer argument = BUFFER(ARGUMENT_MAXIMUM);
-    const char *next;
-
-    while ((next = strstr(text, mark)) != NULL) {
-        buffer_append(&argument, text, (size_t) (next - text));
-        buffer_puts(&argument, node);
-        text = next + sizeof mark - 1;
-    }
-    buffer_puts(&argument, text);
-    if (argument.overflow)
-        return error_set(err, STATUS_INVALID, "an argument of fence-script is longer than %d bytes",
-                         ARGUMENT_MAXIMUM);
-    *ret_argument = arena_strdup(arena, buffer_text(&argument));
-    return STATUS_OK;
-}
-
-static enum status fill_arguments(struct arena *arena, const char *const *script, const char *node,
-                                  const char ***ret_argv, struct error *err)
-{
-    size_t count = 0;
-
-    while (script[count] != NULL)
-        count++;
+    size_t count = texts_of_argv(script).count;
     const char **argv = arena_array(arena, count + 1, sizeof *argv);
-    for (size_t i = 0; i < count; i++) {
-        enum status status = fill_argument(arena, script[i], node, &argv[i], err);
-        if (status != STATUS_OK)
-            return status;
-    }
-    *ret_argv = argv;
-    return STATUS_OK;
+
+    for (size_t i = 0; i < count; i++)
+        argv[i] = node_mark_expand(arena, script[i], node);
+    return argv;
 }
 
 static void set_flag(void *argument, short events)
@@ -144,13 +112,12 @@ static enum status fence_by_script(struct runbook *runbook, const struct topolog
     OWNED_ARENA struct arena *arena = arena_new();
     struct process child = {.pidfd = -1};
     OWNED_FD int output = -1;
-    const char **argv;
 
     if (script == NULL || script[0] == NULL)
         return error_set(err, STATUS_INVALID, "the topology has no fence-script");
-    enum status status = fill_arguments(arena, script, node->name, &argv, err);
-    if (status == STATUS_OK)
-        status = program_start_captured(&(struct process_spec){.argv = argv}, &child, &output, err);
+    const char **argv = fill_arguments(arena, script, node->name);
+    enum status status =
+        program_start_captured(&(struct process_spec){.argv = argv}, &child, &output, err);
     if (status != STATUS_OK)
         return status;
     status = await_script(runbook, argv, &child, err);

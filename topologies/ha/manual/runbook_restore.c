@@ -14,6 +14,7 @@
 #include "lib/base/owned.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/ha/manual/repair_steps.h"
+#include "topologies/node_mark.h"
 
 enum { LOOK_MS = 200, START_FROM_MS = 120000 };
 
@@ -43,18 +44,20 @@ static enum status accept_folder(struct runbook *runbook, struct error *err)
     return status;
 }
 
-struct texts runbook_fetch(const struct runbook *runbook)
+struct texts runbook_fetch(const struct runbook *runbook, const struct topology_node *node)
 {
-    const struct topology *topology = runbook->ha->topology;
+    const struct topology *topology =
+        topology_on(runbook->arena, runbook->ha->topology, node->name);
     const struct archiver *archiver = archiver_find(topology->archive.tool);
     const struct archive_use use = archiver_latest(archiver, archiver_use(topology));
 
     return texts_of_json(runbook->arena, archiver_argv(archiver->fetch, &use));
 }
 
-static const char *restore_command(const struct runbook *runbook)
+static const char *restore_command(const struct runbook *runbook, const struct topology_node *node)
 {
-    const struct archive_use use = archiver_use(runbook->ha->topology);
+    const struct archive_use use =
+        archiver_use(topology_on(runbook->arena, runbook->ha->topology, node->name));
 
     return archiver_command(runbook->arena, use.archiver->restore_command, &use);
 }
@@ -73,8 +76,8 @@ static enum status fetch(const struct repair_step *step, struct error *err)
 
     TRY(repair_call_copy(step,
                          REQUEST_OF(postgres_restore, .run = runbook_run(runbook),
-                                    .argv = runbook_fetch(runbook),
-                                    .restore_command = restore_command(runbook)),
+                                    .argv = runbook_fetch(runbook, step->node),
+                                    .restore_command = restore_command(runbook, step->node)),
                          &reply, err));
     if (runbook->ha->kept.node == NULL)
         return accept_folder(runbook, err);
@@ -252,7 +255,7 @@ static enum status promote_kept(const struct repair_step *step, const struct ha_
         step,
         REQUEST_OF(postgres_promote_kept, .run = runbook_run(runbook),
                    .timeline = MAX(kept->server.kept_timeline.value, (int64_t) kept->timeline),
-                   .restore_command = restore_command(runbook)),
+                   .restore_command = restore_command(runbook, step->node)),
         NULL, err);
 }
 
