@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/fault.h"
 
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -211,7 +212,11 @@ enum status fault_call_supported(const struct fault *fault, const struct fault_c
 
     if (fault->supported == NULL)
         return STATUS_OK;
-    return fault->supported(with_arena(arena, context), read_params(arena, fault, params), err);
+    enum status status =
+        fault->supported(with_arena(arena, context), read_params(arena, fault, params), err);
+    if (status == STATUS_UNSUPPORTED && err != NULL && err->errnum == EPERM) /* needs_root() */
+        error_context(err, "%s", fault->name);
+    return status;
 }
 
 enum status fault_call_touches(const struct fault *fault, const struct fault_context *context,

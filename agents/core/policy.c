@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "faults/allow_list.h"
 #include "lib/base/owned.h"
@@ -16,16 +17,22 @@
 
 /* --- the file -------------------------------------------------------------------------------- */
 
-/* Who may write it may allow himself everything. */
+/* A user who can write the file can allow everything, so only root and the agent's user may. */
 static enum status check_owner(const char *path, const struct stat *info, struct error *err)
 {
-    if (S_ISREG(info->st_mode) && info->st_uid == 0 && (info->st_mode & 022) == 0)
+    bool trusted = info->st_uid == 0 || info->st_uid == geteuid();
+
+    if (S_ISREG(info->st_mode) && trusted && (info->st_mode & 022) == 0)
         return STATUS_OK;
     if (!S_ISREG(info->st_mode))
         return error_set(err, STATUS_REFUSED, "%s is not a regular file", path);
-    error_set(err, STATUS_REFUSED, "%s is writable by users other than root (owner %u, mode %03o)",
-              path, (unsigned) info->st_uid, (unsigned) info->st_mode & 0777);
-    error_hint(err, "chown root %s && chmod go-w %s", path, path);
+    error_set(err, STATUS_REFUSED, "%s is writable by users other than %s (owner %u, mode %03o)",
+              path, geteuid() == 0 ? "root" : "the agent's", (unsigned) info->st_uid,
+              (unsigned) info->st_mode & 0777);
+    if (geteuid() != 0 && trusted)
+        error_hint(err, "chmod go-w %s", path);
+    else
+        error_hint(err, "chown root %s && chmod go-w %s", path, path);
     return STATUS_REFUSED;
 }
 

@@ -95,22 +95,27 @@ static enum status section_open_records(const struct method_call *call, json_t *
 static const struct {
     const char *name;
     fingerprint_section *read;
+    bool needs_root; /* to change it, so an ordinary user's agent has left nothing there */
 } sections[] = {
-    {"boot id", section_boot_id},
-    {"processes", fingerprint_processes},
-    {"mounts and loop devices", fingerprint_mounts},
-    {"volumes", fingerprint_volumes},
-    {"swap areas", fingerprint_swaps},
-    {"nft", fingerprint_nft},
-    {"iptables", fingerprint_iptables},
-    {"tc", fingerprint_tc},
-    {"cgroups", fingerprint_cgroups},
-    {"sysctls", fingerprint_sysctls},
-    {"files", fingerprint_files},
-    {"open records", section_open_records},
-    {"PostgreSQL", fingerprint_postgres},
-    {"HA manager", fingerprint_manager},
+    {"boot id", section_boot_id, false},
+    {"processes", fingerprint_processes, false},
+    {"mounts and loop devices", fingerprint_mounts, true},
+    {"volumes", fingerprint_volumes, false},
+    {"swap areas", fingerprint_swaps, true},
+    {"nft", fingerprint_nft, true},
+    {"iptables", fingerprint_iptables, true},
+    {"tc", fingerprint_tc, true},
+    {"cgroups", fingerprint_cgroups, true},
+    {"sysctls", fingerprint_sysctls, true},
+    {"files", fingerprint_files, false},
+    {"open records", section_open_records, false},
+    {"PostgreSQL", fingerprint_postgres, false},
+    {"HA manager", fingerprint_manager, false},
 };
+
+/* A reply must have these, even if their sections were not read. */
+static const char *const required_keys[] = {"mounts", "loops",         "swaps",     "cgroups",
+                                            "frozen", "cgroup_limits", "cgroup_io", "sysctls"};
 
 /* --- the one from before, kept ---------------------------------------------------------------- */
 
@@ -188,8 +193,11 @@ static enum status take(const struct method_call *call, json_t **ret_result, str
     struct kept_fingerprint kept = {0};
 
     for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++)
-        if (sections[i].read(call, result, err) != STATUS_OK)
+        if ((geteuid() == 0 || !sections[i].needs_root) &&
+            sections[i].read(call, result, err) != STATUS_OK)
             return error_context(err, "fingerprint: %s", sections[i].name);
+    for (size_t i = 0; i < sizeof required_keys / sizeof required_keys[0]; i++)
+        fingerprint_of(result, required_keys[i]);
     if (request->keep)
         TRY(keep(call, result, err));
     if (request->kept) {

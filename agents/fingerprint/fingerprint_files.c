@@ -101,8 +101,10 @@ enum status fingerprint_files(const struct method_call *call, json_t *fingerprin
         return STATUS_OK;
     if (session->is_database)
         add_database_folders(arena, session, files);
-    /* a power agent may share its machine with others' agents and labs */
-    for (size_t i = 0; session->power_on == NULL && i < sizeof shared / sizeof shared[0]; i++)
+    /* A power agent, or an ordinary user's, may share its machine with other agents and labs. */
+    if (session->power_on != NULL || geteuid() != 0)
+        return STATUS_OK;
+    for (size_t i = 0; i < sizeof shared / sizeof shared[0]; i++)
         add_folder(arena, session, shared[i], is_ours, files);
     return STATUS_OK;
 }

@@ -2,6 +2,7 @@
 /* Processes that stand still, and helpers of ours that nobody waits for any more. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "agents/fingerprint/fingerprint.h"
@@ -75,6 +76,16 @@ static void look_at(pid_t pid, json_t *found)
         add(found, &process, "orphan");
 }
 
+/* An ordinary user's agent shares its host, and signals only the processes of its own server. */
+static bool is_in_reach(const struct session *session, pid_t pid)
+{
+    char directory[PATH_MAX], data[PATH_MAX];
+
+    return geteuid() == 0 ||
+           (session != NULL && session->is_database && proc_link(pid, "cwd", directory) &&
+            realpath(session->database.data, data) != NULL && strcmp(directory, data) == 0);
+}
+
 /*
  * A node that serves a database may hold it in a container, whose processes it sees. A node that
  * does not leaves the processes of other PID namespaces to their own agents.
@@ -89,7 +100,7 @@ enum status fingerprint_processes(const struct method_call *call, json_t *finger
     if (proc == NULL)
         return error_system(err, "could not open /proc");
     for (pid_t pid; (pid = proc_next(proc)) != 0;)
-        if (!own_only || same_link(pid, "ns/pid"))
+        if ((!own_only || same_link(pid, "ns/pid")) && is_in_reach(call->session, pid))
             look_at(pid, found);
     return STATUS_OK;
 }

@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 
 #include "agents/userload/pgbench.h"
+#include "faults/common/needs.h"
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
@@ -210,6 +211,7 @@ enum status launch_prepare(struct launch *launch, const char *state_folder, stru
     TRY(load_spec_allowed(launch->spec, &policy, err));
     if (launch->spec->password_file != NULL)
         TRY(check_password_file(launch, &policy, state_folder, err));
+    TRY(needs_root(err));
     TRY(find_account(launch, &policy, err));
     TRY(find_login(launch, err));
     TRY(isolate(launch, err));

@@ -162,7 +162,7 @@ enum status burden_record(const struct fault_context *context, enum burden_scope
     const char *group = NULL;
     struct process_id landmark = {0};
 
-    if (pg_url_inherited() != NULL)
+    if (pg_url_inherited() != NULL || (geteuid() != 0 && scope == BURDEN_NODE))
         return record_without_group(context, ret_burden, err);
     if (scope == BURDEN_SERVER)
         TRY(needs_own_group(arena, context, controller, &group, err));

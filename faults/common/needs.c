@@ -36,6 +36,17 @@ enum status needs_endpoint(const struct fault_context *context, struct error *er
     return STATUS_UNSUPPORTED;
 }
 
+enum status needs_root(struct error *err)
+{
+    if (geteuid() == 0)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED, "it needs root, and the agent runs as an ordinary user");
+    error_hint(err, "Run the agent as root, or use a lab: sudo ordeal lab up");
+    if (err != NULL)
+        err->errnum = EPERM;
+    return STATUS_UNSUPPORTED;
+}
+
 enum status needs_capability(int capability, const char *name, struct error *err)
 {
     OWNED_FILE FILE *file = fopen("/proc/self/status", "re");
@@ -50,6 +61,7 @@ enum status needs_capability(int capability, const char *name, struct error *err
             effective = strtoull(line + sizeof label - 1, NULL, 16);
     if ((effective >> capability & 1) != 0)
         return STATUS_OK;
+    TRY(needs_root(err));
     error_set(err, STATUS_UNSUPPORTED, "this process does not have %s", name);
     error_hint(err, "Run the agent as root, with %s in its bounding set.", name);
     return STATUS_UNSUPPORTED;
@@ -123,6 +135,7 @@ enum status needs_group_of(struct arena *arena, pid_t pid, const char *what, con
 {
     const char *group = "", *agents = "";
 
+    TRY(needs_root(err));
     TRY(cgroup_of_in(arena, controller, pid, &group, err));
     TRY(cgroup_of_in(arena, controller, getpid(), &agents, err));
     if (group[0] == '\0')

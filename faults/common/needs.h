@@ -16,6 +16,7 @@
 MUST_CHECK enum status needs_database(const struct fault_context *context, struct error *err);
 /* The topology has a PostgreSQL, and this node knows where the application reaches it. */
 MUST_CHECK enum status needs_endpoint(const struct fault_context *context, struct error *err);
+MUST_CHECK enum status needs_root(struct error *err);
 /* An effective capability of this process: CAP_KILL, "CAP_KILL". */
 MUST_CHECK enum status needs_capability(int capability, const char *name, struct error *err);
 /* Processes can be signalled through pidfds (kernel 5.3). */

@@ -4,6 +4,8 @@
 #include <linux/capability.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "faults/common/daemons.h"
 #include "faults/common/needs.h"
@@ -344,11 +346,21 @@ enum status process_witness_death(const struct fault_context *context,
     return STATUS_OK;
 }
 
+/* A server runs as the owner of its data directory. */
+static bool is_own_server(const struct fault_context *context)
+{
+    struct stat info;
+
+    return geteuid() != 0 && stat(context->data_directory, &info) == 0 && info.st_uid == geteuid();
+}
+
 enum status process_can_signal(const struct fault_context *context, const char *word,
                                struct error *err)
 {
     TRY(process_word_needs(context, word, err));
     TRY(needs_pidfd(err));
+    if (!process_word_is_daemon(word) && is_own_server(context))
+        return STATUS_OK;
     return needs_capability(CAP_KILL, "CAP_KILL", err);
 }
 

@@ -29,6 +29,7 @@ static enum status supported(const struct fault_context *context, const struct f
     const char *group = NULL;
 
     TRY(needs_database(context, err));
+    TRY(needs_root(err));
     if (!choice_is(params->scope, "server"))
         return STATUS_OK;
     return needs_own_group(arena, context, "cpu", &group, err);

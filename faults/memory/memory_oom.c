@@ -161,6 +161,7 @@ static enum status supported(const struct fault_context *context, const struct f
     int64_t position = 0;
 
     TRY(needs_database(context, err));
+    TRY(needs_root(err));
     TRY(needs_pidfd(err));
     TRY(oom_log_position(&position, err));
     TRY(there_is_one(arena, context, params, &chosen, err));

@@ -267,6 +267,7 @@ static enum status supported(const struct fault_context *context, const struct f
     OWNED_ARENA struct arena *arena = arena_new();
     struct host host;
 
+    TRY(needs_root(err));
     return examine(arena, context, params, &host, err);
 }
 

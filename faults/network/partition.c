@@ -332,8 +332,8 @@ enum status partition_validate(const struct partition_order *order, struct error
 
 enum status partition_needs(struct error *err)
 {
-    TRY(needs_program("nft", "nftables", err));
-    return needs_capability(CAP_NET_ADMIN, "CAP_NET_ADMIN", err);
+    TRY(needs_capability(CAP_NET_ADMIN, "CAP_NET_ADMIN", err));
+    return needs_program("nft", "nftables", err);
 }
 
 enum status partition_check(const struct fault_context *context, const struct partition *partition,

@@ -45,6 +45,7 @@ static enum status supported(const struct fault_context *context, const struct f
     OWNED_FD int trigger = -1;
 
     TRY(needs_database(context, err));
+    TRY(needs_root(err));
     if (choice_is(params->method, "sysrq"))
         return sysrq_open(context->sysrq, &trigger, err);
     return needs_capability(CAP_SYS_BOOT, "CAP_SYS_BOOT", err);

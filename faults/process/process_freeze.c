@@ -48,6 +48,8 @@ static enum status supported(const struct fault_context *context, const struct f
                              struct error *err)
 {
     TRY(process_can_signal(context, params->process, err));
+    if (uses_cgroup(params))
+        TRY(needs_root(err));
     if (uses_cgroup(params) && !cgroup_has("freezer")) {
         error_set(err, STATUS_UNSUPPORTED, "node %s has no cgroup freezer", context->node);
         error_hint(err, "Mount cgroup2 or the freezer hierarchy, or use method: signal.");

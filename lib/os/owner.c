@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "lib/base/embed.h"
 #include "lib/kernel/proc.h"
@@ -25,6 +26,8 @@ const char *owner_of(struct arena *arena, const char *data_directory)
 {
     uid_t uid = uid_of(data_directory);
 
+    if (uid == 0) /* an ordinary user cannot become any other */
+        uid = geteuid();
     if (uid == 0)
         return "postgres";
     const struct passwd *entry = getpwuid(uid);
