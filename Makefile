@@ -4,7 +4,7 @@
 # make install        install missing packages, build, and install into PREFIX; make uninstall removes it
 # make dist           build the tarball in build/dist/, which runs from any directory
 # make deb            build the Debian packages ordeal and ordeal-agent in build/; make lintian checks them
-# make demo           install missing packages, build, run four scenarios on a lab, write the HTML report
+# make demo           install missing packages, build, run some scenarios on a cluster, write the HTML report
 # make docs           build the manual as a site with offline search, in build/site/
 # make unit           build, and run the tests that need no root; installs nothing
 # make check          install missing packages, build, run the fast tests, lint the changed files
@@ -47,6 +47,7 @@ PACKAGES_ORCHESTRATOR := openssh-client
 PACKAGES_LAB := postgresql xfsprogs kmod openssl procps pgbouncer pgbackrest
 PACKAGES_RUN := $(sort $(PACKAGES_LIBRARIES) $(PACKAGES_AGENT) $(PACKAGES_AGENT_OPTIONAL) $(PACKAGES_ORCHESTRATOR) \
 	$(PACKAGES_LAB) util-linux)
+PACKAGES_LOOPBACK := postgresql pgbackrest procps util-linux
 PACKAGES_BUILD := build-essential pkg-config libpq-dev libjansson-dev libyaml-dev libssl-dev \
 	libcurl4-openssl-dev liblz4-dev libzstd-dev libbrotli-dev zlib1g-dev libssh2-1-dev libjs-dygraphs check \
 	libnetfilter-queue-dev libmnl-dev
@@ -297,12 +298,18 @@ deps:
 	@PACKAGES="$(PACKAGES_RUN) $(PACKAGES_BUILD)" tests/install-packages
 	@[ "$(MAKECMDGOALS)" != deps ] || ! command -v go >/dev/null || $(MAKE) --no-print-directory s3
 
+# Where no lab can start, this has the reason, and demo and check use a cluster on loopback instead.
+NO_LAB := $(if $(filter demo check,$(MAKECMDGOALS)),$(shell tests/check-host --reason))
+# With both T= and DEPS=no, the chosen tests run on any host.
+ANY_HOST := $(and $(T),$(filter no,$(DEPS)))
+# tests/as-user needs this.
+REAPER := $(BUILD)/tests/support/tools/reaper
+
 demo:
-	@tests/check-host $@
-	@PACKAGES="$(PACKAGES_RUN) $(PACKAGES_BUILD)" tests/install-packages
+	@PACKAGES="$(if $(NO_LAB),$(PACKAGES_LOOPBACK),$(PACKAGES_RUN)) $(PACKAGES_BUILD)" tests/install-packages
 	@echo "building" >&2
-	@$(MAKE) $(JOBS) --silent --no-print-directory all
-	@tests/demo $(BUILD)
+	@$(MAKE) $(JOBS) --silent --no-print-directory all $(REAPER)
+	@$(if $(NO_LAB),tests/as-user $(BUILD) tests/demo $(BUILD) loopback,tests/demo $(BUILD) lab)
 
 INSTALL_FORMATTER := tests/install-venv $(CLANG_FORMAT_FOLDER) '$(CLANG_FORMAT)'
 
@@ -314,7 +321,7 @@ $(MAKE) $(JOBS) --silent --no-print-directory selected-programs $(ALSO) \
 	{ printf 'FAIL build\n\n0 passed, 1 failed, 0 skipped\n'; exit 1; }; \
 echo "built in $$(($$(date +%s) - since)) s"
 $(if $(COVERAGE),@tests/coverage/reset $(BUILD))
-@$(SELECTION) tests/run $(BUILD) '$(T)'
+@$(SELECTION) $(AS_USER) tests/run $(BUILD) '$(T)'
 endef
 
 unit: private SELECTION := TIER=unit LINT=
@@ -324,8 +331,18 @@ unit:
 check: private SELECTION := $(if $(T),TIER= LINT=,TIER=fast LINT=$(if $(COVERAGE),,changed))
 check-full: private SELECTION := TIER= EXTENT=full LINT=$(if $(T),,all)
 check-full: private ALSO := $(if $(T),,bench-programs)
-check check-full:
-	@$(if $(and $(T),$(filter no,$(DEPS))),,tests/check-host $@)
+
+CHECK_WITHOUT_LAB := $(if $(ANY_HOST)$(COVERAGE),,$(NO_LAB))
+ifneq ($(CHECK_WITHOUT_LAB),)
+check: private SELECTION += NO_LAB='$(NO_LAB)' CI=
+check: private AS_USER = TESTS="$$($(SELECTION) tests/run --list '$(T)')" tests/as-user $(BUILD)
+check: private ALSO := $(REAPER)
+check: deps
+	$(run_tests)
+endif
+
+$(if $(CHECK_WITHOUT_LAB),,check) check-full:
+	@$(if $(ANY_HOST),,tests/check-host 'make $@')
 	@PACKAGES="$(PACKAGES_RUN) $(PACKAGES_BUILD) $(PACKAGES_PATRONI) $(PACKAGES_TEST) $(if $(T),,$(PACKAGES_LINT))" \
 		tests/install-packages
 	@tests/install-venv $(PATRONI_FOLDER) '$(PATRONI)'

@@ -13,4 +13,4 @@ expect 0 env PATH=/nonexistent DEPS=no PACKAGES=postgresql "$BASH" tests/install
 as_nobody() { setpriv --reuid nobody env DEPS= PACKAGES="$1" bash <tests/install-packages; }
 expect 0 as_nobody 'bash awk'
 expect 1 as_nobody 'bash bas awk'
-says 'only root can install them: bas$'
+says "^  sudo env PACKAGES='bas' "

@@ -5,7 +5,7 @@
 # keeps the output of commands in $work.
 set -euo pipefail
 . tests/support/postgres.sh
-. tests/support/reports.sh
+. tests/support/assertions.sh
 ordeal=$1/ordeal
 lab=$2
 labs=/var/lib/ordeal/labs
@@ -32,29 +32,6 @@ skip() {
 
 # Of some scripts `make check` runs a part; `make check-full` runs all of it.
 in_full() { [ "${EXTENT-}" = full ]; }
-
-fail() {
-    echo "FAIL: $*"
-    exit 1
-}
-
-# expect CODE COMMAND...: output goes to $work/out and $work/err
-expect() {
-    local wanted=$1 got=0
-    shift
-    "$@" >"$work/out" 2>"$work/err" || got=$?
-    [ "$wanted" -ne 0 ] || [[ " $* " != *" run "* ]] || count_healthy "$work/out" quiet "$got"
-    ! malformed_events "$work/err" || fail "a malformed event: $*"
-    [ "$got" -eq "$wanted" ] && return
-    cat "$work/err" "$work/out"
-    fail "exit $got, not $wanted: $*"
-}
-
-says() { # PATTERN: in what the last command of expect printed
-    grep -qE "$1" - "$work/err" <<<"$(unwrapped "$work/out")" && return
-    cat "$work/err" "$work/out"
-    fail "not said: $1"
-}
 
 lab_up() {
     expect 0 "$ordeal" lab up --name "$lab" ${POSTGRES_VERSION:+--postgres "$POSTGRES_VERSION"} "$@"
@@ -95,20 +72,6 @@ write_everywhere() { # PRIMARY STANDBY...
 all_have() { # PRIMARY COUNT: so many standbys have all of its WAL, replayed and on the disk
     [ "$(sql "$1" "SELECT count(*) FROM pg_stat_replication
         WHERE least(flush_lsn, replay_lsn) >= pg_current_wal_lsn()")" = "$2" ]
-}
-
-# until SECONDS COMMAND...: wait until it succeeds
-until_ok() {
-    local limit=$1 end=$((SECONDS + $1))
-    shift
-    until "$@" >"$work/until" 2>&1; do
-        [ "$SECONDS" -lt "$end" ] || {
-            cat "$work/until"
-            rm "$work/until"
-            fail "still not after $limit s: $*"
-        }
-        sleep 0.05
-    done
 }
 
 start_postgres() { # NODE: as the HA manager would

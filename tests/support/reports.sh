@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # shellcheck shell=bash
-# Assertions on the reports of a run; sourced by lab.sh.
+# Assertions on the reports of a run; sourced by assertions.sh.
 
 # Prints a summary, a full report or a profile's table with each entry on one line. The command that
 # removes a leftover keeps its own line. Other text is printed unchanged.
