@@ -5,6 +5,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/base/exit_code.h"
+#include "orchestrator/profile/small_timeline.h"
 #include "orchestrator/reports/conditions_report.h"
 #include "orchestrator/reports/text.h"
 
@@ -84,6 +85,43 @@ static void take_checks(struct arena *arena, struct part *part, const struct res
     }
 }
 
+/* A connection string does not tell which nodes are behind it. */
+static const char *nodes_text(struct arena *arena, const struct result *result)
+{
+    const char *text = NULL;
+
+    if (result->run->topology.connection != NULL)
+        return NULL;
+    EACH (node, result->run->topology.nodes)
+        if (result_node_is_database(result, node->name))
+            text = text == NULL ? arena_strdup(arena, node->name)
+                                : arena_printf(arena, "%s, %s", text, node->name);
+    return text;
+}
+
+static const char *quorum_text(struct arena *arena, const struct result *result)
+{
+    const struct event_replication *seen =
+        result->analysis == NULL ? NULL : RECORD_LAST(result->analysis->record, replication);
+
+    if (seen == NULL)
+        return NULL;
+    return arena_printf(arena, "synchronous_standby_names = '%s' on %s, after %s", seen->sync_set,
+                        seen->primary, result->run->scenario.name);
+}
+
+static void take_cluster(struct arena *arena, struct part *part, const struct result *result)
+{
+    const struct result_versions *versions = &result->versions;
+
+    part->cluster = cluster_text(arena, result);
+    part->nodes = nodes_text(arena, result);
+    part->quorum = quorum_text(arena, result);
+    part->archiver = versions->archiver == NULL ? NULL
+                                                : arena_printf(arena, "%s %s", versions->archiver,
+                                                               versions->archiver_version);
+}
+
 static void take_context(struct arena *arena, struct part *part, const struct result *result)
 {
     const struct event_ha_prediction *window = result->figures.availability.prediction;
@@ -92,7 +130,6 @@ static void take_context(struct arena *arena, struct part *part, const struct re
     part->title = arena_strdup(arena, result->run->scenario.title);
     part->started = arena_strdup(arena, result->run->wall);
     part->ordeal = arena_strdup(arena, result->run->ordeal);
-    part->cluster = cluster_text(arena, result);
     part->window_min_ms = window == NULL ? 0 : window->min_ms;
     part->window_max_ms = window == NULL ? 0 : window->max_ms;
     part->warnings = (struct texts){result->warnings.count, warnings};
@@ -103,6 +140,7 @@ static void take_context(struct arena *arena, struct part *part, const struct re
         LIST_ADD(arena, part->stresses, arena_strdup(arena, stress->text));
     if (result->verdict == RUN_REFUSED)
         return;
+    part->timeline = small_timeline_of(arena, result);
     part->limit = limit_of(arena, result->analysis, &result->figures.availability);
     part->conditions.json = json_own(arena, conditions_json(&result->conditions));
     part->conditions.size = conditions_size_text(arena, &result->conditions);
@@ -130,6 +168,7 @@ void part_take(struct arena *arena, struct part *part, const struct result *resu
     part->junit = junit_of_result(arena, result);
     take_faults(arena, part, result);
     take_checks(arena, part, result);
+    take_cluster(arena, part, result);
     take_context(arena, part, result);
 }
 

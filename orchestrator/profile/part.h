@@ -59,6 +59,8 @@ struct part {
     const char *reason;                   /* the main one for its verdict */
     int64_t window_min_ms, window_max_ms; /* if `predicted` */
     const char *title, *started, *cluster, *ordeal; /* NULL unless it was evaluated */
+    const char *nodes, *quorum, *archiver;          /* each is NULL if the run does not tell */
+    const struct small_timeline *timeline;          /* or NULL */
     struct {
         size_t count;
         struct part_check *items;

@@ -9,6 +9,7 @@
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/profile/distributions.h"
 #include "orchestrator/profile/sequence_reports.h"
+#include "orchestrator/profile/small_timeline.h"
 #include "orchestrator/reports/html/sections.h"
 
 EMBED_TEXT(sequence_css, "orchestrator/profile/sequence.css");
@@ -28,8 +29,10 @@ struct totals {
     size_t passed, skipped, verified;
     int64_t lost;
     double seconds;
-    const struct part *longest; /* the one with the longest outage, or NULL */
-    const struct part *first;   /* that was evaluated, or NULL */
+    const struct part *longest;    /* the one with the longest outage, or NULL */
+    const struct part *first;      /* that was evaluated, or NULL */
+    const char *quorum, *archiver; /* of the first run that tells, or NULL */
+    bool has_timeline;
 };
 
 static struct totals totals_of(const struct sequence *sequence)
@@ -43,6 +46,9 @@ static struct totals totals_of(const struct sequence *sequence)
         totals.verified += part->has_lost;
         totals.lost += part->has_lost ? part->lost : 0;
         totals.seconds += part->seconds;
+        totals.has_timeline |= part->timeline != NULL;
+        totals.quorum = totals.quorum != NULL ? totals.quorum : part->quorum;
+        totals.archiver = totals.archiver != NULL ? totals.archiver : part->archiver;
         if (totals.first == NULL && part->cluster != NULL)
             totals.first = part;
         if (part->outage.known && !part->uninterrupted &&
@@ -50,6 +56,22 @@ static struct totals totals_of(const struct sequence *sequence)
             totals.longest = part;
     }
     return totals;
+}
+
+static void put_cluster(const struct sequence *sequence, const struct totals *totals,
+                        struct buffer *out)
+{
+    page_printf(out, "<p class=\"muted\">%s %s on cluster %s, started %s</p>\n",
+                sequence->repeats ? "Repeats of" : "Profile", sequence->name,
+                totals->first->cluster, totals->first->started);
+    buffer_puts(out, "<dl class=\"facts\" id=\"cluster\">\n");
+    if (totals->first->nodes != NULL)
+        page_fact(out, "database nodes", totals->first->nodes);
+    if (totals->quorum != NULL)
+        page_fact(out, "quorum", totals->quorum);
+    if (totals->archiver != NULL)
+        page_fact(out, "archiver", totals->archiver);
+    buffer_puts(out, "</dl>\n");
 }
 
 static void put_figures(const struct sequence *sequence, const struct totals *totals,
@@ -99,8 +121,13 @@ static void put_row(const struct sequence *sequence, size_t index, const struct 
     struct arena *arena = sequence->arena;
     const struct part *part = &sequence->parts[index];
 
-    page_printf(out, "<tr><td class=\"muted wide\">%zu<td class=\"scenario\"><b>%s</b>", index + 1,
-                part->name);
+    page_printf(out, "<tr><td class=\"muted wide\">%zu<td class=\"scenario\"><b>", index + 1);
+    if (part->cluster != NULL)
+        page_link(out, arena_printf(arena, "%s/%s", path_base(part->folder), report_html.file),
+                  part->name);
+    else
+        page_printf(out, "%s", part->name);
+    buffer_puts(out, "</b>");
     if (index >= sequence->count) {
         buffer_puts(out, "<td colspan=\"7\"><span class=\"badge neutral\">not run</span>\n");
         return;
@@ -113,6 +140,8 @@ static void put_row(const struct sequence *sequence, size_t index, const struct 
                                     : part->title);
     EACH (stress, part->stresses)
         page_printf(out, "<div>%s</div>", *stress);
+    if (part->timeline != NULL)
+        small_timeline_html(part->timeline, out);
     buffer_puts(out, "<td>");
     page_badge(out, tone_of(part), part->verdict);
     put_outage(arena, part, totals, out);
@@ -127,6 +156,12 @@ static void put_table(const struct sequence *sequence, const struct totals *tota
                       struct buffer *out)
 {
     page_heading(out, "runs", "Runs");
+    if (totals->has_timeline)
+        buffer_puts(
+            out,
+            "<p class=\"muted\"><span class=\"key series-0\">commits/s</span> "
+            "<span class=\"key warn\">fault</span> <span class=\"key fail\">write outage</span> "
+            "A scenario's name opens the report of its run.</p>\n");
     buffer_puts(out,
                 "<div class=\"scroll\"><table class=\"runs\">\n<thead><tr><th "
                 "class=\"wide\"><th>Scenario<th>Verdict"
@@ -214,9 +249,7 @@ static void render(const struct sequence *sequence, struct buffer *out)
     page_verdict(out, tone_of_exit_code(sequence->exit_code), verdict, title,
                  sequence_reason(sequence));
     if (totals.first != NULL)
-        page_printf(out, "<p class=\"muted\">%s %s on cluster %s, started %s</p>\n",
-                    sequence->repeats ? "Repeats of" : "Profile", sequence->name,
-                    totals.first->cluster, totals.first->started);
+        put_cluster(sequence, &totals, out);
     put_figures(sequence, &totals, out);
     html_limits(part_limits(sequence->arena, sequence->parts, sequence->count), out);
     html_baseline(sequence->baseline, out);

@@ -72,6 +72,36 @@ def check_without_scripts(browser, run):
     assert "500 ms" in browser.one(".check dl").text and browser.one(".bar").is_displayed()
 
 
+def check_profile_page(browser, top):
+    """Its runs were recorded by an earlier release. Only the second has an archiver."""
+    runs = [unpack("pass", top / "01-kill"), unpack("archive", top / "02-archive")]
+    record_runs(top, [(run.name, {}) for run in runs] + [("03-optional", {"skipped": "no"}), ("04-later", None)])
+    report(top, None)
+    for width, dark in (1280, False), (390, True):
+        browser.open(top / "report.html", width=width, dark=dark)
+        cluster = browser.text("#cluster")
+        assert re.search(r"n1, n2, n3\s+quorum\s.*ANY 1 .*\s+archiver\s+(wal-g|pgbackrest)", cluster), cluster
+        assert [link.get_property("href") for link in browser.all(".runs a") if link.is_displayed()] == [
+            (run / "report.html").as_uri() for run in runs]
+        assert [chart.rect["width"] > 150 for chart in browser.all(".runs svg")] == [True, True]
+        assert browser.fits() and browser.one(".runs").rect["width"] < width
+        assert browser.one(".runs rect.warn").rect["width"] >= 1
+    check_small_timeline(browser, json.loads((runs[0] / "result.json").read_text())["outages"][0])
+
+
+def check_small_timeline(browser, outage):
+    """The outage begins at the fault, has its true length, and has no commits."""
+    fault, begin, length = (int(browser.one(f".runs rect.{tone}").get_dom_attribute(name))
+                            for tone, name in [("warn", "x"), ("fail", "x"), ("fail", "width")])
+    *_, columns, bottom = map(int, browser.one(".runs svg").get_dom_attribute("viewBox").split())
+    line = browser.one(".runs path").get_dom_attribute("d")
+    rates = [bottom - int(y) for y in re.findall(r" (\d+)", line)]
+    seconds = int(browser.text(".runs figcaption").split()[0])
+    assert abs(fault - begin) <= 2, (fault, begin)
+    assert abs(length / columns * seconds - (outage["to"] - outage["from"]) / 1000) < 0.5, (length, seconds)
+    assert rates[begin // 2] > 0 and rates[begin + length // 2] == 0 and max(rates[begin + length:]) > 0, rates
+
+
 def check_markup(browser, run):
     """In the title, in the name of the node that fails, in an event and in log lines."""
     node = "n1" + MARKUP.replace("</script>", "<b>")
@@ -136,5 +166,6 @@ with tempfile.TemporaryDirectory() as name, Browser() as chromium:
     report(work / "repeats", 1)
     for directory in "repeats", "repeats/01", "repeats/03":
         check_page(chromium, work / directory / "report.html", None)
+    check_profile_page(chromium, work / "profile")
     check_markup(chromium, unpack("pass", work / "markup/01-markup"))
     check_long_run(chromium, long_run.build(sys.argv[2], work))

@@ -37,6 +37,8 @@ const char *html_series_label(const char *name);
 enum tone tone_of_check(enum verdict verdict);
 /* Seconds since the start of the run. */
 double html_seconds(const struct text *text, int64_t client_ns);
+/* Where a timeline ends the bar of a fault. */
+int64_t html_fault_end_ns(const struct result *result, const struct injected *fault);
 /* "Only 200 of 513 faults are shown; result.json has all." if `count` exceeds `shown`. */
 void html_left_out(const struct text *text, size_t shown, size_t count, const char *what);
 

@@ -30,22 +30,26 @@ static void add_span(const struct text *text, json_t *list, struct span span)
 }
 
 /* A fault without an undo lasted until its node was reset, which is not timed, or to the end. */
+int64_t html_fault_end_ns(const struct result *result, const struct injected *fault)
+{
+    if (!fault->holds || (fault->reset && fault->undone_ns == 0))
+        return fault->f1_ns;
+    return fault->undone_ns != 0 ? fault->undone_ns : result->start_ns.value + result->duration_ns;
+}
+
 static void add_faults(const struct text *text, json_t *list)
 {
     const struct result *result = text->result;
 
     for (size_t i = 0; i < result->faults.count && i < HTML_MOST_FAULTS; i++) {
         const struct injected *fault = &result->faults.items[i];
-        int64_t to_ns = !fault->holds || (fault->reset && fault->undone_ns == 0) ? fault->f1_ns
-                        : fault->undone_ns != 0                                  ? fault->undone_ns
-                                                : result->start_ns.value + result->duration_ns;
 
         if (fault->placed)
             add_span(text, list,
                      (struct span){"fault", "warn",
                                    arena_printf(text->arena, "%s %s %s", fault->fault,
                                                 fault->switchover ? "from" : "on", fault->node),
-                                   fault->f0_ns, to_ns});
+                                   fault->f0_ns, html_fault_end_ns(result, fault)});
     }
 }
 
