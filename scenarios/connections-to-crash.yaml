@@ -5,6 +5,7 @@
 # Raise `for` on a very large server (docs/measurements.md).
 schema: ordeal/scenario-1
 title: Grow idle connections until the server refuses memory or crashes
+description: Sessions fill the memory and then the swap, which usually ends in an OOM kill.
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 4s }
 steady-state:

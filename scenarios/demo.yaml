@@ -3,7 +3,7 @@
 schema: ordeal/profile-1
 title: Demo
 scenarios:
-  - primary-oom
+  - memory-ramp-short
   - multixact-sessions
   - connect-storm-fixed-rate
   - archive-and-primary-kill
