@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * `ordeal scenarios [PROFILE]`: titles, durations and needs, from the files.
+ * `ordeal scenarios [PROFILE|WORD]`: titles, durations and needs, from the files.
  *
  * Scripts read the long form, which has two lines for each entry. On a terminal, the list of all
  * files is brief instead.
  */
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -250,6 +251,7 @@ static void print_brief(struct arena *arena, const struct catalog *catalog)
     printf("\nsingle scenarios\n");
     print_names(catalog->scenarios.items, catalog->scenarios.count);
     printf("\n`ordeal scenarios NAME` describes a profile or a scenario; -v describes all.\n"
+           "`ordeal scenarios WORD` searches, for example for memory or storm.\n"
            "`ordeal run NAME` runs it. Start with `ordeal run smoke`.\n");
 }
 
@@ -277,13 +279,49 @@ static enum status list_file(struct arena *arena, const char *name, struct error
     return STATUS_OK;
 }
 
+/* ---- the search ---- */
+
+/* "swap" finds "swapping", but "oom" does not find "room". `text` may be NULL. */
+static bool has_word(const char *text, const char *word)
+{
+    for (const char *at = text; at != NULL && *at != '\0'; at++)
+        if ((at == text || !isalnum((unsigned char) at[-1])) &&
+            strncasecmp(at, word, strlen(word)) == 0)
+            return true;
+    return false;
+}
+
+/* If the search finds nothing, list_file() reports the name and suggests a similar one. */
+static enum status list_named(struct arena *arena, const char *name, struct error *err)
+{
+    struct catalog catalog = {0};
+    size_t count = 0;
+
+    if (name[0] == '\0' || strpbrk(name, "./") != NULL ||
+        is_readable_file(scenario_find(arena, name)))
+        return list_file(arena, name, err);
+    TRY(read_catalog(arena, &catalog, err));
+    for (size_t i = 0; i < catalog.scenarios.count; i++) {
+        struct scenario *scenario = catalog.scenarios.items[i];
+
+        if (has_word(scenario->name, name) || has_word(scenario->title, name) ||
+            has_word(scenario->description, name))
+            catalog.scenarios.items[count++] = scenario;
+    }
+    if (count == 0)
+        return list_file(arena, name, err);
+    print_scenarios(arena, catalog.scenarios.items, count);
+    return STATUS_OK;
+}
+
 static int run(const struct invocation *invocation)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *name = invocation_argument(invocation, 0);
     bool brief = isatty(STDOUT_FILENO) && !invocation_flag(invocation, "verbose");
     struct error err = {0};
-    enum status status = name != NULL ? list_file(arena, name, &err) : list_all(arena, brief, &err);
+    enum status status =
+        name != NULL ? list_named(arena, name, &err) : list_all(arena, brief, &err);
 
     return status == STATUS_OK ? EXIT_PASS : command_fail(&err);
 }
@@ -295,7 +333,7 @@ static const struct command_option options[] = {
 
 const struct command command_scenarios = {
     .name = "scenarios",
-    .arguments = "[PROFILE]",
+    .arguments = "[PROFILE|WORD]",
     .minimum = 0,
     .maximum = 1,
     .summary = "list the tests: smoke, standard, full, topics and scenarios",
@@ -305,6 +343,9 @@ const struct command command_scenarios = {
         "the scenarios. A pipe gets each scenario's duration, needs and title first.\n\n"
         "With PROFILE, only its scenarios are described. It is a shipped name or a file, and may "
         "also be a single scenario. The command does not connect to a cluster.\n\n"
+        "Any other WORD, such as swap or oom, lists the shipped scenarios with a word that begins "
+        "with it "
+        "in their name, title or description. Case is ignored.\n\n"
         "The duration is an estimate for a promised failover time of 30 s. It leaves out actions, "
         "restores and the wait for a failover. A scenario that does not need agents also runs "
         "through a connection string. `ordeal plan` shows what it would do on your cluster.",

@@ -73,6 +73,22 @@ printf '%s\n' 'schema: ordeal/scenario-1' 'title: Wait' 'baseline: { for: 2m }' 
 listed '^wait +12 min +- \| Wait$' wait
 [ "$("$ordeal" scenarios nightly | grep -cE '^(primary-kill|baseline|primary-crash) ')" = 2 ] ||
     { echo "a profile's list is not its own" && failed=1; }
+# A word is searched in names, titles and descriptions, unless it names a file.
+for word in memory swap oom OOM; do
+    listed '^connections-to-crash ' $word
+    listed '^memory-ramp-short ' $word
+done
+listed '^storm-and-primary-kill ' storm
+listed '^multixact-sessions ' multixact
+"$ordeal" scenarios storm | grep '^store' && failed=1
+"$ordeal" scenarios primary-kill | grep '^storm-and-primary-kill ' && failed=1
+for missing in emory ./memory memory.yaml; do
+    expect 4 'No such file' scenarios $missing
+done
+cp wait.yaml storm.yaml
+listed '^storm +12 min ' storm
+listed '^memory-ramp-short ' demo
+listed '^game-day +1[0-9] min +agents \|' game-day
 for file in "$OLDPWD"/scenarios/*.yaml; do basename "$file" .yaml; done | sort >shipped
 "$ordeal" scenarios | grep -oE '^[a-z-]+' | sort | comm -13 - shipped | grep . && failed=1
 mkdir 'tools [new]' && cp -r "$ordeal" "$OLDPWD/scenarios" 'tools [new]'
