@@ -3,6 +3,7 @@
 # make                build/ordeal, build/ordeald, build/ordeal-guardian and the helpers build/ordeal-*
 # make install        install missing packages, build, and install into PREFIX; make uninstall removes it
 # make dist           build the tarball in build/dist/, which runs from any directory
+# make screenshots    make the pictures in docs/ again, from runs on a lab
 # make deb            build the Debian packages ordeal and ordeal-agent in build/; make lintian checks them
 # make demo           install missing packages, build, run some scenarios on a cluster, write the HTML report
 # make docs           build the manual as a site with offline search, in build/site/

@@ -5,7 +5,7 @@ PREFIX ?= /usr/local
 # What runs the programs of a cross build, which print their own manual pages.
 EMULATOR :=
 
-.PHONY: install uninstall libraries dist docs deb lintian
+.PHONY: install uninstall libraries dist docs screenshots deb lintian
 
 # $(call pass,NAME...) in front of a command puts these variables into its environment.
 pass = $(foreach name,$(1),$(name)='$(subst ','\'',$($(name)))')
@@ -40,6 +40,13 @@ docs:
 	@PACKAGES="$(PACKAGES_BUILD) $(PACKAGES_DOCS)" tests/install-packages
 	@$(MAKE) $(JOBS) --no-print-directory $(BUILD)/ordeal
 	@packaging/site/build $(BUILD)/ordeal $(BUILD)/site
+
+screenshots:
+	@tests/check-host "make $@"
+	@PACKAGES="$(PACKAGES_RUN) $(PACKAGES_BUILD) chromium chromium-driver python3-selenium" tests/install-packages
+	@$(MAKE) $(JOBS) --no-print-directory all
+	@rm -rf $(BUILD)/screenshots
+	@packaging/site/screenshots $(BUILD)/ordeal $(BUILD)/screenshots
 
 deb:
 	@PACKAGES="$(PACKAGES_BUILD) $(PACKAGES_DEB)" tests/install-packages
