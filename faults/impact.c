@@ -12,11 +12,11 @@
 
 const char *fault_cost_text(enum fault_cost cost)
 {
-    static const char *const texts[] = {[COST_NOTHING] = "nothing",
-                                        [COST_MEMBER_COPY] = "a member's copy",
+    static const char *const texts[] = {[COST_NOTHING] = "no data",
+                                        [COST_MEMBER_COPY] = "a node's data",
                                         [COST_APPLICATION_DATA] = "application data",
                                         [COST_ARCHIVE] = "the archive",
-                                        [COST_EVERY_COPY] = "every copy"};
+                                        [COST_EVERY_COPY] = "all data"};
 
     return texts[cost];
 }

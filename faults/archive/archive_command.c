@@ -177,7 +177,7 @@ const struct fault fault_archive_command = {
     .paths = PATHS_SETTINGS,
     .is_harmless = is_harmless,
     .application_data =
-        "with kind lie, empty or cut, WAL segments are lost to the archive for good",
+        "if `kind` is `lie`, `empty` or `cut`, reports success for WAL that the archive never gets",
     .excludes = "postgres-settings",
     .secret = "settings", /* an archive_command may have the store's key in it */
     FAULT_TABLES,

@@ -237,7 +237,8 @@ const struct fault fault_archive_store = {
     .cost = COST_ARCHIVE,
     .paths = PATHS_SETTINGS,
     .is_harmless = is_harmless,
-    .application_data = "with kind damage, the archive may keep damaged WAL segments and backups",
+    .application_data =
+        "with `kind: damage`, the archive may keep damaged WAL segments and backups",
     .excludes = "postgres-settings",
     .secret = "settings", /* an archive_command may have the store's key in it */
     FAULT_TABLES,

@@ -481,7 +481,7 @@ const struct fault fault_postgres_connect_storm = {
              "cannot connect may promote another node",
     .cost = COST_APPLICATION_DATA,
     .is_harmless = is_harmless,
-    .application_data = "with query, runs that SQL with all privileges of the workload's user",
+    .application_data = "runs any SQL given as `query` with all privileges of the workload's user",
     .excludes = "postgres-connect-storm",
     FAULT_TABLES,
     .params_key = "params",

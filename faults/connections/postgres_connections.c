@@ -369,7 +369,7 @@ static void summarize_sessions(const struct fault_outcome *outcome, struct buffe
 
     buffer_printf(text, "Held %" PRId64 " connection%s", reached, reached == 1 ? "" : "s");
     if (json_is_number(json_object_get(outcome->params, "fill")))
-        buffer_puts(text, " that Ordeal had inflated with fill");
+        buffer_puts(text, " that Ordeal made allocate extra memory");
     else if (mib > 0)
         buffer_printf(text, " with %.2f MiB of private memory each", mib);
 }
@@ -382,7 +382,7 @@ static void summarize_swapping(const json_t *steps, struct buffer *text)
         const json_t *step = json_array_get(steps, i);
 
         if (json_number(step, "swap_used_bytes", -1) - SWAPPED_BYTES >= before) {
-            buffer_printf(text, "; swapping had begun at %" PRId64,
+            buffer_printf(text, "; swapping had begun at %" PRId64 " connections",
                           json_number(step, "connections", 0));
             return;
         }
@@ -489,7 +489,7 @@ const struct fault fault_postgres_connections = {
     .loses = "whatever a server crash loses, if memory runs out before the last step",
     .cost = COST_APPLICATION_DATA,
     .is_harmless = is_harmless,
-    .application_data = "with query, runs that SQL with all privileges of the workload's user",
+    .application_data = "runs any SQL given as `query` with all privileges of the workload's user",
     .excludes = "postgres-connections",
     FAULT_TABLES,
     .params_key = "params",

@@ -89,7 +89,7 @@ const struct fault fault_postgres_cancel_commit = {
              "failover at that time loses them",
     .cost = COST_APPLICATION_DATA,
     .application_data =
-        "also ends the waits of the application's commits, which a failover then loses",
+        "the application's commits also stop waiting for a standby, so a failover can lose them",
     .excludes = "postgres-cancel-commit",
     .settles_ms = settles_ms,
     .example = {.target = "c1", .with = "action=terminate", .hold_ms = 2000},

@@ -147,7 +147,7 @@ const struct fault fault_postgres_locks = {
     .cost = COST_APPLICATION_DATA,
     .is_harmless = is_harmless,
     .application_data =
-        "with table, locks that table, so that the application's statements wait or fail",
+        "if `table` is set, locks that table, so that the application's statements wait or fail",
     .excludes = "postgres-locks",
     .validate = validate,
     .settles_ms = settles_ms,

@@ -281,7 +281,7 @@ const struct fault fault_postgres_terminate = {
     .cost = COST_APPLICATION_DATA,
     .is_harmless = is_harmless,
     .application_data =
-        "can end the waits of the application's commits, which a failover then loses",
+        "the application's commits may stop waiting for a standby, so a failover can lose them",
     FAULT_TABLES,
     .example = {.target = "n1", .with = "type=walsender application=n2"},
     .needs = NEEDS_SESSION,

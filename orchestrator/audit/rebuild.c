@@ -62,7 +62,7 @@ static struct rebuild_obstacle left_to_manager(const struct facts *facts, const 
         found.id = "no-rebuild";
         found.text =
             arena_printf(facts->arena,
-                         "step %s can cost the data volume, but leaves %s, on which "
+                         "step %s can destroy the data volume, but leaves %s, on which "
                          "pg_basebackup fails: %s could not rebuild this member",
                          step->name, server->layout.outside.items[0], facts->ha->driver->whose);
         found.hint = "Move it to the data volume, or leave this scenario out.";
@@ -70,8 +70,8 @@ static struct rebuild_obstacle left_to_manager(const struct facts *facts, const 
         found.id = "not-copyable";
         found.text =
             arena_printf(facts->arena,
-                         "step %s can cost a member its copy, and none could be rebuilt from this "
-                         "one: %s",
+                         "step %s can destroy a member's data, and no member could be rebuilt "
+                         "from this one: %s",
                          step->name, server->layout.obstacles.items[0]);
         found.hint = "Move it out of the data directory, or leave this scenario out.";
     }

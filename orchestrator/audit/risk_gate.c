@@ -74,7 +74,7 @@ static enum status check_copies(struct facts *facts, struct step step,
 {
     if (risk_takes_last_copy(&step, targets, &facts->state, NULL))
         return error_set(err, STATUS_REFUSED,
-                         "%s could cost every copy of the data: no %s would be left", step.name,
+                         "%s could destroy the data on all nodes: no %s would be left", step.name,
                          plan_needs_power(&step) ? "member" : "healthy member");
     if (!risk_takes_copy(&step) || plan_needs_power(&step))
         return STATUS_OK;

@@ -22,7 +22,7 @@ static const struct certificate_part parts[] = {
      "took the primary's node away and checked failover-time"},
     {"archive", "Archive and restore", TESTS_ARCHIVE | TESTS_RESTORE,
      "had the checks archive and restore"},
-    {"worst-moment", "Failure at the worst moment under load", TESTS_WORST_MOMENT,
+    {"worst-moment", "Failure under load, with the most WAL to replay", TESTS_WORST_MOMENT,
      "came near the largest backlog of WAL, both for an OOM kill and for the loss of the primary; "
      "the profile full tries that"},
     {"drive-failure", "Failure of the primary's drive", CAUSES_DRIVE_FAILURE,

@@ -61,6 +61,13 @@ static json_t *metrics_json(const struct fault_metrics *metrics)
     return list;
 }
 
+/* Scripts compare these values, so they do not follow the wording of fault_cost_text(). */
+static const char *const cost_values[] = {[COST_NOTHING] = "nothing",
+                                          [COST_MEMBER_COPY] = "a member's copy",
+                                          [COST_APPLICATION_DATA] = "application data",
+                                          [COST_ARCHIVE] = "the archive",
+                                          [COST_EVERY_COPY] = "every copy"};
+
 static json_t *to_json(const struct fault *fault)
 {
     return json_pack(
@@ -73,7 +80,7 @@ static json_t *to_json(const struct fault *fault)
         needs_json(fault), "destroys", fault_destroys_name(fault->destroys), "destroys_rank",
         (int) fault->destroys, "metrics", metrics_json(fault->metrics), "limitation",
         fault->limitation, "application_data", fault->application_data, "cost",
-        fault_cost_text(fault->cost));
+        cost_values[fault->cost]);
 }
 
 static enum status print_json(json_t *json, struct error *err)
@@ -148,7 +155,7 @@ static enum status describe(const struct fault *fault, struct error *err)
     print_line("reversible", fault->reversible ? "yes" : "no");
     print_line("recovery", fault->restores);
     print_line("can lose", fault->loses);
-    print_line("worst cost", fault_cost_text(fault->cost));
+    print_line("at risk", fault_cost_text(fault->cost));
     print_line("application", fault->application_data);
     if (fault->excludes != NULL)
         printf("%-12s other faults of group \"%s\" on the same target\n", "excludes",

@@ -309,7 +309,7 @@ static void write_cost(struct writing *writing, const struct step *step)
     if (step->cost != COST_NOTHING) {
         buffer_puts(writing->text, "  caution  ");
         wrap_text(writing->text,
-                  arena_printf(writing->arena, "can cost %s: %s", fault_cost_text(step->cost),
+                  arena_printf(writing->arena, "puts %s at risk: %s", fault_cost_text(step->cost),
                                step->fault->application_data),
                   VALUE_COLUMN, LINE_WIDTH);
     }

@@ -31,7 +31,7 @@ result_has protected stresses 'stayed up' || fail "result.json lacks the refusal
 
 limit_data unlimited
 run_as unprotected
-says '^  result .*inflated with fill.*the OOM killer ended .* on n1'
+says '^  result .*allocate extra memory.*the OOM killer ended .* on n1'
 says 'OOM killer ended .* memory limit of 768 MiB'
 result_has unprotected weaknesses 'OOM killer' || fail "result.json lacks the warning"
 ! result_has unprotected weaknesses overcommit || fail "overcommit does not govern a cgroup's limit"

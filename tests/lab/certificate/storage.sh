@@ -20,9 +20,9 @@ patroni() {
     lab_up -t topologies/lab-patroni.yaml
     profile 'disk-stall, disk-hung, disk-vanished, flushes'
     expect 0 "$ordeal" plan "$work/profile.yaml" -t "$topology"
-    says "caution +can cost a member's copy"
+    says "caution +puts a node's data at risk"
     says 'needs +another healthy member'
-    says 'caution +can cost every copy'
+    says 'caution +puts all data at risk'
     certify_storage 0 --without hung-drive
     says 'part flushes .*needs --risk-all-data'
     states 's["flushes"]["verdict"] == s["disk-hung"]["verdict"] == "left-out"'

@@ -67,7 +67,7 @@ START_TEST(refused_memory_is_exhaustion_and_no_crash)
     limit_postmaster("--data=25165824");
     OWNED_JSON json_t *record =
         inject_until("{'connections': 2, 'hold': 50, 'fill': 10, 'reach': 'exhaustion'}",
-                     "fill; the server refused 1 allocation and stayed up", EFFECT_ACTIVE);
+                     "extra memory; the server refused 1 allocation and stayed up", EFFECT_ACTIVE);
 
     ck_assert_ptr_nonnull(strstr(drive_text(), "allocations refused, server stayed up"));
     ck_assert_int_eq(drive_number("crashed"), 0);
@@ -160,9 +160,9 @@ START_TEST(the_memory_of_inflated_sessions_is_not_their_cost)
         json_array_append_new(
             json_object_get(numbers, "steps"),
             json_pack("{s:i, s:i}", "connections", 10 * i, "swap_used_bytes", swap_mib[i] << 20));
-    ck_assert_str_eq(
-        sentence_of(arena, "{'fill': 200}", numbers),
-        "Held 40 connections that Ordeal had inflated with fill; swapping had begun at 30");
+    ck_assert_str_eq(sentence_of(arena, "{'fill': 200}", numbers),
+                     "Held 40 connections that Ordeal made allocate extra memory; swapping had "
+                     "begun at 30 connections");
     ck_assert_ptr_null(sentence_of(arena, "{}", NULL));
 }
 END_TEST

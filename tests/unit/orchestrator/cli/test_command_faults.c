@@ -130,6 +130,7 @@ START_TEST(json_for_machines)
     ck_assert_str_eq(json_string_value(json_object_get(one, "name")), "node.power-loss");
     ck_assert_str_eq(json_string_value(json_object_get(one, "executor")), "power");
     ck_assert_str_eq(json_string_value(json_object_get(one, "destroys")), "node");
+    ck_assert_str_eq(json_string_value(json_object_get(one, "cost")), "a member's copy");
     ck_assert_str_eq(json_string_value(json_array_get(json_object_get(one, "needs"), 0)),
                      "power-driver");
     ck_assert_str_eq(

@@ -361,11 +361,13 @@ static void assert_documented(struct arena *arena, const char *page, const struc
     }
     ck_assert_msg(unnamed == NULL, "docs/which-test.md lacks the damage of %s", unnamed);
 
-    const char *row = strstr(page, arena_printf(arena, "\n| `%s` |", profile->name));
+    const char *section = strstr(page, "\n## Worst damage\n");
+    ck_assert_ptr_nonnull(section);
+    const char *row = strstr(section, arena_printf(arena, "\n| `%s` |", profile->name));
     ck_assert_msg(row != NULL, "docs/which-test.md lacks the profile %s", profile->name);
     row = arena_strndup(arena, row + 1, strcspn(row + 1, "\n"));
     ck_assert_msg(strstr(row, arena_printf(arena, "| %s |", fault_cost_text(worst))) != NULL,
-                  "docs/which-test.md: %s can cost %s", profile->name, fault_cost_text(worst));
+                  "docs/which-test.md: %s puts %s at risk", profile->name, fault_cost_text(worst));
 }
 
 /* The simulation itself fails a run that loses the last copy. */
