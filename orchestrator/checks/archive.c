@@ -494,7 +494,7 @@ const struct check check_archive = {
         "tests/unit/orchestrator/checks/test_check_archive.c: a_segment_that_is_missing",
     .params = params,
     .by_name = true,
-    .limitation = "Base backups are not read; the check restore tests those.",
+    .limitation = "Base backups are not read. To test one, add the restore check to the scenario.",
     .example = "earlier=1",
     .needs = CHECK_NEEDS_ARCHIVE,
     .needs_agents = true,

@@ -118,8 +118,8 @@ const struct check check_backup = {
         "tests/unit/orchestrator/checks/test_check_backup.c: a_backup_that_is_too_old",
     .params = params,
     .by_name = true,
-    .limitation = "Older backups are not restored. Backups of earlier runs count, so only the "
-                  "first run of a day shows whether your own schedule still works.",
+    .limitation = "Older backups are not restored. Backups that Ordeal took in earlier runs count, "
+                  "so a recent one can hide that your own backup job is broken.",
     .example = "max-age=24h",
     .needs = CHECK_NEEDS_ARCHIVE,
     .needs_agents = true,

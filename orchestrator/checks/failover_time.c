@@ -460,8 +460,8 @@ const struct check check_failover_time = {
     .judges_expectations = true,
     .judges_outages = true,
     .limitation = "Delays that an application's own pool adds are not seen, nor are outages "
-                  "between two attempts. Ordeal leaves a silent session after 2 to 10 s; a "
-                  "client without timeouts may wait much longer.",
+                  "between two attempts. Ordeal's clients replace a connection that has not "
+                  "answered for 2 to 10 s; a client without timeouts may wait much longer.",
     .example = "max=30s",
     .evaluate = evaluate,
 };

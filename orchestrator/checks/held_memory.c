@@ -221,8 +221,8 @@ const struct check check_memory = {
     .params = params,
     .of_faults = true,
     .limitation = "The figures include the load's connections and any other process in the cgroup. "
-                  "They exclude kernel memory such as sockets and page tables, which the memory "
-                  "samples have. A leak that stays below the limit in one run is not seen.",
+                  "They exclude kernel memory, such as sockets and page tables. A leak that stays "
+                  "below the limit in one run is not seen.",
     .example = "excess=64MiB",
     .needs_agents = true,
     .evaluate = evaluate,

@@ -215,7 +215,7 @@ const struct check check_integrity = {
     .params = params,
     .guards_data = true,
     .limitation = "Lost or stale pages are not seen, nor are rows missing from both heap and "
-                  "index; the check durability finds those in the workload.",
+                  "index. The durability check finds such losses, but only in Ordeal's own tables.",
     .example = "amcheck=no",
     .needs = CHECK_NEEDS_INTEGRITY,
     .needs_agents = true,

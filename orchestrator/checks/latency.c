@@ -51,8 +51,8 @@ const struct check check_latency = {
     .params = params,
     .of_faults = true,
     .by_name = true,
-    .limitation = "Only the workload's acknowledged writes are measured; the check throughput "
-                  "covers those that fail.",
+    .limitation = "Only the workload's acknowledged writes are measured. Failed writes show in the "
+                  "throughput check.",
     .example = "after=200%",
     .needs = CHECK_NEEDS_LONG_LOAD,
     .evaluate = evaluate,

@@ -249,8 +249,9 @@ const struct check check_recovery = {
     .params = params,
     .of_faults = true,
     .judges_faults = true,
-    .limitation = "Only what the HA manager reports is seen. Where the kernel counts swapping only "
-                  "for the whole host, every node of a lab shows whatever else swaps there.",
+    .limitation =
+        "Only what the HA manager reports is seen. If the kernel counts swapping only for the "
+        "whole host, another program that swaps there can keep this check from passing.",
     .example = "max=60s",
     .needs_agents = true,
     .evaluate = evaluate,

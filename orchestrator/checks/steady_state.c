@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What the scenario calls healthy was so before the method, and is so again after it. */
+/* What the scenario calls healthy was so before the steps, and is so again after it. */
 #include "orchestrator/checks/check.h"
 
 struct sides {
@@ -37,17 +37,17 @@ static enum status evaluate(struct analysis *analysis, struct values params,
     if (sides.before == 0 && sides.after == 0 && declared == 0)
         check_conclude(result, VERDICT_SKIPPED, "the scenario declares no steady state");
     else if (sides.before_bad.count > 0)
-        check_conclude(result, VERDICT_INCONCLUSIVE, "not healthy before the method: %s",
+        check_conclude(result, VERDICT_INCONCLUSIVE, "not healthy before the steps: %s",
                        reasons_text(&sides.before_bad));
     else if (sides.after_bad.count > 0)
-        check_conclude(result, VERDICT_FAIL, "not healthy after the method: %s",
+        check_conclude(result, VERDICT_FAIL, "not healthy after the steps: %s",
                        reasons_text(&sides.after_bad));
     else if (sides.before == 0 || sides.before < declared || sides.after < sides.before)
         check_conclude(result, VERDICT_INCONCLUSIVE,
-                       "probe results are missing: %zu recorded before the method, %zu after it",
+                       "probe results are missing: %zu recorded before the steps, %zu after it",
                        sides.before, sides.after);
     else
-        check_conclude(result, VERDICT_PASS, "%zu probe%s healthy before and after the method",
+        check_conclude(result, VERDICT_PASS, "%zu probe%s healthy before and after the steps",
                        sides.after, sides.after == 1 ? "" : "s");
     return STATUS_OK;
 }
@@ -57,8 +57,8 @@ static const struct param params[] = {{.name = NULL}};
 const struct check check_steady_state = {
     .name = "steady-state",
     .summary =
-        "the scenario's steady-state probes are within their limits before and after the method",
-    .method = "The probes run before the method and after the recovery, each time for up to 10 s.",
+        "the scenario's steady-state probes are within their limits before and after the steps",
+    .method = "The probes run before the steps and after the recovery, each time for up to 10 s.",
     .negative_control = "tests/calibration/test_calibration_state.c: unhealthy after the method",
     .params = params,
     .judges_steady_state = true,

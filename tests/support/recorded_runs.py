@@ -17,17 +17,12 @@ from fnmatch import fnmatch
 
 from junitparser import Error, Failure, JUnitXml
 
-WORDING = {"text", "reasons", "weaknesses", "unjudged", "warnings"}
+WORDING = {"text", "reasons", "weaknesses", "unjudged", "warnings", "limitations"}
 ANY = object()
 # What is evaluated differently today: a pattern for RUN.KEY.KEY, and today's value or ANY. A check
 # goes by its name, as in "oom.checks.failover-time.value". Each entry must match a difference.
 CHANGED = {
     "*.ledger.aborted": ANY,  # docs/run-directory.md gives the reason
-    # The limitation of failover-time has one more sentence.
-    "oom.limitations.2": ANY,
-    "patroni.limitations.2": ANY,
-    "stalled.limitations.3": ANY,
-    "too-slow.limitations.3": ANY,
     # An error covers the whole interval, and the time at which the fault took effect.
     "*.details.time_error_ms": ANY,
     "*.new_connections.resolution_ms": ANY,

@@ -36,7 +36,7 @@ START_TEST(out_of_bounds_before)
     struct run_builder *run = standard();
 
     json_object_set_new(run_find_where(run, "steady-state", "when", "before"), "ok", json_false());
-    expect(run, VERDICT_INCONCLUSIVE, "before the method");
+    expect(run, VERDICT_INCONCLUSIVE, "before the steps");
 }
 END_TEST
 
