@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # shellcheck shell=bash disable=SC2154
-# Assertions on commands, whose output they keep in $work; sourced.
+# What test scripts share: assertions on commands, whose output they keep in $work, and cases; sourced.
 . tests/support/reports.sh
 
 fail() {
@@ -37,5 +37,39 @@ until_ok() {
             fail "still not after $limit s: $*"
         }
         sleep 0.05
+    done
+}
+
+skip() {
+    echo "$*"
+    exit 77
+}
+
+# Prints the cases that were named after --, or else those before the plus. Those after the plus are for
+# the soak: EXTENT=soak chooses only them, and EXTENT=full all.
+chosen_cases() { # CASE... [+ CASE...] -- [CASE...]
+    local all=" $* " name
+    local listed=${all%% -- *} named=${all#* -- }
+    for name in $named; do
+        [[ "$listed " == *" $name "* ]] || fail "there is no case $name; the cases are:${listed/ +/}" >&2
+    done
+    case ${EXTENT-} in
+    full) echo "${named:-${listed/ +/}}" ;;
+    soak) echo "${named:-${listed#* +}}" ;;
+    *) echo "${named:-${listed% +*}}" ;;
+    esac
+}
+
+# The case wal-gap calls case_wal_gap, and the case restore:wal-g calls case_restore with the argument
+# wal-g. A script may define after_case, for example to take its lab down.
+run_cases() { # as chosen_cases
+    local case_names case_name case_words case_began
+    case_names=$(chosen_cases "$@") || exit
+    for case_name in $case_names; do
+        case_began=$SECONDS
+        IFS=: read -ra case_words <<<"$case_name"
+        "case_${case_words[0]//-/_}" "${case_words[@]:1}"
+        ! declare -F after_case >/dev/null || after_case
+        echo "ok $case_name ($((SECONDS - case_began)) s)"
     done
 }

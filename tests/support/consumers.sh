@@ -20,14 +20,4 @@ no_logical_slots() {
     done
 }
 
-# run_cases DEFAULT... -- CHOSEN...: calls the function case_NAME for each
-run_cases() {
-    local all="$*" name since
-    [ -z "${all##*--}" ] || all=${all##*--}
-    for name in ${all%--}; do
-        since=$SECONDS
-        "case_${name//-/_}"
-        lab_down
-        echo "ok $name ($((SECONDS - since)) s)"
-    done
-}
+after_case() { lab_down; }

@@ -25,14 +25,6 @@ last_words() { # STATUS; for traps, whose output would go there, too
     status=1 # the trap exits with it
 }
 
-skip() {
-    echo "$*"
-    exit 77
-}
-
-# Of some scripts `make check` runs a part; `make check-full` runs all of it.
-in_full() { [ "${EXTENT-}" = full ]; }
-
 lab_up() {
     expect 0 "$ordeal" lab up --name "$lab" ${POSTGRES_VERSION:+--postgres "$POSTGRES_VERSION"} "$@"
 }
