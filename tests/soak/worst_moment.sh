@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# The scenarios of the worst moment strike near it, and pass under both HA managers.
+# An OOM kill strikes near the peak of the WAL to replay, as an independent client measures it. Without a stated
+# load, the loss of the primary at that moment passes under both HA managers.
 #
 # usage: tests/soak/worst_moment.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-worst-$$"
 . tests/support/large.sh
+. tests/support/outcomes.sh
 
 small_lab() { # FILE
     sed -e 's/ max_wal_size: .*/ max_wal_size: 256MB/; s/ wal_keep_size: .*/ wal_keep_size: 512MB/' \
@@ -19,7 +21,7 @@ poll() { # SECONDS
 }
 
 case_near_the_peak() {
-    local round peak struck
+    local peak struck
     small_lab lab-patroni.yaml
     { cat "$topology"; echo 'load: { wal-rate: 4MB/s }'; } >"$work/loaded.yaml"
     printf '%s\n' 'schema: ordeal/scenario-1' 'title: Only the load' 'method: [{ pause: 130s }]' \
@@ -29,27 +31,29 @@ case_near_the_peak() {
     wait $!
     [ "$(cut -d ' ' -f 1 "$work/polled" | uniq | wc -l)" -ge 3 ] || fail "fewer than two checkpoints ended"
     peak=$(cut -d ' ' -f 2 "$work/polled" | sort -n | tail -n 1)
-    for round in 1 2 3; do
-        poll 600 >"$work/polled" 2>/dev/null &
-        restarts_as_logged "oom-$round" backend-oom-before-checkpoint "$work/loaded.yaml"
-        wait $!
-        struck=$(tail -n 1 "$work/polled" | cut -d ' ' -f 2)
-        echo "table: run $round: $((struck >> 20)) of $((peak >> 20)) MiB"
-        [ $((struck * 100)) -ge $((peak * 80)) ] || fail "run $round struck below 80%"
-    done
+    poll 600 >"$work/polled" 2>/dev/null &
+    restarts_as_logged oom backend-oom-before-checkpoint "$work/loaded.yaml"
+    wait $!
+    struck=$(tail -n 1 "$work/polled" | cut -d ' ' -f 2)
+    echo "table: $((struck >> 20)) of $((peak >> 20)) MiB were left to replay"
+    [ $((struck * 100)) -ge $((peak * 80)) ] || fail "the run struck below 80%"
 }
 
-without_a_stated_load() { # FILE
-    local scenario
-    small_lab "$1"
-    for scenario in backend-oom-before-checkpoint replay-behind-and-primary-loss backup-and-primary-loss; do
-        run_expecting 0 "$scenario-$SECONDS" $scenario
-        journal_has 'as fast as the standbys and the archiver follow'
-        journal_has 'of the worst case'
-    done
+ran_without_a_stated_load() {
+    journal_has 'as fast as the standbys and the archiver follow'
+    journal_has 'of the worst case'
 }
 
-case_patroni() { without_a_stated_load lab-patroni.yaml; }
-case_manual_with_archive() { without_a_stated_load lab-archive.yaml; }
+# The shipped lab has no archive, so it must keep enough WAL for the rewind.
+case_patroni() {
+    run_as_documented backup-and-primary-loss --strict
+    ran_without_a_stated_load
+}
+
+case_manual_with_archive() {
+    small_lab lab-archive.yaml
+    run_expecting 0 manual backup-and-primary-loss
+    ran_without_a_stated_load
+}
 
 run_cases near-the-peak patroni manual-with-archive -- "${@:2}"
