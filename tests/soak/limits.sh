@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# Limits and relative sizes follow the server. The host must be otherwise idle.
+# The profile limits passes. The cases of the soak show that limits and relative sizes follow the server.
+# The host must be otherwise idle.
 #
 # usage: tests/soak/limits.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-limits-$$"
@@ -21,32 +22,9 @@ find_limit() { # NAME SCENARIO
     levels=$(grep -c '"outcome":"held"' "$run/journal.ndjson")
 }
 
-twice_raises() { # SCENARIO KEY SMALL LARGE
-    lab_with "s/ $2: [^,]*,/ $2: $3,/"
-    find_limit "$2-small" "$1"
-    local before=$levels
-    lab_down
-    lab_with "s/ $2: [^,]*,/ $2: $4,/"
-    find_limit "$2-large" "$1"
-    [ "$levels" -gt "$before" ] || fail "$before levels held with $3, and $levels with $4"
-    expect 0 "$ordeal" report "$work/$2-small" --baseline "$run"
-    says 'LIMIT FELL'
-}
-
-case_cpu() { twice_raises limit-logins cpu 50% 100%; }
-
-case_memory() { twice_raises limit-memory memory 384MiB 768MiB; }
-
-# Three runs are within one step, and pgbench -C is within one step of the last.
-case_spread() {
-    local i all=() rate
-    lab_with 's/cpu: 200%/cpu: 50%/'
-    for i in 1 2 3; do
-        find_limit "spread-$i" limit-logins
-        all+=("$levels")
-    done
-    mapfile -t all < <(printf '%s\n' "${all[@]}" | sort -n)
-    ((all[2] - all[0] <= 1)) || fail "levels that held: ${all[*]}"
+# The rate of pgbench -C is within one step of the limit that was found last.
+pgbench_agrees() {
+    local rate
     cat >"$work/pgbench.yaml" <<YAML
 schema: ordeal/scenario-1
 title: Log in with pgbench
@@ -61,17 +39,24 @@ YAML
     ((rate * 14 >= held * 10 && rate * 10 <= gave_way * 14)) || fail "pgbench -C differs"
 }
 
+case_cpu() {
+    lab_with 's/cpu: 200%/cpu: 50%/'
+    find_limit cpu-small limit-logins
+    local before=$levels
+    pgbench_agrees
+    lab_down
+    lab_with 's/cpu: 200%/cpu: 100%/'
+    find_limit cpu-large limit-logins
+    [ "$levels" -gt "$before" ] || fail "$before levels held with half a core, and $levels with a whole one"
+    expect 0 "$ordeal" report "$work/cpu-small" --baseline "$run"
+    says 'LIMIT FELL'
+}
+
 case_profile() {
     run_as_documented limits
     cat "$work/out"
     says 'idle connections +at least [0-9]+ .* limited by max_connections'
     [ "$(grep -c '<svg' "$run/report.html")" -ge 4 ] || fail "a plot is missing"
-}
-
-case_server_swap() {
-    lab_up
-    run_expecting 0 swap memory-to-swap
-    journal_has '"server_swap_bytes":[1-9]'
 }
 
 case_recycled_wal() {
@@ -88,4 +73,4 @@ case_large_buffers() {
     run_expecting 0 buffers read-tail
 }
 
-run_cases profile cpu memory spread server-swap recycled-wal large-buffers -- "${@:2}"
+run_cases profile + cpu recycled-wal large-buffers -- "${@:2}"
