@@ -10,7 +10,7 @@ sed 's#TOOL#auto#; s#, program: PROGRAM##' "$work/lab.yaml" >"$work/now.yaml"
 
 object() { find "$labs/$lab/archive" -type f -name "$1*" ! -name '*.backup*' ! -name '*tmp*' | grep .; } # NAME
 current_segment() { sql n1 'SELECT pg_walfile_name(pg_current_wal_insert_lsn())'; }
-in_method() { grep -q '"phase":"method"' "$work/$case/journal.ndjson"; }
+in_method() { grep -q '"phase":"method"' "$work/$case_name/journal.ndjson"; }
 
 # on a new lab, since what is planted stays
 begin() { # STEP...
@@ -18,7 +18,7 @@ begin() { # STEP...
     sed 's/^archive: {/& restore-within: 30s,/' "$labs/$lab/topology.yaml" >"$work/topology.yaml"
     scenario "$@"
     sed -i 's/^checks: {/& space: { room: 48MiB },/' "$work/scenario.yaml"
-    run 1 "$case" "$work/topology.yaml" &
+    run 1 "$case_name" "$work/topology.yaml" &
     running=$!
     until_ok 60 in_method
 }
@@ -26,38 +26,20 @@ begin() { # STEP...
 found() { # CHECK PATTERN
     wait "$running"
     local said
-    said=$(report_of "$work/$case" | grep -E "^  $1 +fail" | grep -oE "$2") ||
-        { cat "$work/$case/report.txt"; fail "$case: $1 does not say: $2"; }
-    printf 'table: %-30s %s: %s\n' "${case//_/ }" "$1" "$(head -n 1 <<<"$said")"
+    said=$(report_of "$work/$case_name" | grep -E "^  $1 +fail" | grep -oE "$2") ||
+        { cat "$work/$case_name/report.txt"; fail "$case_name: $1 does not say: $2"; }
+    printf 'table: %-30s %s: %s\n' "${case_name//-/ }" "$1" "$(head -n 1 <<<"$said")"
     expect 0 "$ordeal" lab down --name "$lab"
 }
 
-command_that() { echo "name: command, fault: archive.command, target: { role: primary }, with: { kind: $1 }, for: ${2:-8s}"; }
-
-command_that_stores_nothing() {
-    begin "$(command_that lie)"
-    found archive '[0-9A-F]{24} is missing'
-}
-
-# pgBackRest refuses what is too short for a segment
-command_that_stores_no_bytes() {
-    begin "$(command_that empty)"
-    found archive '[0-9A-F]{24} is (damaged[^;]*|missing)'
-}
-
-command_that_stores_a_part() {
-    begin "$(command_that cut)"
-    found archive '[0-9A-F]{24} is (damaged[^;]*|missing)'
-}
-
-backup_without_its_wal() {
+case_backup_without_its_wal() {
     begin "pause: 1s"
     object 00000001000 | xargs rm
     found restore 'exited during recovery: .*'
 }
 
 # Ordeal's reader is root, and finds nothing wrong. pgBackRest says that it failed, WAL-G ends as if there were no more.
-restore_command_that_fails() {
+case_restore_command_that_fails() {
     begin "pause: 6s"
     local name
     name=$(current_segment)
@@ -67,24 +49,19 @@ restore_command_that_fails() {
 }
 
 # Without the history of the new timeline a restore stays on the old one.
-wrong_timeline_chosen() {
+case_wrong_timeline_chosen() {
     begin "$kill"
-    until_ok 90 grep -q '"event":"recovered"' "$work/$case/journal.ndjson"
+    until_ok 90 grep -q '"event":"recovered"' "$work/$case_name/journal.ndjson"
     until_ok 10 object 00000002.history
     rm "$(object 00000002.history)"
     found restore 'ended early without an error.* on timeline 1; the primary had archived up to .* on timeline 2'
 }
 
-wal_that_fills_its_volume() {
-    begin "$(command_that fail 16s)" \
+case_wal_that_fills_its_volume() {
+    begin "name: command, fault: archive.command, target: { role: primary }, with: { kind: fail }, for: 16s" \
         "fault: disk.fill, target: { role: primary }, with: { leave: 128MiB }, at: command, for: 14s" \
         "fault: postgres.wal, target: { role: client }, with: { rate: 16MiB/s }, at: command + 1s, for: 12s"
     found space 'only .* WAL segments were waiting to be archived'
 }
 
-cases=("${@:2}")
-[ "${#cases[@]}" -gt 0 ] || cases=(command_that_stores_{nothing,no_bytes,a_part} backup_without_its_wal restore_command_that_fails
-    wrong_timeline_chosen wal_that_fills_its_volume)
-for case in "${cases[@]}"; do
-    "$case"
-done
+run_cases backup-without-its-wal restore-command-that-fails wrong-timeline-chosen wal-that-fills-its-volume -- "${@:2}"

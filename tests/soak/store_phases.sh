@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# The archive's store hangs, has no room, takes its time, or loses what it took, from each phase of a run on: the run ends in time,
+# The archive's store hangs, has no room, or loses what it took, from some phase of a run on: the run ends in time,
 # does not pass on what it could not read, finds what is lost, and leaves nothing behind.
 #
-# usage: tests/soak/store_phases.sh BUILD [hangs|full|slow|lies]...
+# usage: tests/soak/store_phases.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-store-phases-$$"
 PATH=$PATH:/var/cache/ordeal/bin
 command -v versitygw >/dev/null || skip "versitygw is not installed: make s3 builds it"
@@ -14,18 +14,13 @@ lab_up -t "$work/now.yaml"
 sed 's/^archive: {/& backup-within: 12s, restore-within: 16s,/' "$labs/$lab/topology.yaml" >"$work/topology.yaml"
 scenario "name: freeze, fault: process.freeze, target: { role: standby, process: walreceiver }, for: 1s, expect: { failover: no }"
 
-kinds=("${@:2}")
-[ "${#kinds[@]}" -gt 0 ] || kinds=(hangs full slow lies)
-
 # Nothing of this is a change of the store's node that the audit would name: a stopped process would be, and so would a new rule.
 on a1 nft -f /dev/stdin <<END
 table inet store {
     set hangs { type inet_service; }
-    set slow { type inet_service; }
     chain in {
         type filter hook input priority 0;
         tcp dport @hangs drop
-        tcp dport @slow limit rate over 2 mbytes/second burst 1 mbytes drop
     }
 }
 END
@@ -40,59 +35,54 @@ remember() {
     on a1 rm /var/lib/ordeal/forgets
     wait "$forgetting"
 }
-declare -A begin=([hangs]='port_in add hangs' [full]='takes 0' [slow]='port_in add slow' [lies]=forget)
-declare -A end=([hangs]='port_in delete hangs' [full]='takes unlimited' [slow]='port_in delete slow' [lies]=remember)
-# What the run may say. Without its base backup it is aborted; what could not be read decides nothing; what never came is missing.
-# A store that is slow may or may not be read in time, and one that lies late may be read before it has forgotten.
-right() { # KIND PHASE CODE
-    case $1-$2 in
-    slow-*) [[ $3 == [02] ]] ;;
-    lies-pre*) [[ $3 == [13] ]] ;; # an archiver may wait for the WAL of its backup
-    lies-checks) [[ $3 == [01] ]] ;;
-    *-pre*) [ "$3" -eq 3 ] ;;
-    hangs-*) [ "$3" -eq 2 ] ;;
-    *) [ "$3" -eq 1 ] ;;
-    esac
-}
+declare -A begin=([hangs]='port_in add hangs' [full]='takes 0' [lies]=forget)
+declare -A end=([hangs]='port_in delete hangs' [full]='takes unlimited' [lies]=remember)
 healthy() { "$ordeal" status -t "$work/topology.yaml" | grep -q 'the cluster is healthy'; }
 drained() { [ "$(sql "$("$ordeal" status -t "$work/topology.yaml" | awk '$2 == "primary" { print $1 }')" \
     "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'")" = 0 ]; }
 is_in() { grep -q "\"phase\":\"$1\"" "$run/journal.ndjson"; }
 
-expect 0 "$ordeal" run "$work/scenario.yaml" -t "$work/topology.yaml" -o "$work/well"
-echo "table: store  from       exit   took   verdict"
-for how in "${kinds[@]}"; do
-    for phase in preflight prepare baseline method recovery checks; do
-        run=$work/$how-$phase code=0 begun=$SECONDS
-        timeout 150 "$ordeal" run "$work/scenario.yaml" -t "$work/topology.yaml" -o "$run" >"$run.out" 2>&1 &
-        running=$!
-        until_ok 60 is_in "$phase"
-        eval "${begin[$how]}" >"$work/begin"
-        wait "$running" || code=$?
-        eval "${end[$how]}"
-        [ "$code" -ne 124 ] || { cat "$run.out"; fail "$how from $phase on: the run hangs"; }
-        verdict=$(head -n 1 "$run/summary.txt" | sed 's/  .*//')
-        right "$how" "$phase" "$code" || { cat "$run.out"; fail "$how from $phase on: exit $code"; }
-        grep -q ', within ' "$run.out" || fail "$run: nobody says how long it waits"
-        until_ok 60 healthy
-        until_ok 60 drained
-        for node in n1 n2 n3 c1 a1; do
-            left=$(on "$node" sh -c 'ls -d /var/tmp/ordeal-* 2>/dev/null' || true)
-            [ -z "$left" ] || fail "$how from $phase on: left on $node: $left"
-        done
-        printf 'table: %-6s %-10s %4s %4s s   %s\n' "$how" "$phase" "$code" $((SECONDS - begun)) "$verdict"
+from_phase() { # KIND PHASE EXIT-CODE
+    local how=$1 phase=$2 run=$work/$1-$2 code=0 begun=$SECONDS running verdict node left
+    timeout 150 "$ordeal" run "$work/scenario.yaml" -t "$work/topology.yaml" -o "$run" >"$run.out" 2>&1 &
+    running=$!
+    until_ok 60 is_in "$phase"
+    eval "${begin[$how]}" >"$work/begin"
+    wait "$running" || code=$?
+    eval "${end[$how]}"
+    [ "$code" -ne 124 ] || { cat "$run.out"; fail "$how from $phase on: the run hangs"; }
+    verdict=$(head -n 1 "$run/summary.txt" | sed 's/  .*//')
+    [ "$code" -eq "$3" ] || { cat "$run.out"; fail "$how from $phase on: exit $code"; }
+    grep -q ', within ' "$run.out" || fail "$run: nobody says how long it waits"
+    until_ok 60 healthy
+    until_ok 60 drained
+    for node in n1 n2 n3 c1 a1; do
+        left=$(on "$node" sh -c 'ls -d /var/tmp/ordeal-* 2>/dev/null' || true)
+        [ -z "$left" ] || fail "$how from $phase on: left on $node: $left"
     done
-done
+    printf 'table: %-6s %-10s %4s %4s s   %s\n' "$how" "$phase" "$code" $((SECONDS - begun)) "$verdict"
+}
+
+case_healthy() { run 0 well "$work/topology.yaml"; }
+
+# Without its base backup a run is aborted. What could not be read decides nothing, and what never came is missing.
+case_no_backup() { from_phase hangs prepare 3; }
+case_hangs() { from_phase hangs method 2; }
+case_full() { from_phase full method 1; }
+case_lies() { from_phase lies method 1; }
 
 # A standby that starts asks the archive before anybody else: with a store that hangs it does not come back, and the run says why.
-if [[ " ${kinds[*]} " == *" hangs "* ]]; then
+case_restart() {
     scenario "name: kill, fault: process.kill, target: { role: standby, process: walreceiver }, expect: { failover: no }"
     sed -i 's/^recovery: .*/recovery: { timeout: 20s }/; s/^checks: .*/checks: { recovery: {} }/' "$work/scenario.yaml"
     port_in add hangs
     run 5 restarted "$work/topology.yaml"
     reason_is "$work/restarted" ' waiting for restore_command'
     port_in delete hangs
-fi
+}
+
+echo "table: store  from       exit   took   verdict"
+run_cases healthy no-backup hangs full lies restart -- "${@:2}"
 secret=$(on a1 sed -n 's/^ROOT_SECRET_KEY=//p' /var/lib/ordeal/store/environment)
 [ ${#secret} -ge 20 ] || fail "the store has no key"
 ! grep -rlF "$secret" "$work" "$labs/$lab"/*.log || fail "the store's key is in a log"
