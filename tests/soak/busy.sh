@@ -1,9 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: soak
-# alone: it keeps all CPUs busy
-# limit: 3600 s
-# takes: 240 s
 # A healthy cluster on a busy host: six busy loops, and the load workers stopped for 0.7 s at three
 # random times of each run. No run may fail, and at most one in ten may be inconclusive. An outage
 # of 10 s must still fail a limit of 5 s.

@@ -4,15 +4,29 @@
 
 usage: outcomes.py lab NAME | outcome NAME   that cell of the entry
        outcomes.py scenarios NAME            the scenarios for which the entry stands
-       outcomes.py parts                     a part of the soak for each entry that no script runs
+       outcomes.py parts                     a part of the soak for each entry that no other test runs
 """
 import re
+import subprocess
 import sys
 from pathlib import Path
 from typing import NamedTuple
 
 MANUAL = Path("scenarios/README.md")
 HEADING = "Outcomes on the labs"
+
+# Tests that assert the outcome of these entries among other things, some on another cluster.
+WITHIN = {
+    "make demo": ["memory-ramp-short"],
+    "tests/defects/run": ["consumer-primary-isolated", "consumer-all-standbys-loss",
+                          "consumer-freeze-and-patroni-kill"],
+    "tests/lab/consumers/rolling.sh": ["rolling-upgrade"],
+    "tests/soak/busy.sh": ["smoke"],
+    "tests/soak/full.sh": ["restore-cluster-backup", "standbys-cut-and-primary-kill", "disk-stall",
+                           "disk-vanished-wal", "flushes", "backend-oom-before-checkpoint",
+                           "replay-behind-and-primary-loss"],
+    "tests/url/endpoint.sh": ["endpoint"],
+}
 
 
 class Entry(NamedTuple):
@@ -43,10 +57,12 @@ def scenarios(name: str) -> list[str]:
     return [one for one in members(name) or [name] if one not in listed]
 
 
-def run_by_scripts() -> set[str]:
-    """The entries with which a script of some suite calls run_as_documented."""
-    parts = Path("tests/soak/parts").read_text()
-    names: set[str] = set()
+def run_elsewhere() -> set[str]:
+    """The entries that the release check or another part of the soak runs."""
+    parts = subprocess.check_output(["tests/release/parts"], text=True)
+    parts += Path("tests/soak/parts").read_text()  # running it would call this program
+    names = set(re.findall(r" tests/soak/profile\.sh build ([\w-]+)$", parts, re.M))
+    names.update(name for test, within in WITHIN.items() if test in parts for name in within)
     for script in Path("tests").rglob("*.sh"):
         text = script.read_text()
         if "\n# tier: " in text or f" {script} " in parts:
@@ -56,15 +72,15 @@ def run_by_scripts() -> set[str]:
 
 def part(entry: Entry) -> str:
     if members(entry.name):
-        return f"3 alone profile-{entry.name} tests/soak/profile.sh build {entry.name}"
+        return f"4 alone profile-{entry.name} tests/soak/profile.sh build {entry.name}"
     # Such a load takes all the CPU time that it gets.
-    place = "3 alone" if "\nneeds-load: yes" in source(entry.name) else "2 shared"
+    place = "4 alone" if "\nneeds-load: yes" in source(entry.name) else "3 shared"
     return (f"{place} scenario/{entry.lab.split()[0]}/{entry.name} "
             f"tests/soak/scenario.sh build {entry.name}")
 
 
 def parts() -> list[str]:
-    elsewhere = run_by_scripts()
+    elsewhere = run_elsewhere()
     return [part(entry) for entry in entries() if entry.name not in elsewhere]
 
 
