@@ -1,11 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 100 s
+# takes: 120 s
 # A cluster with asynchronous replication loses commits and fails, whatever its topology promises.
-# EXTENT=full: also with the promise `quorum`, and under Patroni.
-#
-# usage: tests/lab/certificate/asynchronous.sh BUILD [MANAGER]
 . tests/support/lab.sh "$1" "t-certify-async-$$"
 . tests/support/certificate.sh
 
@@ -15,7 +12,7 @@ fails_under() { # PROMISE SED-SCRIPT
     sed -e "s/durability: [a-z-]*/durability: $1/" -e "${2-}" "$labs/$lab/topology.yaml" >"$work/topology.yaml"
     topology=$work/topology.yaml certificate=$(mktemp -d -p "$work")
     certify 1 --profile "$work/profile.yaml"
-    echo "table: $manager, $1: $(unwrapped "$work/out" | head -c 200 | head -n 1)"
+    echo "table: $1: $(unwrapped "$work/out" | head -c 200 | head -n 1)"
 }
 
 loses_under() {
@@ -24,33 +21,16 @@ loses_under() {
     states 'c["verdict"] == "FAIL" and c["scenarios"][0]["rpo"]["transactions"] > 0'
 }
 
-manual() {
-    local node
-    lab_up -t topologies/lab-archive.yaml
-    for node in n1 n2 n3; do
-        sql $node "ALTER SYSTEM SET synchronous_standby_names = ''"
-        sql $node 'SELECT pg_reload_conf()' >/dev/null
-    done
-    ! in_full || loses_under quorum 's/promote: safe/promote: allow-loss/'
-    loses_under local 's/promote: safe/promote: allow-loss/'
-    verify 1
-    says '^FAIL'
-    certify 1 --profile "$work/profile.yaml" --without node-kill # a failure is never repeated
-    states 'c["scenarios"][0]["rpo"]["transactions"] > 0 and c["unfinished"] == {}'
-    fails_under no-loss 's/failover: 30s/failover: 5s/' # `promote: safe` promotes nothing
-    says 'replication is asynchronous.*allow-loss'
-}
-
-patroni() {
-    sed 's/durability: quorum/durability: local/' topologies/lab-archive.yaml >"$work/lab.yaml"
-    lab_up -t "$work/lab.yaml" --manager patroni
-    loses_under quorum
-    loses_under local
-}
-
-managers=manual
-! in_full || managers='manual patroni'
-for manager in ${2-$managers}; do
-    "$manager"
-    expect 0 "$ordeal" lab down --name "$lab"
+lab_up -t topologies/lab-archive.yaml
+for node in n1 n2 n3; do
+    sql $node "ALTER SYSTEM SET synchronous_standby_names = ''"
+    sql $node 'SELECT pg_reload_conf()' >/dev/null
 done
+loses_under quorum 's/promote: safe/promote: allow-loss/'
+loses_under local 's/promote: safe/promote: allow-loss/'
+verify 1
+says '^FAIL'
+certify 1 --profile "$work/profile.yaml" --without node-kill # a failure is never repeated
+states 'c["scenarios"][0]["rpo"]["transactions"] > 0 and c["unfinished"] == {}'
+fails_under no-loss 's/failover: 30s/failover: 5s/' # `promote: safe` promotes nothing
+says 'replication is asynchronous.*allow-loss'

@@ -5,7 +5,6 @@
 # limit: 3000 s
 # The profile `standard` gives a complete certificate on lab-archive, in at most 20 minutes.
 # The archiver is WAL-G if it is installed, and otherwise pgBackRest.
-# EXTENT=full: also under Patroni.
 #
 # usage: tests/lab/certificate/standard.sh BUILD [MANAGER]
 . tests/support/lab.sh "$1" "t-certify-$$"
@@ -14,24 +13,20 @@
 archiver=wal-g
 command -v wal-g >/dev/null || archiver=pgbackrest
 
-managers=manual
-! in_full || managers='manual patroni'
-for manager in ${2-$managers}; do
-    certificate=$work/$manager
-    lab_up -t topologies/lab-archive.yaml --manager "$manager"
-    began=$SECONDS
-    certify 0
-    echo "table: $manager, $archiver: $((SECONDS - began)) s"
-    [ $((SECONDS - began)) -le 1200 ] || fail "$manager: more than 20 minutes"
-    states '[gap["name"] for gap in c["not_tested"]] == ["worst-moment", "drive-failure", "drive-stall", "hung-drive", "flushes"]'
-    states "c['archiver'].startswith('$archiver ')"
-    states 'all(one["rto"]["resumed"] and one["rpo"]["transactions"] == 0 for one in s.values())'
-    states 'c["nearly_idle"] and all(one["conditions"]["load"] == "nearly-idle" for one in s.values())'
-    states 'all(n["data_bytes"] and n["cores"] for n in s["primary-oom"]["conditions"]["servers"])'
-    verify 0 -t "$topology"
-    says 'the cluster is unchanged'
-    ! grep -rqF -e "$(on n1 sh -c 'awk 1 /var/lib/ordeal/secrets/*')" -e 'PRIVATE KEY' "$certificate" ||
-        fail "the certificate's directory has a secret"
-    expect 0 "$ordeal" lab down --name "$lab"
-    expect 0 /usr/bin/python3 tests/support/browser.py "$certificate/certificate.html"
-done
+manager=${2-manual}
+lab_up -t topologies/lab-archive.yaml --manager "$manager"
+began=$SECONDS
+certify 0
+echo "table: $manager, $archiver: $((SECONDS - began)) s"
+[ $((SECONDS - began)) -le 1200 ] || fail "$manager: more than 20 minutes"
+states '[gap["name"] for gap in c["not_tested"]] == ["worst-moment", "drive-failure", "drive-stall", "hung-drive", "flushes"]'
+states "c['archiver'].startswith('$archiver ')"
+states 'all(one["rto"]["resumed"] and one["rpo"]["transactions"] == 0 for one in s.values())'
+states 'c["nearly_idle"] and all(one["conditions"]["load"] == "nearly-idle" for one in s.values())'
+states 'all(n["data_bytes"] and n["cores"] for n in s["primary-oom"]["conditions"]["servers"])'
+verify 0 -t "$topology"
+says 'the cluster is unchanged'
+! grep -rqF -e "$(on n1 sh -c 'awk 1 /var/lib/ordeal/secrets/*')" -e 'PRIVATE KEY' "$certificate" ||
+    fail "the certificate's directory has a secret"
+expect 0 "$ordeal" lab down --name "$lab"
+expect 0 /usr/bin/python3 tests/support/browser.py "$certificate/certificate.html"

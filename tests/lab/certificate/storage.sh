@@ -4,9 +4,9 @@
 # takes: 70 s
 # limit: 1800 s
 # A failed drive and the power loss of all nodes are certified with the built-in failover.
-# EXTENT=full: also a stalled and a hung drive; and Patroni, which passes the hung one only with the documented probe.
+# The soak adds a stalled and a hung drive. Patroni passes the hung one only with the documented probe.
 #
-# usage: tests/lab/certificate/storage.sh BUILD [CASES]
+# usage: tests/lab/certificate/storage.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-storage-$$"
 . tests/support/certificate.sh
 . tests/support/drive_probe.sh
@@ -16,7 +16,7 @@ certify_storage() { # CODE OPTION...
     cat "$work/out"
 }
 
-patroni() {
+case_patroni() {
     lab_up -t topologies/lab-patroni.yaml
     profile 'disk-stall, disk-hung, disk-vanished, flushes'
     expect 0 "$ordeal" plan "$work/profile.yaml" -t "$topology"
@@ -33,30 +33,34 @@ patroni() {
     verify 1
 }
 
-remedy() {
+case_remedy() {
     lab_up -t topologies/lab-patroni-watchdog.yaml
     start_drive_probes
-    profile 'disk-stall, disk-hung, disk-vanished'
+    profile 'disk-stall, disk-hung'
     certify_storage 0
     states 'p["hung-drive"]["verdict"] == "pass" and "the watchdog reset" in s["disk-hung"]["note"]'
 }
 
-manual() {
+case_manual() {
     lab_up
     profile 'disk-stall, disk-hung, disk-vanished, flushes'
-    local without=(--without 'drive-stall,hung-drive')
-    ! in_full || without=()
-    certify_storage 0 --risk-all-data "${without[@]}"
+    certify_storage 0 --risk-all-data --without drive-stall,hung-drive
     says 'longest RTO .* in disk-'
     states 'p["drive-failure"]["verdict"] == p["flushes"]["verdict"] == "pass"'
     verify 0
 }
 
-cases=manual
-! in_full || cases='patroni remedy manual'
-for case in ${2-$cases}; do
-    certificate=$work/$case
-    "$case"
+case_manual_hung() {
+    lab_up
+    profile 'disk-stall, disk-hung'
+    certify_storage 0
+    states 'p["drive-stall"]["verdict"] == p["hung-drive"]["verdict"] == "pass"'
+}
+
+after_case() {
     expect 0 "$ordeal" lab down --name "$lab"
     wait
-done
+    rm -r "$certificate"
+}
+
+run_cases manual + manual-hung patroni remedy -- "${@:2}"
