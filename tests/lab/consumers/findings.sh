@@ -4,7 +4,7 @@
 # takes: 125 s
 # limit: 1200 s
 # Clusters on which change-stream and reads must fail.
-# EXTENT=full: change-stream also fails for gaps.
+# The soak adds a change stream with gaps.
 . tests/support/lab.sh "$1" "t-findings-$$"
 . tests/support/consumers.sh
 
@@ -68,6 +68,4 @@ case_stale_endpoint() {
     head -n 2 "$work/out"
 }
 
-cases=(phantom stale-endpoint)
-! in_full || cases+=(slot-created-anew)
-run_cases "${cases[@]}" -- "${@:2}"
+run_cases phantom stale-endpoint + slot-created-anew -- "${@:2}"

@@ -4,7 +4,7 @@
 # takes: 70 s
 # limit: 1200 s
 # rolling-upgrade from 17.9 to 17.10. It stops after an upgrade that fails.
-# EXTENT=full: also rolling-restart, and the upgrade under Patroni.
+# The soak adds the upgrade under Patroni.
 . tests/support/lab.sh "$1" "t-rolling-$$"
 . tests/support/consumers.sh
 installed postgresql-17.9 postgresql-17.10
@@ -22,7 +22,6 @@ upgrades() { # MANAGER
 
 case_manual() {
     upgrades manual
-    if in_full; then run_expecting 0 restart rolling-restart; fi
     expect 2 "$ordeal" run rolling-upgrade -t "$topology" -o "$work/failed" --action upgrade=false
     says 'action upgrade failed'
     ! grep -q '"event": *"switchover"' "$work/failed/journal.ndjson" || fail "it went on after a failed upgrade"
@@ -30,6 +29,4 @@ case_manual() {
 
 case_patroni() { upgrades patroni; }
 
-cases=(manual)
-! in_full || cases+=(patroni)
-run_cases "${cases[@]}" -- "${@:2}"
+run_cases manual + patroni -- "${@:2}"

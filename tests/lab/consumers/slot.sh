@@ -4,7 +4,7 @@
 # takes: 110 s
 # limit: 1200 s
 # The consumer's slot lasts as long as its run, and no longer.
-# EXTENT=full: also at the highest write rate, and through a reboot of all members.
+# The soak adds the highest write rate, and a reboot of all members.
 . tests/support/lab.sh "$1" "t-slot-$$"
 . tests/support/consumers.sh
 installed postgresql-18
@@ -51,6 +51,4 @@ case_copy_stays() {
     until_ok 30 no_logical_slots
 }
 
-cases=(orchestrator-killed copy-stays)
-! in_full || cases+=(full-rate-and-reboot)
-run_cases "${cases[@]}" -- "${@:2}"
+run_cases orchestrator-killed copy-stays + full-rate-and-reboot -- "${@:2}"
