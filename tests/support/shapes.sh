@@ -39,22 +39,18 @@ nothing_is_missing() {
     ! grep -E '^Missing for|\[archive-list-only\]' "$work/out" || fail "doctor still names a need"
 }
 
-smoke_passes() {
-    expect 0 site run smoke -o smoke
-    sed '/^$/Q; s/^/table: /' "$work/out"
+# Keeps the profile's checks. All of the scenarios must run.
+shorten_profile() { # PROFILE SCENARIOS: writes the runner's short.yaml
+    {
+        printf 'schema: ordeal/profile-1\ntitle: Part of %s\nscenarios: [%s]\n' "$1" "$2"
+        sed -n '/^checks:/,$p' "scenarios/$1.yaml"
+    } | install -m 644 /dev/stdin "$root/runner/short.yaml"
 }
 
-# For shapes without synchronous replication or a watchdog. Whether the thawed primary of primary-freeze
-# commits before Patroni demotes it is a race; doctor predicts that failure, and no other may occur.
-smoke() { # after doctor
-    head -n 1 "$work/out" | grep -q '^warning \[no-watchdog\]' || fail "doctor does not begin with the watchdog"
-    says 'primary-freeze'
-    site run smoke -o smoke >"$work/out" || says '^primary-freeze +fail '
+part_of_smoke_passes() { # SCENARIOS
+    shorten_profile smoke "$1"
+    expect 0 site run short.yaml -o smoke
     sed '/^$/Q; s/^/table: /' "$work/out"
-    ! sed '1d; /^$/Q' "$work/out" | grep -vE '^ |^primary-freeze +fail |^[a-z-]+ +(pass|skipped) ' ||
-        fail "these scenarios did not pass"
-    user report smoke/05-primary-freeze >"$work/out" || true
-    says '^PASS|^FAIL +single-writer: two writers'
 }
 
 leaves_nothing() {

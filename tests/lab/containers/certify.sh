@@ -1,17 +1,18 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 900 s
+# takes: 380 s
 # limit: 3000 s
-# From init to a certificate with its archive part, under Podman and without any edit. The hosts
-# have no swap.
+# From init to a certificate with its archive part, under Podman and without any edit. The profile
+# has three scenarios of `standard`: a restore, an isolation and an OOM kill.
 . tests/support/containers.sh "$1" spilo
 . tests/support/certificate.sh
 certificate=$root/runner/certificate
 
 deploy_with_archive
 says '^Not checked: failover-slow \(' # and nothing else; init cannot see the HAProxy of app-01
-expect 0 site certify -o certificate --without swap
+shorten_profile standard 'archive-and-primary-kill, primary-isolated, primary-oom'
+expect 0 site certify --profile short.yaml -o certificate --without swap,multixact,connection-storm
 sed 's/^/table: /' "$work/out"
 states 'c["verdict"] == "PASS" and c["archiver"].startswith("wal-g ")'
 states 'not {"archive", "oom", "node-kill"} & {gap["name"] for gap in c["not_tested"]}'

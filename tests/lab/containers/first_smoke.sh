@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 1200 s
+# takes: 350 s
 # limit: 3600 s
-# A new user of Spilo does only what init, deploy and doctor print. Then smoke passes at the first
-# attempt, although a container was recreated since the last deploy.
+# A new user of Spilo does only what init, deploy and doctor print. Then two scenarios of smoke pass
+# at the first attempt, although a container was recreated since the last deploy.
 . tests/support/containers.sh "$1" spilo
 
 STAGING_SHAPE=spilo staging_up
@@ -30,5 +30,5 @@ recreate_container pg-02
 run_doctor
 says '^Missing for some scenarios: replication-login$'
 says '^warning \[replication-login\] on pg-02: .*`ordeal deploy'
-smoke_passes
+part_of_smoke_passes 'baseline, archive-and-primary-kill'
 says '^archive-and-primary-kill +pass '

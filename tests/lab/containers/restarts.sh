@@ -1,20 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 210 s
-# A container under Podman is restarted during a partition and during a memory limit, and then
-# ordeal is killed. Independent clients confirm the partition, and nothing remains of either fault.
-# It is a variant of the restart in docker.sh.
+# takes: 140 s
+# A container under Podman is restarted during a memory limit, and then ordeal is killed. Nothing
+# remains of the fault. docker.sh restarts a container during a partition.
 . tests/support/containers.sh "$1" spilo
 
 has_limit() { [ "$(inside pg-02 cat /sys/fs/cgroup/memory/memory.limit_in_bytes)" = $(($1 << 20)) ]; } # MIB
-firewall() { staging on pg-02 nft list tables | sort; }
 
 deploy_shape spilo
-tables=$(firewall)
-partition_outlasts_restart pg-02 pg-01
-[ "$(firewall)" = "$tables" ] || fail "a firewall table remains: $(firewall)"
-
 hold memory.limit --target pg-02 --with memory=400MiB
 has_limit 400 || fail "the container does not have the fault's limit"
 restart_container pg-02

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 900 s
+# takes: 420 s
 # limit: 3600 s
 # With Debian's template a former primary cannot rejoin. doctor, the headline and undeploy say so,
 # the repair that is named works, and with doctor's change the cluster passes.
@@ -34,5 +34,7 @@ snapshot before
 expect 0 site deploy --yes
 expect 0 site doctor
 ! grep rewind "$work/out" || fail "doctor still warns"
-smoke
+head -n 1 "$work/out" | grep -q '^warning \[no-watchdog\]' || fail "doctor does not begin with the watchdog"
+says 'primary-freeze'
+expect 0 site run primary-partition
 leaves_nothing

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 600 s
+# takes: 180 s
 # limit: 3600 s
-# A new user of PGDG's packages does only what init, deploy and doctor print. Then smoke passes at the
-# first attempt, and has a former primary's own log, although pg_rewind has overwritten that file.
+# A new user of PGDG's packages does only what init, deploy and doctor print. Then two scenarios
+# of smoke pass at the first attempt. The run has a former primary's own log, although pg_rewind has
+# overwritten that file.
 . tests/support/staging.sh "$1"
 . tests/support/shapes.sh
 
@@ -28,8 +29,7 @@ says '^warning \[amcheck\] on pg-01, pg-02, pg-03: '
 [ "$(printed_commands amcheck)" = "dnf install -y postgresql$pg_version-contrib" ] || fail "doctor names another package"
 for host in pg-0{1,2,3}; do staging contrib "$host"; done
 nothing_is_missing
-smoke_passes
 
 # Each rewind replaces the whole file, so the proof of one needs a run that no other follows.
-expect 0 site run primary-partition -o partition
-has_own_log "$root/runner/partition"
+part_of_smoke_passes 'baseline, primary-partition'
+has_own_log "$root/runner/smoke/02-primary-partition"

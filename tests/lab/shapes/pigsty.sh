@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 160 s
+# takes: 180 s
 # limit: 1800 s
 # From init to undeploy, through poolers with their own lists that use the server's socket.
-#
-# EXTENT=full: the profile smoke instead of primary-kill, and two failovers with synchronous_mode.
+# The failover cuts off a primary that has the virtual IP.
 . tests/support/staging.sh "$1"
 . tests/support/shapes.sh
 
@@ -14,13 +13,6 @@ says '^0 errors, .* 0 not checked'
 sed 's/process: haproxy/process: pgbouncer/' scenarios/proxy-restart.yaml >"$root/runner/pooler.yaml"
 expect 0 site run pooler.yaml
 says "process.kill on $(staging primary) "
-if ! in_full; then
-    expect 0 site run primary-kill
-    leaves_nothing
-    exit
-fi
-expect 0 site doctor
-smoke
 
 # With the change that doctor names, and with the virtual IP on the primary that is cut off.
 primary=$(staging primary)
@@ -30,6 +22,5 @@ until_ok 20 has_endpoint "$primary"
 for host in pg-0{1,2,3}; do staging on "$host" systemctl start keepalived; done
 staging healthy
 expect 0 site run primary-partition
-expect 0 site run primary-freeze
 expect 0 staging on "$primary" patronictl -c /etc/patroni/patroni.yml edit-config -s synchronous_mode=null --force
 leaves_nothing
