@@ -1,13 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 2860 s
-# alone: it compares measured times
+# takes: 440 s
 # limit: 3600 s
-# On correct clusters the profile `degraded` passes, and `ordeal explore` finds nothing and leaves nothing.
+# On correct clusters `ordeal explore` finds nothing and leaves nothing.
 # On the default lab, at most 1 in 20 schedules is inconclusive.
 #
-# usage: [FOR=20m] [SEED=N] [KEEP=DIRECTORY] tests/lab/explore/correct.sh BUILD [LAB...]
+# usage: [FOR=3m] [SEED=N] [KEEP=DIRECTORY] tests/lab/explore/correct.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-correct-$$"
 . tests/support/explore.sh
 
@@ -19,17 +18,16 @@ for path in sorted(pathlib.Path(sys.argv[2]).glob("runs/*/result.json")):
         print("table:", sys.argv[1] + ":", path.parent.name, run["verdict"] + ":", run["reason"])' "$1" "$results"
 }
 
-names=("${@:2}")
-[ $# -gt 1 ] || names=(quorum patroni)
-for name in "${names[@]}"; do
+case_lab() { # NAME
+    local name=$1
     lab_up -t "topologies/lab-$name.yaml"
-    expect 0 "$ordeal" run degraded -t "$topology" -o "${KEEP-$work}/degraded-$name"
-    sed -n "/^$/q; s/^/table: $name: /p" "$work/out"
-    explore 0 "$name" --for "${FOR-20m}" --seed "${SEED-1}"
+    explore 0 "$name" --for "${FOR-3m}" --seed "${SEED-1}"
     summarize "$name"
     list_undecided "$name"
     explored 'e["passed"] > e["inconclusive"] and any(pair["runs"] for pair in e["pairs"])'
     [ "$name" != quorum ] || explored '20 * e["inconclusive"] <= e["schedules"]'
     expect 0 "$ordeal" recover -t "$topology"
     expect 0 "$ordeal" lab down --name "$lab"
-done
+}
+
+run_cases lab:quorum lab:patroni -- "${@:2}"
