@@ -44,3 +44,36 @@ restarts_as_logged() { # NAME SCENARIO [TOPOLOGY]
     [ "$(primary)" = "$node" ] || fail "$1 ended in a failover"
     spent redo "$run/logs/$node-postgresql.log"
 }
+
+disk_lab() {
+    sed 's/^archive:/storage: disk\n&/; s/max_slot_wal_keep_size: .*/max_slot_wal_keep_size: 1GB/' \
+        topologies/lab-archive.yaml >"$work/lab.yaml"
+    lab_up -t "$work/lab.yaml"
+}
+
+# Runs a scenario in which n1 gets a backlog, after the base backup. From then on, each of its
+# uploads begins with the command BEFORE.
+run_behind() { # CODE BEFORE SEGMENTS STEP CHECKS
+    disk_lab
+    sql n1 "ALTER SYSTEM SET archive_command = \$\$[ ! -e /tmp/behind ] || $2; $(sql n1 'SHOW archive_command')\$\$"
+    sql n1 'SELECT pg_reload_conf()' >/dev/null
+    cat >"$work/backlog.sql" <<SQL
+\\! touch /tmp/behind
+SELECT pg_logical_emit_message(false, 'test', ''), pg_switch_wal() FROM generate_series(1, $3);
+CREATE TABLE on_a_standby ();
+SQL
+    cat >"$work/behind.yaml" <<YAML
+schema: ordeal/scenario-1
+title: Let the archiver fall behind
+workload: { kind: ledger, clients: 2, rate: 20/s }
+baseline: { for: 2s }
+method: [{ action: backlog, expect: { failover: any } }, { pause: 2s }, $4]
+checks: { durability: {}, $5 }
+YAML
+    run=$work/run-$SECONDS
+    expect "$1" "$ordeal" run "$work/behind.yaml" -t "$topology" -o "$run" \
+        --watch-for 0s --action "backlog=$ordeal lab exec --name $lab n1 -- psql -Xq -U ordeal_admin postgres <$work/backlog.sql"
+}
+
+# shellcheck disable=SC2034
+kill_primary='{ fault: process.kill, target: { role: primary, process: everything } }'

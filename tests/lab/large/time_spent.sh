@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 160 s
+# takes: 330 s
 # limit: 1800 s
 # The phases of a restart, a failover and a failover with a replay backlog.
-# EXTENT=full: also under Patroni.
+# They are measured with the built-in failover, and under Patroni.
 #
 # usage: tests/lab/large/time_spent.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-spent-$$"
@@ -16,8 +16,6 @@ outages() { # TOPOLOGY
     # The built-in failover must leave time for a restart in place.
     sed 's/detect: [0-9a-z]*/detect: 10s/' "$work/loaded.yaml" >"$work/patient.yaml"
     restarts_as_logged "$1-restart" backend-kill "$work/patient.yaml"
-    run_expecting 0 "$1-kill" primary-kill
-    spent manager
     run_expecting 0 "$1-failover" power-loss-primary
     reported "$run" 'at node.power-loss: nearly idle'
     spent manager
@@ -37,6 +35,4 @@ case_patroni() {
     spent manager
 }
 
-cases=(manual)
-! in_full || cases+=(patroni)
-run_cases "${cases[@]}" -- "${@:2}"
+run_cases manual patroni -- "${@:2}"
