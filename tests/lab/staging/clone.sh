@@ -5,8 +5,6 @@
 # limit: 1800 s
 # A clone of production has a first repository of its own, but kept production's second one. Its client host has neither
 # PostgreSQL nor the archiver. With the topology that init writes, Ordeal must refuse, and leave that repository as it is.
-#
-# EXTENT=full: the profile smoke instead of primary-kill.
 . tests/support/staging.sh "$1"
 
 as_postgres() { staging on pg-01 runuser -u postgres -- "$@"; }
@@ -35,7 +33,6 @@ END
     as_postgres "$bin/pg_ctl" -sw -D $copy -m immediate stop
 }
 
-scenario=$(in_full && echo smoke || echo primary-kill)
 STAGING_SHAPE=clone staging_up
 init_site
 has_said 'app-01, which lacks'
@@ -46,7 +43,7 @@ production_writes
 
 contents >"$work/before"
 code=0
-site run "$scenario" >"$work/out" 2>"$work/err" || code=$?
+site run primary-kill >"$work/out" 2>"$work/err" || code=$?
 contents | diff "$work/before" - || fail "the run exited with $code, and production's archive has changed"
 has_said 'another cluster has written to the archive'
 [ $code -eq 4 ] || fail "exit $code, not 4"
@@ -67,6 +64,6 @@ expect 0 site doctor
 has_said 'has list-only'
 expect 4 site run restore-cluster-backup
 has_said 'has list-only'
-expect 0 site run "$scenario"
+expect 0 site run primary-kill
 ! grep -E 'could not check which|no archive section' "$work/out" "$work/err" || fail "the archive was not checked"
 contents | diff "$work/before" - || fail "production's archive has changed"

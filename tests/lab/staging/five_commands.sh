@@ -5,8 +5,6 @@
 # limit: 1800 s
 # From an SSH login to a verdict: init, deploy, doctor, run and undeploy on a Patroni cluster that has nothing of
 # Ordeal, by a user without root. Afterward the hosts are as before, and no secret was written anywhere.
-#
-# EXTENT=full: the profile smoke instead of primary-kill.
 . tests/support/staging.sh "$1"
 
 STAGING_SUDO=password STAGING_API=password staging_up
@@ -30,7 +28,7 @@ expect 0 site status && keep
 says '^pg-01 .*primary'
 ! same_as before >/dev/null || fail "the snapshot does not see the agents"
 
-expect 0 site run "$(in_full && echo smoke || echo primary-kill)" -o results && keep
+expect 0 site run primary-kill -o results && keep
 sed 's/^/table: /' "$work/out"
 junit_agrees "$root/runner/results" 0
 

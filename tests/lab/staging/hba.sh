@@ -5,8 +5,7 @@
 # limit: 1800 s
 # What deploy does to PostgreSQL and undeploy reverses: roles, password files, and pg_hba rules in the DCS, in
 # patroni.yml and in pg_hba.conf. A second argument (dcs, yml or file) runs only that cluster.
-#
-# EXTENT=full: dcs and yml, too, whose main paths tests/unit/orchestrator/deploy/patroni.sh has.
+# The cases dcs and yml are in the soak; tests/unit/orchestrator/deploy/patroni.sh has their main paths.
 . tests/support/staging.sh "$1"
 data=/var/lib/postgresql/$pg_version/staging
 yml=/etc/patroni/patroni.yml
@@ -30,8 +29,15 @@ as_load() { # STATEMENT [DATABASE]; on pg-03, through the endpoint
         sh "$1" "${2:-ordeal}"
 }
 
-in_the_dcs() {
+cluster_up() { # PLACE API
+    STAGING_HBA=$1 STAGING_API=$2 staging_up
+    # shellcheck disable=SC2119
+    init_site
+}
+
+case_dcs() {
     local host sleeper
+    cluster_up dcs password
     staging sql "ALTER ROLE postgres SET default_transaction_read_only = on"
     patronictl edit-config --force -s loop_wait=10 -s ttl=30 -p log_statement=all
     snapshot before
@@ -72,8 +78,9 @@ in_the_dcs() {
     is_as before
 }
 
-in_patroni_yml() {
+case_yml() {
     local host
+    cluster_up yml open
     # A proxy that is no node: the servers see the runner's address.
     sed 's/:5000/:5001/' "$root/app-01/haproxy.cfg" >"$root/runner/haproxy.cfg"
     "$cluster" "$root" runner /usr/sbin/haproxy -db -f haproxy.cfg >/dev/null 2>&1 &
@@ -120,7 +127,8 @@ walreceivers() { # SIGNAL
     done
 }
 
-in_the_file() {
+case_file() {
+    cluster_up file open
     snapshot before
     deploy
     says "in $data/pg_hba.conf on pg-01, pg-02, pg-03"
@@ -167,15 +175,9 @@ in_the_file() {
     is_as before
 }
 
-for place in ${2:-$(in_full && echo dcs yml file || echo file)}; do
-    echo "rules in: $place"
-    STAGING_HBA=$place STAGING_API=$([ "$place" = dcs ] && echo password || echo open) staging_up
-    init_site
-    case $place in
-    dcs) in_the_dcs ;;
-    yml) in_patroni_yml ;;
-    file) in_the_file ;;
-    esac
+after_case() {
     staging down
     find "$root" -mindepth 1 -delete
-done
+}
+
+run_cases file + dcs yml -- "${@:2}"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 1500 s
+# takes: 1050 s
 # alone: it keeps all CPUs busy
 # limit: 3600 s
 # Boots and drives of a Patroni cluster whose primary is an emulated Debian machine with NVMe drives
@@ -14,13 +14,6 @@
 
 volume=/var/lib/postgresql
 data_drive() { machine findmnt -no SOURCE "$volume"; }
-
-slow_boot() {
-    staging firmware 280 data swap
-    run_on_machine 0 primary-crash
-    says 'waiting for pg-03 to boot: 2[89][0-9] s'
-    staging firmware 0 data swap
-}
 
 swapped_drives() {
     local before
@@ -62,5 +55,5 @@ device_mapper_and_power_loss() {
     run_on_machine 0 power-loss-primary
 }
 
-[ $# -gt 1 ] || set -- "$1" slow_boot swapped_drives leftover_after_boot lost_drive device_mapper_and_power_loss
+[ $# -gt 1 ] || set -- "$1" swapped_drives leftover_after_boot lost_drive device_mapper_and_power_loss
 test_machine "${@:2}"

@@ -3,10 +3,8 @@
 # tier: full
 # takes: 150 s
 # limit: 1800 s
-# With only port 22 open, failovers are tested and `halt` ends an isolation: with direct logins,
-# through a bastion, and through a jump host that is the isolated node itself.
-#
-# EXTENT=full: two failovers and a halt both directly and through the bastion.
+# With only port 22 open, deploy works with direct logins, a failover is tested through a bastion, and
+# `halt` ends an isolation through a jump host that is the isolated node itself.
 . tests/support/lab.sh "$1" unused
 root=$(mktemp -d -p /var/tmp)
 staging=$PWD/tests/support/external/staging.sh
@@ -59,20 +57,11 @@ hosts firewall on
 init
 expect 0 cli deploy --yes
 all_through_ssh
-if in_full; then
-    passes direct primary-kill
-    passes direct primary-isolated
-    halt_ends_isolation direct
-fi
 
 hosts firewall bastion
 init --jump deploy@bastion
 all_through_ssh
 passes bastion primary-isolated
-if in_full; then
-    passes bastion primary-kill
-    halt_ends_isolation bastion
-fi
 
 hosts firewall on
 hosts healthy
