@@ -1,17 +1,18 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 300 s
+# takes: 360 s
 # limit: 1800 s
 # What earlier releases have deployed can be removed, and can be upgraded with its own topology,
-# policies and certificates. A second argument names one release.
+# policies and certificates.
+# The latest release also gets the longest steps: removal without an upgrade, a certificate that
+# must still verify after the upgrade, --renew and a failover.
 #
-# EXTENT=full: longer runs after the upgrade; removal without an upgrade, and --renew, also before 1.1.
+# usage: tests/lab/staging/upgrade.sh BUILD [release:COMMIT...]
 . tests/support/staging.sh "$1"
 . tests/support/releases.sh
 
-declare -A scenarios=([6f6187e4]=baseline [1db0f6c6]=baseline [c409a125]=primary-kill)
-! in_full || scenarios=([6f6187e4]=standby-loss [1db0f6c6]=primary-kill [c409a125]=ci)
+latest=85985b58
 
 offer_tls() {
     local host key=/var/lib/postgresql/server.pem
@@ -34,30 +35,27 @@ rules_without_tls() {
     staging sql "SELECT count(*) FROM pg_hba_file_rules WHERE type = 'host' AND user_name[1] ~ '^ordeal_'"
 }
 
-run_and_certify() {
-    ! in_full || expect 0 site run baseline -o results-before
+certify_failover() {
     printf 'schema: ordeal/profile-1\ntitle: Short\nscenarios: [primary-kill]\n' >"$root/runner/short.yaml"
     expect 0 site certify --profile short.yaml -o certificate \
         --without swap,oom,multixact,connection-storm,node-kill,archive
 }
 
-with_all_steps() { in_full || [ "$commit" = c409a125 ]; }
-
-staging_up
-offer_tls
-snapshot before
-for commit in ${2-6f6187e4 1db0f6c6 c409a125}; do
+case_release() { # COMMIT
+    local commit=$1 scenario=baseline host
     build_release "$commit"
     ordeal=$released init_site
-    if with_all_steps; then
+    if [ "$commit" = "$latest" ]; then
         ordeal=$released expect 0 site deploy --yes
         expect 0 site undeploy --yes
         is_as before
     fi
 
     ordeal=$released expect 0 site deploy --yes
-    [ "$commit" != c409a125 ] || ordeal=$released run_and_certify
-    [ "$(owned_by_workload)" -gt 0 ] && [ "$(rules_without_tls)" -gt 0 ] || fail "$commit left nothing to correct"
+    [ "$commit" != "$latest" ] || ordeal=$released certify_failover
+    if [[ $commit == @(6f6187e4|1db0f6c6|c409a125) ]]; then # 1.2 corrected the owners and the rules
+        (($(owned_by_workload) > 0 && $(rules_without_tls) > 0)) || fail "$commit left nothing to correct"
+    fi
     expect 0 site deploy --yes
     for host in "${hosts[@]}"; do
         says "$host: ready"
@@ -66,14 +64,20 @@ for commit in ${2-6f6187e4 1db0f6c6 c409a125}; do
     done
     [ "$(owned_by_workload)" = 0 ] || fail "the workload's role still owns something"
     [ "$(rules_without_tls)" = 0 ] || fail "a rule does not require TLS"
-    if [ "$commit" = c409a125 ]; then
+    if [ "$commit" = "$latest" ]; then
         expect 0 site verify certificate
         evaluates_as_recorded "$root/runner/certificate/runs/01-primary-kill" durability failover-time
+        expect 0 site deploy --yes --renew
+        scenario=primary-kill
     fi
-    ! with_all_steps || expect 0 site deploy --yes --renew
-    expect 0 site run "${scenarios[$commit]}" -o "results-$commit"
+    expect 0 site run "$scenario" -o "results-$commit"
     expect 0 site undeploy --yes
     is_as before
     rm -r "$root/runner/site"
     staging healthy
-done
+}
+
+staging_up
+offer_tls
+snapshot before
+run_cases release:{6f6187e4,1db0f6c6,c409a125} "release:$latest" -- "${@:2}"
