@@ -5,7 +5,7 @@ walg=$(command -v wal-g) || skip "WAL-G is not installed: docs/wal-g.md"
 config=/var/lib/ordeal/wal-g.yaml
 pgp="WALG_PGP_KEY_PATH: /var/lib/ordeal/wal-g.key"
 
-# Brotli and libsodium need build tags.
+# Brotli needs a build tag.
 is_built_with() { # NAME=VALUE
     rm -rf "$work/probe" && mkdir "$work/probe" # WAL-G compares a history file with the stored one
     echo probe >"$work/00000001.history"

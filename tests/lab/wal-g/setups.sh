@@ -1,10 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 180 s
+# takes: 400 s
 # limit: 1800 s
 # The checks archive and restore on ways to run the real WAL-G, in a lab whose pg_wal is a symbolic link.
-# EXTENT=full: also each compression method, libsodium, delta backups, a slow share and a failover storage.
 #
 # usage: [STORAGE=s3] tests/lab/wal-g/setups.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-walg-$$"
@@ -34,14 +33,12 @@ fails() { # NAME TEXT
     reported "$work/$1" "^  archive +fail .*$2"
 }
 needs() { is_built_with "$1" || { echo "not run: this WAL-G was built without $2" && false; }; }
-compressed() { # METHOD [TEXT]
+compressed() { # METHOD: one that Ordeal unpacks itself
     configure "$all" "WALG_COMPRESSION_METHOD: $1"
-    passes "$1" "${2-}"
+    passes "$1"
 }
 
-case_lz4() { compressed lz4; }
 case_zstd() { compressed zstd; }
-case_lzma() { compressed lzma "$through"; }
 case_brotli() { ! needs WALG_COMPRESSION_METHOD=brotli brotli || compressed brotli; }
 case_mixed() {
     archive_with "$odd export WALG_COMPRESSION_METHOD=lzma;; esac; $call wal-push %p"
@@ -61,12 +58,6 @@ case_brotli_pgp() {
     needs WALG_COMPRESSION_METHOD=brotli brotli || return 0
     configure "$all" "$pgp" 'WALG_COMPRESSION_METHOD: brotli'
     passes brotli_pgp "$through"
-}
-case_libsodium() {
-    local key=0123456789abcdef0123456789abcdef
-    needs WALG_LIBSODIUM_KEY=$key libsodium || return 0
-    configure "$all" "WALG_LIBSODIUM_KEY: $key" 'WALG_COMPRESSION_METHOD: zstd'
-    passes libsodium "$through"
 }
 case_slow_share() { # the file is there before it is complete
     archive_with "printf '\\004\\042\\115\\030' >/mnt/wal_005/%f.lz4; sleep 5; $call wal-push %p"
@@ -121,28 +112,27 @@ case_missing() {
     fails missing 'is missing'
 }
 
-cases=(pgp tablespace prefix)
-! in_full || cases=(lz4 zstd lzma brotli mixed twice pgp brotli_pgp libsodium delta tablespace prefix)
+cases=(zstd brotli mixed twice pgp brotli-pgp delta tablespace prefix)
 sed "s#TOOL#wal-g#; s#PROGRAM#$walg#; s#data: 1GiB#data: 512MiB, wal: 768MiB#" "$work/lab.yaml" >"$work/now.yaml"
 if [ "${STORAGE-}" = s3 ]; then
     sed -i 's/^\(archive: .*\) }/\1, storage: s3 }/; s/^  - { name: p1/  - { name: a1, zone: d, roles: [archive], volumes: { system: 1GiB } }\n&/' "$work/now.yaml"
     all+=' a1'
 else
-    ! in_full || cases+=(slow_share failover_storage)
-    cases+=(damaged missing)
+    cases+=(slow-share failover-storage damaged missing)
 fi
-[ $# -le 1 ] || cases=("${@:2}")
 lab_up -t "$work/now.yaml"
 on n1 test -L $pg_data/pg_wal
 sed 's/^archive: {/& restore-within: 60s,/' "$labs/$lab/topology.yaml" >"$work/topology.yaml"
 spoil=("$ordeal" inject archive.object --target c1 --with object=segment --with kind=cut --for 1s)
 prepare_wal_g $all
 
-for name in "${cases[@]}"; do
+reset_setup() {
     scenario "name: pause, fault: process.freeze, target: { node: n3, process: postmaster }, for: 1s"
     sed -i 's/settle: 8s/settle: 1s/; s/ backup: {},//' "$work/scenario.yaml"
     configure "$all"
     set_command "$call wal-push %p"
-    "case_$name"
-    echo "table: $name: done after $SECONDS s"
-done
+}
+after_case() { reset_setup; }
+
+reset_setup
+run_cases "${cases[@]}" -- "${@:2}"

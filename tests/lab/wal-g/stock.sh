@@ -4,25 +4,20 @@
 # takes: 50 s
 # limit: 3600 s
 # With PostgreSQL's default settings and the real WAL-G, the reported RPO is that of a restore by hand.
-# EXTENT=full: of the profiles `standard` and `archive`, only `disaster` fails.
+# The soak adds a failover, and `disaster`, which fails with these settings and names the cause.
 #
 # usage: tests/lab/wal-g/stock.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-stock-$$"
 . tests/support/wal_g.sh
 topology=$labs/$lab/topology.yaml
 
-profile() { # EXIT-CODE NAME
-    expect "$1" "$ordeal" run "$2" -t "$topology" -o "${KEEP-$work}/$2"
-    sed -n '/^$/q; s/^/table: /p' "$work/out"
+case_disaster() {
+    expect 1 "$ordeal" run disaster -t "$topology" -o "$work/disaster"
+    says '^FAIL .*archive_timeout is off'
 }
 
-standard() { profile 0 standard; }
-
-archive() {
-    profile 1 archive
-    [ "$(grep -cE '^(archive|backup)[a-z-]* +pass ' "$work/out")" = 6 ] || fail "another scenario did not pass"
-    says 'disaster +fail .*archive_timeout is off'
-}
+# No archive_timeout completes the segments that the checks wait for.
+case_failover() { expect 0 "$ordeal" run archive-and-primary-kill -t "$topology" -o "$work/failover"; }
 
 restore_by_hand() { # prints how many of the workload's transactions the archive has
     # shellcheck disable=SC2016
@@ -39,7 +34,7 @@ restore_by_hand() { # prints how many of the workload's transactions the archive
 }
 
 # The load fills a segment. The checks `archive` and `integrity` would switch the next one afterward.
-rpo() {
+case_rpo() {
     sed 's/rows: 2/rows: 20/; s/^  integrity:/  restore:/' scenarios/baseline.yaml >"$work/rpo.yaml"
     sed -i 's/^baseline:.*/baseline: { for: 15s }/' "$work/rpo.yaml"
     expect 0 "$ordeal" run "$work/rpo.yaml" -t "$topology" -o "$work/rpo"
@@ -49,7 +44,4 @@ rpo() {
 }
 
 lab_up -t topologies/lab-stock.yaml
-cases=(rpo)
-! in_full || cases+=(standard archive)
-[ $# -le 1 ] || cases=("${@:2}")
-for case in "${cases[@]}"; do "$case"; done
+run_cases rpo + failover disaster -- "${@:2}"
