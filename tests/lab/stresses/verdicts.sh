@@ -6,7 +6,7 @@
 # alone: it compares rates with promises
 # The shipped stresses tell a good cluster from one that differs in one thing, and name that thing.
 #
-# usage: tests/lab/stresses/verdicts.sh BUILD [CASE...]
+# usage: [BUFFERS_MB=2048] tests/lab/stresses/verdicts.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-stress-$$"
 . tests/support/consumers.sh
 topology=$labs/$lab/topology.yaml
@@ -109,7 +109,7 @@ case_successor() {
     says 'throughput: 80% of the commit rate did not return within the promised 15 s: .* the new primary'
 }
 
-swaps_with_used_buffers() { # MB
+case_buffers() { # MB; 8192 needs 10 GiB of memory and disk
     lab_with quorum "/name: n1/{s/memory: 768MiB, swap: 512MiB/memory: $(($1 + 512))MiB, swap: 4GiB/
         n; s/data: 2GiB/data: $(($1 + 2048))MiB/}"
     sed -i 's/^ha: {/& rebuild-time: 2m,/' "$topology" # the preflight asks for it with this much data
@@ -122,8 +122,4 @@ swaps_with_used_buffers() { # MB
     says 'result .* into swap'
 }
 
-case_buffers_128() { swaps_with_used_buffers 128; }
-case_buffers_2048() { swaps_with_used_buffers 2048; }
-case_buffers_8192() { swaps_with_used_buffers 8192; } # only by name: it needs 10 GiB of memory and disk
-
-run_cases crash stall slots pooler caches successor buffers-128 buffers-2048 -- "${@:2}"
+run_cases crash stall slots pooler caches successor buffers:128 "buffers:${BUFFERS_MB-2048}" -- "${@:2}"
