@@ -4,7 +4,7 @@
 # and 3 the client app. Host N is 192.0.2.N and sees ./hostN as /srv; the script is 192.0.2.254.
 # shellcheck source=tests/support/sshd.sh
 . "$(dirname "${BASH_SOURCE[0]}")/sshd.sh"
-[ -x /usr/sbin/pgbouncer ] || { echo "needs PgBouncer" && exit 77; }
+[ -x /usr/sbin/pgbouncer ] || skip "needs PgBouncer"
 bin=$(pg_config --bindir)
 cp "$build"/ordeal{,d,-*} bin
 strip bin/ordeal{d,-*} # deploy copies and hashes them
@@ -21,8 +21,8 @@ listens() { on "$1" ss -Hltn | grep -F ":$2 " >/dev/null; }
 not() { ! "$@"; }
 said() { grep -qE -- "$1" said || { cp said out && false; }; }
 
-# gives CODE PATTERN ARGUMENT...: as `says`, for ordeal; `said` searches the same output.
-gives() { says "$1" "$2" ordeal "${@:3}" && cp out said; }
+# gives CODE PATTERN ARGUMENT...: as `exits_with`, for ordeal; `said` searches the same output.
+gives() { exits_with "$1" "$2" ordeal "${@:3}" && cp out said; }
 
 in_full() { [ "${EXTENT-}" = full ]; }
 

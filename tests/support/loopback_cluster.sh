@@ -9,10 +9,11 @@
 # Afterward the working directory is /tmp, which has topology.yaml. With $checksums set, pages have checksums.
 # The servers are in memory, or on the file system of $device. $agents may name the programs of an earlier release.
 set -euo pipefail
+. tests/support/assertions.sh
 programs=$(realpath "$1")
 bin=$(pg_config --bindir)
 
-if [ "${2:-}" != inside ]; then
+if [ -z "${LOOPBACK_WORK-}" ]; then
     if [ "$(id -u)" -ne 0 ] || [ ! -x "$bin/initdb" ]; then
         echo "not run: needs root and a PostgreSQL server"
         exit 0
@@ -31,14 +32,15 @@ if [ "${2:-}" != inside ]; then
     cp "$programs"/ordeal{,d,-*} scenarios/baseline.yaml "$work/bin"
     (
         for group in "${groups[@]}"; do echo 0 >"$group/nodes/cgroup.procs"; done
-        exec unshare --mount --ipc --net --pid --fork --kill-child --mount-proc bash "$0" "$programs" inside "$work"
+        exec unshare --mount --ipc --net --pid --fork --kill-child --mount-proc \
+            env LOOPBACK_WORK="$work" bash "$0" "$programs" "${@:2}"
     )
     exit
 fi
 
-tests/support/hide-neighbors "$3" "$PWD"
+tests/support/hide-neighbors "$LOOPBACK_WORK" "$PWD"
 unset TMPDIR
-mount --bind "$3" /tmp
+mount --bind "$LOOPBACK_WORK" /tmp
 work=/tmp programs=/tmp/bin
 primary=${primary:-db1} standby=${standby:-db2} client=${client:-app}
 as_postgres=(setpriv --reuid postgres --regid postgres --init-groups)
@@ -46,20 +48,19 @@ cd "$work"
 
 in_full() { [ "${EXTENT-}" = full ]; }
 
-expect() { # CODE TEXT ARGUMENT...: exit code of ordeal and a text in its output
+ordeal_gives() { # CODE TEXT ARGUMENT...: exit code of ordeal and a text in its output
     local code=$1 text=$2 status=0
     shift 2
     "$programs/ordeal" "$@" >out 2>&1 || status=$?
     if [ "$status" -ne "$code" ]; then
         cat out ./*.log
-        echo "ordeal $*: exit $status, expected $code"
-        exit 1
+        fail "ordeal $*: exit $status, expected $code"
     fi
-    says "$text"
+    output_has "$text"
 }
 
-says() { # TEXT: wherever the output is wrapped
-    [[ $(tr -s ' \n' ' ' <out) == *"$1"* ]] || { cat out; echo "the output lacks: $1"; exit 1; }
+output_has() { # TEXT: wherever the output is wrapped
+    [[ $(tr -s ' \n' ' ' <out) == *"$1"* ]] || { cat out; fail "the output lacks: $1"; }
 }
 
 set_up_host() {
@@ -147,5 +148,5 @@ nodes:
 YAML
 set_up_host
 start_servers
-expect 0 "pki/$client.crt" pki init pki -t topology.yaml
+ordeal_gives 0 "pki/$client.crt" pki init pki -t topology.yaml
 start_agents

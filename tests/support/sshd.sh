@@ -2,10 +2,11 @@
 # shellcheck shell=bash
 # For tests of topologies/ssh. Sourcing this file restarts the script in its own mount, network and
 # PID namespaces, where /etc is a copy, so that accounts, sudoers and servers vanish with it.
+. tests/support/assertions.sh
 build=$(realpath "$1")
 if [ $$ != 1 ]; then
-    [ "$(id -u)" = 0 ] || { echo "needs root" && exit 77; }
-    [ -x /usr/sbin/sshd ] && [ -x /usr/bin/sudo ] || { echo "needs sshd and sudo" && exit 77; }
+    [ "$(id -u)" = 0 ] || skip "needs root"
+    [[ -x /usr/sbin/sshd && -x /usr/bin/sudo ]] || skip "needs sshd and sudo"
     exec setsid --wait unshare --mount --net --uts --pid --fork --mount-proc --kill-child "$0" "$build"
 fi
 set -euo pipefail
@@ -74,8 +75,8 @@ check() {
     "$@" || { failures=$((failures + 1)) && echo "FAIL: $name" && head -c 2000 out; }
 }
 
-# says CODE PATTERN COMMAND...: it exits with that code, and its output matches the glob *PATTERN*.
-says() {
+# exits_with CODE PATTERN COMMAND...: it exits with that code, and its output matches the glob *PATTERN*.
+exits_with() {
     local expected=$1 pattern=$2 code=0
     shift 2
     "$@" >out 2>&1 </dev/null || code=$?
@@ -83,10 +84,10 @@ says() {
     [ $code = "$expected" ] && [[ $(<out) == *$pattern* ]]
 }
 
-logs_in() { says 0 'uid=0(root)' "$remote_run" "$@" id; }
+logs_in() { exits_with 0 'uid=0(root)' "$remote_run" "$@" id; }
 
 # refuses PATTERN ARGUMENT...
-refuses() { says 255 "$1" "$remote_run" "${@:2}" id; }
+refuses() { exits_with 255 "$1" "$remote_run" "${@:2}" id; }
 
 # without_ssh COMMAND...: only libssh2 can log in.
 without_ssh() {

@@ -2,14 +2,12 @@
 # shellcheck shell=bash disable=SC2154,SC2034
 # For tests beside an application, sourced:  . tests/support/url_cases.sh "$1" CASE... + CASE... -- "${@:2}"
 # Each of the cases, or of those after --, runs the script anew, which ends with "$case".
-# The cases after + need EXTENT=full.
+# The cases after + are for the soak; see chosen_cases in assertions.sh.
 if [ $$ -ne 1 ] && [ "$(id -u)" -eq 0 ]; then
-    cases="${*:2}"
-    [ -z "${cases##*--}" ] || cases=${cases##*--}
-    [ "${EXTENT-}" = full ] || cases=${cases%+*}
-    cases=${cases/+/}
+    . tests/support/assertions.sh
+    cases=$(chosen_cases "${@:2}") || exit
     failed=0
-    for case in ${cases%--}; do
+    for case in $cases; do
         since=$SECONDS
         unshare --net --ipc --pid --mount-proc --kill-child "$0" "$1" "$case" &&
             echo "ok $case ($((SECONDS - since)) s)" || failed=1

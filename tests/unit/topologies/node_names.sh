@@ -13,16 +13,16 @@ scenario=$programs/baseline.yaml
 sed 's/db1.test/typo.test/' topology.yaml >typo.yaml
 sed 's/app.test/192.0.2.1/' topology.yaml >mixed.yaml
 
-expect 0 'agent answers' status -t topology.yaml
-expect 0 'data checksums are off' run "$scenario" -t topology.yaml -o run
-expect 0 'checked only in part' report run --verbose
-says "not checked: checksums on $primary"
+ordeal_gives 0 'agent answers' status -t topology.yaml
+ordeal_gives 0 'data checksums are off' run "$scenario" -t topology.yaml -o run
+ordeal_gives 0 'checked only in part' report run --verbose
+output_has "not checked: checksums on $primary"
 
-expect 0 typo.yaml validate typo.yaml
-expect 0 'not resolve host name typo.test' status -t typo.yaml
+ordeal_gives 0 typo.yaml validate typo.yaml
+ordeal_gives 0 'not resolve host name typo.test' status -t typo.yaml
 [ "$(grep -c 'agent answers' out)" -eq 2 ] || { cat out; exit 1; }
-expect 4 "$primary at typo.test:7432: could not resolve host name" run "$scenario" -t typo.yaml -o refused
-expect 4 'resolves to the loopback address 127.0.0.1' run "$scenario" -t mixed.yaml -o mixed
+ordeal_gives 4 "$primary at typo.test:7432: could not resolve host name" run "$scenario" -t typo.yaml -o refused
+ordeal_gives 4 'resolves to the loopback address 127.0.0.1' run "$scenario" -t mixed.yaml -o mixed
 in_full || exit 0
-expect 5 'could not resolve host name typo.test' recover -t typo.yaml
-expect 5 '2 of 3 nodes' halt -t typo.yaml
+ordeal_gives 5 'could not resolve host name typo.test' recover -t typo.yaml
+ordeal_gives 5 '2 of 3 nodes' halt -t typo.yaml

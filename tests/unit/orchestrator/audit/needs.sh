@@ -34,14 +34,14 @@ for check in durability integrity restore admin-access; do
 done
 
 doctor_names() { # RULES TEXT
-    expect 0 "$2" doctor -t topology.yaml
+    ordeal_gives 0 "$2" doctor -t topology.yaml
     [ "$(sed -n 's/^Missing for some scenarios: //p' out)" = "$1" ] || { cat out; echo "expected: $1"; exit 1; }
 }
 stops() { # SCENARIO RULE TEXT; `out` then has the output of doctor
     rm -rf run
-    expect 4 "$3" run "$1.yaml" -t topology.yaml -o run
+    ordeal_gives 4 "$3" run "$1.yaml" -t topology.yaml -o run
     doctor_names "$2" "$3"
-    says 'stops: scenarios with the check'
+    output_has 'stops: scenarios with the check'
 }
 follow_advice() { # PROGRAM
     on_app sh -ec "$(tr -s ' \n' ' ' <out | grep -o "\`$1 [^\`]*" | tr -d '`')"
@@ -51,7 +51,7 @@ doctor_names '' ''
 # ---- the restoring node's programs ----
 on_app mount --bind empty "$bin"
 stops restore restore-programs "it lacks $bin/postgres"
-says 'install -y --reinstall postgresql-'
+output_has 'install -y --reinstall postgresql-'
 on_app umount "$bin"
 
 install <(printf '%s\n' '#!/bin/sh' 'echo "postgres (PostgreSQL) 12.1"') older
@@ -102,11 +102,11 @@ on_db1 localedef --no-archive -i en_NZ -f UTF-8 en_NZ.UTF-8
 sql 'DROP DATABASE app' "CREATE DATABASE app OWNER load TEMPLATE template0 ENCODING UTF8 LOCALE 'en_NZ.UTF-8'"
 on_app mount --bind empty /usr/share/i18n
 stops restore restore-locale 'lacks the locale en_NZ.UTF-8, which database app uses'
-says 'apt-get install -y locales'
+output_has 'apt-get install -y locales'
 on_app umount /usr/share/i18n
 follow_advice localedef
 doctor_names '' ''
-expect 0 '' run restore.yaml -t topology.yaml -o restored
+ordeal_gives 0 '' run restore.yaml -t topology.yaml -o restored
 
 # ---- the replication login ----
 sed -i '1i host replication copier all reject' volume/db1/data/pg_hba.conf
@@ -121,13 +121,13 @@ printf '%s\n' 'schema: ordeal/profile-1' 'title: All' 'optional: [restore]' \
     'scenarios: [./integrity.yaml, ./restore.yaml, ./admin-access.yaml, ./durability.yaml]' >all.yaml
 sessions() { grep -c 'opened a session' app.log; }
 before=$(sessions)
-expect 4 '' run all.yaml -t topology.yaml -o all
+ordeal_gives 4 '' run all.yaml -t topology.yaml -o all
 [ $(($(sessions) - before)) -eq 5 ] || { cat app.log; echo 'expected a session for the preview and each run'; exit 1; }
 sed -i '/^== 1/,$d' out
-for text in 'stops: integrity' 'stops: restore' 'limits: restore' 'stops: admin-access'; do says "$text"; done
-expect 0 '' report all/04-durability
-expect 4 '' report all/02-restore
+for text in 'stops: integrity' 'stops: restore' 'limits: restore' 'stops: admin-access'; do output_has "$text"; done
+ordeal_gives 0 '' report all/04-durability
+ordeal_gives 4 '' report all/02-restore
 
-expect 2 'cannot run restore: app: the restoring node lacks the locale' certify -t topology.yaml --profile all.yaml -o certified
-says 'limits: restore'
-expect 0 '' report certified/runs/04-durability
+ordeal_gives 2 'cannot run restore: app: the restoring node lacks the locale' certify -t topology.yaml --profile all.yaml -o certified
+output_has 'limits: restore'
+ordeal_gives 0 '' report certified/runs/04-durability

@@ -29,21 +29,21 @@ no_section() {
     local command
     for command in doctor 'plan plain.yaml' 'run plain.yaml'; do
         # shellcheck disable=SC2086
-        expect 0 'the topology has no archive section' $command -t topology.yaml
-        says 'ordeal init'
+        ordeal_gives 0 'the topology has no archive section' $command -t topology.yaml
+        output_has 'ordeal init'
     done
 }
 
 has_no_backup() {
-    expect 0 'lists no base backup of this cluster' doctor -t topology.yaml
+    ordeal_gives 0 'lists no base backup of this cluster' doctor -t topology.yaml
     lacks 'could not check which|no archive section'
-    expect 1 'no base backup existed' run counted.yaml -t topology.yaml
-    expect 4 'has another system identifier' run earlier.yaml -t topology.yaml
+    ordeal_gives 1 'no base backup existed' run counted.yaml -t topology.yaml
+    ordeal_gives 4 'has another system identifier' run earlier.yaml -t topology.yaml
 }
 
 takes_a_backup() {
-    expect 0 'taking a base backup' run scanned.yaml -t topology.yaml
-    expect 4 "only Ordeal's" run earlier.yaml -t topology.yaml
+    ordeal_gives 0 'taking a base backup' run scanned.yaml -t topology.yaml
+    ordeal_gives 4 "only Ordeal's" run earlier.yaml -t topology.yaml
 }
 
 upgrade_by_dump() {
@@ -120,9 +120,9 @@ printf '%s\n' "WALG_FILE_PREFIX: $store/wal-g" '# PGPORT: 5432' >wal-g.yaml
 upgrade_in_place
 has_no_backup
 takes_a_backup
-expect 0 'was killed after reading' inject archive.backup --target db1 --for 3s -t topology.yaml
+ordeal_gives 0 'was killed after reading' inject archive.backup --target db1 --for 3s -t topology.yaml
 recover_and_move
-expect 0 "own newest base backup, $newest" run earlier.yaml -t topology.yaml -o moved
-expect 0 '2 base backups' report moved --verbose
+ordeal_gives 0 "own newest base backup, $newest" run earlier.yaml -t topology.yaml -o moved
+ordeal_gives 0 '2 base backups' report moved --verbose
 touch -d '3 days ago' "$store"/wal-g/basebackups_005/*sentinel.json
-expect 0 PASS run counted.yaml -t topology.yaml
+ordeal_gives 0 PASS run counted.yaml -t topology.yaml

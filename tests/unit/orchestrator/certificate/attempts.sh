@@ -14,7 +14,7 @@ scenario() { # NAME STEP [CHECK]
         'baseline: { for: 1s }' "method: [$2]" 'recovery: { settle: 0s }' "checks: { durability: {}, ${3-} }" >"$1.yaml"
 }
 profile() { printf 'schema: ordeal/profile-1\ntitle: Test\nscenarios: [%s]\n' "$1" >profile.yaml; }
-certify() { expect "$1" "$2" certify --profile profile.yaml -t topology.yaml -o certificate "${@:3}"; }
+certify() { ordeal_gives "$1" "$2" certify --profile profile.yaml -t topology.yaml -o certificate "${@:3}"; }
 is() { [ "$1" = "$2" ] || { cat out && echo "got: $1; expected: $2" && exit 1; }; }
 attempts() { (cd certificate/unfinished && echo *); }
 without=(--without 'swap,oom,multixact,connection-storm,node-kill,archive')
@@ -38,9 +38,9 @@ is "$(attempts)" '02-changed.1 03-pages.1'
 is "$(cd certificate/runs && echo 0*)" '01-lock 01-same 03-changed 04-pages 05-disk-vanished'
 grep -q '^lock  *inconclusive' out
 sed -i '/^expected/q' out
-says 'cannot run disk-vanished'
-says 'can pass only with --without drive-failure'
-says 'expected 3 scenarios in about'
+output_has 'cannot run disk-vanished'
+output_has 'can pass only with --without drive-failure'
+output_has 'expected 3 scenarios in about'
 is "$(grep -c 1/5 out)" 0
 
 without+=(--without drive-failure)
@@ -48,7 +48,7 @@ sql '\c app' 'CREATE TABLE later ()' 'GRANT ALL ON later TO load'
 certify 2 'not tested: lock' "${without[@]}"
 certify 0 'earlier run lock: inconclusive' "${without[@]}" --retry
 is "$(attempts)" '01-lock.1 02-changed.1 03-pages.1'
-expect 0 'earlier run changed: pass' verify certificate --ca pki/ca.crt
+ordeal_gives 0 'earlier run changed: pass' verify certificate --ca pki/ca.crt
 is "$(grep -o 'Earlier run in' certificate/certificate.html | wc -l)" 3
 is "$(sed -n '/id="not-tested"/,/<\/ul>/s/<br>/\n/gp' certificate/certificate.html | grep -cE '`|: .*: ')" 0
 

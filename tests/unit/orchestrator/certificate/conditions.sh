@@ -16,18 +16,18 @@ YAML
 printf 'schema: ordeal/profile-1\ntitle: Stress\nscenarios: [./stress.yaml]\n' >profile.yaml
 sql "ALTER SYSTEM SET archive_timeout = '3s'" 'SELECT pg_reload_conf()'
 
-expect 2 'the cluster was nearly idle' certify --profile profile.yaml -t topology.yaml -o certificate
-says "MiB, $(getconf _NPROCESSORS_ONLN) core"
+ordeal_gives 2 'the cluster was nearly idle' certify --profile profile.yaml -t topology.yaml -o certificate
+output_has "MiB, $(getconf _NPROCESSORS_ONLN) core"
 grep -qE 'no replay lag|replay lag [0-9].* on db2' certificate/certificate.html
-says 'postgres.wal on app: starting'
-says 'warning: db1, db2: '
+output_has 'postgres.wal on app: starting'
+output_has 'warning: db1, db2: '
 grep -q 'nearly idle' certificate/certificate.html
 grep -q 'nearly idle' certificate/junit.xml
-expect 2 'the cluster is unchanged' verify certificate -t topology.yaml
+ordeal_gives 2 'the cluster is unchanged' verify certificate -t topology.yaml
 
 sql "ALTER SYSTEM SET max_wal_size = '128MB'" 'SELECT pg_reload_conf()'
 "${as_postgres[@]}" truncate -s 100M volume/db1/data/base/1/999999
-expect 2 'nodes.db1.postgresql.max_wal_size: 1024 -> 128' verify certificate -t topology.yaml
-says 'the data has at least doubled'
+ordeal_gives 2 'nodes.db1.postgresql.max_wal_size: 1024 -> 128' verify certificate -t topology.yaml
+output_has 'the data has at least doubled'
 echo 'load: { wal-rate: 5MB/s }' >>topology.yaml
-expect 2 'load: not stated -> a WAL rate' verify certificate -t topology.yaml
+ordeal_gives 2 'load: not stated -> a WAL rate' verify certificate -t topology.yaml

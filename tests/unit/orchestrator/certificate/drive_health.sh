@@ -10,7 +10,7 @@ if ! serial=$(grep -lsx 'ordeal-spare *' /sys/block/nvme*/device/serial); then
 fi
 drive=$(cut -d/ -f4 <<<"$serial") device=/dev/md9 md=/sys/block/md9/md
 
-if [ "${2:-}" != inside ]; then
+if [ -z "${LOOPBACK_WORK-}" ]; then
     touch /etc/nsswitch.conf
     modprobe raid1
     echo md9 >/sys/module/md_mod/parameters/new_array
@@ -37,9 +37,9 @@ printf 'schema: ordeal/profile-1\ntitle: Quiet\nscenarios: [./quiet.yaml]\n' >pr
 critical="$drive reports a critical warning: its reliability is degraded"
 degraded='the array md9 is degraded: it lacks 1 of its members'
 
-expect 0 "[drive-health] on db1, db2: $critical" doctor -t topology.yaml
-says "$degraded"
-expect 2 "warning drive health of db1: $critical" certify --profile profile.yaml -t topology.yaml -o certificate
+ordeal_gives 0 "[drive-health] on db1, db2: $critical" doctor -t topology.yaml
+output_has "$degraded"
+ordeal_gives 2 "warning drive health of db1: $critical" certify --profile profile.yaml -t topology.yaml -o certificate
 for page in certificate/certificate.html certificate/runs/*/report.html; do
     grep -q "drive health of db2: $critical" "$page"
     grep -q "drive health of db2: $degraded" "$page"
@@ -50,7 +50,7 @@ grep -q '"unsafe_shutdowns":0' certificate/runs/*/samples/db1-nvme.ndjson
 
 # What happens outside of the runs is certified, too.
 echo 'nvme nvme9: I/O 12 QID 3 timeout, reset controller' >/dev/kmsg
-expect 2 'QID 3 timeout, reset controller' certify --profile profile.yaml -t topology.yaml -o certificate
+ordeal_gives 2 'QID 3 timeout, reset controller' certify --profile profile.yaml -t topology.yaml -o certificate
 echo 60000 >"/sys/block/$drive/queue/io_timeout"
-expect 2 'nodes.db1.host.data.io_timeout: 30 s -> 60 s' verify certificate -t topology.yaml
-says "$critical"
+ordeal_gives 2 'nodes.db1.host.data.io_timeout: 30 s -> 60 s' verify certificate -t topology.yaml
+output_has "$critical"

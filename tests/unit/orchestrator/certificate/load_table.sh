@@ -39,13 +39,13 @@ certify=(certify --profile profile.yaml -t topology.yaml -o)
 keep=(inject postgres.write-load -t topology.yaml --target app --with rate=1MB/s --with size=8MB --with keep=yes --for 5s)
 
 echo 'load: { wal-rate: 1500kB/s }' >>topology.yaml
-expect 0 "the load's table has 256 MiB (twice shared_buffers)" plan one.yaml -t topology.yaml
+ordeal_gives 0 "the load's table has 256 MiB (twice shared_buffers)" plan one.yaml -t topology.yaml
 sed -i '$s/ }/, table-size: 8MB }/' topology.yaml
 sql 'ALTER SYSTEM SET log_checkpoints = on' 'SELECT pg_reload_conf()'
 before=$(builds)
-expect 2 'generated load on a table of 8.0 MiB' "${certify[@]}" whole
-says 'one pass'
-says 'two pass'
+ordeal_gives 2 'generated load on a table of 8.0 MiB' "${certify[@]}" whole
+output_has 'one pass'
+output_has 'two pass'
 grep -q 'generated load on a table of 8.0 MiB' whole/certificate.html
 nothing_left
 [ $(($(builds) - before)) -eq 1 ] || { echo "the table was built $(($(builds) - before)) times"; exit 1; }
@@ -55,12 +55,12 @@ if in_full; then
     nothing_left
 fi
 signal_under_load KILL
-expect 3 '' recover KILL/runs -t topology.yaml
+ordeal_gives 3 '' recover KILL/runs -t topology.yaml
 nothing_left
 
-expect 0 '' "${keep[@]}" # as after a kill between two runs
-expect 0 "the load's table is dropped" recover -t topology.yaml
+ordeal_gives 0 '' "${keep[@]}" # as after a kill between two runs
+ordeal_gives 0 "the load's table is dropped" recover -t topology.yaml
 nothing_left
 
 ask 'CREATE SCHEMA ordeal_kept_load' load >/dev/null
-expect 2 'schema "ordeal_kept_load" already exists' "${certify[@]}" foreign
+ordeal_gives 2 'schema "ordeal_kept_load" already exists' "${certify[@]}" foreign

@@ -10,20 +10,7 @@ mapfile -t clean_ups < <(grep -o 'ordeal recover results.*' docs/how-to/run-in-c
 PATH=$programs:$bin:$PATH
 export XDG_STATE_HOME=$work/state
 mv topology.yaml staging.yaml
-
-fail() {
-    cat out job.out
-    echo "FAIL: $*"
-    exit 1
-}
-
-until_ok() { # COMMAND...
-    local end=$((SECONDS + 60))
-    until "$@" 2>/dev/null; do
-        [ "$SECONDS" -lt "$end" ] || fail "not within 60 s: $*"
-        sleep 0.1
-    done
-}
+trap '[ $? -eq 0 ] || cat out job.out' EXIT
 
 answers() { [ "$(psql -XAt -h db1.test -U postgres -d app -c "$2")" = "$1" ]; } # VALUE QUERY
 fault_is_active() { answers 2 'SELECT count(*) FROM pg_replication_slots'; }
@@ -46,17 +33,17 @@ clean_up() { # COMMAND; sets $status
 }
 
 scenario slot '{ fault: postgres.slot, target: { role: primary }, for: 120s }'
-until_ok answers sync 'SELECT sync_state FROM pg_stat_replication'
+until_ok 60 answers sync 'SELECT sync_state FROM pg_stat_replication'
 ordeal run slot.yaml -t staging.yaml -o other >job.out 2>&1 &
 job=$!
-until_ok grep -q '"fault.injected"' other/journal.ndjson
-expect 4 'REFUSED' run slot.yaml -t staging.yaml -o results
+until_ok 60 grep -q '"fault.injected"' other/journal.ndjson
+ordeal_gives 4 'REFUSED' run slot.yaml -t staging.yaml -o results
 [ "${#clean_ups[@]}" -ge 2 ] || fail "the manual lacks a clean-up command"
 for command in "${clean_ups[@]}"; do
     clean_up "$command"
     fault_is_active || fail "the fault of another run was undone by: $command"
     [ "$status" = 4 ] || fail "exit $status beside another run"
-    says 'is in progress'
+    output_has 'is in progress'
 done
 
 # The same run as the job's own, killed.
@@ -78,7 +65,7 @@ killed_in_action() { # UNDO [keeper]: the orchestrator, and on request its keepe
     ordeal run action.yaml -t staging.yaml -o results --undo "change=$1" \
         --action 'change=echo $PPID >changed-$ORDEAL_NODE; exec sleep 600' >job.out 2>&1 &
     job=$!
-    until_ok test -s changed-db1
+    until_ok 60 test -s changed-db1
     kill -STOP "$job"
     [ $# = 1 ] || kill -KILL "$(cat changed-db1)"
     kill -KILL "$job"
@@ -87,22 +74,22 @@ killed_in_action() { # UNDO [keeper]: the orchestrator, and on request its keepe
 
 # A keeper that survives is waited for.
 killed_in_action 'until grep -q "waiting for the undo" results/journal.ndjson; do sleep 0.1; done; rm changed-db1'
-expect 3 'has run or was accepted' recover results
-expect 0 'not compared' recover -t staging.yaml
+ordeal_gives 3 'has run or was accepted' recover results
+ordeal_gives 0 'not compared' recover -t staging.yaml
 
 # The clean-up runs in a new container, which has only the run directory.
 killed_in_action 'rm changed-db1' keeper
 rm -r state
 owed='the undo of action change on db1 (step step-1 of run'
-expect 5 "$owed" report results
+ordeal_gives 5 "$owed" report results
 clean_up "${clean_ups[0]}"
 [ "$status" = 5 ] || fail "exit $status with an owed undo"
-says "$owed"
-expect 5 "$owed" report results
-expect 0 "$owed" run pause.yaml -t staging.yaml -o next
+output_has "$owed"
+ordeal_gives 5 "$owed" report results
+ordeal_gives 0 "$owed" run pause.yaml -t staging.yaml -o next
 cp -a results finished
 # shellcheck disable=SC2016
-expect 0 succeeded recover -t staging.yaml --undo 'change=rm changed-$ORDEAL_NODE'
+ordeal_gives 0 succeeded recover -t staging.yaml --undo 'change=rm changed-$ORDEAL_NODE'
 [ ! -e changed-db1 ] || fail "the undo has not run"
-expect 0 'has finished' recover results
+ordeal_gives 0 'has finished' recover results
 diff -r finished results || fail "the finished run was changed"

@@ -10,20 +10,7 @@
 PATH=$programs:$bin:$PATH
 mv topology.yaml 'the cluster.yaml'
 cluster=(-t 'the cluster.yaml')
-
-fail() {
-    cat out
-    echo "FAIL: $*"
-    exit 1
-}
-
-until_ok() { # COMMAND...
-    local end=$((SECONDS + 60))
-    until "$@" 2>/dev/null; do
-        [ "$SECONDS" -lt "$end" ] || fail "not within 60 s: $*"
-        sleep 0.1
-    done
-}
+trap '[ $? -eq 0 ] || cat out' EXIT
 
 printed() { # BEGINNING: the first command in backquotes that begins so, wherever the output is wrapped
     tr -s ' \n' ' ' <out | grep -o "\`$1[^\`]*\`" | head -n 1 | tr -d '`' | grep . || fail "no command $1 was printed" >&2
@@ -34,7 +21,7 @@ follow() { # CODE TEXT COMMAND
     [ -n "$3" ] || exit 1
     sh -c "$3" >out 2>&1 || status=$?
     [ "$status" -eq "$1" ] || fail "$3: exit $status, expected $1"
-    says "$2"
+    output_has "$2"
 }
 
 query() { psql -XAt -h "$1.test" -U postgres -d app -c "$2"; }
@@ -59,7 +46,7 @@ done
 begin() { # DIRECTORY: a run that has reached its method
     ordeal run 60s.yaml "${cluster[@]}" -o "$1" >out 2>&1 &
     pid=$!
-    until_ok grep -q '"phase":"method"' "$1/journal.ndjson"
+    until_ok 60 grep -q '"phase":"method"' "$1/journal.ndjson"
 }
 
 ended() { # CODE
@@ -75,33 +62,33 @@ all_servers_were_down() {
     ended 5
     start_server db1 127.0.0.11
     start_server db2 127.0.0.12
-    until_ok is_synchronous
+    until_ok 60 is_synchronous
     cp -a down down.before
     follow 5 'schema ordeal in database app' "$(printed 'ordeal recover')"
     follow 0 'db1 clean' "$(printed 'ordeal recover RUN' | sed 's/RUN/down/')"
     has_no_schema || fail "the schema is still there"
     diff -r down.before down || fail "the finished run was changed"
-    expect 0 'not compared' recover "${cluster[@]}"
+    ordeal_gives 0 'not compared' recover "${cluster[@]}"
 }
 
 the_orchestrator_died() {
     begin 'the dead'
     kill -KILL "$pid"
     ended 137
-    until_ok is_idle "$(run_id 'the dead')"
+    until_ok 60 is_idle "$(run_id 'the dead')"
 
     cp -a 'the dead' damaged
     sed -i '3s/.*/damaged/' damaged/journal.ndjson
-    expect 4 'undoes all faults' recover damaged "${cluster[@]}"
+    ordeal_gives 4 'undoes all faults' recover damaged "${cluster[@]}"
     follow 5 'left by Ordeal' "$(printed 'ordeal recover')"
 
-    expect 0 'its table is kept in schema' run 100ms.yaml "${cluster[@]}" -o next
+    ordeal_gives 0 'its table is kept in schema' run 100ms.yaml "${cluster[@]}" -o next
     local compare collect
     compare=$(printed 'ordeal recover -t') collect=$(printed 'ordeal recover RUN')
     follow 5 'left by Ordeal' "$compare"
     follow 3 'the orchestrator died' "${collect/RUN/\'the dead\'}"
     has_no_schema || fail "the schema is still there"
-    expect 4 'has already finished' recover 'the dead'
+    ordeal_gives 4 'has already finished' recover 'the dead'
     follow 3 'the orchestrator died' "$(printed 'ordeal report')"
 }
 
@@ -111,10 +98,10 @@ the_emergency_stop_was_used() {
     ended 3
     follow 0 '3 of 3 nodes' "$(printed 'ordeal resume')"
     touch state-db1/halt
-    expect 4 'emergency stop is active' run 100ms.yaml "${cluster[@]}" -o refused
+    ordeal_gives 4 'emergency stop is active' run 100ms.yaml "${cluster[@]}" -o refused
     follow 0 'released' "$(printed 'ordeal resume')"
     touch state-db1/halt
-    expect 4 "remove $work/state-db1/halt" inject postgres.slot "${cluster[@]}" --target db1 --for 1s
+    ordeal_gives 4 "remove $work/state-db1/halt" inject postgres.slot "${cluster[@]}" --target db1 --for 1s
     local resume
     resume=$(printed 'ordeal resume')
     rm "$(grep -o "$work/[^ ]*/halt" out | head -n 1)"
@@ -124,7 +111,7 @@ the_emergency_stop_was_used() {
 a_fault_is_still_active() {
     ordeal inject postgres.slot "${cluster[@]}" --target db1 --for 60s >inject.out 2>&1 &
     pid=$!
-    until_ok has_slots 2
+    until_ok 60 has_slots 2
     ordeal doctor "${cluster[@]}" >out 2>&1 || true
     follow 0 '1 undone' "$(printed 'ordeal recover')"
     has_slots 1 || fail "the slot is still there"
@@ -134,17 +121,17 @@ a_fault_is_still_active() {
 
 replay_is_paused() {
     query db2 'SELECT pg_wal_replay_pause()' >/dev/null
-    expect 4 'WAL replay is paused' run 100ms.yaml "${cluster[@]}" -o paused
+    ordeal_gives 4 'WAL replay is paused' run 100ms.yaml "${cluster[@]}" -o paused
     query db2 "SELECT $(grep -o 'resume it with [a-z_]*()' out | head -n 1 | cut -d ' ' -f 4)" >/dev/null
     [ "$(query db2 'SELECT pg_is_wal_replay_paused()')" = f ] || fail "replay is still paused"
 }
 
 the_saved_state_is_damaged() {
     echo '{' >state-db1/before.json
-    expect 5 'db1 NOT clean' recover "${cluster[@]}"
-    expect 5 'Remove that file' recover "${cluster[@]}" --accept
+    ordeal_gives 5 'db1 NOT clean' recover "${cluster[@]}"
+    ordeal_gives 5 'Remove that file' recover "${cluster[@]}" --accept
     rm "$(grep -o "$work/[^ :]*/before.json" out | head -n 1)"
-    expect 0 'not compared' recover "${cluster[@]}"
+    ordeal_gives 0 'not compared' recover "${cluster[@]}"
 }
 
 a_report_could_not_be_written() {
@@ -157,7 +144,7 @@ a_report_could_not_be_written() {
     [ -s 'no report/report.html' ] || fail "the report was not written"
 }
 
-until_ok is_synchronous
+until_ok 60 is_synchronous
 cases=(all_servers_were_down)
 ! in_full || cases+=(the_orchestrator_died)
 cases+=(the_emergency_stop_was_used a_fault_is_still_active replay_is_paused the_saved_state_is_damaged

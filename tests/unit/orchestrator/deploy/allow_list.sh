@@ -84,36 +84,36 @@ lines_of() { awk -v node="$1:" '/^[^ ]/ { here = $0 == node } here && /^  - /' a
 
 power_password=first-secret
 archive_with wal-g $work/bin/wal-g "--config $work/wal-g.conf wal-push"
-check 'the plan has the list' says 4 '- power-node: "db"*nothing was changed' ordeal deploy
-check 'deploy' says 0 'bmc: ready*Next: *ordeal doctor -t ' ordeal deploy --yes
+check 'the plan has the list' exits_with 4 '- power-node: "db"*nothing was changed' ordeal deploy
+check 'deploy' exits_with 0 'bmc: ready*Next: *ordeal doctor -t ' ordeal deploy --yes
 check 'a power node is no target' on 13 grep -qx 'target: no' $policy
 check 'only root reads the policy' test "$(on 13 stat -c %a $policy)" = 600
-check 'doctor' says 0 'wal-g lists no base backup*archive_timeout is off' ordeal doctor
+check 'doctor' exits_with 0 'wal-g lists no base backup*archive_timeout is off' ordeal doctor
 cp out printed
 check 'doctor finds a list' lacks no-allow-list printed
-check 'a run with WAL-G' says 0 '' ordeal run scenario.yaml -o wal-g
+check 'a run with WAL-G' exits_with 0 '' ordeal run scenario.yaml -o wal-g
 as_postgres "$bin/psql" -qX -h /tmp -c "ALTER SYSTEM SET archive_timeout = '30min'" -c 'SELECT pg_reload_conf()' >/dev/null
-check 'doctor states the RPO' says 0 'allows an RPO of 30m*Next: *ordeal run smoke -t ' ordeal doctor
+check 'doctor states the RPO' exits_with 0 'allows an RPO of 30m*Next: *ordeal run smoke -t ' ordeal doctor
 cp out printed
 check 'and finds the archive in order' lacks 'backup]\|backup-list\|archiver]\|archive-timeout' printed
 archive_with wal-g $work/bin/wal-g '--version; false'
 as_postgres "$bin/psql" -qX -h /tmp -c "SELECT pg_create_restore_point('p'), pg_switch_wal()" >/dev/null
 has_failed() { [ "$(as_postgres "$bin/psql" -AtX -h /tmp -c 'SELECT failed_count > 0 FROM pg_stat_archiver')" = t ]; }
 for _ in {1..200}; do if has_failed; then break; else sleep 0.05; fi; done
-check 'doctor finds a failing archiver' says 0 'archiver fails on 0000*"archive_rpo_ms": 1800000' ordeal doctor --json
+check 'doctor finds a failing archiver' exits_with 0 'archiver fails on 0000*"archive_rpo_ms": 1800000' ordeal doctor --json
 
 power_password=second-secret
 pgbackrest=(/usr/bin/pgbackrest "--config=$work/pgbackrest.conf" --stanza=main)
 as_postgres "${pgbackrest[@]}" stanza-create >/dev/null
 archive_with pgbackrest "${pgbackrest[0]}" "${pgbackrest[*]:1} archive-push"
 on 11 cat $policy >before
-check 'a later deploy' says 0 'db: deployed, but not ready' ordeal deploy --yes
+check 'a later deploy' exits_with 0 'db: deployed, but not ready' ordeal deploy --yes
 cp out advice
 check 'deploy extends no list' cmp before <(on 11 cat $policy)
-check 'doctor names the lines' says 4 'not-listed*Next: *ordeal doctor -t ' ordeal doctor
+check 'doctor names the lines' exits_with 4 'not-listed*Next: *ordeal doctor -t ' ordeal doctor
 cp out printed
 check 'the same as deploy' same_lines
-check 'a run is refused' says 4 'does not list' ordeal run scenario.yaml -o refused
+check 'a run is refused' exits_with 4 'does not list' ordeal run scenario.yaml -o refused
 cp out printed
 check 'with the same lines' same_lines
 check 'no argument is in the run directory' lacks second-secret refused
@@ -122,14 +122,14 @@ check 'no argument is in the run directory' lacks second-secret refused
 lines_of db | grep -v repo-ls | on 11 tee -a $policy >/dev/null
 lines_of app | grep -v repo-ls | on 12 tee -a $policy >/dev/null
 lines_of bmc | on 13 tee -a $policy >/dev/null
-check 'a run with pgBackRest, after the lines are added' says 0 '' ordeal run scenario.yaml -o pgbackrest
+check 'a run with pgBackRest, after the lines are added' exits_with 0 '' ordeal run scenario.yaml -o pgbackrest
 check 'the run has read the directory' lacks archive-origin pgbackrest
-check 'deploy still names the listings' says 0 'To check which cluster wrote*repo-ls' ordeal deploy --yes
+check 'deploy still names the listings' exits_with 0 'To check which cluster wrote*repo-ls' ordeal deploy --yes
 
 on 12 sh -c "sed '/^allow:/,\$d' $policy >/tmp/policy && cat /tmp/policy >$policy"
 on 13 rm $policy
-check 'doctor says what no list means' says 0 "on app, bmc: the orchestrator's key is root" ordeal doctor
-check 'deploy prints a whole list' says 0 "app:*key is root here*allow:*bmc:*key is root" ordeal deploy --yes
+check 'doctor says what no list means' exits_with 0 "on app, bmc: the orchestrator's key is root" ordeal doctor
+check 'deploy prints a whole list' exits_with 0 "app:*key is root here*allow:*bmc:*key is root" ordeal deploy --yes
 check 'and gives a deployed power node no policy' on 13 test ! -e $policy
-check 'undeploy' says 0 '' ordeal undeploy --yes
+check 'undeploy' exits_with 0 '' ordeal undeploy --yes
 finish

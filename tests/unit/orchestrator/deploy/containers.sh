@@ -47,8 +47,8 @@ init() { bin/ordeal init deploy@192.0.2.1 "$@" --client 192.0.2.3 -o site; }
 doctor() { ordeal doctor 2>&1 | tr -s ' \n' ' '; }
 
 refused() { # REASON
-    check "init: $1" says 4 "$1*--url" init
-    check "doctor: $1" says 4 "$1*--url" doctor
+    check "init: $1" exits_with 4 "$1*--url" init
+    check "doctor: $1" exits_with 4 "$1*--url" doctor
 }
 
 check 'deploy on the hosts' gives 0 'db1: ready' deploy --yes
@@ -77,35 +77,35 @@ overwrites() { # TEXT
 }
 
 container "export INSIDE=\"it's\""
-check 'a script has its user, environment and pids' says 0 "61102 it's no /volume/data postgres NoNewPrivs: 1" \
+check 'a script has its user, environment and pids' exits_with 0 "61102 it's no /volume/data postgres NoNewPrivs: 1" \
     served 'echo $(id -u) $INSIDE ${OUTSIDE-no} $1 $(cat /proc/1/comm; grep NoNew /proc/self/status)' /srv/data
 ln -s /volume/boot host1/data/link
-check 'a link is resolved inside' says 0 /srv/boot as_root_on_db1 'container_host_path "$1" /volume/data/link' "$(servers)"
+check 'a link is resolved inside' exits_with 0 /srv/boot as_root_on_db1 'container_host_path "$1" /volume/data/link' "$(servers)"
 install -o 61102 /dev/null host1/data/file
 check 'a file grows in place' overwrites $'one\ntwo\n\n'
 check 'and shrinks' overwrites six
 
 advice='write "data: /srv/data" and "container-data: /volume/data"'
 claim /srv/data ''
-check 'doctor without the key' says 4 "lacks database.container-data; $advice" doctor
+check 'doctor without the key' exits_with 4 "lacks database.container-data; $advice" doctor
 check 'deploy without the key' gives 4 "lacks database.container-data; $advice" deploy --yes
 claim /srv/data /wrong
-check 'a wrong key' says 4 "database.container-data is /wrong; $advice" doctor
+check 'a wrong key' exits_with 4 "database.container-data is /wrong; $advice" doctor
 claim /volume/data /volume/data
-check 'the inner path as data' says 4 "database.data is not its path on the host; $advice" doctor
+check 'the inner path as data' exits_with 4 "database.data is not its path on the host; $advice" doctor
 
 claim /srv/data /volume/data manual
 refused 'supported only under Patroni'
 claim /srv/data /volume/data
-check 'init: a mixture' says 4 '192.0.2.2: a member on the host among members in containers*--url' init 192.0.2.2
-check 'doctor: a mixture' says 4 'db2*a member on the host among members in containers*--url' doctor
+check 'init: a mixture' exits_with 4 '192.0.2.2: a member on the host among members in containers*--url' init 192.0.2.2
+check 'doctor: a mixture' exits_with 4 'db2*a member on the host among members in containers*--url' doctor
 
 on 1 ip link add port type veth peer name eth0 netns "$(servers)"
 inside sh -ec 'ip link set eth0 up; ip address add 172.17.0.2/16 dev eth0'
 on 1 nft 'table ip engine { chain ports { tcp dport 5433 dnat to 172.17.0.2:5432; }; }'
 refused 'a published port that differs from the inner one (5433 for 5432)'
 on 1 nft add rule ip engine ports tcp dport 5432 dnat to 172.17.0.2:5432
-check 'a bridge with a further port passes' says 4 'only under Patroni' init
+check 'a bridge with a further port passes' exits_with 4 'only under Patroni' init
 
 inside ip link add eth1 type veth peer name eth2
 refused 'an overlay, macvlan or ipvlan network (eth1)'

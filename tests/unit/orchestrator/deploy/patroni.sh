@@ -70,7 +70,7 @@ start_patroni 2
 within_a_minute streams
 configuration >before
 
-check 'init' says 0 'ordeal deploy' init
+check 'init' exits_with 0 'ordeal deploy' init
 for line in 'name: shop' 'manager: patroni' 'durability: no-loss' 'user: operator' '/patroni.pass' \
     'dcs: [192.0.2.254]' 'address: 192.0.2.2' "Patroni's settings allow"; do
     check "init writes $line" wrote "$line"
@@ -95,9 +95,9 @@ for number in 1 2; do
     echo '*:*:*:postgres:secret' | install -m 600 -o postgres /dev/stdin host$number/.pgpass
 done
 kill_patroni 2
-check 'init with one Patroni' says 4 'different HA managers*no running Patroni*Start Patroni' init
+check 'init with one Patroni' exits_with 4 'different HA managers*no running Patroni*Start Patroni' init
 topology 'hosts: [db1, db2]' 'manager: patroni'
 check 'deploy with one Patroni' gives 4 'db2: cannot change the pg_hba rules*Start Patroni*nothing was changed' deploy --yes
 kill_patroni 1
-check 'init without Patroni' says 0 'Patroni is not running, but has used this data directory' init
+check 'init without Patroni' exits_with 0 'Patroni is not running, but has used this data directory' init
 finish

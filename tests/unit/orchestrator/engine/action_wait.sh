@@ -16,8 +16,8 @@ restart() { # SECONDS
     start_server db1 127.0.0.11
 }
 
-expect 2 'no failover began within 1s' run failover.yaml -t topology.yaml --wait-for-failover 1s --watch-for 0s
-says 'no standby was promoted after action failover'
+ordeal_gives 2 'no failover began within 1s' run failover.yaml -t topology.yaml --wait-for-failover 1s --watch-for 0s
+output_has 'no standby was promoted after action failover'
 
 # The first restart comes after failover-limit, 12 s. The second comes during the watch.
 rm requested
@@ -29,9 +29,9 @@ rm requested
     sleep 3.5
     restart 6
 } &
-expect 1 'exceeds the limit' run failover.yaml -t topology.yaml -o late --watch-for 1m --watch-limit 12s
-says 'restarted db1 in place'
-says 's after the last action'
+ordeal_gives 1 'exceeds the limit' run failover.yaml -t topology.yaml -o late --watch-for 1m --watch-limit 12s
+output_has 'restarted db1 in place'
+output_has 's after the last action'
 python3 -c 'import json
 result = json.load(open("late/result.json"))
 assert result["failover"]["outage_ms"] > 6000 and len(result["outages"]) >= 2, result["outages"]'

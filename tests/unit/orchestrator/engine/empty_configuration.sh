@@ -57,7 +57,7 @@ YAML
 
 run() { # CODE TEXT PROCESSES STANDBY
     rm -rf run
-    expect "$1" "$2" run scenario.yaml -t topology.yaml -o run --watch-for 0s \
+    ordeal_gives "$1" "$2" run scenario.yaml -t topology.yaml -o run --watch-for 0s \
         --action "disturb=bash disturb \"$3\" $4"
 }
 

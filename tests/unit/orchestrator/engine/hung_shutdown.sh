@@ -40,7 +40,7 @@ YAML
     hang
     rm hang
 } &
-expect 5 'pg_ctl stop -m immediate' \
+ordeal_gives 5 'pg_ctl stop -m immediate' \
     run scenario.yaml -t topology.yaml -o run --watch-for 0s \
     --action 'hang=touch /tmp/hang; while [ -e /tmp/hang ]; do sleep 0.1; done'
 grep -q 'known defect shutdown-hangs-after-crash of' run/result.json
@@ -48,4 +48,4 @@ if grep 'rebuild it' run/result.json; then exit 1; fi
 
 on_node db2 "${as_postgres[@]}" "$bin/pg_ctl" -sw -D "$work/node/data" stop -m immediate
 start_server db2 127.0.0.12
-expect 0 '' recover run -t topology.yaml
+ordeal_gives 0 '' recover run -t topology.yaml

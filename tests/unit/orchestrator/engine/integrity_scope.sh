@@ -17,7 +17,7 @@ recovery: { settle: 0s }
 checks: { integrity: { $3 } }
 YAML
     rm -rf run
-    expect "$1" "$2" run scenario.yaml -t topology.yaml -o run
+    ordeal_gives "$1" "$2" run scenario.yaml -t topology.yaml -o run
 }
 
 ask() { "$bin/psql" -qXAt -h "$1.test" -U postgres -d "$2" -c "$3"; }
@@ -32,7 +32,7 @@ break_index() { # DATABASE
 sql 'CREATE DATABASE shop'
 break_index shop
 check 0 'amcheck left out databases postgres, shop, template1' ''
-says 'by 3 checks'
+output_has 'by 3 checks'
 grep -q '"method":"amcheck","scope":"app"' run/journal.ndjson
 check 1 'shop.public.things_pkey' 'scope: all, verify: no, checksums: no'
 
@@ -42,7 +42,7 @@ ask db2 shop CHECKPOINT
 file=$(ask db2 shop "SELECT pg_relation_filepath('things')")
 printf %8192s damage | dd of="volume/db2/data/$file" conv=notrunc status=none
 check 1 'pages on db2 found 1 problem' 'amcheck: no'
-says "$file"
+output_has "$file"
 
 break_index app
 check 0 "only Ordeal's own tables were read" 'own-tables: yes'

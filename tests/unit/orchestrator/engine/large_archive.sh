@@ -47,7 +47,7 @@ scenario scan 'archive: {}'
 # ---- only a run that may have left a gap unseen makes a second backup necessary ----
 printf '%s\n' 'schema: ordeal/profile-1' 'title: All' 'scenarios: [./scan.yaml, ./own.yaml, ./blind.yaml, ./last.yaml]' >all.yaml
 cp scan.yaml last.yaml
-expect 0 'using base backup' run all.yaml -t topology.yaml -o all
+ordeal_gives 0 'using base backup' run all.yaml -t topology.yaml -o all
 backups_are 2
 
 # ---- the archiver falls behind during the run ----
@@ -56,9 +56,9 @@ archive_with 'sleep 4;'
     until grep -qs '"phase":"baseline"' late/journal.ndjson; do sleep 0.1; done
     for _ in 1 2 3 4; do sql 'SELECT pg_sleep(0.5)' 'SELECT pg_switch_wal()'; done
 } &
-expect 0 'using base backup' run earlier.yaml -t topology.yaml -o late
+ordeal_gives 0 'using base backup' run earlier.yaml -t topology.yaml -o late
 backups_are 2
-expect 0 "for the archiver's backlog; the last" report late --verbose
+ordeal_gives 0 "for the archiver's backlog; the last" report late --verbose
 archive_with ''
 
 # ---- Ordeal reads the same files as a bucket, with room for one segment; the archiver keeps its directory ----
@@ -69,13 +69,13 @@ install <(printf '%s\n' '#!/bin/bash' 'exec pgbackrest "${@/bucket.conf/pgbackre
 sed -i 's/=lz4/=none/' pgbackrest.conf
 sed "s#program: .*/repo,#program: $work/archiver, config: $work/bucket.conf,#" topology.yaml >bucket.yaml
 nsenter -t "$(pgrep -of -- '--node app')" -m mount -t tmpfs -o size=20m tmpfs "$work/volume/scratch"
-expect 0 '' run scan.yaml -t bucket.yaml -o bucket
+ordeal_gives 0 '' run scan.yaml -t bucket.yaml -o bucket
 ! grep '"through"\|archive-origin' bucket/journal.ndjson || exit 1
 
 # ---- that is no room for a restore ----
 lack='MiB of scratch space on app, which has 20 MiB free'
-expect 0 "$lack" plan own.yaml -t topology.yaml
+ordeal_gives 0 "$lack" plan own.yaml -t topology.yaml
 "$programs/ordeal" doctor -t topology.yaml >out 2>&1 || true
-says "$lack"
-expect 4 "$lack" run own.yaml -t topology.yaml -o refused
+output_has "$lack"
+ordeal_gives 4 "$lack" run own.yaml -t topology.yaml -o refused
 backups_are 3

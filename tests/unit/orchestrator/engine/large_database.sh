@@ -15,7 +15,7 @@ method: [{ name: wait, pause: 100ms }]
 checks: { $4 }
 YAML
     rm -rf run
-    expect "$1" '' run scenario.yaml -t "$3" -o run
+    ordeal_gives "$1" '' run scenario.yaml -t "$3" -o run
     grep -qF "$2" run/journal.ndjson || { cat out; echo "the journal lacks: $2"; exit 1; }
 }
 
@@ -30,7 +30,7 @@ limit_is 0 '"budget_ms":300000' topology.yaml 'integrity: { verify: no, checksum
 touch wal-g.yaml
 { cat topology.yaml; echo "archive: { tool: wal-g, program: /bin/false, config: $work/wal-g.yaml }"; } >archive.yaml
 limit_is 3 'taking a base backup of db1"' archive.yaml 'archive: {}'
-says 'at 100 MiB/s: base backup 61 min'
+output_has 'at 100 MiB/s: base backup 61 min'
 sed -i 's/tool: wal-g/&, backup-within: 5m/' archive.yaml
 limit_is 3 'taking a base backup of db1, within 5m' archive.yaml 'archive: {}'
 grep -q 'taking a base backup of db1, within 5m' out || { cat out; echo 'the output does not announce the wait'; exit 1; }

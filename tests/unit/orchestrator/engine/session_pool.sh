@@ -15,7 +15,7 @@ sed -i 's/^endpoint:.*/endpoint: { address: 127.0.0.1, port: 6432 }/' topology.y
 printf '%s\n' 'schema: ordeal/scenario-1' 'title: Pause' 'baseline: { for: 1s }' 'method: [{ pause: 5s }]' \
     'checks: { durability: {} }' >pause.yaml
 
-expect 0 'gave its connections back' run pause.yaml -t topology.yaml -o run &
+ordeal_gives 0 'gave its connections back' run pause.yaml -t topology.yaml -o run &
 while sleep 0.2 && kill -0 $! 2>/dev/null; do
     timeout 2 "$bin/psql" -Xq -h 127.0.0.1 -p 6432 -U load app -c SELECT >/dev/null || { cat out; exit 1; }
     if [ ! -e dump.sql ] && grep -qs step.start run/journal.ndjson; then
@@ -23,5 +23,5 @@ while sleep 0.2 && kill -0 $! 2>/dev/null; do
     fi
 done
 wait $!
-says 'pooler in session mode'
+output_has 'pooler in session mode'
 grep -q '^COPY ordeal.journal' dump.sql

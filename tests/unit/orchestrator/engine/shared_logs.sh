@@ -59,12 +59,12 @@ crash() { # TEXT
         until grep -qs '"event":"step' run/journal.ndjson; do sleep 0.05; done
         "$bin/psql" -qX -h db1.test -U postgres -f application.sql >application.out 2>&1 || true
     } &
-    expect 0 "$1" run scenario.yaml -t topology.yaml -o run
+    ordeal_gives 0 "$1" run scenario.yaml -t topology.yaml -o run
     wait $!
 }
 
 absent() { if grep -rF "$value" run out; then exit 1; fi; }
-reported() { grep -qF "$1" run/report.html || { cat run/logs/db1-postgresql.log; echo "not in the report: $1"; exit 1; }; }
+html_has() { grep -qF "$1" run/report.html || { cat run/logs/db1-postgresql.log; fail "not in the report: $1"; }; }
 
 "$bin/psql" -qX -h db2.test -U postgres -c 'ALTER SYSTEM SET wal_retrieve_retry_interval = 100' \
     -c 'SELECT pg_reload_conf()' >/dev/null
@@ -75,15 +75,15 @@ for format in "${formats[@]}"; do
     log_to "$format"
     crash PASS
     absent
-    reported 'was terminated by signal 9'
-    reported 'Failed process was running: [omitted]'
-    reported 'automatic recovery in progress'
-    reported 'duplicate key value violates unique constraint'
-    reported 'Failed on request of size'
+    html_has 'was terminated by signal 9'
+    html_has 'Failed process was running: [omitted]'
+    html_has 'automatic recovery in progress'
+    html_has 'duplicate key value violates unique constraint'
+    html_has 'Failed on request of size'
     if [ "$format" = stderr ]; then # the other formats have only the server's messages
         for line in 'Grand total: ' 'Failed to configure multi-storage' 'has a stanza-create been performed' \
             'pg_rewind: error: ' 'error while loading shared libraries' 'OperationalError: '; do
-            reported "$line"
+            html_has "$line"
         done
     fi
     [ -z "$(find run/logs -type f -perm /007)" ]
@@ -91,7 +91,7 @@ done
 
 policy everything
 crash "the logs of db1 may hold applications' statements and values"
-reported "$value"
+html_has "$value"
 grep -rq "CachedPlanSource: .*$value" volume/db1/data/log
 
 policy nothing

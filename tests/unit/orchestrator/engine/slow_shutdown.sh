@@ -31,7 +31,7 @@ YAML
     restart
     rm slow
 } &
-expect 1 '(db1 waited for the archiver before it shut down) with archive_command' \
+ordeal_gives 1 '(db1 waited for the archiver before it shut down) with archive_command' \
     run scenario.yaml -t topology.yaml -o run --watch-for 0s \
     --action 'restart=touch /tmp/slow; while [ -e /tmp/slow ]; do sleep 0.1; done'
 if grep shared_buffers out; then exit 1; fi

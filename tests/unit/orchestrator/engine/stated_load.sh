@@ -26,7 +26,7 @@ recovery: { settle: 1s }
 checks: { durability: {}, recovery: {} }
 YAML
     rm -rf run
-    expect "$1" "$2" run scenario.yaml -t loaded.yaml -o run
+    ordeal_gives "$1" "$2" run scenario.yaml -t loaded.yaml -o run
 }
 
 within() { # KEY LEAST MOST: its last value in the events of the load and the waits
@@ -45,7 +45,7 @@ case_redo() {
          { name: kill, fault: process.kill, target: { role: primary, process: backend }, expect: { writes: return } }'
     within wal_bytes_per_second 1780000 2410000
     within value 75 100
-    expect 0 'of WAL will go into the archive' plan scenario.yaml -t loaded.yaml
+    ordeal_gives 0 'of WAL will go into the archive' plan scenario.yaml -t loaded.yaml
 }
 
 case_segment_switches() {
@@ -72,14 +72,14 @@ case_programs_and_replay() {
     echo 'SELECT 1' >one.sql
     run_under 0 'of the worst case (2 s)' 'replay-delay: 2s, programs: [{ name: app, pgbench: { scripts: one.sql, rate: 50/s } }]' \
         "$hold, { name: end, pause: 5s, wait-for: { probe: replication.streaming } }"
-    expect 0 'of the worst case (2 s)' replay run -o again
+    ordeal_gives 0 'of the worst case (2 s)' replay run -o again
 }
 
 case_guard() {
     set_both "max_slot_wal_keep_size = '128MB'"
     sql CHECKPOINT "SELECT pg_create_physical_replication_slot('idle', true)"
     run_under 0 'the guard ended the wait' 'wal-rate: 3MB/s' "$hold, { name: end, pause: 4s }"
-    says max_slot_wal_keep_size
+    output_has max_slot_wal_keep_size
     sql "SELECT 1 / count(*) FROM pg_replication_slots WHERE slot_name = 'idle' AND safe_wal_size > 0" \
         "SELECT pg_replication_slot_advance('idle', pg_current_wal_lsn())"
     run_under 2 'the guard had stopped it' 'wal-rate: 3MB/s' '{ pause: 30s }, { pause: 1s }'

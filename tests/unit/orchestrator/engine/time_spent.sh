@@ -33,7 +33,7 @@ YAML
     rm -rf run
     "$2" &
     "$programs/ordeal" run scenario.yaml -t topology.yaml -o run --watch-for 0s --action "prepare=${4:-true}" >out 2>&1 || true
-    says 'time spent'
+    output_has 'time spent'
 }
 
 recover_single() {
@@ -58,7 +58,7 @@ write_wal
 run_killing backend true 2m
 spent file_sync
 spent redo volume/db1/log
-says 'largest phase: redo'
+output_has 'largest phase: redo'
 # The redo was far below max_wal_size, which therefore did not govern it.
 if grep max_wal_size out; then exit 1; fi
 in_full || exit 0

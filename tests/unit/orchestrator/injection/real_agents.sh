@@ -5,20 +5,7 @@
 # Each user of the life cycle takes a fault from its injection to its undo, against real agents.
 # A variant of tests/lab/run_killed.sh and of remedies.sh and ci_clean_up.sh in ../cli.
 . tests/support/loopback_cluster.sh "$@"
-
-fail() {
-    cat out
-    echo "FAIL: $*"
-    exit 1
-}
-
-until_ok() { # COMMAND...
-    local end=$((SECONDS + 60))
-    until "$@" 2>/dev/null; do
-        [ "$SECONDS" -lt "$end" ] || fail "not within 60 s: $*"
-        sleep 0.1
-    done
-}
+trap '[ $? -eq 0 ] || cat out' EXIT
 
 is() { [ "$("$bin/psql" -XAt -h db1.test -U postgres -c "$2")" = "$1" ]; } # VALUE QUERY
 slot_is_gone() { is 1 'SELECT count(*) FROM pg_replication_slots' || fail "the fault's slot is still there"; }
@@ -43,14 +30,14 @@ done
 begin() { # DIRECTORY
     "$programs/ordeal" run 60s.yaml -t topology.yaml -o "$1" >out 2>&1 &
     pid=$!
-    until_ok grep -q '"event":"fault.injected"' "$1/journal.ndjson"
+    until_ok 60 grep -q '"event":"fault.injected"' "$1/journal.ndjson"
 }
 
-until_ok is sync 'SELECT sync_state FROM pg_stat_replication'
-expect 0 'db1: undone: absent' inject postgres.slot -t topology.yaml --target db1 --for 1s
+until_ok 60 is sync 'SELECT sync_state FROM pg_stat_replication'
+ordeal_gives 0 'db1: undone: absent' inject postgres.slot -t topology.yaml --target db1 --for 1s
 slot_is_gone
 
-expect 0 PASS run 1s.yaml -t topology.yaml -o passed --set work_mem=64kB
+ordeal_gives 0 PASS run 1s.yaml -t topology.yaml -o passed --set work_mem=64kB
 has_events passed "settings settings fault.inject fault.injected fault.observed fault.undo fault.heartbeats \
 fault.undone settings.end settings.end"
 slot_is_gone
@@ -66,6 +53,6 @@ slot_is_gone
 begin died
 kill -KILL "$pid"
 wait "$pid" || true
-expect 3 'the orchestrator died' recover died -t topology.yaml
+ordeal_gives 3 'the orchestrator died' recover died -t topology.yaml
 has_events died 'fault.inject fault.injected fault.undone'
 slot_is_gone

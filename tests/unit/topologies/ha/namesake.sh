@@ -35,14 +35,14 @@ named() { # COUNT
 }
 
 is_refused() {
-    expect 4 'db2: another replication client has its application_name Replica.B' \
+    ordeal_gives 4 'db2: another replication client has its application_name Replica.B' \
         run quiet.yaml -t topology.yaml -o "$1"
 }
 
 "${as_postgres[@]}" "$bin/pg_basebackup" -c fast -N -R -D volume/app/data -d 'host=db1.test application_name=other'
 start_server app 127.0.0.13
 named 1
-expect 0 PASS run quiet.yaml -t topology.yaml -o other-name
+ordeal_gives 0 PASS run quiet.yaml -t topology.yaml -o other-name
 
 change app "primary_conninfo = 'host=db1.test application_name=replica.b'"
 named 2

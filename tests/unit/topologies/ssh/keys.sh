@@ -40,12 +40,12 @@ printf '#!/bin/sh\necho %s\n' "'$phrase'" >tell && chmod +x tell
 ssh-agent -a $work/agent >/dev/null
 
 # types ANSWER... -- ARGUMENT...: the login works, and the passphrase is not shown.
-types() { says 0 'uid=0(root)' on_terminal "$@" id && ! grep -qF "$phrase" out; }
+types() { exits_with 0 'uid=0(root)' on_terminal "$@" id && ! grep -qF "$phrase" out; }
 
 # No local or remote process has the passphrase in its arguments or environment.
 keeps_secret() {
     printf 'SendEnv *\n' >config
-    with_phrase "$phrase" says 0 searched "$remote_run" "$@" -i locked $host \
+    with_phrase "$phrase" exits_with 0 searched "$remote_run" "$@" -i locked $host \
         'if cat /proc/[0-9]*/environ /proc/[0-9]*/cmdline 2>/dev/null | grep -a "sesam[e]"; then
              exit 1; fi; echo searched'
 }
@@ -88,7 +88,7 @@ for key in locked locked_rsa locked_gcm; do
     check "$key: missing" refuses "$key needs a passphrase*ORDEAL_SSH_PASSPHRASE" -i $key $host
 done
 check "a passphrase without ordeal-ssh" without_helper refuses 'add it to ssh-agent' -i locked $host
-check "Ctrl-C at the prompt" says 130 'Passphrase for locked' on_terminal $'\003' -- "$remote_run" -i locked $host id
+check "Ctrl-C at the prompt" exits_with 130 'Passphrase for locked' on_terminal $'\003' -- "$remote_run" -i locked $host id
 check "no leak, libssh2" keeps_secret
 check "no leak, ssh" keeps_secret -F config
 fresh_home
@@ -110,7 +110,7 @@ account operator1 /bin/sh
 HOME=$work/homes/operator1 fresh_home locked_rsa id_rsa
 chown -R operator1 homes/operator1
 as_operator() { HOME=$work/homes/operator1 setpriv --reuid operator1 --regid operator1 --clear-groups "$@"; }
-check "a local user who is not root" with_phrase "$phrase" says 0 'uid=0' \
+check "a local user who is not root" with_phrase "$phrase" exits_with 0 'uid=0' \
     as_operator "$remote_run" -J $host deploy@inner id
 
 fresh_home

@@ -16,14 +16,14 @@ passes_arguments() {
     "$remote_run" $host 'printf "<%s>" "$@"' "${words[@]}" 2>out | cmp - <(printf '<%s>' "${words[@]}")
 }
 
-check "the environment" says 0 '0 / C 0022 /usr/local/sbin:' \
+check "the environment" exits_with 0 '0 / C 0022 /usr/local/sbin:' \
     "$remote_run" $host 'echo "$(id -u) $PWD $LC_ALL $(umask) $PATH"'
 check "arguments" passes_arguments
 check_both "bytes" returns_input
-check "unread input" says 0 $'one\none' "$remote_run" -n 2 -f data $host 'echo one'
-check "a failure" says 3 $'first\nlast\n*failed: first; last' \
+check "unread input" exits_with 0 $'one\none' "$remote_run" -n 2 -f data $host 'echo one'
+check "a failure" exits_with 3 $'first\nlast\n*failed: first; last' \
     "$remote_run" $host 'echo first >&2; echo last >&2; (exit 3); exit 0'
-check "a daemon" says 0 $'started\nstarted' \
+check "a daemon" exits_with 0 $'started\nstarted' \
     "$remote_run" -n 2 -t 5000 $host 'setsid sleep 60 </dev/null >/dev/null 2>&1 & echo started'
 check "an unknown host key" refuses "is unknown: ssh-ed25519 $(fingerprint host_ed25519)" -k /dev/null $host
 finish

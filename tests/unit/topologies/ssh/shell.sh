@@ -28,7 +28,7 @@ with_password() { ORDEAL_SUDO_PASSWORD=$1 "${@:2}"; }
 sudo_calls() { grep -c "$1" sudo.log; }
 
 asks_once() {
-    says 0 'sudo password for*uid=0*uid=0*uid=0' on_terminal "$password" -- "$remote_run" $asker,$host,$asker id &&
+    exits_with 0 'sudo password for*uid=0*uid=0*uid=0' on_terminal "$password" -- "$remote_run" $asker,$host,$asker id &&
         ! grep -qF "$password" out
 }
 
@@ -48,16 +48,16 @@ one_login() {
 check "one login and one sudo" one_login
 check_both "a password" with_password "$password" logs_in $asker
 check "a password on the terminal" asks_once
-check "a password that is not needed" says 0 uid=0 on_terminal -- "$remote_run" $host id
+check "a password that is not needed" exits_with 0 uid=0 on_terminal -- "$remote_run" $host id
 check "no password" refuses "sudo on $asker needs a password*ORDEAL_SUDO_PASSWORD" $asker
 check "a wrong password" tries_once
 check "a wrong password, one try allowed" with_password wrong refuses "wrong sudo password" once@127.0.0.1
 check "no rights" with_password "$password" refuses "not in the sudoers file*ALL=(root) ALL" outsider@127.0.0.1
 check "other rights" with_password "$password" refuses "not allowed to execute" limited@127.0.0.1
 check "requiretty" refuses 'must have a tty*!requiretty' seated@127.0.0.1
-check "sudo that records output" with_password "$password" says 0 "$(md5sum <medium)" \
+check "sudo that records output" with_password "$password" exits_with 0 "$(md5sum <medium)" \
     "$remote_run" -f medium recorded@127.0.0.1 md5sum
-check "no leak" with_password "$password" says 1 '' "$remote_run" $asker \
+check "no leak" with_password "$password" exits_with 1 '' "$remote_run" $asker \
     'cat /proc/[0-9]*/environ /proc/[0-9]*/cmdline /run/test/*.log 2>/dev/null | grep -a "touc[h] /run"'
 check "the password was never executed" test ! -e executed
 check_both "no shell" refuses 'This account is currently not available' barred@127.0.0.1
@@ -69,22 +69,22 @@ for shell in bash dash zsh fish tcsh; do
     mkdir -p "homes/u$shell/.config/fish"
     echo 'printf "noise without an end"' |
         tee "homes/u$shell"/{.bashrc,.zshenv,.tcshrc,.config/fish/config.fish} >/dev/null
-    check "login shell $shell" with_password "$password" says 0 '<uid=0' \
+    check "login shell $shell" with_password "$password" exits_with 0 '<uid=0' \
         "$remote_run" "u$shell@127.0.0.1" 'echo "<$(id)"'
 done
 
-uploads() { says 0 "$(md5sum <large)*$(md5sum <large)" "$remote_run" -f large "$1,$1" md5sum; }
+uploads() { exits_with 0 "$(md5sum <large)*$(md5sum <large)" "$remote_run" -f large "$1,$1" md5sum; }
 echoes() { "$remote_run" -f medium "$1" cat 2>out | cmp - medium; }
 
 # Both hosts must have read some of their input before either reads the rest.
 uploads_together() {
-    mkdir -p started && says 0 '' "$remote_run" -t 10000 -f medium $host,$host \
+    mkdir -p started && exits_with 0 '' "$remote_run" -t 10000 -f medium $host,$host \
         'head -c 5000000 >/dev/null; touch "$1/$$"; until [ "$(ls "$1" | wc -l)" = 2 ]; do sleep 0.01; done' $work/started
 }
 
 # The script ends its own SSH session, the nearest sshd among its ancestors, during the input.
 loses_connection() {
-    says 255 'unreachable: the SSH connection to' "$remote_run" -f large $host '
+    exits_with 255 'unreachable: the SSH connection to' "$remote_run" -f large $host '
         echo $$ >"$1/script"; p=$$
         until grep -q ^sshd /proc/$p/comm; do p=$(cut -d" " -f4 /proc/$p/stat); done
         kill -KILL $p; cat >/dev/null; touch "$1/finished"' $work || return
@@ -105,23 +105,23 @@ check_both "50 MB to two hosts" uploads $host
 check_both "both directions" echoes $host
 check_both "new session keys on the way" echoes $host:2222
 check "uploads at the same time" uploads_together
-check "much on stderr" says 0 $'x\nend' "$remote_run" $host 'yes x | head -c 1000000 >&2; echo end >&2'
-check "too much output" says 255 'wrote more than 16 MiB' "$remote_run" $host yes
-check "no progress" says 255 'made no progress for 200 ms*is closed' "$remote_run" -n 2 -t 200 $host 'sleep 60'
-check "slow progress" says 0 '' "$remote_run" -t 2000 $host 'for i in 1 2 3 4 5 6; do sleep 0.5; echo; done'
+check "much on stderr" exits_with 0 $'x\nend' "$remote_run" $host 'yes x | head -c 1000000 >&2; echo end >&2'
+check "too much output" exits_with 255 'wrote more than 16 MiB' "$remote_run" $host yes
+check "no progress" exits_with 255 'made no progress for 200 ms*is closed' "$remote_run" -n 2 -t 200 $host 'sleep 60'
+check "slow progress" exits_with 0 '' "$remote_run" -t 2000 $host 'for i in 1 2 3 4 5 6; do sleep 0.5; echo; done'
 check_both "a lost connection" loses_connection
 check_both "the child ends with its parent" ends_with_parent
 check "twenty hosts" logs_in -J $host:2222 "$(printf "$host,%.0s" {1..19})$host"
 
 mount --bind /bin/bash "$(realpath /bin/sh)"
 check "bash as /bin/sh" with_password "$password" echoes $asker
-check "bash as /bin/sh, a failure" says 1 'failed: a script exited with code 1' "$remote_run" $host 'false; true'
-check "bash as /bin/sh, a daemon" says 0 '' "$remote_run" -t 5000 $host 'setsid sleep 60 </dev/null >/dev/null 2>&1 &'
+check "bash as /bin/sh, a failure" exits_with 1 'failed: a script exited with code 1' "$remote_run" $host 'false; true'
+check "bash as /bin/sh, a daemon" exits_with 0 '' "$remote_run" -t 5000 $host 'setsid sleep 60 </dev/null >/dev/null 2>&1 &'
 
 # A file size limit of 0 fails every write to a file, as a full disk does.
 echo 'ulimit -f 0' >homes/deploy/.bashrc
 sed -i '/logfile=/d' /etc/sudoers && echo 'Defaults:deploy rlimit_fsize=user' >>/etc/sudoers
-check "no room for any file" says 0 "limit 0*$(md5sum <medium)" "$remote_run" -f medium $host '{ echo "limit $(ulimit -f)"; md5sum; } >&2'
+check "no room for any file" exits_with 0 "limit 0*$(md5sum <medium)" "$remote_run" -f medium $host '{ echo "limit $(ulimit -f)"; md5sum; } >&2'
 
 mkdir -p sbin/{upper,work} && mknod sbin/upper/sudo c 0 0 # hides the file
 mount -t overlay -o lowerdir=/usr/bin,upperdir=sbin/upper,workdir=sbin/work none /usr/bin
