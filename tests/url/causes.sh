@@ -3,9 +3,9 @@
 # tier: full
 # takes: 100 s
 # A login that can create a schema can run Ordeal, beside a backup; what stops it is named.
-# EXTENT=full: also event triggers, an assumed role and a missing setting.
-. tests/support/url_cases.sh "$1" dump refusals hardened \
-    + event-trigger rejected-writes assumed-role missing-setting -- "${@:2}"
+# The soak has event triggers, an assumed role and a missing setting.
+. tests/support/url_cases.sh "$1" dump refusals hardened + event-trigger rejected-writes \
+    assumed-role missing-setting -- "${@:2}"
 
 dump() { "$pg_bin/pg_dump" -h "$work/socket1" -U backup app; }
 

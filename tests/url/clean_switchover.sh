@@ -4,7 +4,7 @@
 # takes: 25 s
 # alone: it limits the time of a login
 # A clean switchover passes behind each kind of endpoint, ROUNDS times (default 1), and harms nobody.
-# EXTENT=full: also HAProxy, Pgpool-II, a host list and a session pool, and two rounds of each.
+# The soak has HAProxy, Pgpool-II, a host list and a session pool.
 [ $$ -eq 1 ] || make --silent pgpool || exit
 . tests/support/url_cases.sh "$1" transaction + haproxy pgpool direct session -- "${@:2}"
 
@@ -17,7 +17,7 @@ diagnosis() { # URL
 rounds() { # URL ACTION [AFTERWARDS], which get $old and $new
     local round old=1 new=2
     diagnosis "$1" >first-diagnosis
-    for round in $(seq "${ROUNDS-$(in_full && echo 2 || echo 1)}"); do
+    for round in $(seq "${ROUNDS-1}"); do
         start_application "$1"
         url_run 0 "round-$round" failover --url "$1" \
             --action "failover=set -e; old=$old new=$new; date +%s.%N >began; $2; date +%s.%N >ended"

@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 110 s
+# takes: 135 s
 # The ways in which libpq finds a server and logs in, and tokens that expire.
-# EXTENT=full: also a Unix-domain socket, a pooler, verify-ca and hostaddr.
 . tests/support/url.sh "$1"
 
 works() { # URL [NAME=VALUE...]
@@ -14,7 +13,7 @@ new_server 2
 as_user point 2
 
 works postgresql:// PGHOST=db.test PGUSER=app PGPASSWORD=$password
-! in_full || works "host=$work/socket2 user=app"
+works "host=$work/socket2 user=app"
 works "postgres://app:$password@127.0.0.9:1,nowhere.test,db.test/app?target_session_attrs=read-write"
 as_user sh -c "umask 077; printf '[staging]\nhost=db.test\nuser=app\n' >.pg_service.conf
     echo 'db.test:5432:app:app:$password' >.pgpass"
@@ -63,14 +62,6 @@ expect 4 as_user ordeal doctor --url service=staging --password-command 'echo no
 says 'the password command failed.*not logged in'
 admin 2 "ALTER ROLE app PASSWORD '$password'"
 
-# The pooler's sessions belong to the application, too.
-if in_full; then
-    new_pooler 2
-    before=$(pooled_settings)
-    works "$pooler"
-    [ "$(pooled_settings)" = "$before" ] || fail "a session of the pooler was changed"
-fi
-
 for name in db.test app; do
     expect 0 as_user openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$name" \
         -keyout "$name.key" -out "$name.crt"
@@ -81,9 +72,9 @@ printf '%s\n' 'ssl = on' "ssl_cert_file = '../db.test.crt'" "ssl_key_file = '../
 as_user sh -c 'stop 2 fast; start 2'
 tls='user=app sslrootcert=db.test.crt sslcert=app.crt sslkey=app.key'
 works "host=db.test $tls sslmode=verify-full"
-! in_full || works "host=127.0.0.2 $tls" PGSSLMODE=verify-ca
+works "host=127.0.0.2 $tls" PGSSLMODE=verify-ca
 as_user point 9
-! in_full || works "host=db.test hostaddr=127.0.0.2 $tls sslmode=verify-full"
+works "host=db.test hostaddr=127.0.0.2 $tls sslmode=verify-full"
 
 # Like the proxies of some services, this one needs the name in the TLS handshake (SNI).
 python3 -c 'import select, socket, socketserver

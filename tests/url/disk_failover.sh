@@ -3,7 +3,6 @@
 # tier: fast
 # takes: 30 s
 # A failover by disk and DNS, on a server that refuses the WAL functions.
-# EXTENT=full: also a copy that is older than the run, and a server that never returns.
 . tests/support/url.sh "$1"
 
 new_server 2
@@ -43,11 +42,3 @@ url_run 1 stale failover --url "$url" --action failover=stale
 says 'lost [0-9]+ of [0-9]+ acknowledged commits \(the last [0-9.]+ s of server 1 are not on server 2'
 holds "50 < r['ledger']['lost'] <= $(cat missing) <= r['ledger']['lost'] + r['ledger']['in_doubt']"
 echo "table: a stale copy lacks $(cat missing) transactions;$(report_of "$run" | grep '^  commits')"
-in_full || exit 0
-
-url_run 1 older failover --url "$url" --max-outage 2s --action 'failover=stop 4; point 5'
-holds "r['ledger']['lost'] == r['ledger']['acked'] > 0"
-
-url_run 2 gone failover --url "$url" --max-outage 2s --action 'failover=stop 3'
-says '^INCONCLUSIVE .*commits were not verified'
-says 'DROP SCHEMA ordeal_run_[0-9a-f]+ CASCADE'

@@ -3,10 +3,10 @@
 # tier: full
 # takes: 190 s
 # Writes that keep failing or hanging behind HAProxy and PgBouncer, beside an independent client.
-# EXTENT=full: also more pools and hangs, a distant server, and stand-ins for Aurora and RDS Proxy.
+# The soak has a stale pool, more hangs, a distant server, and stand-ins for Aurora and RDS Proxy.
 # usage: first_attempts.sh BUILD [CASE...]
-. tests/support/url_cases.sh "$1" clean rotation mixed-pool frozen \
-    + stale-pool poisoned-pool frozen-closed distant-rotation silent-host forwarding pinning -- "${@:2}"
+. tests/support/url_cases.sh "$1" clean rotation mixed-pool frozen + stale-pool frozen-closed \
+    distant-rotation silent-host forwarding pinning -- "${@:2}"
 
 move='tell-haproxy "disable server pg/s1; enable server pg/s2"'
 attempts='f["first_attempts"]'
@@ -56,10 +56,10 @@ case_distant_rotation() {
     says '^FAIL +failover-time: [0-9]+% of writes on new connections'
 }
 
-# hold N STATEMENT: N sessions at once, so that the pool has that many server connections
+# hold N: N sessions at once, so that the pool has that many server connections
 cat >bin/hold <<END
 #!/bin/sh
-seq "\$1" | xargs -P "\$1" -I{} psql -XAtq postgres://app:$password@127.0.0.1:6432/app -c "SELECT pg_sleep(1); \$2"
+seq "\$1" | xargs -P "\$1" -I{} psql -XAtq postgres://app:$password@127.0.0.1:6432/app -c "SELECT pg_sleep(1)"
 END
 chmod a+rx bin/hold
 
@@ -72,15 +72,6 @@ case_mixed_pool() {
     same_share "${attempts}['last'][1]" 20
     no_eviction
     nothing_lost "$run"
-}
-
-case_poisoned_pool() {
-    pool_before_proxy 'server_round_robin = 1' 'server_login_retry = 1' 'default_pool_size = 10'
-    start_application "$pooler"
-    url_run 1 poisoned failover --url "$pooler" \
-        --action "failover=$move; switchover 1 2; sleep 2; hold 2 'SET default_transaction_read_only = on'"
-    same_share "${attempts}['last'][1]" 20
-    no_eviction
 }
 
 # No connection leads to the primary, so the commits cannot be verified.

@@ -4,7 +4,7 @@
 # takes: 40 s
 # alone: it limits the resolution of an outage
 # Logins hang behind HAProxy without shutdown-sessions. Ordeal keeps trying, and fills nothing up.
-# EXTENT=full: also a long freeze, with sslmode=disable.
+# The soak has a long freeze, with sslmode=disable.
 # usage: frozen_primary.sh BUILD [CASE...]
 . tests/support/url_cases.sh "$1" short locked + long -- "${@:2}"
 

@@ -4,7 +4,10 @@
 # takes: 110 s
 # Failovers by Debian's repmgr and pg_auto_failover. Ordeal knows neither.
 #
-# usage: tests/url/other_managers.sh BUILD [timed]    timed: see other_managers_timed.sh
+# usage: tests/url/other_managers.sh BUILD [timed]
+#
+# With `timed`, the managers keep their default timing, and an independent client must see the same
+# outages. That is the method of docs/measurements.md, and needs an idle host.
 [ $$ -eq 1 ] || make --silent managers || exit
 . tests/support/url.sh "$1"
 client_table='CREATE TABLE independent(); GRANT INSERT ON independent TO app'

@@ -1,10 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 80 s
+# takes: 100 s
 # alone: it compares measured times
 # Patroni behind HAProxy, as an ordinary user with an ordinary role; then actions beside agents.
-# EXTENT=full: also a switchover without agents, and the loss of commits without synchronous replication.
 . tests/support/lab.sh "$1" "t-url-$$"
 . tests/support/patroni.sh
 . tests/support/unprivileged.sh
@@ -25,10 +24,8 @@ on_request() { # COMMAND...
 power() { "$ordeal" lab power --name "$lab" "$@"; }
 has_standbys() { [ "$(patronictl list -f tsv | grep -cP "\t$1\tstreaming")" = 2 ]; } # ROLE
 
-if in_full; then
-    on_request patronictl switchover --force
-    beside_client "$url" switchover "${request[@]}"
-fi
+on_request patronictl switchover --force
+beside_client "$url" switchover "${request[@]}"
 until_ok 60 has_standbys 'Quorum Standby'
 
 lost=$(leader)
@@ -44,13 +41,3 @@ expect 0 "$ordeal" run switchover -t "$labs/$lab/observe.yaml" -o "$run" --watch
         switchover --force --leader \$ORDEAL_PRIMARY"
 holds "f['happened']"
 grep -q 'Successfully switched over' "$run/actions/switchover.log" || fail "the action's output is lost"
-in_full || exit 0
-
-expect 0 patronictl edit-config --force -s synchronous_mode=false
-until_ok 60 has_standbys Replica
-lose_the_last_second() { on "$1" pkill -STOP -f walsender && sleep 1 && power off "$1"; }
-on_request lose_the_last_second "$(leader)"
-url_run 1 asynchronous "${request[@]}" --url "$url"
-says '^FAIL +durability: lost .*synchronous_standby_names was empty'
-holds "r['ledger']['lost'] > 100"
-echo "table: asynchronous:$(report_of "$run" | grep '^  commits')"

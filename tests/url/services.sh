@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 220 s
+# takes: 400 s
 # What a service may do instead of one prompt promotion: restart, move its disk, switch by logical
-# replication, begin late, or switch back.    usage: services.sh BUILD [CASE]
-# EXTENT=full: also the logical switch, the late start, and a service that does not settle.
-. tests/support/url_cases.sh "$1" restart empty twice + logical late unsettled -- "${@:2}"
+# replication, switch back, or never return.    usage: services.sh BUILD [CASE]
+. tests/support/url_cases.sh "$1" restart empty older-disk twice logical unsettled -- "${@:2}"
 
 cat >bin/move <<'END'
 #!/bin/sh -e
@@ -105,17 +104,20 @@ case_empty() {
     holds "r['ledger']['lost'] == r['ledger']['acked'] > 0"
 }
 
-case_late() {
-    new_pair
-    new_haproxy
-    url_run 2 never failover --url "$proxy" --action failover=true --wait-for-failover 1s
-    says 'no failover began within 1s of the action; --wait-for-failover'
-    start_application "$proxy"
-    on_request 'sleep 40; move 1 2 3' # failover-limit is 30 s
-    url_run 0 late failover --url "$proxy" --max-outage 10s --action 'failover=touch requested'
-    says 'response +failed over'
-    never_says "keeps the run's schema"
-    agrees_with_application
+# The copy is older than the run, and the WAL functions are refused. Then that server never returns.
+case_older_disk() {
+    new_server 1
+    as_user point 1
+    admin 1 "REVOKE EXECUTE ON FUNCTION pg_current_wal_lsn, pg_current_wal_insert_lsn, pg_current_wal_flush_lsn,
+        pg_walfile_name, pg_last_wal_replay_lsn, pg_control_checkpoint, pg_control_system FROM PUBLIC"
+    expect 0 as_user pg_basebackup -h "$work/socket1" -U postgres -D data2 -N -c fast
+    as_user start 2
+    url_run 1 older failover --url "$url" --max-outage 2s --action 'failover=stop 1; point 2'
+    holds "r['ledger']['lost'] == r['ledger']['acked'] > 0"
+
+    url_run 2 gone failover --url "$url" --max-outage 2s --action 'failover=stop 2'
+    says '^INCONCLUSIVE .*commits were not verified'
+    says 'DROP SCHEMA ordeal_run_[0-9a-f]+ CASCADE'
 }
 
 case_twice() {

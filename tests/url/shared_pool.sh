@@ -4,7 +4,7 @@
 # takes: 55 s
 # alone: it limits the time of a login
 # Ordeal leaves room in a pool that the application uses.
-# EXTENT=full: also a limit on clients, a PgBouncer that is full or nearly so from the start, and an aborted run.
+# The soak has a limit on clients, a PgBouncer that is full or nearly so from the start, and an aborted run.
 [ $$ -eq 1 ] || make --silent pgpool || exit
 . tests/support/url_cases.sh "$1" half-full fills-up pgpool + nearly-full client-limit full aborted -- "${@:2}"
 
