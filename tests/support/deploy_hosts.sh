@@ -24,8 +24,6 @@ said() { grep -qE -- "$1" said || { cp said out && false; }; }
 # gives CODE PATTERN ARGUMENT...: as `exits_with`, for ordeal; `said` searches the same output.
 gives() { exits_with "$1" "$2" ordeal "${@:3}" && cp out said; }
 
-in_full() { [ "${EXTENT-}" = full ]; }
-
 eventually() {
     local deadline=$((SECONDS + 10))
     until "$@"; do

@@ -46,8 +46,6 @@ primary=${primary:-db1} standby=${standby:-db2} client=${client:-app}
 as_postgres=(setpriv --reuid postgres --regid postgres --init-groups)
 cd "$work"
 
-in_full() { [ "${EXTENT-}" = full ]; }
-
 ordeal_gives() { # CODE TEXT ARGUMENT...: exit code of ordeal and a text in its output
     local code=$1 text=$2 status=0
     shift 2

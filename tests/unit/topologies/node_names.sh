@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 35 s
+# takes: 65 s
 # A whole run on real servers and agents that have host names, long node names with capitals, an
 # application name of their own and no data checksums.
-# EXTENT=full: also `recover` and `halt` with a host name that does not resolve.
+# Then commands meet a host name that does not resolve.
 long=$(printf 'x%.0s' {1..56})
 primary=PG_1.a-$long standby=PG_2.a-$long client=_C.1.a-$long
 . tests/support/loopback_cluster.sh "$@"
@@ -23,6 +23,5 @@ ordeal_gives 0 'not resolve host name typo.test' status -t typo.yaml
 [ "$(grep -c 'agent answers' out)" -eq 2 ] || { cat out; exit 1; }
 ordeal_gives 4 "$primary at typo.test:7432: could not resolve host name" run "$scenario" -t typo.yaml -o refused
 ordeal_gives 4 'resolves to the loopback address 127.0.0.1' run "$scenario" -t mixed.yaml -o mixed
-in_full || exit 0
 ordeal_gives 5 'could not resolve host name typo.test' recover -t typo.yaml
 ordeal_gives 5 '2 of 3 nodes' halt -t typo.yaml

@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 75 s
+# takes: 90 s
 # A certification builds the table of its load once, and leaves nothing however it ends.
-# EXTENT=full: also after SIGTERM.
 . tests/support/loopback_cluster.sh "$@"
 
 ask() { "$bin/psql" -XAt -h db1.test -U "${2:-postgres}" app -c "$1"; }
@@ -12,7 +11,7 @@ builds() { grep -c 'checkpoint starting: .* force' volume/db1/log || true; } # e
 nothing_left() {
     local left
     left=$(ask "SELECT nspname FROM pg_namespace WHERE nspname ~ '^ordeal'")
-    [ -z "$left" ] || { cat out; echo "left: $left"; exit 1; }
+    [ -z "$left" ] || { cat out; fail "left: $left"; }
 }
 
 signal_under_load() { # SIGNAL
@@ -48,12 +47,10 @@ output_has 'one pass'
 output_has 'two pass'
 grep -q 'generated load on a table of 8.0 MiB' whole/certificate.html
 nothing_left
-[ $(($(builds) - before)) -eq 1 ] || { echo "the table was built $(($(builds) - before)) times"; exit 1; }
+[ $(($(builds) - before)) -eq 1 ] || fail "the table was built $(($(builds) - before)) times"
 
-if in_full; then
-    signal_under_load TERM
-    nothing_left
-fi
+signal_under_load TERM
+nothing_left
 signal_under_load KILL
 ordeal_gives 3 '' recover KILL/runs -t topology.yaml
 nothing_left

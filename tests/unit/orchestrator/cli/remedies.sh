@@ -4,7 +4,7 @@
 # takes: 70 s
 # Runs are broken in several ways, and the command that Ordeal then names is run as it was printed.
 # tests/lab/remedies.sh has the commands that need a lab, and test_fingerprint_* those for leftovers.
-# EXTENT=full: also after the death of the orchestrator, which ci_clean_up.sh recovers from too.
+# The soak has the commands after the death of the orchestrator.
 # shellcheck disable=SC2016 # the backquotes are those of the messages
 . tests/support/loopback_cluster.sh "$@"
 PATH=$programs:$bin:$PATH
@@ -55,7 +55,7 @@ ended() { # CODE
     [ "$status" -eq "$1" ] || fail "the run: exit $status, expected $1"
 }
 
-all_servers_were_down() {
+case_all_down() {
     begin down
     for host in db1 db2; do on_node "$host" "${as_postgres[@]}" pg_ctl -s -D "$work/node/data" -m immediate stop; done
     kill -TERM "$pid"
@@ -71,7 +71,7 @@ all_servers_were_down() {
     ordeal_gives 0 'not compared' recover "${cluster[@]}"
 }
 
-the_orchestrator_died() {
+case_died() {
     begin 'the dead'
     kill -KILL "$pid"
     ended 137
@@ -92,7 +92,7 @@ the_orchestrator_died() {
     follow 3 'the orchestrator died' "$(printed 'ordeal report')"
 }
 
-the_emergency_stop_was_used() {
+case_halted() {
     begin halted
     ordeal halt "${cluster[@]}" >/dev/null
     ended 3
@@ -108,7 +108,7 @@ the_emergency_stop_was_used() {
     follow 0 'db1 was not halted' "$resume"
 }
 
-a_fault_is_still_active() {
+case_active_fault() {
     ordeal inject postgres.slot "${cluster[@]}" --target db1 --for 60s >inject.out 2>&1 &
     pid=$!
     until_ok 60 has_slots 2
@@ -119,14 +119,14 @@ a_fault_is_still_active() {
     wait "$pid" || true
 }
 
-replay_is_paused() {
+case_paused_replay() {
     query db2 'SELECT pg_wal_replay_pause()' >/dev/null
     ordeal_gives 4 'WAL replay is paused' run 100ms.yaml "${cluster[@]}" -o paused
     query db2 "SELECT $(grep -o 'resume it with [a-z_]*()' out | head -n 1 | cut -d ' ' -f 4)" >/dev/null
     [ "$(query db2 'SELECT pg_is_wal_replay_paused()')" = f ] || fail "replay is still paused"
 }
 
-the_saved_state_is_damaged() {
+case_damaged_state() {
     echo '{' >state-db1/before.json
     ordeal_gives 5 'db1 NOT clean' recover "${cluster[@]}"
     ordeal_gives 5 'Remove that file' recover "${cluster[@]}" --accept
@@ -134,7 +134,7 @@ the_saved_state_is_damaged() {
     ordeal_gives 0 'not compared' recover "${cluster[@]}"
 }
 
-a_report_could_not_be_written() {
+case_unwritten_report() {
     begin 'no report'
     mkdir 'no report/report.html'
     kill -TERM "$pid"
@@ -145,11 +145,4 @@ a_report_could_not_be_written() {
 }
 
 until_ok 60 is_synchronous
-cases=(all_servers_were_down)
-! in_full || cases+=(the_orchestrator_died)
-cases+=(the_emergency_stop_was_used a_fault_is_still_active replay_is_paused the_saved_state_is_damaged
-    a_report_could_not_be_written)
-for case in ${CASES:-${cases[*]}}; do
-    "$case"
-    echo "ok: $case"
-done
+run_cases all-down halted active-fault paused-replay damaged-state unwritten-report + died -- "${@:2}"

@@ -1,9 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 90 s
+# takes: 100 s
 # deploy --renew changes the passwords, and keeps standbys and poolers working.
-# EXTENT=full: also a pooler with auth_type = plain.
 # shellcheck disable=SC2317 # cases are called through check
 # shellcheck source=tests/support/deploy_hosts.sh
 . "$(dirname "$0")/../../../support/deploy_hosts.sh"
@@ -78,7 +77,6 @@ pg_ctl 1 restart
 
 topology 'address: 192.0.2.1, port: 6432'
 for setting in 'auth_type = scram-sha-256' 'auth_type = plain' 'auth_user = postgres'; do
-    in_full || [[ $setting != *plain ]] || continue
     pool_files 1 '* = host=/srv' 'auth_file = users' "$setting"
     chmod o-r host1/pool/users
     start_pooler 1 6432

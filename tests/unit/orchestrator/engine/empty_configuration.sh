@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 40 s
+# takes: 70 s
 # Processes of a real primary reload postgresql.conf while it is empty, as during Patroni's rewrite.
-# EXTENT=full: also with a standby that disconnects.
+# Meanwhile, the standby freezes or disconnects.
 . tests/support/loopback_cluster.sh "$@"
 
 export bin file=volume/db1/data/postgresql.conf
@@ -61,9 +61,9 @@ run() { # CODE TEXT PROCESSES STANDBY
         --action "disturb=bash disturb \"$3\" $4"
 }
 
-for how in freeze $(! in_full || echo flap); do
+for how in freeze flap; do
     run 0 'reloaded an empty postgresql.conf' "usename = 'load' OR application_name = 'ordeal-sampler'" $how
 done
-for how in freeze $(! in_full || echo disconnect); do
+for how in freeze disconnect; do
     run 1 'without the quorum (not yet flushed by the standbys)' "backend_type = 'checkpointer'" $how
 done

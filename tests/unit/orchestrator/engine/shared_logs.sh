@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 60 s
-# An application's values reach a run only if the node's policy says so.
-# EXTENT=full: also csvlog and jsonlog.
+# takes: 90 s
+# An application's values reach a run only if the node's policy says so, in each log format.
 real_output=$(cat tests/support/postgres/programs.log)
 . tests/support/loopback_cluster.sh "$@"
 
@@ -70,7 +69,6 @@ html_has() { grep -qF "$1" run/report.html || { cat run/logs/db1-postgresql.log;
     -c 'SELECT pg_reload_conf()' >/dev/null
 formats=(stderr csvlog)
 [ "$(cat volume/db1/data/PG_VERSION)" -lt 15 ] || formats+=(jsonlog)
-in_full || formats=(stderr)
 for format in "${formats[@]}"; do
     log_to "$format"
     crash PASS

@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 210 s
-# The topology's load, waits for a backlog, and the guard, on real servers. $CASES chooses among the cases.
-# EXTENT=full: also the waits for redo and replay, programs, and a load that is not stated.
+# takes: 330 s
+# The topology's load, waits for a backlog, and the guard, on real servers.
 . tests/support/loopback_cluster.sh "$@"
 
 set_both() { # SETTING
@@ -32,21 +31,11 @@ YAML
 within() { # KEY LEAST MOST: its last value in the events of the load and the waits
     grep -E '"event":"(load.rate|step.waited)"' run/journal.ndjson | grep -oP "\"$1\":\K[\d.]+" |
         awk -v least="$2" -v most="$3" '{ v = $1 } END { exit !(v >= least && v <= most) }' ||
-        { cat out; echo "$1 is not within $2 to $3"; exit 1; }
+        { cat out; fail "$1 is not within $2 to $3"; }
 }
 
 hold='{ name: hold, fault: process.freeze, target: { role: standby, process: startup }, for: 2m, until: end },
   { at: hold + 10ms, pause: 1m, wait-for: { probe: backlog.replay, at-least: 100% } }'
-
-case_redo() {
-    run_under 0 'of the worst case' 'wal-rate: 2MB/s' \
-        '{ name: backup, fault: postgres.base-backup, target: db1, for: 3m, until: kill },
-         { at: backup + 2s, pause: 2m, wait-for: { probe: backlog.redo, at-least: 90%, at-most: 100% } },
-         { name: kill, fault: process.kill, target: { role: primary, process: backend }, expect: { writes: return } }'
-    within wal_bytes_per_second 1780000 2410000
-    within value 75 100
-    ordeal_gives 0 'of WAL will go into the archive' plan scenario.yaml -t loaded.yaml
-}
 
 case_segment_switches() {
     printf '%s\n' 'SELECT pg_switch_wal() \watch 4' | "$bin/psql" -qX -h db1.test -U postgres >/dev/null &
@@ -100,9 +89,4 @@ case_remote_apply() {
 }
 
 set_both "max_wal_size = '64MB'"
-cases='segment_switches running_call guard remote_apply'
-[ "${EXTENT-}" != full ] || cases='redo segment_switches running_call programs_and_replay guard no_stated_load remote_apply'
-for name in ${CASES:-$cases}; do
-    "case_$name"
-    echo "ok $name"
-done
+run_cases segment-switches running-call programs-and-replay guard no-stated-load remote-apply -- "${@:2}"

@@ -3,7 +3,7 @@
 # tier: full
 # takes: 35 s
 # The phases of outages of real servers. This script acts as their HA manager.
-# EXTENT=full: also redo in single-user mode, and before a promotion.
+# The soak has redo in single-user mode, and before a promotion.
 verify=$(<tests/support/time_spent.py)
 . tests/support/loopback_cluster.sh "$@"
 
@@ -48,27 +48,33 @@ promote() {
     ask db2 'SELECT pg_promote()'
 }
 
+case_crash() {
+    seq 1000000 1050000 | "${as_postgres[@]}" env -C volume/db1/data/base/1 xargs touch
+    write_wal
+    run_killing backend true 2m
+    spent file_sync
+    spent redo volume/db1/log
+    output_has 'largest phase: redo'
+    # The redo was far below max_wal_size, which therefore did not govern it.
+    if grep max_wal_size out; then exit 1; fi
+}
+
+case_single_user() {
+    write_wal
+    run_killing everything recover_single 2m
+    spent redo volume/db1/log
+    spent manager
+}
+
+# The former primary stays down, so this run ends at its timeout.
+case_promotion() {
+    run_killing everything promote 20s "$bin/psql -X -h db2.test -U postgres -c 'SELECT pg_wal_replay_pause()' &&
+        $bin/psql -X -h db1.test -U postgres -c '$fill'"
+    spent redo
+}
+
 sql 'CREATE TABLE filler () WITH (autovacuum_enabled = off)' 'ALTER SYSTEM SET log_checkpoints = off' \
     'ALTER SYSTEM SET update_process_title = off' 'SELECT pg_reload_conf()'
 ask db2 "ALTER SYSTEM SET wal_retrieve_retry_interval = '100ms'"
 ask db2 'SELECT pg_reload_conf()'
-
-seq 1000000 1050000 | "${as_postgres[@]}" env -C volume/db1/data/base/1 xargs touch
-write_wal
-run_killing backend true 2m
-spent file_sync
-spent redo volume/db1/log
-output_has 'largest phase: redo'
-# The redo was far below max_wal_size, which therefore did not govern it.
-if grep max_wal_size out; then exit 1; fi
-in_full || exit 0
-
-write_wal
-run_killing everything recover_single 2m
-spent redo volume/db1/log
-spent manager
-
-# The former primary stays down, so this run ends at its timeout.
-run_killing everything promote 20s "$bin/psql -X -h db2.test -U postgres -c 'SELECT pg_wal_replay_pause()' &&
-    $bin/psql -X -h db1.test -U postgres -c '$fill'"
-spent redo
+run_cases crash + single-user promotion -- "${@:2}"
