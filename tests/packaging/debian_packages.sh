@@ -4,8 +4,6 @@
 # takes: 170 s
 # limit: 1800 s
 # The packages pass lintian, install into a bare Debian root, run the main job there, and go away.
-#
-# EXTENT=full: the profile smoke, too.
 . tests/support/lab.sh "$1" "t-deb-$$"
 . tests/support/bare_host.sh
 

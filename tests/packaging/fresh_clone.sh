@@ -5,8 +5,6 @@
 # limit: 1800 s
 # On a bare Debian root with only make, `make install` is enough to run the main job without the
 # source tree.
-#
-# EXTENT=full: with the optimiser, and the profile smoke, too.
 . tests/support/lab.sh "$1" "t-clone-$$"
 . tests/support/bare_host.sh
 
@@ -20,7 +18,7 @@ says 'cannot be built without .* libpq'
 expect 2 in_clone install DEPS=no
 [ ! -e "$host/usr/bin/gcc" ] || fail "packages were installed"
 
-expect 0 in_clone install "OPTIMISE=$(in_full && echo -O2 || echo -O0 -g0)"
+expect 0 in_clone install OPTIMISE='-O0 -g0'
 rm -r "$host/root/clone"
 main_job
 

@@ -5,8 +5,6 @@
 # limit: 1800 s
 # In a minimal Debian root that has only the tarball, an ordinary user measures a switchover through
 # a connection string, deploys to a cluster of Debian 13 hosts, and tests a failover there.
-#
-# EXTENT=full: the README's command for CI as it is, with its whole profile.
 . tests/support/staging.sh "$1"
 bare=$root/bare
 unpacked='/home/runner/my tools'
@@ -51,7 +49,7 @@ expect 0 user scenarios smoke
 init_site
 expect 0 site deploy --yes
 read -ra recipe < <(sed -n 's/.*`ordeal \(run [^`]*--strict[^`]*\)`.*/\1/p' README.md)
-in_full || recipe[1]=primary-kill
+recipe[1]=primary-kill # tests/lab/ci_strict.sh runs the whole profile
 expect 0 site "${recipe[@]}"
 sed '/^$/Q; s/^/table: /' "$work/out"
 expect 0 site undeploy --yes

@@ -5,8 +5,6 @@
 # limit: 1800 s
 # Everything cross-compiles for arm64 without a warning and installs. Under qemu-user, the unit
 # tests of byte formats pass, and recorded runs get the same result as on this host.
-#
-# EXTENT=full: with the optimiser, which finds more to warn about.
 . tests/portability/common "$1"
 libraries=/var/cache/ordeal/debian-arm64-libraries
 emulated() { qemu-aarch64 -L "$libraries" "$@"; }

@@ -5,8 +5,6 @@
 # limit: 1800 s
 # With a compiler and libraries no newer than those of Ubuntu 22.04 and RHEL 9, everything builds
 # without a warning, and the tests of what uses these libraries pass, as does the main job.
-#
-# EXTENT=full: with the optimiser, which finds more to warn about.
 . tests/portability/common "$1"
 command -v micromamba >/dev/null || skip "micromamba is not installed"
 [ "$(uname -m)" = x86_64 ] || skip "the old compiler is for x86-64"

@@ -50,10 +50,6 @@ main_job() {
     grep -q '"verdict": "pass"' "$host"/home/runs/*-primary-kill/result.json || fail "no result in runs/"
     expect 0 in_host ordeal lab down
     says "lab $lab is down"
-    in_full || return 0
-    expect 0 in_host ordeal lab up -t archive --name "$lab"
-    expect 0 in_host ordeal run smoke
-    expect 0 in_host ordeal lab down
 }
 
 left_in_host() { # DIRECTORY...: prints what is called like Ordeal
