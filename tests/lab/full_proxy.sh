@@ -26,13 +26,13 @@ contention='fault: postgres.multixact, with: { clients: 40, updaters: 4, reach: 
 
 case_agents() {
     scenario "$contention" 'failover-time: { max: 5s }'
-    expect 0 PASS run scenario.yaml -t topology.yaml -o run
+    ordeal_gives 0 PASS run scenario.yaml -t topology.yaml -o run
     grep -q '"open":4[4-9]' run/journal.ndjson
 }
 
 case_url() {
     scenario "$contention" 'failover-time: { max: 5s }'
-    HOME=$work expect 0 'a proxy admitted only' run scenario.yaml --url postgres://load@app.test:5000/app \
+    HOME=$work ordeal_gives 0 'a proxy admitted only' run scenario.yaml --url postgres://load@app.test:5000/app \
         --max-connections 90 --yes -o run
 }
 
@@ -40,7 +40,7 @@ case_limit() {
     scenario 'fault: postgres.connect-storm, with: { kind: hold, clients: 45, rate: 50/s },
         ramp: { of: clients, to: 60 }, for: 4s' 'limit: {}'
     "$programs/ordeal" run scenario.yaml -t topology.yaml -o run >out 2>&1 || [ $? -eq 2 ]
-    says "limited by the proxy's connection limit"
+    output_has "limited by the proxy's connection limit"
 }
 
 generates_on() { # HOST
@@ -64,7 +64,7 @@ case_failover() {
     generates_on db2.test
     kill $! # the undo removes the load's cgroups from this host
     wait $! || true
-    says undone
+    output_has undone
 }
 
 for name in ${CASES:-agents url limit failover}; do

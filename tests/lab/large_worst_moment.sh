@@ -28,13 +28,13 @@ await_event() { # PATTERN
 
 case_long_interval() {
     prepare 30min 64GB 20MB/s
-    expect 0 'at most 58m takes about 55 min' plan oom.yaml -t loaded.yaml
-    says 'about 65.3 GiB of WAL'
-    expect 4 "raise 'longest'" run oom.yaml -t loaded.yaml -o run
+    ordeal_gives 0 'at most 58m takes about 55 min' plan oom.yaml -t loaded.yaml
+    output_has 'about 65.3 GiB of WAL'
+    ordeal_gives 4 "raise 'longest'" run oom.yaml -t loaded.yaml -o run
     prepare 1h 640GB 20MB/s
-    expect 0 'takes 116m' plan backup.yaml -t loaded.yaml
+    ordeal_gives 0 'takes 116m' plan backup.yaml -t loaded.yaml
     prepare 30min 1GB 20MB/s
-    expect 0 'at most 30m takes about 1 min' plan oom.yaml -t loaded.yaml
+    ordeal_gives 0 'at most 30m takes about 1 min' plan oom.yaml -t loaded.yaml
 }
 
 requested_checkpoints() { grep -c 'checkpoint starting:.* force wait' volume/db1/log; }
@@ -47,7 +47,7 @@ case_one_cycle() {
     sed '/^method:/,$d' oom.yaml >wait.yaml
     printf '%s\n' 'method: [{ pause: 57s, wait-for: { probe: backlog.redo, at-least: 90%, at-most: 100% } }]' \
         'checks: { durability: {} }' >>wait.yaml
-    expect 0 'of the worst case' run wait.yaml -t loaded.yaml -o run
+    ordeal_gives 0 'of the worst case' run wait.yaml -t loaded.yaml -o run
     grep -q '"step.waited".*"met":true' run/journal.ndjson || { cat out; exit 1; }
     [ "$(requested_checkpoints)" -gt "$requested" ] || { echo 'the wait began without a checkpoint'; exit 1; }
 }
@@ -72,7 +72,7 @@ case_page_cache() {
     done
     prepare 30s 1GB 1MB/s
     fill_cache before
-    expect 0 'of the worst case' run oom.yaml -t loaded.yaml -o run &
+    ordeal_gives 0 'of the worst case' run oom.yaml -t loaded.yaml -o run &
     await_event '"step.start".*"backlog"'
     fill_cache during
     until grep -q '"step.start".*"step":"oom"' run/journal.ndjson || ! kill -0 $!; do
