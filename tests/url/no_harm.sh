@@ -6,6 +6,8 @@
 # The soak has actions that fail or do nothing, and the limit on connections in a long stall.
 . tests/support/url_cases.sh "$1" protections + actions stall -- "${@:2}"
 
+all_gone() { ! pgrep -a 'ordeal|sleep' && [ -z "$(ls tmp)" ]; }
+
 case_protections() {
     expect 4 as_user ordeal run baseline --url "$url" <<<n
     says "app@db.test:5432/app: PostgreSQL $pg_version.*97 free connections"
@@ -49,7 +51,6 @@ case_protections() {
     kill -9 "$orchestrator"
     wait "$orchestrator" 2>/dev/null || true
     until_ok 10 test -e undone
-    all_gone() { ! pgrep -a 'ordeal|sleep' && [ -z "$(ls tmp)" ]; }
     until_ok 20 all_gone
     [ "$(schemas 2)" = 1 ] || fail "the killed run has no schema"
 
