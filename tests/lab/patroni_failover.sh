@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: fast
 # takes: 80 s
 # One failover under Patroni, measured through HAProxy: the leader's node is lost.
 . tests/support/lab.sh "$1" "t-patroni-$$"
