@@ -4,7 +4,7 @@
 # takes: 45 s
 # The archiver marks Ordeal's backups, so that the cluster's own is restored. The scenarios of the profile
 # full that need Patroni, a DCS or a WAL volume change no exit code.
-# EXTENT=full: also with pgBackRest, and `run --strict` instead of `certify`.
+# The case of pgBackRest uses `run --strict` instead of `certify`.
 . tests/support/lab.sh "$1" "t-own-$$"
 . tests/support/certificate.sh
 
@@ -13,10 +13,9 @@ profile "$added"
 echo "where-possible: [$added]" >>"$work/profile.yaml"
 sed 's/restore: .*/archive: {}/' scenarios/restore-cluster-backup.yaml >"$work/back-up.yaml"
 
-tools=(wal-g)
-! in_full || tools+=(pgbackrest)
-for tool in "${tools[@]}"; do
-    program=$(command -v $tool) || program=$PWD/tests/doubles/$tool
+case_own() { # TOOL
+    local tool=$1 program own
+    program=$(command -v "$tool") || program=$PWD/tests/doubles/$tool
     sed "s#tool: auto#tool: $tool, program: $program#" topologies/lab-archive.yaml >"$work/lab.yaml"
     lab_up -t "$work/lab.yaml"
     expect 0 "$ordeal" plan full -t "$topology"
@@ -24,7 +23,7 @@ for tool in "${tools[@]}"; do
     own=$(grep -oP 'own newest base backup, \K[^,]+' "$work/out")
     expect 0 "$ordeal" run "$work/back-up.yaml" -t "$topology" -o "$work/ours"
     rm -r "$work/ours" # only the mark is left to tell
-    if [ $tool = pgbackrest ]; then
+    if [ "$tool" = pgbackrest ]; then
         expect 0 "$ordeal" run "$work/profile.yaml" --strict -t "$topology" -o "$work/runs"
         grep -rq "\"cluster_backup\":\"$own\"" "$work/runs" || fail "$own was not restored"
     else
@@ -34,4 +33,6 @@ for tool in "${tools[@]}"; do
         states "s['restore-cluster-backup']['note'] == 'the base backup $own was restored'"
     fi
     expect 0 "$ordeal" lab down --name "$lab"
-done
+}
+
+run_cases own:wal-g + own:pgbackrest -- "${@:2}"

@@ -4,9 +4,8 @@
 # takes: 75 s
 # The lab shares its archive with a copy on c1, which stands for production. First the lab is a promoted clone whose original goes
 # on archiving; then the copy is 25 segments ahead on the same timeline. Ordeal must refuse, and leave the archive as it is.
-# EXTENT=full: also with pgBackRest.
 #
-# usage: tests/lab/foreign_archive.sh BUILD [TOOL...]
+# usage: tests/lab/foreign_archive.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-foreign-$$"
 . tests/support/archive.sh
 
@@ -63,10 +62,9 @@ accepted() {
 
 scenario "$kill"
 sed 's/^checks:.*/checks: { durability: {} }/; s/settle: 8s/settle: 3s/' "$work/scenario.yaml" >"$work/failover.yaml"
-tools=(wal-g)
-! in_full || tools+=(pgbackrest)
-[ $# -eq 1 ] || tools=("${@:2}")
-for tool in "${tools[@]}"; do
+
+case_shared() { # TOOL
+    tool=$1
     program=$(command -v "$tool") || {
         echo "not run: WAL-G itself: it is not installed"
         install -D -m 755 tests/doubles/wal-g "${program:=$work/double-bin/wal-g}"
@@ -95,4 +93,6 @@ for tool in "${tools[@]}"; do
     expect 0 "$ordeal" plan "$work/scenario.yaml" -t "$topology"
     says "archive +$tool.* /mnt"
     expect 0 "$ordeal" lab down --name "$lab"
-done
+}
+
+run_cases shared:wal-g + shared:pgbackrest -- "${@:2}"

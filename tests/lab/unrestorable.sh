@@ -5,9 +5,9 @@
 # limit: 1800 s
 # `disaster` erases nothing while the members could not restore their archive, although c1 can. Once they can, it passes,
 # with a tablespace and the WAL on another volume. The archiver is pgBackRest.
-# EXTENT=full: also WAL-G.
+# In the case wal-g, the only obstacle is a missing private key.
 #
-# usage: tests/lab/unrestorable.sh BUILD [TOOL...]
+# usage: tests/lab/unrestorable.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-unrestorable-$$"
 . tests/support/archive.sh
 topology=$labs/$lab/topology.yaml
@@ -51,23 +51,31 @@ set_restore_command() { # VALUE
 }
 
 sed 's/for: 20s/for: 2s/; s|300/s|50/s|; /^  restore:/d' scenarios/disaster.yaml >"$work/scenario.yaml"
-tools=("${@:2}")
-if [ $# -eq 1 ]; then
-    tools=(pgbackrest)
-    ! in_full || tools+=(wal-g)
-fi
-for tool in "${tools[@]}"; do
-    program=$(command -v "$tool") || {
-        echo "not run: $tool: it is not installed"
-        continue
-    }
+
+lab_with() { # TOOL
+    tool=$1
+    program=$(command -v "$tool") || skip "$tool is not installed"
     sed "s#TOOL#$tool#; s#PROGRAM#$program#; s#data: 1GiB#&, wal: 1GiB#" "$work/lab.yaml" >"$work/now.yaml"
     lab_up -t "$work/now.yaml"
     config=$(sed -nE 's/^archive:.* config: ([^, ]*).*/\1/p' "$topology")
     for node in $members; do on "$node" install -d -o postgres -m 700 /var/lib/postgresql/extra; done
     sql n1 "CREATE TABLESPACE extra LOCATION '/var/lib/postgresql/extra'"
     sql n1 'CREATE TABLE kept TABLESPACE extra AS SELECT generate_series(1, 1000)'
-    "without_key_$tool"
+}
+
+after_case() { expect 0 "$ordeal" lab down --name "$lab"; }
+
+case_wal_g() {
+    lab_with wal-g
+    without_key_wal-g
+    run 0 wal-g-sound
+    says 'n1 has restored the latest backup'
+    all_have_data
+}
+
+case_pgbackrest() {
+    lab_with pgbackrest
+    without_key_pgbackrest
 
     # The real restore would use the server's own command.
     set_restore_command "'false'"
@@ -93,5 +101,6 @@ for tool in "${tools[@]}"; do
     run 0 "$tool-sound" "$work/scratch.yaml"
     says 'n1 has restored the latest backup'
     all_have_data
-    expect 0 "$ordeal" lab down --name "$lab"
-done
+}
+
+run_cases pgbackrest + wal-g -- "${@:2}"
