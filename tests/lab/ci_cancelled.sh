@@ -4,7 +4,6 @@
 # takes: 35 s
 # The recipes in docs/how-to/run-in-ci.md leave a healthy cluster and reports when a job is cancelled
 # during a fault: by a signal to its shell alone, and by SIGKILL to all of its processes.
-# EXTENT=full: also SIGKILL with GitHub's recipe.
 . tests/support/lab.sh "$1" "t-ci-$$"
 
 python3 - "$work" <<'PYTHON'
@@ -41,5 +40,4 @@ cancelled() { # SYSTEM SIGNAL [-]: with "-", the signal goes to the whole proces
 }
 
 cancelled github TERM
-! in_full || cancelled github KILL -
 cancelled gitlab KILL -

@@ -4,7 +4,7 @@
 # takes: 30 s
 # A `tail -f` on the primary's volume would keep it from being mounted again. The faults that unmount
 # it are refused with the name of that process, and every member keeps its data.
-# EXTENT=full: without that process the scenario passes, as in the profile node.
+# Without that process the scenario passes; the profile node shows that.
 . tests/support/lab.sh "$1" "t-held-$$"
 
 lab_up
@@ -28,5 +28,3 @@ for node in n1 n2 n3; do
 done
 
 on n1 kill "$pid"
-in_full || exit 0
-expect 0 "$ordeal" run disk-vanished -t "$topology" -o "$work/free"

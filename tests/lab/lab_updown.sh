@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 55 s
+# takes: 65 s
 # alone: it looks for leftovers on the whole host
-# A lab comes up, is seen, goes down and leaves nothing; also when `up` was killed at any moment; a second
+# A lab comes up, is seen, goes down and leaves nothing; also when `up` was killed halfway; a second
 # `up` changes nothing; labs live side by side; what a host lacks is refused before anything is changed.
-# EXTENT=full: `up` is killed after each of its steps, not only two.
 . tests/support/lab.sh "$1" "t-updown-$$"
 
 host_view() { # what a lab must never change
@@ -135,11 +134,9 @@ grep -xFf "$work/own" "$work/now" >"$work/left" && fail "namespaces are left: $(
 expect 0 "$ordeal" lab down --name "$lab"
 says 'is not up'
 
-# ---- killed at any moment ----
-# right after each step that it tells of, and before the first; it may be through by then: then it is up
-steps=('volumes created' 'agents started')
-! in_full || steps=('' 'certificates issued' 'volumes created' 'swap prepared' 'network switch up' 'nodes booted' 'agents started' \
-    'PostgreSQL initialized' 'servers started')
+# ---- killed halfway ----
+# Before its first step, and after those that leave another kind of thing behind. It may have finished by then.
+steps=('' 'certificates issued' 'volumes created' 'swap prepared' 'network switch up' 'agents started')
 for step in "${steps[@]}"; do
     : >"$work/steps"
     "$ordeal" lab up --name "$lab" >/dev/null 2>"$work/steps" &

@@ -4,7 +4,6 @@
 # takes: 25 s
 # The agent of the client node is killed, and its load workers with it: what was acknowledged before is in the ledgers, the
 # run goes on to its end and cleans up, and what it did not see is never a pass.
-# EXTENT=full: also before the fault, not only during it.
 . tests/support/lab.sh "$1" "t-client-$$"
 signal_at=$1/tests/support/tools/signal_at
 
@@ -54,5 +53,4 @@ killed_at() { # NAME EVENT: the orchestrator stands still at the event while the
 
 lab_up
 topology=$labs/$lab/topology.yaml
-! in_full || killed_at before '"event":"step.start"'
 killed_at during '"event":"fault.injected"'

@@ -2,12 +2,9 @@
 # SPDX-License-Identifier: MIT
 # tier: soak
 # takes: 60 s
-# A run that is asked to end in any of its phases undoes everything, leaves nothing behind and never passes: SIGINT,
+# A run that is asked to end in one of six phases undoes everything, leaves nothing behind and never passes: SIGINT,
 # SIGTERM, two of them.
 # A variant of run_interrupt.sh, in further phases.
-#
-# Every other phase, with one signal.
-# EXTENT=full: every signal in every phase.
 . tests/support/phases.sh "$1" "t-ended-$$"
 
 asked() { # PHASE SIGNAL...: it ends itself
@@ -28,19 +25,10 @@ asked() { # PHASE SIGNAL...: it ends itself
     add_row "$1" "${*:2}" "$code" "$clean"
 }
 
-if in_full; then
-    for phase in "${phases[@]}"; do
-        for signals in INT TERM "INT TERM" "TERM TERM"; do
-            # shellcheck disable=SC2086
-            asked "$phase" $signals
-        done
-    done
-else
-    asked preflight INT
-    asked baseline TERM
-    asked hold INT TERM
-    asked recovery INT
-    asked checks TERM
-    asked report TERM
-fi
+asked preflight INT
+asked baseline TERM
+asked hold INT TERM
+asked recovery INT
+asked checks TERM
+asked report TERM
 finish

@@ -6,8 +6,7 @@
 # work is done by `ordeal recover RUN`. Without the run's directory, `ordeal recover` lets standbys follow again that the
 # runbook had switched off, or says that it cannot.
 #
-# Some moments.
-# EXTENT=full: every signal at every moment of the failover.
+# test_ha_resume has the other moments of a failover.
 . tests/support/phases.sh "$1" "t-failover-$$"
 
 scenario=$work/failover.yaml
@@ -66,15 +65,7 @@ switched_off() {
     add_row elect KILL 137 "$(seconds_since "$ended")"
 }
 
-if in_full; then
-    for phase in detect fence elect promote route; do
-        killed "$phase"
-        asked "$phase" INT
-        asked "$phase" TERM
-    done
-else
-    killed promote
-    asked fence INT
-fi
+killed promote
+asked fence INT
 switched_off
 for row in "${table[@]}"; do echo "table: $row"; done

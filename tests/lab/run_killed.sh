@@ -6,21 +6,13 @@
 # judges what there is and never passes, and `ordeal recover RUN` ends the run.
 #
 # At an injection, while a fault holds, and before the checks.
-# EXTENT=full: every phase.
+# test_disturbed_runs has the other phases.
 . tests/support/phases.sh "$1" "t-killed-$$"
 
 killed() { # PHASE: others end it
     local clean
     end_run "$1" KILL
     [ "$code" -eq 137 ] || { cat "$run.out" "$run.err"; fail "$1 KILL: exit $code"; }
-    if [ "$1" = report ]; then
-        report_says 0 PASS
-        expect 4 "$ordeal" recover "$run"
-        says 'has already finished'
-        until_ok 20 nothing_left
-        add_row "$1" KILL 137 "$(seconds_since "$ended")"
-        return
-    fi
     report_says 5 'the journal has no end'
     until_ok 20 no_fault # by its lease: nobody has asked for anything yet
     clean=$(seconds_since "$ended")
@@ -49,8 +41,6 @@ forgotten() { # PHASE
     until_ok 20 nothing_left
 }
 
-in_full || phases=(inject collect)
-for phase in "${phases[@]}"; do
-    [ "$phase" = hold ] || killed "$phase"
-done
+killed inject
+killed collect
 forgotten hold

@@ -1,10 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 85 s
+# takes: 95 s
 # The user's pgbench scripts and commands on a real cluster: across a failover, replayed, refused,
-# broken, and with the orchestrator killed.
-# EXTENT=full: also with the agent killed.
+# broken, and with the agent or the orchestrator killed.
 . tests/support/lab.sh "$1" "t-loads-$$"
 
 scenario() { # NAME METHOD; its loads on stdin
@@ -112,15 +111,13 @@ expect 0 "$ordeal" replay "$work/failover" --follow-roles -o "$run"
 holds "loads['shop']['transactions'] > 100 and loads['app']['transactions'] > 5"
 mv "$work/elsewhere" "$work/sql"
 
-if in_full; then
-    echo "the client's agent is killed"
-    scenario agent '[{ pause: 4s }]' <<<"$both"
-    start_in_background agent
-    on c1 kill -9 "$(on c1 ps -eo pid,ppid,args | awk '$4 == "--agent" { print $1; exit }')"
-    until_ok 10 no_load_runs
-    ends_with 2
-    reason_is "$run" 'load shop did not run to the end'
-fi
+echo "the client's agent is killed"
+scenario agent '[{ pause: 4s }]' <<<"$both"
+start_in_background agent
+on c1 kill -9 "$(on c1 ps -eo pid,ppid,args | awk '$4 == "--agent" { print $1; exit }')"
+until_ok 10 no_load_runs
+ends_with 2
+reason_is "$run" 'load shop did not run to the end'
 
 echo "the orchestrator is killed"
 scenario orchestrator '[{ pause: 10m }]' <<<"$both"

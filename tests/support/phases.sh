@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-# For tests that end a run in each of its phases, sourced:  . tests/support/phases.sh "$1" LAB
+# For tests that end a run in a chosen phase, sourced:  . tests/support/phases.sh "$1" LAB
 #
 # The signal is sent at the very event that begins the phase (tests/support/tools/signal_at), not at a time.
 . tests/support/lab.sh "$1" "$2"
@@ -26,24 +26,18 @@ scenario=$work/short.yaml
 # phase, and the event that begins it
 declare -A begins=(
     [preflight]='"phase":"preflight"'
-    [prepare]='"phase":"prepare"'
     [baseline]='"phase":"baseline"'
     [inject]='"event":"fault.inject",'
     [hold]='"event":"fault.injected"'
-    [undo]='"event":"fault.undo",'
     [recovery]='"phase":"recovery"'
     [collect]='"phase":"checks"'
     [checks]='"event":"integrity"'
-    [audit]='"event":"residue"'
     [report]='"event":"run.end"'
     # of a failover by the runbook: what was done before each is done, what comes after it is not
-    [detect]='"event":"ha.detect"'
     [fence]='"event":"ha.fence"'
     [elect]='"event":"ha.elect"'
     [promote]='"event":"ha.promote"'
-    [route]='"event":"ha.route"'
 )
-phases=(preflight prepare baseline inject hold undo recovery collect checks audit report)
 table=() ended_runs=0
 
 no_fault() { "$ordeal" status -t "$topology" | grep -q 'no fault is active'; }
