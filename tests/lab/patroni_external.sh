@@ -4,8 +4,6 @@
 # takes: 160 s
 # limit: 2400 s
 # A failover and a switchover pass on a Patroni cluster that the lab's code did not build.
-#
-# EXTENT=full: the profile smoke instead of primary-kill.
 . tests/support/lab.sh "$1" unused
 root=$(mktemp -d -p /var/tmp)
 cluster=$PWD/tests/support/external/patroni.sh
@@ -23,10 +21,9 @@ done
 "$cluster" "$root" up >"$work/out" 2>&1 || { tail -n 20 "$work/out" "$root"/*/*.log; fail "no cluster"; }
 "$cluster" "$root" topology >"$root/topology.yaml"
 
-expect 0 here run "$PWD/scenarios/$(in_full && echo smoke || echo primary-kill).yaml" -t "$root/topology.yaml" -o "$work/run"
+expect 0 here run "$PWD/scenarios/primary-kill.yaml" -t "$root/topology.yaml" -o "$work/run"
 sed 's/^/table: /' "$work/out"
 junit_agrees "$work/run" 0
-! in_full || [ "$(grep -lE '^PASS' "$work"/run/*/summary.txt | wc -l)" -eq 10 ] || fail "only the archive may be skipped"
 grep -rq --include=journal.ndjson '"event":"ha.settings".*"ttl":30,.*"synchronous_mode":"on"' "$work/run" ||
     fail "Patroni's default timings were not read"
 

@@ -1,14 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 120 s
+# takes: 300 s
 # The example of each fault takes effect and is undone. test_fault_docs checks that the fault's page shows the same
 # command. The server is under load, because a CPU limit or a torn page has no effect on an idle one.
 # A variant of tests/contract/test_contract and the kill table, which inject and undo each fault.
 #
 # usage: tests/lab/run_examples.sh BUILD [--list]   --list: print the commands in order, without a lab
-# Runs the examples that last less than 5 s.
-# EXTENT=full: all.
 . tests/support/faults/examples.sh
 
 examples=$(tests/support/faults/list_examples "$1/ordeal" command) || exit
@@ -35,7 +33,7 @@ run_example() { # FAULT TARGET DURATION_MS NEEDS ARGUMENT...
         echo "not run: $fault: $reason"
     elif [[ $needs == *,memory-cgroup,* ]] && grep -q __asan_init "$ordeal"; then
         echo "not run: $fault: the sanitizer's memory does not fit"
-    elif in_full || [ "$duration_ms" -lt 5000 ]; then
+    else
         if [[ $needs == *,cpu-load,* ]]; then # pgbench's share of a CPU depends on the host
             sql "$target" "SET statement_timeout = $((duration_ms + 2000)); DO 'BEGIN LOOP END LOOP; END'" \
                 >/dev/null 2>&1 </dev/null &

@@ -1,15 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 170 s
+# takes: 195 s
 # A cluster that Ordeal did not make: built by plain scripts (tests/support/external), described by a topology file
 # of kind external, with two client nodes, agents that somebody else started and the service's own commands.
 #
 # Shows: under `observe` an HA manager outside promotes and rejoins, and is named when it does not; under
 # `manual` Ordeal does it by the service commands; what needs a power driver is skipped with the reason and never
 # passed, until there is one; and nothing is left behind on the nodes.
-#
-# EXTENT=full: with `manual` the shipped profile smoke, too, and under `observe` a manager that does half of its work.
 . tests/support/lab.sh "$1" unused
 root=$(mktemp -d -p /var/tmp)
 cluster=$PWD/tests/support/external/cluster.sh
@@ -215,20 +213,18 @@ has "\"event\":\"integrity\".*\"node\":\"$first\".*\"method\":\"pages\".*\"ok\":
 left_behind ''
 
 # ---- observe: promoted, but the old primary never comes back ----
-if in_full; then
-    outside_acts "$second" promote-only
-    run_it half observe "$root/kill-half.yaml"
-    outside_ends
-    [ "$status" -eq 5 ] || failed "exit $status of a cluster that is not whole"
-    reported "$run" '^NOT RECOVERED'
-    reason_is "$run" "$second: PostgreSQL is down; responsible for the repair: the cluster's HA manager"
-    reported "$run" "recovery +fail"
-    reported "$run" "$second \(PostgreSQL is down.*responsible for the repair: the cluster's HA manager or its administrator"
-    third=$(on_cluster primary)
-    "$failover" "$root" "$second" rejoin "$third" >"$root/outside.log" 2>&1 || failed "no rejoin"
-    until_ok 20 on_cluster streams "$third"
-    expect 0 here recover -t "$root/observe.yaml" # as it was before, says the audit
-fi
+outside_acts "$second" promote-only
+run_it half observe "$root/kill-half.yaml"
+outside_ends
+[ "$status" -eq 5 ] || failed "exit $status of a cluster that is not whole"
+reported "$run" '^NOT RECOVERED'
+reason_is "$run" "$second: PostgreSQL is down; responsible for the repair: the cluster's HA manager"
+reported "$run" "recovery +fail"
+reported "$run" "$second \(PostgreSQL is down.*responsible for the repair: the cluster's HA manager or its administrator"
+third=$(on_cluster primary)
+"$failover" "$root" "$second" rejoin "$third" >"$root/outside.log" 2>&1 || failed "no rejoin"
+until_ok 20 on_cluster streams "$third"
+expect 0 here recover -t "$root/observe.yaml" # as it was before, says the audit
 
 # ---- observe: nobody does anything ----
 last=$(on_cluster primary)
@@ -248,11 +244,11 @@ expect 0 here recover -t "$root/observe.yaml"
 run_profile() { # NAME PROFILE
     run_it "$1" manual "$2"
     [ "$status" -eq 0 ] || failed "exit $status"
-    says '^(primary-)?crash +skipped .*step crash needs a power driver \(node.crash\)'
+    says '^crash +skipped .*step crash needs a power driver \(node.crash\)'
     for run in "$root/runs/$1"/[0-9]*; do
         case $run in
         *kill-and-crash) ;;
-        *crash | *-archive-and-primary-kill) # this topology has no power driver and no archive
+        *crash) # this topology has no power driver
             grep -q '"verdict": "refused"' "$run/result.json" || failed "$run"
             junit_agrees "$run" 0 # skipped, which is no error of the profile
             continue
@@ -264,7 +260,6 @@ run_profile() { # NAME PROFILE
 run_profile short "$root/short.yaml"
 run=$root/runs/short/01-kill-and-crash
 reported "$run" 'skipped +step crash on n[123]: the topology has no power driver \(optional\)'
-! in_full || run_profile smoke smoke
 left_behind '( ordeal-n[123].pgpass)?( ordeal-n[123]-postgres.log)?'
 
 # ---- strict: an optional step that was skipped counts ----
