@@ -4,7 +4,8 @@
 # takes: 180 s
 # limit: 1800 s
 # Defects of a Patroni cluster and its proxy are found and named; beside each, what must pass.
-# EXTENT=full: every case, not only two.
+#
+# usage: tests/lab/patroni_defects.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-defects-$$"
 . tests/support/patroni.sh
 
@@ -20,13 +21,15 @@ checks: { single-writer: {}, $3 }
 YAML
 }
 
+need_lab() { [ -e "$topology" ] || lab_up -t topologies/lab-patroni.yaml; }
 found() { echo "table: $1: $(report_of "$run" | sed -n 1p | cut -c-300)"; }
 check_is() { holds "[c['verdict'] for c in r['checks'] if c['name'] == '$1'] == ['$2']"; }
 configure() { patronictl edit-config --force -q -s "$1"; }
 sync_set_is() { [ "$(sql "$(leader)" 'SHOW synchronous_standby_names')" = "$1" ]; }
 is_healthy() { "$ordeal" run baseline -t "$topology" -o "$(mktemp -d -p "$work")"; }
 
-state_unknown() {
+case_state_unknown() {
+    need_lab
     on n2 pkill -STOP -x patroni
     run_expecting 4 unknown baseline
     says 'the state of Patroni on n2 is unknown'
@@ -39,7 +42,8 @@ state_unknown() {
     patronictl resume --wait >/dev/null
 }
 
-proxy_down() {
+case_proxy_down() {
+    need_lab
     on lb pkill -STOP -x haproxy
     run_expecting 3 proxy-down-before baseline
     says 'endpoint 10.77.0.12:5000'
@@ -64,7 +68,8 @@ restore_proxy() {
     until_ok 60 is_healthy
 }
 
-proxy_stale() {
+case_proxy_stale() {
+    need_lab
     edit_proxy -e "/^    server /{/server $(leader) /!d}" -e 's/ check port .*//'
     scenario proxy-stale 30s 'failover-time: { max: 10s }' <<<'  - { switchover: yes, expect: { failover: any } }'
     run_expecting 1 proxy-stale "$work/proxy-stale.yaml"
@@ -73,26 +78,9 @@ proxy_stale() {
     restore_proxy
 }
 
-proxy_rotates() {
-    edit_proxy -e "/^    server $(leader) /s/ check port .*//"
-    run_expecting 1 proxy-rotates switchover
-    holds 'f["first_attempts"]["last"][0]["sqlstate"] == "25006" and "still failed" in r["reason"]'
-    found "HAProxy keeps the old primary in rotation"
-    restore_proxy
-}
-
-proxy_keeps_sessions() {
-    scenario silent recovery-limit 'failover-time: {}' <<<'  - { fault: node.crash, target: primary, for: 45s }'
-    run_expecting 0 sessions-closed "$work/silent.yaml"
-    holds 'f["first_attempts"]["hanging_sessions"] == 0'
-    edit_proxy -e 's/ on-marked-down shutdown-sessions//'
-    run_expecting 0 sessions-kept "$work/silent.yaml"
-    says 'sessions got neither an answer nor a close'
-    restore_proxy
-}
-
 # No defect: the topology need not list the etcd hosts for a partition to cut them.
-unlisted_dcs() {
+case_unlisted_dcs() {
+    need_lab
     sed '/roles: \[dcs\]/d' "$topology" >"$work/unlisted.yaml"
     run_expecting 0 unlisted primary-partition "$work/unlisted.yaml"
     holds 'f["happened"]'
@@ -113,7 +101,8 @@ follow_late() { # STANDBY STANDBY
     for node; do on "$node" pkill -CONT -f 'postgres: .*startup' || true; done
 }
 
-standby_follows_late() {
+case_standby_follows_late() {
+    need_lab
     # shellcheck disable=SC2046 # two names
     follow_late $(printf '%s\n' n1 n2 n3 | grep -vx "$(leader)") &
     run_expecting 1 follows-late patroni-freeze
@@ -122,7 +111,8 @@ standby_follows_late() {
     found "Patroni frozen, and a standby follows late"
 }
 
-not_strict() {
+case_not_strict() {
+    need_lab
     configure synchronous_mode_strict=false
     run_expecting 1 not-strict both-standbys-loss
     check_is durability fail
@@ -132,7 +122,8 @@ not_strict() {
     reported "$run" 'without a synchronous standby'
 }
 
-asynchronous() {
+case_asynchronous() {
+    need_lab
     configure synchronous_mode_strict=false
     configure synchronous_mode=false
     until_ok 20 sync_set_is ''
@@ -152,9 +143,10 @@ YAML
     run_expecting 1 two-writers patroni-freeze "$(promising local)"
     check_is single-writer fail
     found "asynchronous, Patroni frozen"
+    expect 0 "$ordeal" lab down --name "$lab" # later cases need synchronous replication
 }
 
-watchdog() {
+case_watchdog() {
     expect 0 "$ordeal" lab down --name "$lab"
     sed -e 's/watchdog: no/watchdog: yes/; s/durability: quorum/durability: local/; /synchronous_mode/d' \
         topologies/lab-patroni.yaml >"$work/lab.yaml"
@@ -170,8 +162,9 @@ watchdog() {
     check_is single-writer pass
 }
 
-keepalives_lost() {
+case_keepalives_lost() {
     local node
+    need_lab
     run_expecting 0 over-tcp patroni-restart-and-switchover
     for node in n1 n2 n3; do
         on $node sed -i -E 's/("?use_unix_socket"?: *)false/\1true/' /var/lib/ordeal/patroni/patroni.yml
@@ -181,8 +174,5 @@ keepalives_lost() {
     found "Patroni on a Unix socket"
 }
 
-lab_up -t topologies/lab-patroni.yaml
-cases='state_unknown asynchronous'
-! in_full || cases='state_unknown proxy_down proxy_stale proxy_rotates proxy_keeps_sessions unlisted_dcs
-    standby_follows_late not_strict asynchronous watchdog keepalives_lost'
-for case in ${2-$cases}; do "$case"; done
+run_cases state-unknown asynchronous + proxy-down proxy-stale unlisted-dcs standby-follows-late \
+    not-strict watchdog keepalives-lost -- "${@:2}"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 750 s
+# takes: 400 s
 # alone: it compares measured times
 # limit: 1800 s
 # Losses of the leader, spread over loop_wait, fall inside the predicted window, which follows ttl.
@@ -9,18 +9,18 @@
 . tests/support/lab.sh "$1" "t-predict-$$"
 . tests/support/patroni.sh
 
-# repeated NAME TIMES LEAST MIN_MS MAX_MS: at least LEAST of the runs are inside that window
+# repeated NAME TIMES MIN_MS MAX_MS: all runs are inside that window
 repeated() {
     local inside=0 run
     sed "s/^baseline:/repeat: { times: $2, spread: 5s }\n&/" scenarios/primary-crash.yaml >"$work/$1.yaml"
     expect 0 "$ordeal" run "$work/$1.yaml" -t "$topology" -o "$work/$1"
     junit_agrees "$work/$1" 0
     for run in "$work/$1"/*/; do
-        holds "(f['predicted']['min_ms'], f['predicted']['max_ms']) == ($4, $5)"
+        holds "(f['predicted']['min_ms'], f['predicted']['max_ms']) == ($3, $4)"
         ! grep -q '"inside": true' "$run/result.json" || inside=$((inside + 1))
         echo "table: $1: $(report_of "$run" | grep '^  predicted')"
     done
-    [ "$inside" -ge "$3" ] || fail "$inside of $2 runs are inside the window"
+    [ "$inside" -eq "$2" ] || fail "$inside of $2 runs are inside the window"
 }
 
 beside_a_client() { # SCENARIO
@@ -41,7 +41,7 @@ lab_up -t topologies/lab-patroni.yaml
 sql n1 'CREATE TABLE independent (at timestamptz DEFAULT now())'
 beside_a_client primary-crash
 beside_a_client switchover
-repeated ttl-20 10 9 16000 29500
+repeated ttl-20 4 16000 29500
 patronictl edit-config --force -q -s ttl=40
 sed -i 's/failover: 45s/failover: 60s/' "$topology"
-repeated ttl-40 3 3 36000 49500
+repeated ttl-40 2 36000 49500
