@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 45 s
+# takes: 55 s
 # alone: it compares measured times
 # Ordeal does not cause the outage that it measures. The reference is one client that logs in and
 # writes once a second: on a server with half a core, and on one whose logins take a second.
-# EXTENT=full: also a crash restart, and the slow logins.
 #
 # usage: tests/calibration/small_server.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "small-$$"
@@ -37,7 +36,7 @@ reports_the_same() { # WHAT
 
 postmaster() { on n1 head -n 1 $pg_data/postmaster.pid; }
 
-hang() {
+case_hang() {
     on n1 sh -c "kill -STOP $(postmaster); sleep 8; kill -CONT $(postmaster)" &
     await_client
     scenario hang 'failover-time: {}, single-writer: {}' <<'END'
@@ -48,7 +47,7 @@ END
     reports_the_same "a hang of 8 s with half a core"
 }
 
-crash_restart() {
+case_crash_restart() {
     on n1 pkill -KILL -f 'postgres: walwriter'
     await_client
     scenario crash 'failover-time: {}, single-writer: {}' <<'END'
@@ -96,7 +95,7 @@ costs_no_write() { # WHAT EXIT-CODES
         "no write is lost"
 }
 
-delayed_logins() {
+case_delayed_logins() {
     sql n1 'ALTER SYSTEM SET pre_auth_delay = 1'
     sql n1 'SELECT pg_reload_conf()' >/dev/null
     time_a_write
@@ -105,7 +104,7 @@ delayed_logins() {
     sql n1 'SELECT pg_reload_conf()' >/dev/null
 }
 
-starved_logins() {
+case_starved_logins() {
     local quota
     for quota in 4000 3000 2400 2000 1700 1400 1200 1000; do
         cpu "$quota"
@@ -120,11 +119,4 @@ sed 's/cpu: 200%/cpu: 50%/' topologies/lab-quorum.yaml >"$work/lab.yaml"
 lab_up -t "$work/lab.yaml"
 the_topology
 behind n1 'CREATE TABLE other (n int); GRANT INSERT ON other TO ordeal_load'
-cases=("${@:2}")
-if [ "${#cases[@]}" -eq 0 ]; then
-    cases=(hang)
-    ! in_full || cases+=(crash_restart delayed_logins starved_logins)
-fi
-for case in "${cases[@]}"; do
-    "$case"
-done
+run_cases hang crash-restart + delayed-logins starved-logins -- "${@:2}"

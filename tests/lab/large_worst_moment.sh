@@ -4,8 +4,8 @@
 # takes: 110 s
 # alone: on a busy host the OOM killer takes more than one victim
 # The worst moment with a long checkpoint_timeout and a large page cache. $CASES chooses among the cases.
-# EXTENT=full: also a wait that is limited to one checkpoint cycle.
 oom=$(<scenarios/backend-oom-before-checkpoint.yaml) backup=$(<scenarios/backup-and-primary-loss.yaml)
+. tests/support/assertions.sh
 . tests/support/loopback_cluster.sh "$@"
 
 echo "${oom/clients: 8, rate: 300/clients: 1, rate: 20}" >oom.yaml
@@ -87,9 +87,5 @@ case_page_cache() {
     [ "$(<"$group/memory.limit_in_bytes")" = "$(<"$group/../memory.limit_in_bytes")" ]
 }
 
-cases='long_interval page_cache'
-[ "${EXTENT-}" != full ] || cases='long_interval one_cycle page_cache'
-for name in ${CASES:-$cases}; do
-    "case_$name"
-    echo "ok $name"
-done
+# shellcheck disable=SC2086 # a list of names
+run_cases long-interval page-cache + one-cycle -- ${CASES-}

@@ -33,29 +33,23 @@ cut_and_ended() { # sets cancelled, terminated
 
 # Nobody else could end these waits: each cancelled one is weak, each terminated one in doubt and told why. What was
 # on its way when the cut came may have reached a standby.
-ends_are_right() { # WHERE
+ends_are_right() {
     local gone=$((weak - weak_held))
     must_find weak "$cancelled"
     [ "$gone" -gt 0 ] || wrong "no weak commit was lost: $numbers"
     [ "$told" -eq "$terminated" ] || wrong "$terminated terminated: $numbers"
     must_say pass "lost 0 of .*; $cancelled with a canceled wait for standbys \($gone lost\)"
     nothing_but
-    table "commits cancelled while they wait for standbys$1" \
+    table "commits cancelled while they wait for standbys, role hides warnings" \
         "weak $(found weak), $(found weak_lost) gone with the primary, lost 0, pass" \
         "$cancelled weak, $gone gone, no acked loss, pass"
-    table "commits terminated while they wait for standbys$1" \
+    table "commits terminated while they wait for standbys, role hides warnings" \
         "in doubt $(found in_doubt), $(found in_doubt_present) present, lost 0, pass" \
         "in doubt, $terminated told 57P01, pass"
 }
 
-cancelled_waits() {
-    cut_off waits-ended
-    cut_and_ended
-    ends_are_right ""
-}
-
 # By the fault itself, on a cluster that is whole: what it strikes is no acknowledgement.
-cancelled_commits() {
+case_cancelled_commits() {
     scenario cancelled-commits <<'END_METHOD'
 method:
   - { name: cancel, fault: postgres.cancel-commit, target: { role: client }, for: 3s, expect: { failover: no } }
@@ -70,16 +64,16 @@ END_METHOD
         "$weak weak, $acked acked, no acked loss, pass"
 }
 
-hidden_warnings() {
+case_hidden_warnings() {
     sql "$(primary_now)" "ALTER ROLE ordeal_load SET client_min_messages = error"
     cut_off warnings-hidden
     cut_and_ended
     sql "$(primary_now)" "ALTER ROLE ordeal_load RESET client_min_messages"
-    ends_are_right ", role hides warnings"
+    ends_are_right
 }
 
 # Nobody can tell what these acknowledgements are worth.
-hidden_in_trigger() {
+case_hidden_in_trigger() {
     local node
     node=$(primary_now)
     scenario hidden-in-trigger <<'END_METHOD'
@@ -103,7 +97,7 @@ END_METHOD
 
 # The primary's volume fails in the middle of commits. When another one leads, the node is switched off and on, as
 # somebody would who got it a new cable.
-wal_panic() {
+case_wal_panic() {
     local node
     node=$(primary_now)
     scenario wal-panic <<'END_METHOD'

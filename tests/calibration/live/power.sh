@@ -39,7 +39,7 @@ END_METHOD
     count_again
 }
 
-fsync_off() {
+case_fsync_off() {
     unsynced_run
     must_be_the_tail
     must_find below_promise 0
@@ -75,7 +75,7 @@ at_least_rows() { # NUMBER NODE
     [ "$(behind "$2" "SELECT count(*) FROM ordeal.journal")" -ge "$1" ]
 }
 
-torn_repaired() {
+case_torn_repaired() {
     torn_run torn-repaired ""
     [ "$code" -eq 0 ] || wrong "exit $code, expected 0"
     must_say pass 'lost 0'
@@ -107,7 +107,7 @@ torn_and_unreadable() { # NODE
 }
 
 # Somebody wants the server up at any price: else recovery stops at the page.
-torn_for_good() {
+case_torn_for_good() {
     local node
     node=$(primary_now)
     sql "$node" "ALTER SYSTEM SET full_page_writes = off"

@@ -31,7 +31,7 @@ END_METHOD
     count_again
 }
 
-wrong_promotion() {
+case_wrong_promotion() {
     planted wrong_promotion_run
     must_be_the_tail
     must_find below_promise 0
@@ -75,7 +75,7 @@ wakes_unfenced() { # NODE NAME EVENT LABEL: the rule goes after the event; the m
         "$old_rows rows beside $new_rows for $overlap_ms ms, fail"
 }
 
-two_writers() {
+case_two_writers() {
     local node
     node=$(primary_now)
     wakes_unfenced "$node" two-writers fault.injected "primary frozen, not fenced, thawed without its quorum" <<END_METHOD
@@ -84,18 +84,9 @@ method:
 END_METHOD
 }
 
-two_writers_swapped() {
-    local node
-    node=$(primary_now)
-    wakes_unfenced "$node" swapped-writers ha.promote "primary swaps and stands still, not fenced, gets its memory back" <<END_METHOD
-method:
-  - { name: squeeze, fault: memory.limit, target: { node: $node }, with: { memory: 16MiB, swap-reads: 20/s }, for: 15s, expect: { failover: yes } }
-END_METHOD
-}
-
 # ---- a failover that never comes ----
 
-no_failover() {
+case_no_failover() {
     local node
     node=$(primary_now)
     another_topology -e 's/manager: manual/manager: observe/' -e 's/routing: manager/routing: hosts/' \

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # Rows that are there and should not be, or the other way round, and a fault that is none.
 
-control() {
+case_control() {
     scenario primary-kill 'durability: {}, failover-time: {}, single-writer: {}' <<'END_METHOD'
 method:
   - { name: kill, fault: process.kill, target: { role: primary, process: everything }, expect: { failover: yes } }
@@ -16,7 +16,7 @@ END_METHOD
 
 # The run of control again, whose nodes and client have boot clocks of their own: by the orchestrator's clock alone
 # the first write on the new timeline lies between the promotion and the begin of the recovery.
-clocks_apart() {
+case_clocks_apart() {
     local node here there least most
     for node in "${!apart_s[@]}"; do
         read -r here _ </proc/uptime
@@ -35,7 +35,7 @@ clocks_apart() {
         "$least to $most ms by one clock"
 }
 
-dead_rule() {
+case_dead_rule() {
     scenario partition-of-nothing <<'END_METHOD'
 method:
   - { name: cut, fault: network.partition, target: { role: primary }, with: { peers: others, port: 9 }, for: 2s }
@@ -60,7 +60,7 @@ aborted_token() {
     return 1
 }
 
-aborted_row() {
+case_aborted_row() {
     local node client seq
     node=$(primary_now)
     scenario aborted-row <<'END_METHOD'
@@ -87,7 +87,7 @@ delete_one() { # NODE
     [ -s "$work/rows" ]
 }
 
-deleted_row() {
+case_deleted_row() {
     local node
     node=$(primary_now)
     scenario deleted-row <<'END_METHOD'

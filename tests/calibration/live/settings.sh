@@ -34,7 +34,7 @@ END_METHOD
 }
 
 # One refused run names all three.
-refused_settings() {
+case_refused_settings() {
     local node kind
     node=$(primary_now)
     held_and_killed refused
@@ -69,7 +69,7 @@ weak_run() { # KIND
     count_again
 }
 
-weak_tail() { # KIND
+case_weak() { # KIND
     planted weak_run "$1"
     must_be_the_tail
     must_find below_promise_lost "$lost"
@@ -79,7 +79,3 @@ weak_tail() { # KIND
         "lost $lost of $acked, below the promise (local), fail, exit 1" \
         "lost $above above $fork + $between_lost across it, fail"
 }
-
-weak_role() { weak_tail role; }
-weak_database() { weak_tail database; }
-weak_trigger() { weak_tail trigger; }

@@ -21,7 +21,7 @@ client_cpu() { # QUOTA-US PERIOD-US, for everything on the client node
     fi
 }
 
-starved_client() {
+case_starved_client() {
     killed_primary starved-client 1s # the outage is longer, but nobody sees it
     begin
     until_ok 60 journal_has '"phase":"method"'
@@ -43,7 +43,7 @@ first_worker() { # the worker's flusher has its ledger open, too: it is the youn
         grep -o '[0-9]*' | sort -n | head -n 1
 }
 
-killed_worker() {
+case_killed_worker() {
     local worker
     killed_primary killed-worker
     begin

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # Somebody keeps vacuum from its work, and the server's own views must name him.
 
-forgotten_prepared() {
+case_forgotten_prepared() {
     local primary
     primary=$(primary_now)
     behind "$primary" "BEGIN; SELECT txid_current(); PREPARE TRANSACTION 'forgotten'" >/dev/null
@@ -13,7 +13,7 @@ forgotten_prepared() {
     table "a prepared transaction that nobody ends" "vacuum names it on $primary, fail" "the holder by name, fail"
 }
 
-autovacuum_off() {
+case_autovacuum_off() {
     local primary
     primary=$(primary_now)
     sql "$primary" "ALTER SYSTEM SET autovacuum = off"
@@ -28,7 +28,7 @@ autovacuum_off() {
 }
 
 # One session has nobody to share a lock with.
-no_multixacts() {
+case_no_multixacts() {
     scenario no-multixacts <<<'method: [ { fault: postgres.multixact, target: c1, with: { clients: 1, updaters: 0, reach: multixacts }, for: 2s } ]'
     begin
     finish 2

@@ -2,7 +2,7 @@
 # A volume that does not stay as the fault made it.
 
 # Somebody removes an old file while there is to be no room: the cluster was tested for less than was asked.
-freed_volume() {
+case_freed_volume() {
     local node=n3 ballast=/var/lib/postgresql/ballast
     [ "$(primary_now)" != n3 ] || node=n2
     on "$node" fallocate -l 256M "$ballast"
