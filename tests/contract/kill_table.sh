@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: MIT
 # tier: fast
 # takes: 200 s
-# EXTENT=full: every death of every fault at every moment
 # alone: it measures the time from a death to the undo
 # Every registered fault, held at every moment of its life, and somebody dies there: agent, guardian, both, the
 # orchestrator, the network to the agent, the node by a power cut. Each time the node looks as before within the lease
@@ -13,24 +12,34 @@
 #        TIER=fast: only process.freeze, at those moments
 . tests/support/lab.sh "$1/variants/kill" "t-kill-$$"
 
-pattern=${2-}
+build=$1
 cells=({holding,'inside inject','inside undo'}', '{agent,power} 'holding, both' 'after inject, agent')
-if [[ -z $pattern && ${TIER-} == fast ]]; then
-    pattern=$(printf 'process.freeze, %s|' "${cells[@]}")'process.freeze, holding'
-elif [ -z "$pattern" ] && ! in_full; then
-    pattern=$(printf '%s|' "${cells[@]}")'inside mkfs|process.freeze'
-fi
 
-lab_up -t tests/kill/lab.yaml
-write_everywhere n1 n2 n3 n4
-# After each start, a standby streams the current WAL segment again from its beginning. Encrypting a
-# filled one takes an emulated processor several seconds, which would count against the next cells.
-sql n1 'SELECT pg_switch_wal()' >/dev/null
-until_ok 60 all_have n1 3
-"$1/tests/kill/kill_table" "$(realpath "$1/variants/kill")" "$lab" ${pattern:+"$pattern"} && exit
-# Cells fail in a row when a server has ended; its log says why.
-for node in n1 n2 n3 n4; do
-    echo "$node:"
-    on "$node" sh -c 'cd /var/lib/postgresql && df -h . && ls */main/pg_replslot && tail -n 10 */log/postgresql.log' || true
-done
-exit 1
+run_table() { # PATTERN
+    lab_up -t tests/kill/lab.yaml
+    write_everywhere n1 n2 n3 n4
+    # After each start, a standby streams the current WAL segment again from its beginning. Encrypting a
+    # filled one takes an emulated processor several seconds, which would count against the next cells.
+    sql n1 'SELECT pg_switch_wal()' >/dev/null
+    until_ok 60 all_have n1 3
+    "$build/tests/kill/kill_table" "$(realpath "$build/variants/kill")" "$lab" "$1" && return
+    # Cells fail in a row when a server has ended; its log says why.
+    for node in n1 n2 n3 n4; do
+        echo "$node:"
+        on "$node" sh -c 'cd /var/lib/postgresql && df -h . && ls */main/pg_replslot && tail -n 10 */log/postgresql.log' || true
+    done
+    exit 1
+}
+
+case_each_fault() { run_table "$(printf '%s|' "${cells[@]}")inside mkfs|process.freeze"; }
+
+# Unlike process.freeze, the first is over at once, and the power node injects the second.
+case_other_kinds() { run_table 'process.kill|node.crash'; }
+
+after_case() { expect 0 "$ordeal" lab down --name "$lab"; } # node.erase leaves nodes without a server
+
+if [[ -n ${2-} || ${TIER-} == fast ]]; then
+    run_table "${2:-$(printf 'process.freeze, %s|' "${cells[@]}")process.freeze, holding}"
+    exit
+fi
+run_cases each-fault + other-kinds --
