@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 70 s
-# A certificate of release 1.0 is still genuine, and its run, with the files of a consumer and of
-# readers, still passes. So does the same run of today's orchestrator with that release's agents.
-#
-# EXTENT=full: also 1.1, of which tests/lab/staging/upgrade.sh checks a certificate and a run.
+# takes: 210 s
+# A certificate of each release from 1.0 on is still genuine, and its run, with the files of a consumer and
+# of readers, still passes. So does the same run of today's orchestrator with that release's agents.
+# tests/fixtures has the runs and the certificate of the releases before 1.0.
 . tests/support/lab.sh "$1" "t-records-$$"
 . tests/support/consumers.sh
 . tests/support/certificate.sh
@@ -13,7 +12,7 @@
 scenario='consumer-lag-and-primary-kill'
 
 installed postgresql-18
-for commit in 1db0f6c6 $(in_full && echo c409a125); do
+for commit in "${releases_from_1_0[@]}"; do
     build_release "$commit"
     ordeal=$released lab_up -t "$release_tree/topologies/lab-consumers.yaml"
     profile "$scenario"

@@ -1,24 +1,20 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 60 s
-# A run of release 1.1 through a connection string still passes. Today's program keeps the schema of
-# such a run while it lives, and drops it once it is dead.
-#
-# EXTENT=full: also 1.0.
+# takes: 180 s
+# A run through a connection string of each release from 1.0 on still passes. Today's program keeps the
+# schema of such a run while it lives, and drops it once it is dead.
 tree=$PWD
 . tests/support/url.sh "$1"
 cd "$tree" || exit
 . tests/support/releases.sh
-commits=(c409a125)
-! in_full || commits+=(1db0f6c6)
-for commit in "${commits[@]}"; do build_release "$commit"; done
+for commit in "${releases_from_1_0[@]}"; do build_release "$commit"; done
 ordeal=$work/bin/ordeal
 cd "$work" || exit
 
 new_server 1
 old=1
-for commit in "${commits[@]}"; do
+for commit in "${releases_from_1_0[@]}"; do
     released=$release_cache/$commit/build/ordeal
     new=$((old + 1))
     new_standby $new $old

@@ -1,12 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 250 s
+# takes: 300 s
 # limit: 2400 s
 # Today's orchestrator with the agents of each release, which are built from the history.
-#
-# EXTENT=full: the profile smoke instead of one failover with a restore; also the agents of 1.0, which
-# tests/compatibility/records.sh uses too.
 . tests/support/lab.sh "$1" "t-released-$$"
 . tests/support/releases.sh
 
@@ -24,7 +21,6 @@ says_to_upgrade() {
     ! grep -q '"fault.inject"' "$work/run-$1/journal.ndjson" || fail "$1 injected a fault"
 }
 
-in_full || releases=("${releases[@]/1db0f6c6/}")
 for commit in ${2-${releases[*]}}; do
     if [ "$commit" = a5febb8 ]; then
         lab_of "$commit" quorum
@@ -33,7 +29,7 @@ for commit in ${2-${releases[*]}}; do
     else
         lab_of "$commit" archive
         [ "$commit" != 6f6187e4 ] || { expect 4 run torn-write && says_to_upgrade torn-write; }
-        expect 0 run "$(in_full && echo smoke || echo archive-and-primary-kill)"
+        expect 0 run archive-and-primary-kill
         sed 's/^/table: /' "$work/out"
     fi
     if [ "$commit" = c409a125 ]; then
