@@ -3,9 +3,8 @@
 # tier: full
 # takes: 110 s
 # alone: on a busy host the OOM killer takes more than one victim
-# The worst moment with a long checkpoint_timeout and a large page cache. $CASES chooses among the cases.
+# The worst moment with a long checkpoint_timeout and a large page cache.
 oom=$(<scenarios/backend-oom-before-checkpoint.yaml) backup=$(<scenarios/backup-and-primary-loss.yaml)
-. tests/support/assertions.sh
 . tests/support/loopback_cluster.sh "$@"
 
 echo "${oom/clients: 8, rate: 300/clients: 1, rate: 20}" >oom.yaml
@@ -87,5 +86,4 @@ case_page_cache() {
     [ "$(<"$group/memory.limit_in_bytes")" = "$(<"$group/../memory.limit_in_bytes")" ]
 }
 
-# shellcheck disable=SC2086 # a list of names
-run_cases long-interval page-cache + one-cycle -- ${CASES-}
+run_cases long-interval page-cache + one-cycle -- "${@:2}"
