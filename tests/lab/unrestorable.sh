@@ -63,14 +63,21 @@ lab_with() { # TOOL
     sql n1 'CREATE TABLE kept TABLESPACE extra AS SELECT generate_series(1, 1000)'
 }
 
+passes() {
+    # Only c1 has this directory, so the trial goes beside the data.
+    on c1 mkdir -m 1777 /var/tmp/scratch
+    sed 's#^archive: {#& scratch: /var/tmp/scratch,#' "$topology" >"$work/scratch.yaml"
+    run 0 "$tool-sound" "$work/scratch.yaml"
+    says 'n1 has restored the latest backup'
+    all_have_data
+}
+
 after_case() { expect 0 "$ordeal" lab down --name "$lab"; }
 
 case_wal_g() {
     lab_with wal-g
     without_key_wal-g
-    run 0 wal-g-sound
-    says 'n1 has restored the latest backup'
-    all_have_data
+    passes
 }
 
 case_pgbackrest() {
@@ -95,12 +102,7 @@ case_pgbackrest() {
         says 'Give --risk-all-data'
     done
 
-    # Only c1 has this directory, so the trial goes beside the data.
-    on c1 mkdir -m 1777 /var/tmp/scratch
-    sed 's#^archive: {#& scratch: /var/tmp/scratch,#' "$topology" >"$work/scratch.yaml"
-    run 0 "$tool-sound" "$work/scratch.yaml"
-    says 'n1 has restored the latest backup'
-    all_have_data
+    passes
 }
 
 run_cases pgbackrest + wal-g -- "${@:2}"
