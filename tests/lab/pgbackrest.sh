@@ -26,5 +26,5 @@ on n1 sed -i /^pg1-database/d "$included"
 
 on c1 sed -i 's#^repo1-path=.*#repo1-path=/root/unreadable#' "$included"
 sed -i 's/^checks:.*/checks: { backup: {} }/' "$work/scenario.yaml"
-run 2 unreadable
-reported "$work/unreadable" 'backup +inconclusive .*status 99.*Permission denied'
+run 4 unreadable
+says 'status 99.*Permission denied'
