@@ -9,8 +9,9 @@
 # make docs           build the manual as a site with offline search, in build/site/
 # make unit           build, and run the tests that need no root; installs nothing
 # make check          install missing packages, build, run the fast tests, lint the changed files
-# make check-full     run every test with all of its cases, lint all files
 # make release-check  test a commit for a release, in parts that can be resumed; see tests/release/README.md
+# make soak           run the tests that are long by nature, in the same way; N=20 adds repeated runs
+# make check-full     run every test with all of its cases, lint all files
 # make check-versions test failover, restore and MultiXacts on PostgreSQL 13 to 18, smoke on 13 and 18
 # make defects        show known defects of PostgreSQL and Patroni on labs; accepts CASES=
 # make coverage       run the fast tests, and print the share of executed lines by directory
@@ -21,7 +22,6 @@
 # make mutate         run the mutation tests: every mutant must fail a test; accepts T=
 # make fuzz           run each fuzz target for FUZZ_SECONDS=180, with sanitizers; accepts T=
 # make vm             test in a virtual machine with cgroup v2, device-mapper and NVMe; accepts CASES=
-# make soak N=20      run the long suites, and test healthy clusters N times; can be resumed
 # make arm64          cross-compile into build-arm64/
 # make oldest         build into build-oldest/ with the oldest supported compiler and libraries
 # make deps           install the packages listed below and, if Go is installed, the S3 server
@@ -400,7 +400,7 @@ vm: deps
 	@tests/vm/run $(BUILD) $(CASES)
 
 soak:
-	@PART_LIMIT_S=10800 tests/release/run tests/soak/parts soak
+	@tests/release/run tests/soak/parts soak
 
 patroni: deps
 	@PACKAGES="$(PACKAGES_PATRONI)" tests/install-packages

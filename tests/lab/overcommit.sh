@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # limit: 3600 s
 # The same server runs out of its host's memory with vm.overcommit_memory 0 and 2. The first run
 # crashes and names the setting, and the second one stays up.

@@ -4,6 +4,7 @@
 # takes: 15 s
 # tests/release/run in a repository of its own: results, resuming, shards and later commits.
 set -euo pipefail
+. tests/support/assertions.sh
 source=$PWD
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -12,19 +13,11 @@ cd "$work/tree"
 unset LABS PART_LIMIT_S
 export RESULTS=$work/results
 
-fail() {
-    cat "$work/out"
-    echo "FAIL: $*"
-    exit 1
-}
 commit() { git -c user.name=test -c user.email=test@example.org commit -q --allow-empty -m "$1"; }
 runs() { # CODE PARTS-THAT-RUN [VARIABLE=VALUE]...
-    local code=0
-    env "${@:3}" "$source/tests/release/run" "$work/parts" "${kind-release}" >"$work/out" 2>&1 || code=$?
-    [ "$code" = "$1" ] || fail "exit $code, not $1"
-    [ "$(sed -n 's/^running //p' "$work/out" | xargs)" = "$2" ] || fail "it did not run just: $2"
+    expect "$1" env "${@:3}" "$source/tests/release/run" "$work/parts" "${kind-release}"
+    [ "$(sed -n 's/^running //p' "$work/err" | xargs)" = "$2" ] || fail "it did not run just: $2"
 }
-says() { grep -qE "$1" "$work/out" || fail "not said: $1"; }
 
 printf 'scenario  verdict \na  pass\nb  inconclusive\n    the reason\nc  skipped\n%s\n\nPASS  all\n' \
     'write outage of 2 runs: min 1 ms' >"$work/profile"
@@ -33,10 +26,10 @@ cat >"$work/parts" <<END
 #!/bin/sh
 echo '1 alone good . $source/tests/support/reports.sh; for _ in \$(seq 99); do count_healthy $work/single busy; done'
 echo '1 alone profile . $source/tests/support/reports.sh; count_healthy $work/profile'
-echo '1 alone bad test -e $work/fixed || exit 77'
+echo '1 alone bad test -e $work/fixed'
 echo '1 alone slow test -z "\$PART_LIMIT_S" || sh -c "$work/slow; :"'
 echo '1 alone lab/some echo 3 passed, 0 failed, 2 skipped'
-echo '1 alone optional echo 0 passed, 0 failed, 1 skipped; false'
+echo '1 alone optional test -e $work/fixed || { echo 0 passed, 0 failed, 1 skipped; false; }'
 END
 printf '#!/bin/bash\ntrap "sleep 1; touch %s/cleaned" EXIT\nsleep 60\n' "$work" >"$work/slow"
 chmod +x "$work/parts" "$work/slow"
@@ -48,14 +41,16 @@ runs 2 '' ONLY=good SHARD=2/2
 runs 1 slow ONLY=slow PART_LIMIT_S=3
 [ -e "$work/cleaned" ] || fail "it did not wait for the part to clean up"
 says '^\| slow .* timeout '
-runs 0 'profile slow optional' SHARD=2/2
+kind=soak runs 0 optional ONLY=optional RESULTS="$work/soak"
+says '^0 passed, 0 failed, 1 skipped$'
+runs 1 'profile slow optional' SHARD=2/2
 says "^\| optional \| $first \| skipped \| 1 \|"
 says '^\| slow .* pass on try 2 '
 says '^\| good \| - \| not-run '
 runs 1 'good bad lab/some optional'
 says '^\| bad .* fail '
 says '^\| lab/some .* pass \| 2 \|'
-says '^4 passed, 1 failed, 1 skipped$'
+says '^4 passed, 2 failed, 0 skipped$'
 says 'first attempts: 101, of which 99 on a busy host; 0 failed, 1 were inconclusive'
 
 touch "$work/fixed" uncommitted
@@ -65,7 +60,7 @@ commit second
 runs 0 'bad optional' SINCE="$first"
 says "^\| good \| $first \| pass "
 runs 0 good SINCE="$first" ONLY=^good
-runs 0 'profile slow lab/some optional'
+runs 0 'profile slow lab/some'
 ! grep -q "$first" "$RESULTS/table.md" || fail "the table has results of an earlier commit"
 
 # Another try does not erase a run that failed.
@@ -73,7 +68,7 @@ sed -i 's/^a  pass/a  fail/' "$work/profile"
 runs 0 profile ONLY=profile
 sed -i 's/^a  fail/a  pass/; /^b /d' "$work/profile"
 runs 0 profile ONLY=profile
-runs 1 optional
+runs 1 ''
 says '; 1 failed, 2 were inconclusive'
 
 # A fix clears the failure for the release, but the first attempts stay as they were.
@@ -108,7 +103,7 @@ runs 2 build ONLY=after
 
 # No test is lost. The part `check` has the tiers unit and fast, and `sanitizers` every program.
 cd "$source"
-{ tests/release/parts && tests/soak/parts && TIER=fast tests/run --list; } >"$work/out"
+{ tests/release/parts && N=1 tests/soak/parts && cat tests/vm/run && TIER=fast tests/run --list; } >"$work/out"
 for script in $(TIER='' tests/run --list .sh) tests/soak/*.sh; do
     grep -qF "$script" "$work/out" || fail "$script is in no part"
 done
