@@ -252,9 +252,15 @@ $(addprefix $(KILL)/,ordeal $(HELPERS)): $(KILL)/%: $(BUILD)/%
 $(UNIT_TESTS:=.o): OPTIMISE := -Og
 $(UNIT_TESTS): private override LDFLAGS += $(if $(shell command -v ld.gold),-fuse-ld=gold)
 
-$(BUILD)/tests/%: $(BUILD)/tests/%.o $(TEST_HELPERS) $(ARCHIVE)
+# From an archive, a test gets only the helpers that it calls, and the modules that those need.
+HELPER_ARCHIVE := $(BUILD)/tests/support/libhelpers.a
+$(HELPER_ARCHIVE): $(TEST_HELPERS)
+	@rm -f $@
+	$(call step,AR,$@)$(AR) rcs $@ $^
+
+$(BUILD)/tests/%: $(BUILD)/tests/%.o $(HELPER_ARCHIVE) $(ARCHIVE)
 	@mkdir -p $(@D)
-	$(LINK) $(filter-out %.a,$^) $(ARCHIVE) $(CHECK_LIBS) $(MODULE_LIBS) -o $@
+	$(LINK) $(filter-out %.a,$^) $(HELPER_ARCHIVE) $(ARCHIVE) $(CHECK_LIBS) $(MODULE_LIBS) -o $@
 
 $(BUILD)/tests/unit/topologies/archive/test_s3_sign: $(BUILD)/topologies/archive/s3/s3_sign.o
 $(BUILD)/tests/unit/topologies/archive/test_s3_xml: $(BUILD)/topologies/archive/s3/s3_xml.o
