@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -79,7 +80,8 @@ START_TEST(a_session_holds_what_was_sent)
     ck_assert_ptr_null(session_peer(session, "n3"));
     ck_assert(session->has_database && session->is_database);
     ck_assert_int_eq(session->database.port, 5432);
-    ck_assert_str_eq(session->database.owner, "postgres");
+    ck_assert_str_eq(session->database.owner,
+                     geteuid() == 0 ? "postgres" : getpwuid(geteuid())->pw_name);
     ck_assert_str_eq(session->database.start[3], "start");
     ck_assert_ptr_null(session->database.start[4]);
     ck_assert_ptr_null(session->database.stop);

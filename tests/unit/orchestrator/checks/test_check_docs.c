@@ -74,18 +74,18 @@ START_TEST(every_negative_control_is_there)
 }
 END_TEST
 
-START_TEST(the_checks_that_count_only_by_name_are_listed)
+START_TEST(the_checks_that_count_by_default_are_listed)
 {
     static char page[TEXT_MAX];
     char name[64];
 
     read_text("docs/verdicts.md", page);
-    char *listed = strstr(page, "all count except");
+    char *listed = strstr(page, "that names none is judged by");
     ck_assert_ptr_nonnull(listed);
     listed[strcspn(listed, ".")] = '\0';
     for (const struct check *const *list = check_list(); *list != NULL; list++) {
         snprintf(name, sizeof name, "`%s`", (*list)->name);
-        ck_assert_msg((strstr(listed, name) != NULL) == (*list)->by_name, "%s in: %s", name,
+        ck_assert_msg((strstr(listed, name) == NULL) == (*list)->by_name, "%s in: %s", name,
                       listed);
     }
 }
@@ -125,4 +125,4 @@ END_TEST
 
 TEST_MAIN("check docs", 20, NULL, NULL, every_check_has_its_section,
           every_negative_control_is_there, every_example_is_valid,
-          the_checks_that_count_only_by_name_are_listed, a_missing_section_is_seen)
+          the_checks_that_count_by_default_are_listed, a_missing_section_is_seen)
