@@ -3,7 +3,7 @@
 # tier: fast
 # takes: 200 s
 # alone: it measures the time from a death to the undo
-# Every registered fault, held at every moment of its life, and somebody dies there: agent, guardian, both, the
+# Every registered fault, held at moments of its life, and somebody dies there: agent, guardian, both, the
 # orchestrator, the network to the agent, the node by a power cut. Each time the node looks as before within the lease
 # and a second, seen from outside and by the agent. What is not synced when the power goes is really gone.
 #
@@ -33,8 +33,8 @@ run_table() { # PATTERN
 
 case_each_fault() { run_table "$(printf '%s|' "${cells[@]}")inside mkfs|process.freeze"; }
 
-# Unlike process.freeze, the first is over at once, and the power node injects the second.
-case_other_kinds() { run_table 'process.kill|node.crash'; }
+# Unlike process.freeze, these are over at once, run on the power node, cut the network, or have workers.
+case_other_kinds() { run_table 'process.kill|node.crash|network.partition, holding|postgres.multixact, holding'; }
 
 after_case() { expect 0 "$ordeal" lab down --name "$lab"; } # node.erase leaves nodes without a server
 

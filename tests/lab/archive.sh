@@ -3,7 +3,7 @@
 # tier: full
 # takes: 135 s
 # An archive is followed through a failover and restored from: with a stand-in for WAL-G, whose primary dies with segments that it
-# has not archived; and with pgBackRest, to the moment right after it.
+# has not archived; and with pgBackRest, to the time right after it.
 # An archive_command that lies is found out.
 # The example on the page of archive.command is run, too.
 . tests/support/lab.sh "$1" "t-archive-$$"
@@ -39,7 +39,7 @@ reported "$work/lie" 'is missing.*; wal-g reports: WAL segments .* are missing'
 
 expect 0 "$ordeal" lab down --name "$lab"
 
-at=method unseen=yes
+at=time unseen=yes
 from=earlier earlier=1 failover pgbackrest "$(command -v pgbackrest)" pgbackrest "$kill"
 reported "$work/pgbackrest" '; a server was restored from it'
 expect 0 "$ordeal" lab down --name "$lab"

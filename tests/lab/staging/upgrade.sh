@@ -45,7 +45,7 @@ case_release() { # COMMIT
     local commit=$1 scenario=baseline host
     build_release "$commit"
     ordeal=$released init_site
-    if [ "$commit" = "$latest" ]; then
+    if [[ $commit == @(c409a125|"$latest") ]]; then # up to 1.1, the roles and rules differ
         ordeal=$released expect 0 site deploy --yes
         expect 0 site undeploy --yes
         is_as before
