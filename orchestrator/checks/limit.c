@@ -19,7 +19,10 @@ static const struct injected *fault_of(const struct injections *faults, const ch
     return NULL;
 }
 
-/* The last outage that began in a level, or between it and the next fault; NULL: none. */
+/*
+ * The last outage that began in a level, or between it and the next fault; NULL: none. As in the
+ * engine, it must last a second: one slow flush says nothing about the level.
+ */
 static const struct outage_span *outage_in(const struct injections *faults,
                                            const struct injected *level,
                                            const struct availability *writes)
@@ -34,7 +37,8 @@ static const struct outage_span *outage_in(const struct injections *faults,
         /* a span begins with the last write that succeeded, which may precede the level */
         int64_t began_ns = MIN(span->begin_ns + span->resolution_ns, span->end_ns);
 
-        if (began_ns < until_ns && span->end_ns > level->f0_ns)
+        if (began_ns < until_ns && span->end_ns > level->f0_ns &&
+            (span->open || span->end_ns - span->begin_ns >= 1000 * NS_PER_MS))
             last = span;
     }
     return last;

@@ -49,4 +49,13 @@ START_TEST(a_level_with_an_outage_of_new_connections_has_not_held)
 }
 END_TEST
 
-TEST_MAIN("check limit", 60, NULL, NULL, a_level_with_an_outage_of_new_connections_has_not_held)
+START_TEST(a_stall_of_under_a_second_sets_no_limit)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    ck_assert_str_eq(limit_held_text(arena, limit_with(arena, 5500, 6300)), "at least 200");
+}
+END_TEST
+
+TEST_MAIN("check limit", 60, NULL, NULL, a_stall_of_under_a_second_sets_no_limit,
+          a_level_with_an_outage_of_new_connections_has_not_held)
