@@ -299,6 +299,8 @@ void sim_deliver(struct sim_message *message)
         struct error error = {0};
 
         error_set(&error, message->status, "%s", text != NULL ? text : "scripted");
+        if (message->status == STATUS_DATABASE) /* a rule can give the SQLSTATE as its message */
+            error_detail(&error, "%.5s", error.message);
         trace(message, '<', NULL);
         send_frame(message, rpc_error(id, RPC_CODE_FAILED, &error));
         return;

@@ -149,6 +149,9 @@ static void rule_replacement(const struct memory *memory, const struct ha_state 
     else if (facts->probe == PROBE_UNHEARD)
         rule(ruling, DECIDE_FAIL_OVER, primary,
              "the primary is running but cut off: no standby has received its last commit");
+    else if (facts->no_slot)
+        rule(ruling, DECIDE_FAIL_OVER, primary,
+             "the primary is running but has no free connection slot for a test commit");
     else if (waits_for_itself(facts))
         rule(ruling, DECIDE_FAIL_OVER, primary,
              "the primary is running but cannot write: a commit is waiting for %s", facts->event);

@@ -25,6 +25,7 @@ enum probe {
 
 struct facts {
     enum probe probe;
+    bool no_slot;        /* a stuck probe could not log in: all connection slots were taken */
     char event[64];      /* of PostgreSQL, in which a stuck probe waits; "": not known */
     int64_t starting_ms; /* for how long the primary's server was seen up without accepting */
     int64_t silent_ms;   /* how long that is borne when it does not say why */

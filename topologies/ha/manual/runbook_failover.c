@@ -523,16 +523,35 @@ static enum status await_any_standby(struct runbook *runbook, const struct ha_st
     return status;
 }
 
+static bool lacks_slot(enum status status, const struct error *problem)
+{
+    return status == STATUS_DATABASE && strcmp(problem->detail, "53300") == 0;
+}
+
+/* Clients that are about to be refused hold even the reserved slots, each for a moment. */
+static enum status try_commit(struct runbook *runbook, json_t **ret_result, struct error *problem)
+{
+    for (int64_t deadline_ns = deadline_in_ms(PROBE_TIMEOUT_MS);;) {
+        enum status status =
+            cluster_call(runbook->ha->cluster, runbook->memory.primary->name,
+                         REQUEST_OF(postgres_quorum_wait, .run = runbook_run(runbook),
+                                    .timeout_ms = KNOWN(PROBE_TIMEOUT_MS)),
+                         PROBE_TIMEOUT_MS + ANSWER_MARGIN_MS, ret_result, problem);
+
+        if (!lacks_slot(status, problem) || deadline_passed(deadline_ns))
+            return status;
+        TRY(cluster_pause(runbook->ha->cluster, SETTLE_LOOK_MS, problem));
+    }
+}
+
 static enum status probe_primary(struct runbook *runbook, const struct ha_state *state,
                                  struct facts *facts, struct error *err)
 {
     OWNED_JSON json_t *result = NULL;
     struct error problem = {0};
 
-    enum status status = cluster_call(runbook->ha->cluster, runbook->memory.primary->name,
-                                      REQUEST_OF(postgres_quorum_wait, .run = runbook_run(runbook),
-                                                 .timeout_ms = KNOWN(PROBE_TIMEOUT_MS)),
-                                      PROBE_TIMEOUT_MS + ANSWER_MARGIN_MS, &result, &problem);
+    enum status status = try_commit(runbook, &result, &problem);
+    facts->no_slot = lacks_slot(status, &problem);
     if (status == STATUS_ABORTED) {
         if (err != NULL)
             *err = problem;

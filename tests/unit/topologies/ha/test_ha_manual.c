@@ -181,6 +181,32 @@ START_TEST(a_partitioned_primary_is_asked_for_a_commit_and_fenced)
 }
 END_TEST
 
+static void refuse_test_commits(int times)
+{
+    SIM_RULE(.node = "n1", .method = "postgres.quorum-wait", .times = times,
+             .status = STATUS_DATABASE, .error = "53300");
+    model[0].cut = true;
+}
+
+START_TEST(one_refused_login_decides_nothing)
+{
+    refuse_test_commits(1);
+    attend_for(3000);
+    ck_assert_ptr_nonnull(strstr(told("ha.fence")->text, "did not acknowledge a commit"));
+}
+END_TEST
+
+START_TEST(a_primary_that_stays_without_slots_is_replaced)
+{
+    int64_t began_ns = sim.now_ns;
+
+    refuse_test_commits(100);
+    attend_for(5000);
+    ck_assert_int_ge(told("ha.fence")->at_ns - began_ns, 2900 * NS_PER_MS);
+    ck_assert_ptr_nonnull(strstr(told("ha.fence")->text, "no free connection slot"));
+}
+END_TEST
+
 START_TEST(a_crash_restart_is_waited_for)
 {
     model[0].accepting = false;
@@ -486,4 +512,5 @@ TEST_MAIN("ha manual", 30, setup, end_scene, it_begins_with_votes_and_an_open_en
           allowed_loss_promotes_and_says_so, a_standby_without_a_sync_set_is_not_promoted,
           a_promotion_that_failed_is_asked_for_again_of_the_same_node,
           a_promotion_whose_answer_was_lost_is_noticed, a_second_primary_is_fenced_at_once,
-          without_load_a_dead_primary_is_still_noticed, an_abort_is_passed_on)
+          without_load_a_dead_primary_is_still_noticed, an_abort_is_passed_on,
+          one_refused_login_decides_nothing, a_primary_that_stays_without_slots_is_replaced)
