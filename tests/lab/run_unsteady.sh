@@ -13,7 +13,7 @@ cat >"$work/kill.yaml" <<'END'
 schema: ordeal/scenario-1
 title: The primary is killed
 workload: { clients: 4, rate: 100/s }
-baseline: { for: 2s }
+baseline: { for: 5s }
 steady-state: [{ probe: replication.streaming, at-least: 2 }]
 recovery: { settle: 1s }
 method: [{ fault: process.kill, target: { role: primary, process: everything }, expect: { failover: yes } }]
@@ -21,10 +21,15 @@ checks: { single-writer: {}, steady-state: {} }
 END
 
 run=$work/run
-in_baseline() { grep -qs '"phase":"baseline"' "$run/journal.ndjson"; }
+# The baseline begins before the probes have logged in. A login's own queries follow it at once.
+n3_is_probed() {
+    [ "$(sql n3 "SELECT bool_or(query_start > backend_start + '0.5s') FROM pg_stat_activity
+        WHERE datname = 'ordeal' AND client_addr IS NOT NULL")" = t ]
+}
 "$ordeal" run "$work/kill.yaml" -t "$labs/$lab/two-hosts.yaml" -o "$run" >"$work/out" 2>"$work/err" &
 pid=$!
-until_ok 40 in_baseline
+until_ok 40 grep -qs '"phase":"baseline"' "$run/journal.ndjson"
+until_ok 4 n3_is_probed
 on n3 sh -c 'kill -QUIT "$(head -n 1 "$0/postmaster.pid")"' "$pg_data"
 status=0
 wait "$pid" || status=$?
