@@ -38,11 +38,12 @@ killed_at() { # NAME EVENT: the orchestrator stands still at the event while the
     reason_is "$run" 'the load worker of c1-worker-1.ledger did not exit cleanly'
     nothing_lost "$run"
     # no hole: whatever the primary holds was announced, and is known as acknowledged or in doubt
-    local tokens acked present
+    local tokens acked present counted
     tokens=$(sed -nE 's/.*"event":"present","node":"n1".*"tokens":([0-9]+).*/\1/p' "$run/journal.ndjson")
     acked=$(number acked)
     present=$(number in_doubt_present)
-    [ "$acked" -gt 100 ] || fail "$1: only $acked acknowledgements are in the ledgers"
+    counted=$(sed -nE 's/.*"event":"baseline".*"acked":([0-9]+).*/\1/p' "$run/journal.ndjson")
+    ((acked > counted && counted > 0)) || fail "$1: $acked acknowledgements are in the ledgers, and the baseline counted $counted"
     [ "$tokens" -eq $((acked + present)) ] || fail "$1: $tokens rows, but $acked acknowledged and $present in doubt are known"
     expect 0 "$ordeal" status -t "$topology"
     says 'the cluster is healthy'
