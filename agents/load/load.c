@@ -216,7 +216,7 @@ static const char *file_problem(const char *path, struct error *err)
         return err->message;
     bool ended = ledger.ended;
     ledger_close(&ledger);
-    return ended ? NULL : "the worker did not exit cleanly";
+    return ended ? NULL : "its ledger has no end record";
 }
 
 static const struct load_counters *own_worker(const struct load *load, unsigned number)
