@@ -231,6 +231,8 @@ enum status storm_aim(struct arena *arena, const struct storm_target *target,
                                       .options = options_of(arena, target),
                                       .encryption = target->encryption,
                                       .ssl_root = database->ssl_root,
+                                      /* its statements have no time limit */
+                                      .keepalives = plan->kind == STORM_WORK,
                                       .url = url,
                                       .pooled = target->pooled};
     TRY(read_password(arena, database->workload.password_file, &plan->login.password, err));

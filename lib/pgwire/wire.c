@@ -283,11 +283,10 @@ static bool tune(const struct wire_client *client, int fd)
     enum { PROBE_SECONDS = 3, SILENCE_MS = 11000 };
 
     return set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1) &&
-           (client->login.url == NULL ||
-            (set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1) &&
-             set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, PROBE_SECONDS) &&
-             set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, PROBE_SECONDS) &&
-             set_option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, SILENCE_MS)));
+           (!client->keepalives || (set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1) &&
+                                    set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, PROBE_SECONDS) &&
+                                    set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, PROBE_SECONDS) &&
+                                    set_option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, SILENCE_MS)));
 }
 
 bool wire_socket_user(int fd, uid_t *ret_user)

@@ -48,6 +48,7 @@ struct wire_login {
     enum wire_encryption encryption;
     const char *ssl_root; /* CA file; NULL: the server's certificate is not checked */
     bool mute;            /* asks to be let in, and never says who it is: the server waits */
+    bool keepalives;      /* give up on a host that is silent or has rebooted; `url` implies it */
     struct wire_rules rules;
     /* Or NULL. It decides server, password, TLS and rules; the texts must outlive the client. */
     const struct pg_url *url;

@@ -82,6 +82,7 @@ enum status wire_client_new(const struct wire_login *login, struct wire_client *
     if (client == NULL)
         abort();
     client->mute = login->mute;
+    client->keepalives = login->keepalives || login->url != NULL;
     client->user = copy(login->user);
     client->startup = BUFFER(WIRE_FRAME_MAX);
     if (login->url != NULL)

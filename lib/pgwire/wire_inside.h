@@ -20,7 +20,7 @@ enum {
 struct wire_client {
     struct wire_tls *tls; /* NULL: always plain */
     enum wire_encryption encryption;
-    bool mute;
+    bool mute, keepalives;
     char *user, *password;
     struct scram_keys keys;
     struct wire_secret secret;
