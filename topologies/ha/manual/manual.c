@@ -99,6 +99,7 @@ void runbook_remember(struct runbook *runbook, const struct ha_state *state,
     runbook->knowledge = arena_new();
     memory_begin(&runbook->memory, runbook->knowledge, state, primary);
     runbook_care(runbook, primary->node)->patient.deposed = false;
+    runbook_care(runbook, primary->node)->fork_lsn = 0; /* a fenced primary must stay down */
 }
 
 /* SQLSTATE class 58: an I/O error or a missing file. A lack of connection slots is class 53. */
@@ -333,6 +334,7 @@ static enum status attend_calm(struct runbook *runbook, struct error *err)
     if (clock_boot_ns() - runbook->looked_ns < (every_ms + runbook->ha->slow_poll_ms) * NS_PER_MS)
         return STATUS_OK;
     TRY(runbook_poll(runbook, arena, &state, err));
+    TRY(runbook_restart_at_fork(runbook, &state, err));
     const struct ha_member *deposed = decide_deposed(&runbook->memory, &state);
     if (deposed == NULL)
         return STATUS_OK;
@@ -365,6 +367,7 @@ static enum status attend_trouble(struct runbook *runbook, int64_t quiet, bool w
         return STATUS_OK;
     bool logins_failed = runbook->io_error_ns > 0;
     TRY(runbook_poll(runbook, arena, &state, err));
+    TRY(runbook_restart_at_fork(runbook, &state, err));
     if (logins_failed && runbook_sees_writes(runbook, 0))
         return STATUS_OK;
     if (!writes_known && ha_member_of(&state, runbook->memory.primary)->primary &&

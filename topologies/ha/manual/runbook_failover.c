@@ -392,6 +392,7 @@ static enum status open_new_primary(struct runbook *runbook, const struct ha_sta
                      SLOTS_TIMEOUT_MS + ANSWER_MARGIN_MS, NULL, &problem) != STATUS_OK)
         return runbook_hold(runbook, primary, "could not create replication slots for the standbys",
                             &problem, err);
+    runbook_note_fork(runbook, state);
     size_t count = commit_and_point(runbook, state, requests);
 
     TRY(take_requests(runbook, requests, count, &commit, err));
