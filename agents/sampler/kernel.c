@@ -245,13 +245,14 @@ static void put_devices(struct line *line, const char *name, struct kernel_devic
     line_key(line, name);
     line_open(line, '{');
     for (const char *at = text; at != NULL && *at != '\0';) {
-        size_t length = line_length(at), length_before = line_length(before);
+        size_t length = line_length(at);
+        bool same = at[length - 1] == '\n' && strncmp(at, before, length) == 0;
 
-        if (length == length_before && at[length - 1] == '\n' && memcmp(at, before, length) == 0)
+        before += same ? length : line_length(before);
+        if (same)
             at += length;
         else if ((at = next(at, &device)) != NULL)
             put_device(line, devices, &device, columns, count);
-        before += length_before;
     }
     line_close(line, '}');
     *(char *) mempcpy(devices->text, text, strnlen(text, sizeof devices->text - 1)) = '\0';

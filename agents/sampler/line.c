@@ -47,10 +47,6 @@ static void put_escaped(struct line *line, unsigned char letter)
     static const char digits[] = "0123456789abcdef";
     char escape[] = "\\u0000";
 
-    if (letter >= ' ' && letter != '"' && letter != '\\') {
-        put_char(line, (char) letter);
-        return;
-    }
     escape[4] = digits[letter >> 4];
     escape[5] = digits[letter & 15];
     put(line, escape, sizeof escape - 1);
@@ -60,8 +56,15 @@ void line_string(struct line *line, const char *text)
 {
     separate(line);
     put_char(line, '"');
-    for (; *text != '\0'; text++)
-        put_escaped(line, (unsigned char) *text);
+    while (*text != '\0') {
+        const char *start = text;
+
+        while ((unsigned char) *text >= ' ' && *text != '"' && *text != '\\')
+            text++;
+        put(line, start, (size_t) (text - start));
+        if (*text != '\0')
+            put_escaped(line, (unsigned char) *text++);
+    }
     put_char(line, '"');
 }
 
