@@ -60,6 +60,7 @@ PACKAGES_PATRONI := etcd-server haproxy python3-venv
 PACKAGES_MANAGERS = $(addprefix postgresql-$(shell . tests/support/postgres.sh && echo $$pg_version)-,repmgr auto-failover) \
 	pg-auto-failover-cli
 PACKAGES_PGPOOL := pgpool2
+PACKAGES_BENCH := valgrind
 PACKAGES_VM := qemu-system-x86 dmsetup
 PACKAGES_NEWER := debootstrap patchelf
 PACKAGES_DEB := debhelper
@@ -388,8 +389,8 @@ actionlint:
 # The parts of release-check and soak run side by side, so none of them may have to install or link.
 .PHONY: suite-setup
 suite-setup: patroni managers pgpool lint-tools s3 $(addprefix postgresql-,$(POSTGRES_VERSIONS) 17.9 17.10)
-	@PACKAGES="$(PACKAGES_TEST) $(PACKAGES_VM) $(PACKAGES_DEB) $(PACKAGES_LINTIAN) $(PACKAGES_ARM64) $(PACKAGES_FUZZ)" \
-		tests/install-packages
+	@PACKAGES="$(PACKAGES_TEST) $(PACKAGES_BENCH) $(PACKAGES_VM) $(PACKAGES_DEB) $(PACKAGES_LINTIAN) $(PACKAGES_ARM64) \
+		$(PACKAGES_FUZZ)" tests/install-packages
 	@tests/support/prebuild $(BUILD) roots
 	@$(MAKE) $(JOBS) --no-print-directory all test-programs bench-programs
 
@@ -397,6 +398,7 @@ release-check:
 	@tests/release/run tests/release/parts
 
 bench: deps
+	@PACKAGES="$(PACKAGES_BENCH)" tests/install-packages
 	@$(MAKE) $(JOBS) --no-print-directory all test-programs bench-programs
 	@tests/bench/run $(BUILD)
 
