@@ -13,7 +13,7 @@
 #include "lib/base/utf8.h"
 #include "lib/data/json.h"
 #include "lib/pg/slot_name.h"
-#include "topologies/ha/manual/runbook.h"
+#include "topologies/ha/manual/runbook_fork.h"
 
 enum {
     PRIMARY_TIMEOUT_MS = 5000, /* begin: until a primary accepts connections, */

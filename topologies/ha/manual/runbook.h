@@ -173,11 +173,6 @@ void runbook_switch_over(struct runbook *runbook);
 /* Go on with a failover that stands in STAGE_PROMOTING or STAGE_OPENING. */
 MUST_CHECK enum status runbook_fail_over_further(struct runbook *runbook,
                                                  const struct ha_state *state, struct error *err);
-/* Before the standbys are repointed: notes those that have received WAL beyond the fork. */
-void runbook_note_fork(struct runbook *runbook, const struct ha_state *state);
-/* Starts each of those once, if it is down before it has replayed anything beyond the fork. */
-MUST_CHECK enum status runbook_restart_at_fork(struct runbook *runbook,
-                                               const struct ha_state *state, struct error *err);
 /* No failover is under way, and the last acknowledgement is younger than `detect` + `grace_ms`. */
 bool runbook_sees_writes(const struct runbook *runbook, int64_t grace_ms);
 /* Decide about a look and do it; asks the primary for a commit where that decides. */

@@ -5,7 +5,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/pg/pg.h"
-#include "topologies/ha/manual/runbook.h"
+#include "topologies/ha/manual/runbook_fork.h"
 
 enum {
     PROBE_TIMEOUT_MS = 2000,

@@ -6,6 +6,8 @@
  * Commits may be waiting for that standby, so it cannot be left to the recovery phase. Only such a
  * standby is started here: any other that is down was probably stopped by a fault.
  */
+#include "topologies/ha/manual/runbook_fork.h"
+
 #include "lib/base/clock.h"
 #include "lib/pg/pg.h"
 #include "topologies/ha/manual/repair_steps.h"
