@@ -11,11 +11,13 @@
 lab_up -t topologies/lab-quorum.yaml
 sql n1 'ALTER SYSTEM SET wal_writer_delay = 1'
 sql n1 'SELECT pg_reload_conf()' >/dev/null
-# The WAL writer flushes whole pages only. If another session commits first, the next segment is used.
+# The WAL writer flushes whole pages only. If another session commits before the walsenders have stopped, the next
+# segment is used.
 cat >"$work/cut.sql" <<'SQL'
 DO $$
 DECLARE
     segment constant bigint := 16 * 1024 * 1024;
+    senders constant text := (SELECT string_agg(pid::text, ' ') FROM pg_stat_replication);
     room bigint;
     boundary pg_lsn;
 BEGIN
@@ -29,7 +31,10 @@ BEGIN
         PERFORM pg_logical_emit_message(false, '', repeat('x', 5000));
         WHILE pg_current_wal_flush_lsn() <= boundary LOOP
             IF (SELECT min(flush_lsn) FROM pg_stat_replication) = boundary THEN
-                COPY (SELECT) TO PROGRAM 'kill -QUIT $(head -n 1 postmaster.pid)'; -- an immediate shutdown
+                EXECUTE format('COPY (SELECT WHERE false) TO PROGRAM %L', 'kill -STOP ' || senders);
+                EXECUTE format('COPY (SELECT WHERE false) TO PROGRAM %L', CASE pg_current_wal_flush_lsn()
+                    WHEN boundary THEN 'kill -QUIT $(head -n 1 postmaster.pid); kill -KILL '
+                    ELSE 'kill -CONT ' END || senders);
             END IF;
             PERFORM pg_stat_clear_snapshot(), pg_sleep(0.001);
         END LOOP;
