@@ -153,13 +153,16 @@ static bool has_sqlstate(const struct ledger_record *at, const char *sqlstate)
  * A failed attempt shows that service was missing at some moment after its last request, and the
  * time of that request is the safe assumption. An attempt that found no host asked every host; one
  * in a transaction asked only its own. Its end shows that service had ended on that host if the
- * other side ended the session. An ERROR, or the client's own deadline, does not.
+ * other side ended the session. An ERROR, or the client's own deadline, does not. A login that
+ * Ordeal replaced before an answer was due shows nothing.
  */
 static void add_failure(struct outage *outage, const struct walk *walk)
 {
     const struct ledger_record *at = walk->at;
     bool searching = at->phase == LEDGER_CONNECTING;
     bool cut = at->class == LEDGER_UNSENT || at->class == LEDGER_IN_DOUBT;
+    bool replaced = has_sqlstate(at, LEDGER_REPLACED);
+    bool early = at->done_ns - begin_of(at) < DEADLINE_MIN_MS * NS_PER_MS;
     struct failed_attempt failure = {.done_ns = at->done_ns,
                                      .scheduled_ns = at->scheduled_ns,
                                      .timeline = at->timeline,
@@ -169,13 +172,15 @@ static void add_failure(struct outage *outage, const struct walk *walk)
                                      .new_connection = walk->client->role == LEDGER_ENDPOINT_NEW};
 
     failure.first_ns = ledger_first_failure_ns(at, walk->client->role, has_one_host(outage, walk));
-    if (!has_sqlstate(at, LEDGER_REPLACED)) /* a timeout like any other */
+    if (!replaced) /* a timeout like any other */
         memcpy(failure.sqlstate, at->sqlstate, sizeof failure.sqlstate);
     ROOM_APPEND(outage->failures, outage->arena, failure);
+    if (replaced && early)
+        return;
     observations_add(&outage->missing, outage->arena, begin_of(at),
                      searching ? OUTAGE_ANY_NODE : walk->node);
     observations_add(&outage->waits, outage->arena, at->done_ns, walk->node);
-    if (!searching && cut && at->done_ns - begin_of(at) < DEADLINE_MIN_MS * NS_PER_MS)
+    if (!searching && cut && early)
         observations_add(&outage->cuts, outage->arena, at->done_ns, walk->node);
 }
 

@@ -10,6 +10,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
+#include "lib/data/ledger_server.h"
 #include "orchestrator/analysis/outage/outage.h"
 #include "tests/support/runs/run_judge.h"
 #include "tests/support/suite.h"
@@ -389,6 +390,28 @@ START_TEST(ends_that_bound_the_begin)
 }
 END_TEST
 
+/* No other attempt begins from 6000 ms until the first write on n2, at 6800 ms. */
+static double end_edge_after_login(const char *sqlstate, double sent_ms, double done_ms)
+{
+    struct run_builder *run =
+        run_standard(&(struct run_plan){.blind_from = 6000, .blind_until = 6800});
+
+    plant(run, LEDGER_UNSENT, LEDGER_CONNECTING, N1, sent_ms, done_ms);
+    struct ledger_record *login = run_outcome(run, RUN_OLD_PROBE + 500, run->sequences[0]);
+    memcpy(login->sqlstate, sqlstate, strlen(sqlstate));
+    double edge_ms = edge(run, "end_edge");
+    run_free(run);
+    return edge_ms;
+}
+
+START_TEST(a_login_that_was_replaced_at_once_does_not_bound_the_end)
+{
+    ck_assert_double_eq_tol(end_edge_after_login("57P03", 6500, 6503), 300, 10);
+    ck_assert_double_eq_tol(end_edge_after_login(LEDGER_REPLACED, 6500, 6750), 300, 10);
+    ck_assert_double_eq_tol(end_edge_after_login(LEDGER_REPLACED, 6500, 6503), 800, 10);
+}
+END_TEST
+
 /* An idle connection has nobody to wait for: its end is seen at once. Who closed it is what counts.
  */
 START_TEST(an_idle_session_that_its_host_ended)
@@ -448,5 +471,6 @@ TEST_MAIN("outage edges", 60, setup, teardown, the_next_attempt_bounds_with_its_
           who_waited_elsewhere_did_not_look, who_waited_through_it_saw_the_end,
           where_packets_are_lost_waiting_is_not_looking, an_open_gap_has_no_end_edge,
           never_finer_than_the_probes, ends_that_bound_the_begin,
+          a_login_that_was_replaced_at_once_does_not_bound_the_end,
           an_idle_session_that_its_host_ended, one_tick_on_several_hosts_is_one_start,
           a_gap_below_the_spacing_is_known_no_better)
