@@ -193,13 +193,13 @@ enum status site_restore(bool examine, json_t **ret_result)
     struct archive_use aside = site.use;
 
     aside.data = COPY;
-    json_t *params =
+    OWNED_JSON json_t *params =
         json_pack("{s:i, s:s, s:b, s:s}", "within_ms", 180000, "data", COPY, "examine", examine,
                   "restore_command",
                   archiver_command(site.arena, site.use.archiver->restore_command, &aside));
     TRY(archiver_fetch_aside(&aside, &(struct archiver_asker){site_ask, NULL}, params,
                              &site.problem));
-    return site_call("archive.restore", params, ret_result);
+    return site_call("archive.restore", json_incref(params), ret_result);
 }
 
 const char *site_shell(const char *command)
