@@ -101,7 +101,7 @@ int storm_watch(void *argument)
         .database = target->database, .application = target->application, .pooled = target->pooled};
     struct server_watch replica = {.database = target->database, .replicates = true};
     struct storm_moment first = {.look.ended_us = -1}, now;
-    int64_t looks = 0, done = 0, waiting = 0;
+    int64_t settled_ns = deadline_in_ms(LOOK_EVERY_MS), done = 0, waiting = 0;
 
     signal(SIGPIPE, SIG_IGN);
     title_set("ordeal storm, watching");
@@ -116,8 +116,8 @@ int storm_watch(void *argument)
         waiting = logins_wait_outside(&now.look, numbers, &done) ? waiting + 1 : 0;
         atomic_store(&numbers[STORM_PROXY_FULL],
                      target->address != NULL && waiting >= PROXY_FULL_LOOKS);
-        /* before the first look it had no pace yet, and statistics may be half a second late */
-        if (looks++ > 0)
+        /* At first the storm has no pace, and statistics may be half a second late. */
+        if (deadline_passed(settled_ns))
             tell_cost(&first, &now, target->pooled, numbers);
         replicate(&replica, numbers);
         sleep_until(next_ns);

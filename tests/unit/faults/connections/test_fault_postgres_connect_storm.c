@@ -128,6 +128,20 @@ START_TEST(logins_of_others_are_not_the_storms)
 }
 END_TEST
 
+/* A saturated server may let the superuser in only twice during a storm. */
+START_TEST(two_slow_logins_measure_the_cost)
+{
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{'clients': 4}");
+
+    PQclear(PQexec(admin, "ALTER SYSTEM SET pre_auth_delay = 2"));
+    PQclear(PQexec(admin, "SELECT pg_reload_conf(), pg_sleep(0.5)"));
+    drive_inject(fault, &context, record);
+    await_number(record, "server_us_per_connection", 1);
+    ck_assert_int_eq(drive_number("admin_logins"), 2);
+    drive_undo(fault, &context, record);
+}
+END_TEST
+
 static struct storm_moment moment(int64_t begun, int64_t ended_us, int64_t pooled_us,
                                   int64_t connections, int64_t uncounted)
 {
@@ -401,6 +415,7 @@ int main(void)
     const TTest *const tests[] = {a_loop_is_measured_and_leaves_nothing,
                                   a_long_query_ends_with_its_client,
                                   logins_of_others_are_not_the_storms,
+                                  two_slow_logins_measure_the_cost,
                                   whose_processor_time_it_is,
                                   slots_run_out_and_the_superuser_still_gets_in,
                                   who_was_there_once_is_not_there_now,
