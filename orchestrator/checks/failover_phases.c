@@ -7,13 +7,16 @@
 #include "orchestrator/analysis/outage/phases.h"
 #include "orchestrator/checks/failover.h"
 
-/* A phase ends with its event. */
+/*
+ * A phase ends with its event. Where the driver polls for a step that must precede the writes, a
+ * member that does not answer delays the event by the timeout of a request.
+ */
 static const struct {
     enum event_kind event;
     const char *name;
     int64_t late_ms; /* how long after the return of writes its event may be seen */
 } phases[] = {{EVENT_ha_detect, "detect", 1000},   {EVENT_ha_fence, "fence", 1000},
-              {EVENT_ha_expire, "expire", 1000},   {EVENT_ha_elect, "elect", 1000},
+              {EVENT_ha_expire, "expire", 5000},   {EVENT_ha_elect, "elect", 5000},
               {EVENT_ha_promote, "promote", 5000}, {EVENT_ha_sync, "sync", 1000},
               {EVENT_ha_route, "route", 5000}};
 enum { DETECT = 0, EXPIRE = 2, PROMOTE = 4, SYNC, ROUTE };

@@ -134,6 +134,21 @@ START_TEST(routing_may_be_seen_late)
 }
 END_TEST
 
+/* The member that lost the race for the lock may not answer until the request times out. */
+START_TEST(the_election_may_be_seen_late)
+{
+    struct run_builder *run = with_lock(6500, 6750);
+
+    run_drop(run, "ha.elect");
+    run_event_in_time(run, 9800, "ha.elect", json_pack("{s:s}", "node", "n2"));
+    expect(run, RUN_PASS, "expire 1501 ms, elect 200 ms, promote 0 ms, sync 50 ms");
+    run = with_lock(9800, 6750);
+    run_drop(run, "ha.elect");
+    run_event_in_time(run, 9801, "ha.elect", json_pack("{s:s}", "node", "n2"));
+    expect(run, RUN_PASS, "expire 1701 ms, elect 0 ms, promote 0 ms, sync 50 ms");
+}
+END_TEST
+
 START_TEST(phases_add_up_in_any_order)
 {
     expect(with_lock(6500, 6750), RUN_PASS,
@@ -271,8 +286,9 @@ START_TEST(the_full_report_names_the_logs)
 END_TEST
 
 TEST_MAIN("report, availability", 60, setup, teardown, routing_may_be_seen_late,
-          until_failover_may_end_early_when_ordeal_ends_it, a_miss_does_not_change_the_verdict,
-          the_prediction_is_that_of_the_reported_step, a_prediction_without_a_failover,
-          the_advice_is_shown, phases_add_up_in_any_order, a_reset_ends_a_fault_without_doubt,
-          a_manager_with_a_leader_lock_needs_no_fence, warnings_of_checks_are_shown,
-          the_rpo_is_shown_under_local_durability, the_full_report_names_the_logs)
+          the_election_may_be_seen_late, until_failover_may_end_early_when_ordeal_ends_it,
+          a_miss_does_not_change_the_verdict, the_prediction_is_that_of_the_reported_step,
+          a_prediction_without_a_failover, the_advice_is_shown, phases_add_up_in_any_order,
+          a_reset_ends_a_fault_without_doubt, a_manager_with_a_leader_lock_needs_no_fence,
+          warnings_of_checks_are_shown, the_rpo_is_shown_under_local_durability,
+          the_full_report_names_the_logs)
