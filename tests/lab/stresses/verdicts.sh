@@ -57,19 +57,29 @@ case_slots() {
     does_not_say superuser_reserved_connections
 }
 
-# Half a core cannot start that many backends, whatever the host.
-case_pooler() {
+promise_logins() { # RATE: writes the topologies 5432.yaml, direct, and 6432.yaml, through the pooler
     local port
-    lab_with pooler 's/failover: 30s/&, logins: 200\/s/; s/cpu: 200%/cpu: 50%/'
     for port in 5432 6432; do
-        sed "s/^endpoint: .*/endpoint: { address: 10.77.0.1, port: $port }/; s/^ha: .*/ha: { manager: observe }/" \
-            "$topology" >"$work/$port.yaml"
+        sed -e "s/^endpoint: .*/endpoint: { address: 10.77.0.1, port: $port }/; s/^ha: .*/ha: { manager: observe }/" \
+            -e "s/logins: 200/logins: $1/" "$topology" >"$work/$port.yaml"
     done
+}
+
+served_logins() { unwrapped "$work/out" | grep -om1 -P "Served \K[0-9]+(?=[.0-9]* of $1 logins/s)"; } # OFFERED
+
+# What half a core can serve depends on the host, so the promise is four times what it served without a pooler.
+case_pooler() {
+    local rate
+    lab_with pooler 's/failover: 30s/&, logins: 200\/s/; s/cpu: 200%/cpu: 50%/'
+    promise_logins 200
     run 1 connect-storm-fixed-rate "$work/5432.yaml"
-    says 'of the promised 200 logins/s; .* a pooler'
-    says "Served [0-9]+ of 200 logins/s, median .*; the primary's CPU was saturated"
+    rate=$((4 * $(served_logins 200)))
+    promise_logins $rate
+    run 1 connect-storm-fixed-rate "$work/5432.yaml"
+    says "of the promised $rate logins/s; .* a pooler"
+    says "Served [0-9]+ of $rate logins/s, median .*; the primary's CPU was saturated"
     run 0 connect-storm-fixed-rate "$work/6432.yaml"
-    says 'Served (1[89].|20.) of 200 logins/s'
+    [ "$(served_logins $rate)" -ge $((rate * 9 / 10)) ] || fail "the pooler served too few of $rate logins/s"
 }
 
 case_caches() {
