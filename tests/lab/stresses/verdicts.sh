@@ -114,6 +114,7 @@ case_successor() {
     echo 'load: { wal-rate: 2MB/s, table-size: 32MiB }' >>"$topology"
     run 0 power-loss-primary
     says 'service +normal [0-9.]+ s after'
+    run=$work/run-$runs check_holds latency 'c["verdict"] == "pass" and "a p99 of 250 ms returned" in str(c)'
     delay_commits_of_standbys
     run 1 power-loss-primary
     says 'throughput: 80% of the commit rate did not return within the promised 15 s: .* the new primary'
