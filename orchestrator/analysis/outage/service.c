@@ -14,10 +14,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 
-enum {
-    WARM_UP_MS = 1000,
-    PART_MS = 250 /* the rate's error is that of the mean of such parts */
-};
+enum { PART_MS = 250 }; /* the rate's error is that of the mean of such parts */
 
 /* --- estimates -------------------------------------------------------------------------------- */
 
@@ -176,7 +173,7 @@ int64_t service_usual_p99_ns(const struct outage *outage, const struct service *
 const char *service_baseline(const struct outage *outage, int64_t fault_ns, double asked,
                              struct service *ret_service)
 {
-    int64_t from_ns = first_write_ns(outage, fault_ns) + WARM_UP_MS * NS_PER_MS;
+    int64_t from_ns = first_write_ns(outage, fault_ns) + SERVICE_WARM_UP_MS * NS_PER_MS;
     int64_t length_ns = fault_ns - from_ns;
 
     if (outage->baseline->from_ns != from_ns || outage->baseline->to_ns != fault_ns)

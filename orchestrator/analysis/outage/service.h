@@ -16,6 +16,7 @@ enum {
     SERVICE_LEAST = 100,          /* writes: with fewer the p99 is the slowest one */
     SERVICE_GOODPUT_PERCENT = 90, /* of a rate: with less it is not what was asked for */
     SERVICE_WINDOW_MS = 10000,    /* service is normal only if it is for so long */
+    SERVICE_WARM_UP_MS = 1000,    /* after the first write, before the baseline */
     SERVICE_BASELINE_LEAST_MS = 2000
 };
 

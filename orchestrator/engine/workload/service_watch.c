@@ -25,10 +25,10 @@ static double least_rate(const struct engine *engine)
 {
     const struct workload_run *self = workload_of(engine);
     double asked = values_real((struct values){self->workload}, "rate").value;
+    double usual = fmax(self->baseline_rate, self->service.usual_rate);
     double share = promised_share(engine);
 
-    return (share + (1 - share) / 4) *
-           (asked > 0 ? fmin(asked, self->baseline_rate) : self->baseline_rate);
+    return (share + (1 - share) / 4) * (asked > 0 ? fmin(asked, usual) : usual);
 }
 
 /*
@@ -61,6 +61,25 @@ static bool is_disturbed(const struct engine *engine, int64_t since_ns)
             (load_stalled(engine) && !deadline_passed(since_ns + FOLLOWS_MS * NS_PER_MS)));
 }
 
+/* The evaluation's baseline omits the first second, and lasts until the first fault. */
+static void follow_baseline(const struct engine *engine, struct load_sample now)
+{
+    struct workload_run *self = workload_of(engine);
+    const struct load_sample from = self->service.baseline;
+
+    for (size_t i = 0; engine->method.steps != NULL && i < engine->scenario->step_count; i++)
+        if (engine->method.steps[i].step->kind != STEP_PAUSE &&
+            engine->method.steps[i].started_ns != 0)
+            return;
+    if (from.acked == 0)
+        self->service.warm_ns = now.at_ns + SERVICE_WARM_UP_MS * NS_PER_MS;
+    if (now.at_ns < self->service.warm_ns)
+        self->service.baseline = now;
+    else if (now.at_ns - from.at_ns >= NS_PER_SECOND)
+        self->service.usual_rate =
+            (double) (now.acked - from.acked) * NS_PER_SECOND / (double) (now.at_ns - from.at_ns);
+}
+
 void service_watch(struct engine *engine)
 {
     struct workload_run *self = workload_of(engine);
@@ -71,6 +90,7 @@ void service_watch(struct engine *engine)
     bool interrupted = disturbed || load_stalled(engine) ||
                        (p99_us > 0 && load_view(engine, NULL).p99_us > p99_us);
 
+    follow_baseline(engine, now);
     if (disturbed) {
         self->service.since_ns = now.at_ns;
         self->service.timeline = self->writer.timeline;

@@ -48,6 +48,9 @@ struct workload_run {
         bool normal;               /* in the last whole window, and not interrupted since */
         int64_t since_ns;          /* the end of the last fault, or of its outage */
         uint32_t timeline;
+        int64_t warm_ns;             /* the end of the workload's warm-up */
+        struct load_sample baseline; /* the last one before that */
+        double usual_rate;           /* from then until the first fault */
     } service;
     struct writer writer; /* the newest that the load has reported */
     struct writer left;   /* by the failover that is expected last */

@@ -230,16 +230,19 @@ static void on_beat(void *argument)
     if ((agent->services & SIM_WORKLOAD) == 0)
         return;
     append(load.ledger, LEDGER_BEAT, (struct ledger_record){.sent_ns = now_ns, .done_ns = now_ns});
-    struct model_node *writer = ++load.beats % COMMIT_BEATS == 0 ? model_writer() : NULL;
+    int slowdown = sim.slowed ? 2 : 1;
+    struct model_node *writer =
+        ++load.beats % (slowdown * COMMIT_BEATS) == 0 ? model_writer() : NULL;
     if (writer != NULL && sim.has_tables)
         commit(agent, writer);
     model_flow();
     if (load.beats % STATUS_BEATS == 0)
         sim_notify(agent, "load.status",
                    json_pack("{s:I, s:i, s:f, s:i, s:I, s:i, s:s?, s:i}", "now_ns", now_ns, "acked",
-                             load.commits, "rate", writer != NULL ? 10.0 : 0.0, "p99_us", 1000,
-                             "last_ack_ns", load.ack_ns, "timeline", (int) load.timeline, "writer",
-                             load.writer != NULL ? load.writer->name : NULL, "failed_ns", 0));
+                             load.commits, "rate", writer != NULL ? 10.0 / slowdown : 0.0, "p99_us",
+                             1000, "last_ack_ns", load.ack_ns, "timeline", (int) load.timeline,
+                             "writer", load.writer != NULL ? load.writer->name : NULL, "failed_ns",
+                             0));
     sim_after(BEAT_MS, on_beat, agent);
 }
 

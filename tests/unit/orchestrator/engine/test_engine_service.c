@@ -80,6 +80,24 @@ START_TEST(only_a_promise_prolongs_the_load)
 }
 END_TEST
 
+static void change_pace(void *unused)
+{
+    (void) unused;
+    sim.slowed = !sim.slowed;
+}
+
+/* The evaluation compares with all the time before the fault, and so must the wait. */
+START_TEST(a_slow_start_does_not_end_the_wait_early)
+{
+    sim_prepare(SERVICE, "method: [{ pause: 20s }, " FREEZE_STANDBY("for: 1s") "]\n");
+    sim.slowed = true;
+    SIM_RULE(.method = "load.start", .then = change_pace, .after_ms = 2000);
+    SIM_RULE(.method = "fault.inject", .then = change_pace, .after_ms = 100);
+    SIM_RULE(.method = "fault.undo", .then = change_pace, .after_ms = 14000);
+    ASSERT_RUN(EXIT_PASS, "80% of the commit rate returned after");
+}
+END_TEST
+
 START_TEST(the_stated_load_must_return_too)
 {
     sim_prepare(SERVICE WITH_LOAD, SHORT_FAULT);
@@ -118,5 +136,5 @@ END_TEST
 
 TEST_MAIN("service", 60, NULL, sim_remove, the_undo_does_not_save_the_promise,
           a_tight_policy_matters_only_if_commits_stop, a_stress_ends_when_commits_flow,
-          only_a_promise_prolongs_the_load, the_stated_load_must_return_too,
-          only_a_promised_login_rate_can_fail)
+          only_a_promise_prolongs_the_load, a_slow_start_does_not_end_the_wait_early,
+          the_stated_load_must_return_too, only_a_promised_login_rate_can_fail)
