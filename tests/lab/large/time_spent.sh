@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: MIT
 # tier: soak
 # takes: 330 s
+# alone: its runs must reach a stated WAL rate
 # limit: 1800 s
 # The phases of a restart, a failover and a failover with a replay backlog.
 # They are measured with the built-in failover, and under Patroni.
