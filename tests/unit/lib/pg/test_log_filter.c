@@ -89,6 +89,18 @@ START_TEST(examples)
         {"ERROR:  could not read block 0 in file \"base/1/2\": Input/output error\n", NULL},
         {"FATAL:  could not receive data: ERROR:  requested WAL segment 1 has been removed\n",
          NULL},
+        {"FATAL:  could not start WAL streaming: ERROR:  can no longer access replication slot "
+         "\"n3\"\n",
+         NULL},
+        {"DETAIL:  This replication slot has been invalidated due to \"wal_removed\".\n", NULL},
+        {"ERROR:  can no longer get changes from replication slot \"s\"\n", NULL},
+        {"ERROR:  cannot read from logical replication slot \"s\"\n", NULL},
+        {"DETAIL:  This slot has been invalidated because it was conflicting with recovery.\n",
+         NULL},
+        {"DETAIL:  This slot has never previously reserved WAL, or has been invalidated.\n", NULL},
+        {"LOG:  could not synchronize replication slot \"s\"\n", NULL},
+        {"ERROR:  exiting from slot synchronization because same name slot \"s\" already exists\n",
+         NULL},
         {"LOG:  new timeline 2 forked off current database system timeline 1\n", NULL},
         {"upload failed: a to b\nLOG:  archive command failed with exit code 1\n", NULL},
         {"Traceback (most recent call last):\n  File \"ha.py\", line 1\nOperationalError: FATAL:  "
