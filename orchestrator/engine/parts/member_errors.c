@@ -16,6 +16,7 @@ struct missing_member {
     const char *repair;  /* that its state calls for, whatever its logs say; or NULL */
     const char *rebuild; /* how to rebuild it */
     bool erased;
+    bool restoring; /* its restore_command is running */
 };
 
 struct member_errors_run {
@@ -73,7 +74,8 @@ void member_errors_note(struct engine *engine, const struct ha_state *state,
         if (member != NULL && cluster_connected(engine->cluster, node->name))
             LIST_ADD(engine->arena, self->missing, .node = node->name,
                      .repair = repair_by_state(member),
-                     .rebuild = rebuild_text(engine, state, node), .erased = member->erased);
+                     .rebuild = rebuild_text(engine, state, node), .erased = member->erased,
+                     .restoring = member->server.restoring_ms.known);
     }
 }
 
@@ -120,11 +122,13 @@ static void journal_repair(struct engine *engine, const struct missing_member *m
     }
     struct log_cause cause = cause_on(engine, member->node);
     bool of_data = member->erased || log_cause_is_of_data(&cause);
+    const char *repair = member->restoring && cause.sign == NULL
+                             ? "let it catch up from the archive, or speed up its restore_command"
+                             : log_cause_repair(&cause);
 
     JOURNAL(engine->journal, member_error, .node = member->node, .file = cause.file,
             .text = cause.file != NULL ? cause.text : NULL,
-            .repair = arena_printf(engine->arena, "%s%s", log_cause_repair(&cause),
-                                   of_data ? member->rebuild : ""));
+            .repair = arena_printf(engine->arena, "%s%s", repair, of_data ? member->rebuild : ""));
 }
 
 /* After the logs were fetched. */
