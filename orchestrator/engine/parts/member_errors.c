@@ -16,7 +16,7 @@ struct missing_member {
     const char *repair;  /* that its state calls for, whatever its logs say; or NULL */
     const char *rebuild; /* how to rebuild it */
     bool erased;
-    bool restoring; /* its restore_command is running */
+    bool catching_up;
 };
 
 struct member_errors_run {
@@ -59,6 +59,13 @@ static const char *repair_by_state(const struct ha_member *member)
     return member->server.replay_paused ? "resume its replay" : NULL;
 }
 
+/* A standby starts its WAL receiver only when it has replayed pg_wal and the archive. */
+static bool is_catching_up(const struct ha_member *member)
+{
+    return member->running && !member->primary && member->server.receiver == NULL &&
+           !member->answer.awaits_wal;
+}
+
 void member_errors_note(struct engine *engine, const struct ha_state *state,
                         const struct event_recovery_timeout *timeout)
 {
@@ -75,7 +82,7 @@ void member_errors_note(struct engine *engine, const struct ha_state *state,
             LIST_ADD(engine->arena, self->missing, .node = node->name,
                      .repair = repair_by_state(member),
                      .rebuild = rebuild_text(engine, state, node), .erased = member->erased,
-                     .restoring = member->server.restoring_ms.known);
+                     .catching_up = is_catching_up(member));
     }
 }
 
@@ -122,7 +129,7 @@ static void journal_repair(struct engine *engine, const struct missing_member *m
     }
     struct log_cause cause = cause_on(engine, member->node);
     bool of_data = member->erased || log_cause_is_of_data(&cause);
-    const char *repair = member->restoring && cause.sign == NULL
+    const char *repair = member->catching_up && cause.sign == NULL
                              ? "let it catch up from the archive, or speed up its restore_command"
                              : log_cause_repair(&cause);
 

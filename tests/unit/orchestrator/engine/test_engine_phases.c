@@ -495,13 +495,14 @@ static void expect_repair(const char *log, const char *state, const char *event)
 
 START_TEST(a_member_with_sound_data_is_not_to_be_rebuilt)
 {
-    expect_repair("", "{'receiver':null}", "{'repair':'start or restart its services'}");
+    expect_repair("", "{'receiver':null, 'awaits_wal':true}",
+                  "{'repair':'start or restart its services'}");
     expect_repair("FATAL:  could not connect to the primary server\n", "{'receiver':null}",
                   "{'repair':'correct that'}");
-    expect_repair("", "{'receiver':null, 'restoring_ms':900}",
+    expect_repair("", "{'receiver':null, 'awaits_wal':false}",
                   "{'repair':'let it catch up from the archive, or speed up its restore_command'}");
     expect_repair("FATAL:  could not connect to the primary server\n",
-                  "{'receiver':null, 'restoring_ms':900}", "{'repair':'correct that'}");
+                  "{'receiver':null, 'awaits_wal':false}", "{'repair':'correct that'}");
     expect_repair("", "{'replay_paused':true}", "{'repair':'resume its replay'}");
     expect_repair("PANIC:  earlier\n",
                   "{'accepting':false, 'error':'FATAL:  the database system is shutting down'}",
