@@ -137,7 +137,10 @@ START_TEST(a_quota_that_is_used_up_is_counted)
     while (cpu.throttled < 3 && !deadline_passed(deadline_ns))
         ck_assert_int_eq(cgroup_cpu(group, &cpu, NULL), STATUS_OK);
     ck_assert_int_ge(cpu.throttled, 3);
-    ck_assert_int_ge(cpu.periods, cpu.throttled);
+    /* The kernel prints the periods first and without a lock, so they need a later reading. */
+    int64_t throttled = cpu.throttled;
+    ck_assert_int_eq(cgroup_cpu(group, &cpu, NULL), STATUS_OK);
+    ck_assert_int_ge(cpu.periods, throttled);
     ck_assert_int_gt(cpu.throttled_us, 0);
     process_kill(&child);
 }
