@@ -9,7 +9,8 @@
 
 struct survey {
     struct arena *arena; /* owns this, freed after the call */
-    const struct cluster *cluster;
+    struct cluster *cluster;
+    int64_t timeout_ms;
     struct ha_state state;
     size_t open;
     survey_done *done;
@@ -19,6 +20,7 @@ struct survey {
 struct question {
     struct survey *survey;
     struct ha_member *member;
+    bool has_params;
 };
 
 static void conclude(struct survey *survey)
@@ -45,6 +47,12 @@ static void on_state(void *argument, enum status status, const json_t *result,
     struct ha_member *member = question->member;
     struct error invalid = {0};
 
+    if (status == STATUS_INVALID && question->has_params) { /* an older agent takes none */
+        question->has_params = false;
+        cluster_post(survey->cluster, member->node->name, "postgres.state", NULL,
+                     survey->timeout_ms, on_state, question);
+        return;
+    }
     member->late = status == STATUS_TIMEOUT;
     if (status != STATUS_OK)
         member->problem = arena_strdup(survey->arena, error->message);
@@ -54,22 +62,26 @@ static void on_state(void *argument, enum status status, const json_t *result,
         conclude(survey);
 }
 
-void survey_start(struct cluster *cluster, const struct topology *topology, int64_t timeout_ms,
-                  survey_done *done, void *argument)
+void survey_start(const struct ha *ha, int64_t timeout_ms, survey_done *done, void *argument)
 {
     struct arena *arena = arena_new();
     struct survey *survey = arena_alloc(arena, sizeof *survey);
 
-    *survey =
-        (struct survey){.arena = arena, .cluster = cluster, .done = done, .argument = argument};
-    survey->state = ha_list_members(topology, arena);
+    *survey = (struct survey){.arena = arena,
+                              .cluster = ha->cluster,
+                              .timeout_ms = timeout_ms + ha->slow_poll_ms,
+                              .done = done,
+                              .argument = argument};
+    survey->state = ha_list_members(ha->topology, arena);
     survey->open = survey->state.count;
     for (size_t i = 0; i < survey->state.count; i++) {
         struct question *question = arena_alloc(arena, sizeof *question);
+        json_t *params = ha_state_params(ha->slow_poll_ms);
 
-        *question = (struct question){.survey = survey, .member = &survey->state.members[i]};
-        cluster_post(cluster, question->member->node->name, "postgres.state", NULL, timeout_ms,
-                     on_state, question);
+        *question = (struct question){
+            .survey = survey, .member = &survey->state.members[i], .has_params = params != NULL};
+        cluster_post(ha->cluster, question->member->node->name, "postgres.state", params,
+                     survey->timeout_ms, on_state, question);
     }
 }
 

@@ -12,9 +12,11 @@
 /* `state` is valid for the time of the call. */
 typedef void survey_done(void *argument, const struct ha_state *state);
 
-/* Calls `done` once, from the loop, when every node has answered or its deadline has passed. */
-void survey_start(struct cluster *cluster, const struct topology *topology, int64_t timeout_ms,
-                  survey_done *done, void *argument);
+/*
+ * Calls `done` once, from the loop, when every node has answered or its deadline has passed. A
+ * cluster that was measured as slow gets as much more time as it does from ha_ask().
+ */
+void survey_start(const struct ha *ha, int64_t timeout_ms, survey_done *done, void *argument);
 /*
  * Bytes of WAL that a standby has not received, by the primary's position; -1: not known, which it
  * is never across timelines.

@@ -180,11 +180,9 @@ static int64_t patience_ms(const struct ha *ha)
 }
 
 /* The agent waits for its server for half of timeout_ms. */
-static json_t *state_params(const struct ha *ha)
+json_t *ha_state_params(int64_t wait_ms)
 {
-    return patience_ms(ha) == 0
-               ? NULL
-               : JSON_OF(postgres_state_request, .timeout_ms = KNOWN(2 * patience_ms(ha)));
+    return wait_ms == 0 ? NULL : JSON_OF(postgres_state_request, .timeout_ms = KNOWN(2 * wait_ms));
 }
 
 /* A connection that is known to be lost is not waited for. */
@@ -203,7 +201,7 @@ static enum status ask_all(struct ha *ha, struct arena *arena, struct ha_state *
             continue;
         requests[count] = (struct cluster_request){.node = member->node->name,
                                                    .method = "postgres.state",
-                                                   .params = state_params(ha),
+                                                   .params = ha_state_params(patience_ms(ha)),
                                                    .timeout_ms = ASK_TIMEOUT_MS + patience_ms(ha)};
         asked[count++] = member;
     }

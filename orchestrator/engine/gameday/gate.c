@@ -301,5 +301,5 @@ void gate_poll(struct gate *gate)
             (gate->state == GATE_ASKING ? SURVEY_EVERY_MS : SURVEY_SOON_MS))
         return;
     gate->surveying = true;
-    survey_start(gate->engine->cluster, gate->engine->topology, SURVEY_MS, on_survey, gate);
+    survey_start(&gate->engine->ha, SURVEY_MS, on_survey, gate);
 }

@@ -46,7 +46,7 @@ static void survey(struct engine *engine)
         return;
     self->surveying = true;
     self->faults_before_survey = method_faults_injected(engine);
-    survey_start(engine->cluster, engine->topology, SURVEY_MS, on_survey, engine);
+    survey_start(&engine->ha, SURVEY_MS, on_survey, engine);
 }
 
 struct standby_lags members_standby_lags(const struct engine *engine)

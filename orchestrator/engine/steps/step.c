@@ -403,7 +403,7 @@ bool step_may_wait(const struct ha_state *state, int64_t waited_ms)
 void step_survey(struct step_run *run)
 {
     run->surveyed_ns = clock_boot_ns();
-    survey_start(run->engine->cluster, run->engine->topology, SURVEY_MS, step_surveyed, run);
+    survey_start(&run->engine->ha, SURVEY_MS, step_surveyed, run);
 }
 
 static void survey_anew(void *argument)
@@ -442,7 +442,7 @@ static bool survey_again(struct step_run *run, const struct ha_state *state)
     bool just_booted = run->booted_ns != 0 && waited_ms < TARGET_MS;
 
     if (waited_ms < TARGET_MS && has_late_member(state)) {
-        survey_start(engine->cluster, engine->topology, SURVEY_AGAIN_MS, step_surveyed, run);
+        survey_start(&engine->ha, SURVEY_AGAIN_MS, step_surveyed, run);
         return true;
     }
     if (!awaits_boot(run, NULL) && !just_booted && !step_may_wait(state, waited_ms))

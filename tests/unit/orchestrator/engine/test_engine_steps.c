@@ -446,6 +446,22 @@ START_TEST(a_fault_that_builds_up_is_observed_before_the_next_one)
 }
 END_TEST
 
+START_TEST(a_step_finds_a_primary_that_was_measured_as_slow)
+{
+    for (int old_agent = 0; old_agent < 2; old_agent++) {
+        prepare("method: [{ fault: cpu.burn, target: { role: primary }, for: 5s }]\n");
+        SIM_RULE(.method = "load.measure", .reply = "{'login_ms':800}");
+        SIM_RULE(.method = "postgres.state", .phase = "method", .node = "n1", .delay_ms = 4500);
+        if (old_agent)
+            SIM_RULE(.method = "postgres.state", .params = "{'timeout_ms':8000}",
+                     .status = STATUS_INVALID);
+        ASSERT_PASSES();
+        ASSERT_SENT(1, "fault.inject", NULL);
+        ASSERT_EVENTS(0, "member", "{'role':'unknown'}");
+    }
+}
+END_TEST
+
 START_TEST(a_condition_that_is_never_met_is_no_pass)
 {
     prepare("method: [{ pause: 5s, wait-for: { probe: replication.streaming, at-most: 1 } }]\n");
@@ -471,4 +487,5 @@ TEST_MAIN("steps", 60, NULL, sim_remove, a_fault_is_held_until_another_node_take
           a_pause_until_healthy_powers_a_fenced_node_on,
           a_workload_that_cannot_be_stopped_fails_no_check,
           a_fault_that_builds_up_is_observed_before_the_next_one,
+          a_step_finds_a_primary_that_was_measured_as_slow,
           a_condition_that_is_never_met_is_no_pass)
