@@ -43,7 +43,8 @@ checks:
 END
 
 run_as() {
-    expect 0 "$ordeal" run "$work/ramp.yaml" -t "$labs/$lab/topology.yaml" -o "$work/$1"
+    expect 0 env LD_LIBRARY_PATH="$resident" "$resident/ordeal" run "$work/ramp.yaml" \
+        -t "$labs/$lab/topology.yaml" -o "$work/$1"
     unwrapped "$work/out" | sed -n "s/^  result  */summary: $1: /p"
 }
 
@@ -66,7 +67,10 @@ lab_up -t "$work/lab.yaml"
 ( # with a trap of its own: other tests follow in this machine
     sysctl vm.{nr_hugepages,overcommit_memory,overcommit_ratio,admin_reserve_kbytes} >"$work/sysctl.conf"
     swap=$(swapon --show=NAME --noheadings)
-    trap 'sysctl -qp "$work/sysctl.conf"; xargs -r swapon <<<"$swap"' EXIT
+    resident=$(mktemp -dp /run)
+    trap 'sysctl -qp "$work/sysctl.conf"; xargs -r swapon <<<"$swap"; rm -r "$resident"' EXIT
+    # The orchestrator belongs on another host. On a tmpfs, this kernel cannot evict its code while it renews leases.
+    { echo "$ordeal" && ldd "$ordeal" | grep -o '/[^ ]*'; } | xargs cp -t "$resident"
     leave_mib 550
 
     sysctl -q vm.overcommit_memory=0
