@@ -134,15 +134,16 @@ static void on_hold_over(void *argument)
         end_hold(injection);
 }
 
-/* So long before the end: early enough for a busy node, but not before the effect is complete. */
+/* So long before the end: early enough for a slow node, but not before the effect is complete. */
 static int64_t lead_ms(const struct injection *injection)
 {
+    int64_t most_ms = LEAD_MOST_MS + injection->run->engine->ha.slow_poll_ms;
     int64_t room_ms = injection->hold_ms / 4;
 
     if (fault_builds_up(injection->fault))
         room_ms = injection->hold_ms - fault_settle_ms(injection->fault, injection->params);
-    if (room_ms > LEAD_MOST_MS)
-        return LEAD_MOST_MS;
+    if (room_ms > most_ms)
+        return most_ms;
     if (room_ms > LEAD_MS)
         return room_ms;
     return injection->hold_ms < 2 * LEAD_MS ? injection->hold_ms / 2 : LEAD_MS;

@@ -462,6 +462,22 @@ START_TEST(a_step_finds_a_primary_that_was_measured_as_slow)
 }
 END_TEST
 
+START_TEST(a_cluster_that_was_measured_as_slow_is_observed_earlier)
+{
+    for (int slow = 0; slow < 2; slow++) {
+        prepare("method: [{ fault: cpu.burn, target: { role: primary }, for: 20s }]\n");
+        if (slow)
+            SIM_RULE(.method = "load.measure", .reply = "{'login_ms':400}");
+        SIM_RULE(.method = "fault.observe", .delay_ms = 4000);
+        if (slow)
+            ASSERT_PASSES();
+        else
+            ASSERT_RUN(EXIT_INCONCLUSIVE, "could not observe the effect");
+        ck_assert_int_le(ms_between("fault.injected", "fault.undo"), 21100);
+    }
+}
+END_TEST
+
 START_TEST(a_condition_that_is_never_met_is_no_pass)
 {
     prepare("method: [{ pause: 5s, wait-for: { probe: replication.streaming, at-most: 1 } }]\n");
@@ -488,4 +504,5 @@ TEST_MAIN("steps", 60, NULL, sim_remove, a_fault_is_held_until_another_node_take
           a_workload_that_cannot_be_stopped_fails_no_check,
           a_fault_that_builds_up_is_observed_before_the_next_one,
           a_step_finds_a_primary_that_was_measured_as_slow,
+          a_cluster_that_was_measured_as_slow_is_observed_earlier,
           a_condition_that_is_never_met_is_no_pass)
