@@ -370,8 +370,7 @@ static void conclude(struct single_writer *all)
  */
 static int64_t resolution_ns(const struct single_writer *all)
 {
-    const struct event_load_start *start = RECORD_LAST(all->record, load_start);
-    int64_t interval_ns = start == NULL ? 0 : start->probes.direct_interval_ms * NS_PER_MS;
+    int64_t interval_ns = direct_probes_interval(all->writers->directs);
     int64_t longest_ns = 2 * MAX(all->writers->spacing_ns, interval_ns);
 
     if (all->longest_pause_ns > longest_ns)

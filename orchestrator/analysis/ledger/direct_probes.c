@@ -131,6 +131,13 @@ int64_t direct_probes_spacing(const struct direct_probes *probes)
     return series_select_quantile(&spacings, 50);
 }
 
+int64_t direct_probes_interval(const struct direct_probes *probes)
+{
+    const struct event_load_start *start = RECORD_LAST(probes->record, load_start);
+
+    return start == NULL ? 0 : start->probes.direct_interval_ms * NS_PER_MS;
+}
+
 /* --- gaps ------------------------------------------------------------------------------------- */
 
 static void add_gap(struct probe_gaps *gaps, struct period gap, struct period span,
@@ -155,6 +162,8 @@ struct probe_gaps direct_probes_pauses(const struct direct_probes *probes, uint1
         add_gap(&pauses, (struct period){covered_ns, until_ns}, span, limit_ns);
         covered_ns = MAX(covered_ns, attempt->done_ns);
     }
+    /* The load ends between two probes, so the last pause begins when the next one was due. */
+    limit_ns += direct_probes_interval(probes);
     add_gap(&pauses, (struct period){covered_ns, span.until_ns}, span, limit_ns);
     return pauses;
 }

@@ -18,6 +18,8 @@ void direct_probes_add(struct direct_probes *probes, const struct walk *walk);
 void direct_probes_sort(struct direct_probes *probes);
 /* Median time between the begins of attempts on one node; 0 without attempts. */
 int64_t direct_probes_spacing(const struct direct_probes *probes);
+/* The spacing that the run asked for. */
+int64_t direct_probes_interval(const struct direct_probes *probes);
 
 struct probe_gaps {
     struct periods periods; /* those that are longer than the limit, as far as within the span */

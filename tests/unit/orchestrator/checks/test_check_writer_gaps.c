@@ -197,6 +197,24 @@ START_TEST(rare_probes_of_a_slow_server_leave_gaps)
 }
 END_TEST
 
+static struct run_builder *last_probed_at(int64_t at_ms, int interval_ms)
+{
+    struct run_builder *run = stalled_at(0, 0);
+
+    skip(run, N3, at_ms, 2 * RUN_END_MS);
+    json_object_set_new(json_object_get(run_find(run, "load.start"), "probes"),
+                        "direct_interval_ms", json_integer(interval_ms));
+    return run;
+}
+
+START_TEST(the_load_may_end_before_the_next_probe_is_due)
+{
+    passes(last_probed_at(8300, 1800));
+    undecided(last_probed_at(8300, 100), "n3 was not probed for");
+    undecided(last_probed_at(6300, 1800), "n3 was not probed for");
+}
+END_TEST
+
 static void add_new_probe(struct run_builder *run, int64_t at_ms)
 {
     struct ledger_record record = {.kind = LEDGER_SESSION,
@@ -741,13 +759,14 @@ END_TEST
 TEST_MAIN("gaps of single-writer", 60, NULL, NULL, the_message_says_what_would_decide,
           one_possible_writer_is_no_overlap, the_probes_of_the_others_rule_them_out,
           a_writer_may_begin_and_end_between_its_probes, rare_probes_of_a_slow_server_leave_gaps,
-          the_kept_probe_watches_alone, without_a_kept_probe_every_stall_counts,
-          standbys_stay_in_recovery, recovery_needs_an_identity_and_rejections,
-          a_rejection_counts_from_when_it_was_sent, a_read_only_primary_is_not_in_recovery,
-          a_promotion_after_the_gap, processes_that_cannot_write, processes_that_may_write,
-          orphans_are_what_their_server_was, missing_samples_prove_nothing,
-          a_new_server_is_found_late, the_time_of_a_sample_is_uncertain, a_node_that_is_off,
-          a_node_that_answers_is_not_off, a_frozen_server, a_node_that_is_fenced,
-          a_node_may_be_switched_on_again, a_primary_without_its_standbys,
-          views_with_a_gap_or_without_sessions, promoted_and_killed, promoted_and_rewound,
-          thawed_without_its_quorum_rule_and_killed, a_rebooted_standby_has_not_left_recovery)
+          the_load_may_end_before_the_next_probe_is_due, the_kept_probe_watches_alone,
+          without_a_kept_probe_every_stall_counts, standbys_stay_in_recovery,
+          recovery_needs_an_identity_and_rejections, a_rejection_counts_from_when_it_was_sent,
+          a_read_only_primary_is_not_in_recovery, a_promotion_after_the_gap,
+          processes_that_cannot_write, processes_that_may_write, orphans_are_what_their_server_was,
+          missing_samples_prove_nothing, a_new_server_is_found_late,
+          the_time_of_a_sample_is_uncertain, a_node_that_is_off, a_node_that_answers_is_not_off,
+          a_frozen_server, a_node_that_is_fenced, a_node_may_be_switched_on_again,
+          a_primary_without_its_standbys, views_with_a_gap_or_without_sessions, promoted_and_killed,
+          promoted_and_rewound, thawed_without_its_quorum_rule_and_killed,
+          a_rebooted_standby_has_not_left_recovery)
