@@ -54,7 +54,8 @@ swapping_and_postmaster_oom() {
     certify_memory 0 'memory-to-swap, primary-oom'
     says 'memory-to-swap +pass'
     says 'primary-oom +pass'
-    says 'has limited the cgroup'
+    grep -q 'has limited the cgroup' "$certificate/runs/01-memory-to-swap/report.html" ||
+        fail "the report does not name the limit"
     limit_is memory.max max || fail "the limit has stayed"
 }
 
