@@ -54,24 +54,31 @@ static bool has(const struct sample_class *class)
     return class != NULL && class->processes > 0;
 }
 
+enum server_state { MAY_WRITE, IN_RECOVERY, NOT_RUNNING };
+
 /*
  * Only a primary has a WAL writer. A child without a title may be a backend. A postmaster without a
- * background writer is starting or stopping. Backends can commit without their postmaster, unless
- * they could not before it died.
+ * background writer is starting or stopping, and a standby that stops stays in recovery. Backends
+ * can commit without their postmaster, unless they could not before it died.
  */
-static bool may_write(const struct kernel_sample *sample, bool could_write)
+static enum server_state state_of(const struct kernel_sample *sample, enum server_state before)
 {
     const struct sample_classes *pg = sample->pg;
 
     if (pg == NULL || sample->incomplete.known)
-        return true;
+        return MAY_WRITE;
     if (has(pg->startup) && !has(pg->walwriter))
-        return false;
+        return IN_RECOVERY;
     bool has_backends = has(pg->backend) || has(pg->other);
-    if (has(pg->postmaster))
-        return has_backends || has(pg->walwriter) || has(pg->bgwriter);
-    return !sample->searched_us.known || sample->searched_us.value > SEARCHED_MS * 1000 ||
-           (has_backends && could_write);
+    if (!has(pg->postmaster)) {
+        bool unsure = !sample->searched_us.known || sample->searched_us.value > SEARCHED_MS * 1000;
+        return unsure || (has_backends && before == MAY_WRITE) ? MAY_WRITE : NOT_RUNNING;
+    }
+    if (has(pg->walwriter) || has(pg->bgwriter))
+        return MAY_WRITE;
+    if (before == IN_RECOVERY)
+        return IN_RECOVERY;
+    return has_backends ? MAY_WRITE : NOT_RUNNING;
 }
 
 /* A sampler that cannot see the server's processes reports none. */
@@ -90,18 +97,19 @@ static bool sees_server(struct record_stream *stream)
 static void read_processes(const struct record *record, struct sample_cursor at,
                            struct periods *periods)
 {
-    bool could_write = true;
+    enum server_state state = MAY_WRITE;
     int64_t from_ns = 0;
 
     while (samples_next(&at)) {
         struct reading reading =
             reading_of(record, at.stream, at.kernel->t, at.kernel->took_us.value);
 
-        could_write = could_write || !reading.follows;
-        if (could_write)
+        if (!reading.follows)
+            state = MAY_WRITE;
+        if (state == MAY_WRITE)
             from_ns = reading.when.until_ns;
-        could_write = may_write(at.kernel, could_write);
-        if (!could_write)
+        state = state_of(at.kernel, state);
+        if (state != MAY_WRITE)
             periods_add(periods, from_ns,
                         reading.when.from_ns - at.kernel->searched_us.value * 1000);
     }

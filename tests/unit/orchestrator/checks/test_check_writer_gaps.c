@@ -385,8 +385,6 @@ START_TEST(processes_that_may_write)
 {
     static const char *const members[] = {
         PRIMARY,
-        "\"pg\":{\"postmaster\":[1],\"backend\":[1]}",
-        "\"pg\":{\"postmaster\":[1],\"other\":[1]}",
         "\"pg\":{" UP "}",
         "\"pg\":{\"postmaster\":[1],\"walwriter\":[1]}",
         "\"pg\":{" UP ",\"walwriter\":[1],\"startup\":[1]}",
@@ -415,6 +413,27 @@ START_TEST(orphans_are_what_their_server_was)
     run = stalled();
     PROCESSES(run, "n3", {8000, PRIMARY}, {12000, NO_SERVER});
     passes(run);
+}
+END_TEST
+
+/* A standby's startup process and background writer can exit before its backends do. */
+START_TEST(a_standby_stays_in_recovery_while_it_stops)
+{
+    static const char *const stopping[] = {
+        "\"pg\":{\"postmaster\":[1],\"checkpointer\":[1],\"backend\":[2]}",
+        "\"pg\":{\"postmaster\":[1],\"other\":[1]}",
+    };
+    static const char *const not_a_standby[] = {PRIMARY, NO_SERVER, NULL};
+
+    for (size_t i = 0; i < sizeof stopping / sizeof stopping[0]; i++) {
+        passes(n3_shows(8700, 9000, stopping[i]));
+        for (size_t j = 0; j < sizeof not_a_standby / sizeof not_a_standby[0]; j++) {
+            struct run_builder *run = stalled();
+
+            PROCESSES(run, "n3", {7000, STANDBY}, {8000, not_a_standby[j]}, {12000, stopping[i]});
+            n3_could_write(run);
+        }
+    }
 }
 END_TEST
 
@@ -764,9 +783,9 @@ TEST_MAIN("gaps of single-writer", 60, NULL, NULL, the_message_says_what_would_d
           recovery_needs_an_identity_and_rejections, a_rejection_counts_from_when_it_was_sent,
           a_read_only_primary_is_not_in_recovery, a_promotion_after_the_gap,
           processes_that_cannot_write, processes_that_may_write, orphans_are_what_their_server_was,
-          missing_samples_prove_nothing, a_new_server_is_found_late,
-          the_time_of_a_sample_is_uncertain, a_node_that_is_off, a_node_that_answers_is_not_off,
-          a_frozen_server, a_node_that_is_fenced, a_node_may_be_switched_on_again,
-          a_primary_without_its_standbys, views_with_a_gap_or_without_sessions, promoted_and_killed,
-          promoted_and_rewound, thawed_without_its_quorum_rule_and_killed,
-          a_rebooted_standby_has_not_left_recovery)
+          a_standby_stays_in_recovery_while_it_stops, missing_samples_prove_nothing,
+          a_new_server_is_found_late, the_time_of_a_sample_is_uncertain, a_node_that_is_off,
+          a_node_that_answers_is_not_off, a_frozen_server, a_node_that_is_fenced,
+          a_node_may_be_switched_on_again, a_primary_without_its_standbys,
+          views_with_a_gap_or_without_sessions, promoted_and_killed, promoted_and_rewound,
+          thawed_without_its_quorum_rule_and_killed, a_rebooted_standby_has_not_left_recovery)
