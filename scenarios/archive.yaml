@@ -11,3 +11,5 @@ scenarios:
   - archive-hang
   - backup-killed
   - disaster
+# Only the built-in failover restores a cluster. Under Patroni, this is listed as not tested.
+where-possible: [disaster]

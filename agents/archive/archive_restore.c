@@ -525,6 +525,22 @@ static enum status check_relation_files(const struct restore *restore, struct er
     return STATUS_OK;
 }
 
+/* Before an erase, a damaged page or an unreadable file fails the restore, too. */
+static enum status require_sound_pages(const struct restore *restore, struct error *err)
+{
+    const struct method_call call = {.session = restore->session,
+                                     .deadline_ns = restore->deadline_ns};
+    OWNED_JSON json_t *json = NULL;
+
+    TRY(postgres_pages(&call, &json, err));
+    const struct postgres_pages_reply *pages = REPLY_OF(restore->arena, postgres_pages, json);
+    if (pages->problems.count > 0)
+        return error_set(err, STATUS_FAILED, "backup %s is damaged: %s", restore->files->name,
+                         pages->problems.items[0]);
+    json_object_set_new(restore->reply, "blocks", json_integer(pages->blocks));
+    return STATUS_OK;
+}
+
 static enum status use_server(const struct restore *restore, struct process *server,
                               struct error *err)
 {
@@ -536,6 +552,8 @@ static enum status use_server(const struct restore *restore, struct process *ser
     TRY(check_relation_files(restore, err));
     TRY(read_content(restore, err));
     quote_archiver(restore->session, restore->reply);
+    if (restore->view != NULL)
+        return require_sound_pages(restore, err);
     return restore->request->examine ? check_running(restore, err) : STATUS_OK;
 }
 

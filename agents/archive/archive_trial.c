@@ -131,6 +131,7 @@ enum status archive_trial(const struct method_call *call, json_t **ret_result, s
     const struct archive_restore_reply *reply = REPLY_OF(arena, archive_restore, restored);
     *ret_result =
         JSON_OF(archive_trial_reply, .history = {reply->history.count, reply->history.items},
-                .unchecked = reply->unchecked, .archiver_error = reply->archiver_error);
+                .unchecked = reply->unchecked, .archiver_error = reply->archiver_error,
+                .blocks = values_int(reply->source, "blocks"));
     return STATUS_OK;
 }

@@ -10,6 +10,7 @@
 #include "agents/fingerprint/fingerprint.h"
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/owned.h"
+#include "lib/protocol/kept_copy.h"
 
 /* What an agent has in its state folder while it lives; spools are evidence, no residue. */
 static const char *const furniture[] = {"journal", "guardian.sock", "policy.yaml", "halt",
@@ -67,8 +68,11 @@ static void add_folder(struct arena *arena, const struct session *session, const
         if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || !counts(session, name) ||
             fstatat(dirfd(folder), name, &info, AT_SYMLINK_NOFOLLOW) != 0)
             continue;
-        json_object_set_new(files, arena_printf(arena, "%s/%s", path, name),
-                            json_pack("{s:s}", "kind", S_ISDIR(info.st_mode) ? "folder" : "file"));
+        const char *whole = arena_printf(arena, "%s/%s", path, name);
+        if (!kept_copy_is_at(whole)) /* it is meant to stay */
+            json_object_set_new(
+                files, whole,
+                json_pack("{s:s}", "kind", S_ISDIR(info.st_mode) ? "folder" : "file"));
     }
 }
 

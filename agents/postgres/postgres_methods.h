@@ -25,6 +25,12 @@ POSTGRES_METHOD(postgres_rewind);
 POSTGRES_METHOD(postgres_rebuild);
 POSTGRES_METHOD(postgres_restore);
 POSTGRES_METHOD(postgres_keep);
+POSTGRES_METHOD(postgres_set_aside);
+POSTGRES_METHOD(postgres_discard_copy);
+/* Replaces the data of the stopped server with the copy that was set aside. Needs the files' lock.
+ */
+MUST_CHECK enum status postgres_bring_back(const struct method_call *call, uint32_t *ret_timeline,
+                                           struct error *err);
 POSTGRES_METHOD(postgres_promote_kept);
 POSTGRES_METHOD(postgres_slots);
 POSTGRES_METHOD(postgres_preflight);

@@ -353,6 +353,18 @@ static void describe_disk(const struct session *session, json_t *state, int64_t 
     set(state, "history", postgres_history(session, control.timeline));
 }
 
+static void describe_kept(const struct session *session, json_t *state)
+{
+    const struct opt_int timeline = postgres_kept_timeline(session);
+    json_t *copy = postgres_kept_copy(session);
+
+    set(state, "kept_timeline", json_integer(timeline.value));
+    if (timeline.known && timeline.value == 0)
+        set(state, "unconfirmed", json_true());
+    if (copy != NULL)
+        set(state, "kept_copy", copy);
+}
+
 /* Every member, so that a reader finds them all whatever is known. */
 static json_t *blank_state(void)
 {
@@ -382,7 +394,7 @@ enum status postgres_describe(const struct session *session, int64_t ask_ms, int
     TRY(describe_processes(session, state, &may_answer, err));
     bool exists = file_exists(session, "PG_VERSION") && !postgres_half_restored(session);
     set(state, "data_exists", json_boolean(exists));
-    set(state, "kept_timeline", json_integer(postgres_kept_timeline(session)));
+    describe_kept(session, state);
     set(state, "room_bytes", room(session));
     if (exists)
         set(state, "incarnation", postgres_incarnation(session));

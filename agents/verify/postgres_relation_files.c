@@ -138,6 +138,18 @@ static enum status check_database(struct relation_check *check, const char *name
     return STATUS_OK;
 }
 
+/* Those that sessions and base backups have met. */
+static enum status count_checksum_failures(struct relation_check *check, struct error *err)
+{
+    char count[32];
+
+    TRY(pg_query_text(check->control,
+                      "SELECT coalesce(sum(checksum_failures), 0) FROM pg_stat_database",
+                      check->call->deadline_ns, count, sizeof count, err));
+    check->reply.checksum_failures = (struct opt_int) KNOWN(strtoll(count, NULL, 10));
+    return STATUS_OK;
+}
+
 enum status postgres_relation_files(const struct method_call *call, json_t **ret_result,
                                     struct error *err)
 {
@@ -163,6 +175,7 @@ enum status postgres_relation_files(const struct method_call *call, json_t **ret
             add_unchecked(&check, name, "it allows no connections");
         work_reached(i + 1);
     }
+    TRY(count_checksum_failures(&check, err));
     *ret_result = JSON_FROM(postgres_relation_files_reply, &check.reply);
     return STATUS_OK;
 }

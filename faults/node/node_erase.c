@@ -29,6 +29,7 @@
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
 #include "lib/os/process.h"
+#include "lib/protocol/kept_copy.h"
 
 enum { MODE_BITS = 07777, HEAD_BYTES = 4096 };
 
@@ -97,29 +98,42 @@ static enum status check_boot(const struct undo_record *record, const char *uuid
                                 "Add nofail, as for any disk that may be missing.", err);
 }
 
-/* Of pgBackRest or WAL-G. Other hosts may reach it through SSH or NFS, so no setting shows it. */
-static enum status check_no_archive(struct arena *arena, const struct disk_mount *mount,
-                                    struct error *err)
+static enum status refuse_contents(const struct disk_mount *mount, const char *what,
+                                   const char *path, const char *remedy, struct error *err)
+{
+    error_set(err, STATUS_UNSUPPORTED, "volume %s holds %s: %s", mount->volume, what, path);
+    error_hint(err, "%s", remedy);
+    return STATUS_UNSUPPORTED;
+}
+
+/*
+ * An archive of pgBackRest or WAL-G: other hosts may reach it through SSH or NFS, so no setting
+ * shows it. With `spare_copy`, also the copy that an earlier run has kept.
+ */
+static enum status check_contents(struct arena *arena, const struct disk_mount *mount,
+                                  bool spare_copy, struct error *err)
 {
     char *const roots[] = {arena_strdup(arena, mount->path), NULL};
     FTS *tree = fts_open(roots, FTS_PHYSICAL | FTS_XDEV | FTS_NOSTAT | FTS_NOCHDIR, NULL);
-    const char *found = NULL;
+    enum status status = STATUS_OK;
 
     if (tree == NULL)
         return error_system(err, "could not read %s", mount->path);
-    for (FTSENT *entry; found == NULL && (entry = fts_read(tree)) != NULL;) {
+    for (FTSENT *entry; status == STATUS_OK && (entry = fts_read(tree)) != NULL;) {
         if (strcmp(entry->fts_name, "archive.info") == 0 || strcmp(entry->fts_name, "wal_005") == 0)
-            found = arena_strdup(arena, entry->fts_path);
+            status = refuse_contents(
+                mount, "an archive", entry->fts_path,
+                "Move the archive to a volume that the scenario does not erase.", err);
+        else if (spare_copy && kept_copy_is_at(entry->fts_path))
+            status = refuse_contents(
+                mount, "the copy that an earlier run has kept", entry->fts_path,
+                "If you no longer need it, run `ordeal recover --discard-copy`.", err);
         else if (strcmp(entry->fts_name, "base") == 0 && /* it may have millions of files */
                  access(arena_printf(arena, "%s/../PG_VERSION", entry->fts_path), F_OK) == 0)
             fts_set(tree, entry, FTS_SKIP);
     }
     fts_close(tree);
-    if (found == NULL)
-        return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED, "volume %s holds an archive: %s", mount->volume, found);
-    error_hint(err, "Move the archive to a volume that the scenario does not erase.");
-    return STATUS_UNSUPPORTED;
+    return status;
 }
 
 /* The new file system gets the owner and the permissions of the old one. */
@@ -135,13 +149,13 @@ static enum status record_owner(struct arena *arena, const char *path, struct ow
     return disk_attributes_record(arena, path, &owner->attributes, err);
 }
 
-static enum status prepare(const struct fault_context *context, const struct fault_params *params,
-                           struct undo_record *record, struct error *err)
+static enum status examine(const struct fault_context *context, const struct fault_params *params,
+                           bool spare_copy, struct undo_record *record, struct error *err)
 {
     struct disk_identity identity;
 
     TRY(disk_shutdown_prepare(context, params->volume, &record->mount, err));
-    TRY(check_no_archive(context->arena, &record->mount, err));
+    TRY(check_contents(context->arena, &record->mount, spare_copy, err));
     TRY(needs_program(maker_of(record)->argv[0], maker_of(record)->package, err));
     TRY(disk_remount_check_mark(&record->mount, err));
     TRY(disk_identify(record->mount.source, record->mount.type, &identity, err));
@@ -154,11 +168,18 @@ static enum status prepare(const struct fault_context *context, const struct fau
     return record_owner(context->arena, record->mount.path, &record->owner, err);
 }
 
+static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+                           struct undo_record *record, struct error *err)
+{
+    return examine(context, params, true, record, err);
+}
+
+/* A step that keeps a newer copy discards the earlier one between this question and the erase. */
 static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
     TRY(needs_capability(CAP_SYS_ADMIN, "CAP_SYS_ADMIN", err));
-    return prepare(context, params, &(struct undo_record){0}, err);
+    return examine(context, params, false, &(struct undo_record){0}, err);
 }
 
 /* ---- inject and undo ---- */

@@ -2,6 +2,7 @@
 /* Rules about the HA manager, its DCS and the health of the members. */
 #include "faults/manager.h"
 #include "lib/base/owned.h"
+#include "lib/protocol/kept_copy.h"
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/promise.h"
 
@@ -186,6 +187,17 @@ static void unhealthy(const struct audit *audit)
         audit_found(audit, "%s", why.message);
 }
 
+static void kept_copy(const struct audit *audit)
+{
+    const struct ha_state *state = &audit->facts->state;
+
+    for (size_t i = 0; i < state->count; i++)
+        if (state->members[i].server.kept_copy != NULL)
+            audit_found_with(
+                audit, state->members[i].node, NULL, "%s",
+                kept_copy_text(audit->facts->arena, state->members[i].server.kept_copy));
+}
+
 static const char change_either[] =
     "Change the HA manager's settings, or the promise in the topology.";
 
@@ -264,5 +276,10 @@ const struct audit_rule manager_rules[] = {
      .why = "The effect of a fault could not be told from what was already wrong.",
      .fix = "Repair the cluster first. A run needs a healthy cluster to give a meaningful result.",
      .check = unhealthy},
+    {.id = "kept-copy",
+     .source = FACT_MEMBERS,
+     .why = "The copy takes space, and Ordeal erases its volume only if it can keep a newer one.",
+     .fix = "When you have checked your data, run `ordeal recover --discard-copy`.",
+     .check = kept_copy},
     {0},
 };

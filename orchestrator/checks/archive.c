@@ -496,6 +496,7 @@ const struct check check_archive = {
     .by_name = true,
     .limitation = "Base backups are not read. To test one, add the restore check to the scenario.",
     .example = "earlier=1",
+    .finds_damage = true,
     .needs = CHECK_NEEDS_ARCHIVE,
     .needs_agents = true,
     .evaluate = evaluate,

@@ -56,6 +56,7 @@ struct check {
     bool judges_faults;       /* counts in every run in which a fault was injected */
     bool judges_steady_state; /* counts in every run whose scenario declares one */
     bool guards_data;         /* a failure counts in every run */
+    bool finds_damage;        /* after a failure, no later run of the profile erases a volume */
     bool judges_outages;      /* a game day that waits during an outage may prolong it */
     bool of_faults;           /* it measures their effect, so it cannot pass if none came about */
     bool needs_agents;        /* not evaluated through a connection string */

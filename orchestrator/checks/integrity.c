@@ -214,6 +214,7 @@ const struct check check_integrity = {
     .negative_control = "tests/calibration/test_calibration_state.c: a block with a wrong checksum",
     .params = params,
     .guards_data = true,
+    .finds_damage = true,
     .limitation = "Lost or stale pages are not seen, nor are rows missing from both heap and "
                   "index. The durability check finds such losses, but only in Ordeal's own tables.",
     .example = "amcheck=no",

@@ -614,6 +614,7 @@ const struct check check_restore = {
     .limitation = "Only the workload's data is compared; elsewhere only missing files are seen, "
                   "and damage that recovery or the integrity checks find.",
     .example = "at=time max=10m",
+    .finds_damage = true,
     .needs = CHECK_NEEDS_ARCHIVE,
     .needs_agents = true,
     .evaluate = evaluate,

@@ -132,7 +132,8 @@ static enum status recover_nodes(struct arena *arena, const struct invocation *i
     } else {
         clean &= recover_undos(&(struct recover_actions){arena, invocation, topology, finished});
         TRY(recover_kept_start(arena, topology, finished,
-                               invocation_option(invocation, "start-from"), err));
+                               invocation_option(invocation, "start-from"),
+                               invocation_flag(invocation, "risk-all-data"), err));
         clean &= !recover_kept_advise(arena, topology, finished) &&
                  recover_audit(arena, topology, finished != NULL ? finished->start : NULL,
                                invocation_flag(invocation, "accept"));
@@ -152,6 +153,10 @@ static enum status recover_topology(struct arena *arena, const struct invocation
     if (url != NULL)
         return recover_url(&(struct recover_actions){arena, invocation, topology, NULL},
                            ret_exit_code);
+    if (invocation_flag(invocation, "discard-copy")) {
+        *ret_exit_code = EXIT_PASS;
+        return recover_kept_discard(arena, topology, NULL, err);
+    }
     return recover_nodes(arena, invocation, topology, NULL, ret_exit_code, err);
 }
 
@@ -198,6 +203,7 @@ static enum status recover_recorded(struct arena *arena, const struct invocation
                                     const struct record *record, int *ret_exit_code,
                                     struct error *err)
 {
+    bool starts = invocation_option(invocation, "start-from") != NULL;
     struct topology *topology = NULL;
 
     if (record->topology->connection != NULL && RECORD_FIRST(record, action_owed) != NULL)
@@ -206,10 +212,13 @@ static enum status recover_recorded(struct arena *arena, const struct invocation
     enum status status = files_topology_of(arena, invocation, record->topology, &topology, err);
     if (status == STATUS_OK)
         status = files_require_idle(arena, topology, record->start->run, err);
-    if (status == STATUS_OK && !ended_unclean(record))
+    if (status == STATUS_OK && invocation_flag(invocation, "discard-copy")) {
+        *ret_exit_code = EXIT_PASS;
+        return recover_kept_discard(arena, topology, record, err);
+    }
+    if (status == STATUS_OK && !ended_unclean(record) && !(record->complete && starts))
         status = recover_died(arena, invocation, topology, record, ret_exit_code, err);
-    if (status == STATUS_OK &&
-        (ended_unclean(record) || invocation_option(invocation, "start-from") != NULL))
+    if (status == STATUS_OK && (ended_unclean(record) || starts))
         status = recover_finished(arena, invocation, topology, record, ret_exit_code, err);
     if (status != STATUS_OK && topology != NULL)
         hint_add_topology(err, topology->file);
@@ -232,14 +241,20 @@ static enum status recover_directory(struct arena *arena, const struct invocatio
 static enum status check_options(struct arena *arena, const struct invocation *invocation,
                                  struct error *err)
 {
+    bool starts = invocation_option(invocation, "start-from") != NULL;
+    bool discards = invocation_flag(invocation, "discard-copy");
     const char *const *unused = NULL;
 
     if (invocation_option(invocation, "url") != NULL &&
         (invocation_count(invocation) > 0 || invocation_option(invocation, "topology") != NULL))
         return error_set(err, STATUS_USAGE, "--url cannot be combined with RUN or --topology");
-    if (invocation_option(invocation, "url") != NULL &&
-        invocation_option(invocation, "start-from") != NULL)
-        return error_set(err, STATUS_USAGE, "--url cannot be combined with --start-from");
+    if (invocation_option(invocation, "url") != NULL && (starts || discards))
+        return error_set(err, STATUS_USAGE, "--url cannot be combined with --%s",
+                         starts ? "start-from" : "discard-copy");
+    if (starts && discards)
+        return error_set(err, STATUS_USAGE, "--start-from cannot be combined with --discard-copy");
+    if (!starts && invocation_flag(invocation, "risk-all-data"))
+        return error_set(err, STATUS_USAGE, "--risk-all-data needs --start-from");
     return recover_actions_command(arena, invocation, "", &unused, err);
 }
 
@@ -269,7 +284,11 @@ static const struct command_option options[] = {
              "owed undos"},
     {.name = "start-from",
      .value = "NODE",
-     .help = "after a failed restore: make the kept member the primary, and rebuild the others"},
+     .help = "make the data that a run has kept on that node the primary, and rebuild the others"},
+    {.name = "risk-all-data",
+     .help = "with --start-from: stop every member, and give up what was committed since that run"},
+    {.name = "discard-copy",
+     .help = "delete the copy of the data that a run has set aside, and do nothing else"},
     {.name = "if-idle", .help = "while a run holds the agents, change nothing and exit with 4"},
     OPTION_VERBOSE,
     {.name = NULL},

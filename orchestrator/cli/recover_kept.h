@@ -6,12 +6,18 @@
 #include "orchestrator/record/record.h"
 #include "topologies/ha/ha.h"
 
-/* Prints how to start from the kept member; false if there is none. `record` may be NULL. */
+/*
+ * Names the copies that were set aside, and prints how to start from a member that is stopped with
+ * its data; false if there is no such member. `record` may be NULL.
+ */
 bool recover_kept_advise(struct arena *arena, const struct topology *topology,
                          const struct record *record);
 /* --start-from NAME; does nothing for NULL. */
 MUST_CHECK enum status recover_kept_start(struct arena *arena, const struct topology *topology,
                                           const struct record *record, const char *name,
-                                          struct error *err);
+                                          bool risk_all_data, struct error *err);
+/* --discard-copy */
+MUST_CHECK enum status recover_kept_discard(struct arena *arena, const struct topology *topology,
+                                            const struct record *record, struct error *err);
 
 #endif

@@ -85,6 +85,13 @@ inspect() { # ADDRESS PORT
     done
 }
 
+# Prints the bytes, the age in seconds and the path of the copy that a run has kept, if there is one.
+kept_copy() { # DATA SUFFIX DESCRIPTION
+    path=$(readlink -m "$1")$2
+    [ ! -s "$path/PG_VERSION" ] ||
+        echo "$(du -sxB1 "$path" | cut -f1) $(($(date +%s) - $(stat -c %Y "$path/$3" || date +%s))) $path"
+}
+
 claim() { # KIND PATH
     exists "$2" || grep -qxF "$1 $2" "$added" || printf '\n%s %s\n' "$1" "$2" >>"$added"
 }

@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
+#include "lib/protocol/kept_copy.h"
 #include "orchestrator/deploy/consent.h"
 #include "orchestrator/deploy/database.h"
 #include "orchestrator/deploy/deploy.h"
 #include "orchestrator/deploy/inspection.h"
+#include "topologies/node_mark.h"
 
 enum { TEXT_MAX = 64 * 1024 };
 
@@ -86,6 +90,36 @@ static enum status apply(const struct removal *removal, struct error *err)
     return STATUS_OK;
 }
 
+/* Such a copy may be all that is left of some data, so only its owner removes it. */
+static void report_copies(struct site *site)
+{
+    struct arena *arena = site->arena;
+    struct remote_command *commands = site_commands(site);
+
+    for (size_t i = 0; i < site->count; i++) {
+        const struct topology_node *node = site->hosts[i].node;
+        const char *data = topology_on(arena, site->topology, node->name)->database.data;
+
+        if ((node->roles & ROLE_DATABASE) != 0 && data != NULL)
+            commands[i] =
+                NODE_COMMAND(arena, "kept_copy", data, KEPT_COPY_SUFFIX, KEPT_COPY_DESCRIPTION);
+    }
+    site_run(site, commands, "could not look for a kept copy");
+    for (size_t i = 0; i < site->count; i++) {
+        char *rest = commands[i].output != NULL ? arena_strdup(arena, commands[i].output) : NULL;
+        const char *bytes = strsep(&rest, " "), *age = strsep(&rest, " ");
+        const struct server_copy copy = {
+            .path = strsep(&rest, "\n"),
+            .bytes = {bytes != NULL ? strtoll(bytes, NULL, 10) : 0, true},
+            .age_s = {age != NULL ? strtoll(age, NULL, 10) : 0, true}};
+
+        if (copy.path != NULL)
+            printf("%s: %s. It stays; to discard it, run there: rm -r %s\n",
+                   site->hosts[i].node->name, kept_copy_text(arena, &copy),
+                   quote_shell(arena, copy.path));
+    }
+}
+
 static bool all_hosts_ok(const struct site *site)
 {
     for (size_t i = 0; i < site->count; i++)
@@ -106,6 +140,7 @@ enum status undeploy(struct arena *arena, const struct topology *topology, bool 
         status = plan(&removal, err);
     if (status != STATUS_OK)
         return status;
+    report_copies(removal.site);
     if (removal.changes.count == 0) {
         puts("nothing is deployed");
         return STATUS_OK;

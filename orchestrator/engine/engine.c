@@ -349,7 +349,8 @@ struct engine *engine_new(const struct engine_options *options)
                              .event = on_ha_event,
                              .argument = engine,
                              .last_ack = on_last_ack,
-                             .progress = on_member_progress};
+                             .progress = on_member_progress,
+                             .damage_found = options->damage != NULL};
     name_run(engine);
     engine->recovery = recovery_new(arena, options->topology->node_count);
     run_parts_new(engine);

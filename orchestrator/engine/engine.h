@@ -40,6 +40,7 @@ struct engine_options {
     bool verbose;           /* the whole event log goes to stderr */
     size_t position, count; /* among several runs, from 1; count 0: a single run */
     bool quiet;             /* no report on stdout: a run among several */
+    const char *damage;     /* what a check of an earlier run among several has found, or NULL */
     struct shared_backup *backup; /* read and updated by the run; may be NULL */
     int64_t *kept_table_bytes;    /* likewise, of the load; 0: none yet. NULL: the run drops it */
     /* Gets the result before the reports are written, and may overrule it. May be NULL. */

@@ -35,6 +35,18 @@ static void refuse_lacks(struct engine *engine)
     }
 }
 
+/* The member that would be erased may have the only intact copy of what is damaged. */
+static void refuse_erases(struct engine *engine)
+{
+    const struct scenario *scenario = engine->scenario;
+
+    for (size_t i = 0; engine->options->damage != NULL && i < scenario->step_count; i++)
+        if (risk_erases(&scenario->steps[i]))
+            preflight_refuse(engine, "known-damage", NULL, "Repair that first.",
+                             "step %s would erase a volume, but %s", scenario->steps[i].name,
+                             engine->options->damage);
+}
+
 enum status fit_topology(struct engine *engine, struct error *err)
 {
     const char *loss =
@@ -54,6 +66,7 @@ enum status fit_topology(struct engine *engine, struct error *err)
         part->fit(engine);
     engine->preflight.unrecoverable = loss != NULL;
     engine->preflight.refused_lack = engine->preflight.refusals > 0;
+    refuse_erases(engine);
     return preflight_outcome(engine, err);
 }
 

@@ -252,7 +252,8 @@ static enum status confirm(struct engine *engine, int64_t began_ns, const struct
         TRY(engine->ha.driver->state(&engine->ha, arena, &state, err));
         keep_primary(engine, &state);
         bool recovered = is_recovered(engine, &state, &mark_lsn, &why);
-        if (recovered && overdue != NULL) {
+        bool refused = overdue != NULL && overdue->code == STATUS_CONFLICT;
+        if (refused || (recovered && overdue != NULL)) {
             why = *overdue;
         } else if (recovered) {
             engine->recovery->confirmed_ns = polled_ns;
@@ -263,8 +264,8 @@ static enum status confirm(struct engine *engine, int64_t began_ns, const struct
         }
         if (relieve_late_members(engine, &state))
             overdue = NULL;
-        if (lost_schema(&state, &why) || ha_wait_over(&engine->ha, engine->recovery->deadline_ns) ||
-            engine_hurried(engine)) {
+        if (refused || lost_schema(&state, &why) ||
+            ha_wait_over(&engine->ha, engine->recovery->deadline_ns) || engine_hurried(engine)) {
             journal_timeout(engine, &state, began_ns, &why);
             return error_set(err, STATUS_TIMEOUT, "%s", why.message);
         }
@@ -295,7 +296,8 @@ static enum status recover_cluster(struct engine *engine, int64_t began_ns, stru
     if (engine->ha.kept.node != NULL) /* nothing will change by waiting */
         return error_set(err, STATUS_FAILED, "%s",
                          status != STATUS_OK ? error.message : "the restore did not finish");
-    bool overdue = status == STATUS_TIMEOUT && deadline_passed(deadline_ns);
+    bool overdue =
+        status == STATUS_CONFLICT || (status == STATUS_TIMEOUT && deadline_passed(deadline_ns));
     return confirm(engine, began_ns, overdue ? &error : NULL, err);
 }
 

@@ -39,6 +39,7 @@ struct exploration {
     bool shrunk; /* no single fault can be removed from `minimal` */
     int64_t repeated, reproduced;
     struct error ending; /* why it ended early; its code is STATUS_OK otherwise */
+    const char *damage;  /* that a check has found, or NULL */
     bool unrestored;     /* the cluster needs attention */
 };
 

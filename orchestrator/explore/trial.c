@@ -86,10 +86,13 @@ static enum status run_once(struct exploration *self, const struct schedule *sch
     if (status != STATUS_OK)
         return status;
     announce(self, schedule, name);
+    options.damage = self->damage;
     status = part_run(self->arena, &options,
                       exploration_path(self, arena_printf(self->arena, "runs/%s", name)), ret_run,
                       &result, err);
     self->runs++;
+    if (self->damage == NULL)
+        self->damage = part_damage(self->arena, ret_run, 1);
     if (status == STATUS_OK)
         fprintf(stderr, "   %s: %s\n", ret_run->verdict, ret_run->reason);
     return status;

@@ -53,7 +53,7 @@ struct injection {
     bool reconnected;         /* its agent was away after it was sent */
     bool refuted;             /* a witness has seen no effect */
     bool kept_data;           /* its member was seen to be back with its own data directory */
-    bool deferred;            /* an erase of the last copy: READY until the restore is complete */
+    bool deferred;            /* an erase of the last copy: READY until its member is released */
     bool stalled_archiver;    /* a WAL segment waited while it was active */
     struct standby_lags lags; /* before it */
     struct {

@@ -40,6 +40,16 @@ bool part_ends_all(const struct part *part)
            part_rank(part->exit_code) >= part_rank(EXIT_NOT_RECOVERED);
 }
 
+const char *part_damage(struct arena *arena, const struct part *parts, size_t count)
+{
+    for (const struct part *part = parts; part < parts + count; part++)
+        EACH (found, part->checks)
+            if (found->verdict == VERDICT_FAIL && check_find(found->name)->finds_damage)
+                return arena_printf(arena, "the check %s failed in %s: %s", found->name, part->name,
+                                    found->text);
+    return NULL;
+}
+
 /* ---- its result ---- */
 
 /* To the microsecond, as in result.json. */
@@ -135,9 +145,11 @@ static void take_context(struct arena *arena, struct part *part, const struct re
     part->warnings = (struct texts){result->warnings.count, warnings};
     EACH (warning, result->warnings)
         *warnings++ = arena_strdup(arena, *warning);
-    part->stresses = (struct texts){0};
+    part->outcomes = (struct texts){0};
     EACH (stress, result->stresses)
-        LIST_ADD(arena, part->stresses, arena_strdup(arena, stress->text));
+        LIST_ADD(arena, part->outcomes, arena_strdup(arena, stress->text));
+    if (result->copy != NULL)
+        LIST_ADD(arena, part->outcomes, arena_strdup(arena, result->copy->text));
     if (result->verdict == RUN_REFUSED)
         return;
     part->timeline = small_timeline_of(arena, result);

@@ -70,7 +70,7 @@ struct part {
         const char *size, *at_fault;
     } conditions;
     struct texts warnings;
-    struct texts stresses;            /* the result of each */
+    struct texts outcomes;            /* the result of each stress, and the kept copy */
     const struct server_limit *limit; /* of its ramp, or NULL */
     struct measures measures;
     struct junit_suite junit;
@@ -93,6 +93,8 @@ int part_rank(int exit_code);
 const char *exit_code_verdict(int exit_code);
 /* The operator's end, a guard's, or an unclean node: nothing begins after it. */
 bool part_ends_all(const struct part *part);
+/* For engine_options.damage of the next run. */
+const char *part_damage(struct arena *arena, const struct part *parts, size_t count);
 /*
  * Do a run into `folder`, which it makes. options->folder is not used, and nothing goes to stdout.
  * How it ended is in `part`, also where the run could not be recorded.

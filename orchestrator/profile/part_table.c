@@ -109,8 +109,8 @@ void part_table(const struct part *parts, size_t count, const char *reason, stru
                   "resolution", "failover", "recovery", "lost", "took");
     for (size_t i = 0; i < count; i++) {
         put_row(&parts[i], text);
-        EACH (stress, parts[i].stresses)
-            put_indented(text, *stress);
+        EACH (outcome, parts[i].outcomes)
+            put_indented(text, *outcome);
         if (parts[i].recorded_verdict != NULL)
             buffer_printf(text, "%*sthe verdict was %s when the run was recorded\n", INDENT, "",
                           parts[i].recorded_verdict);

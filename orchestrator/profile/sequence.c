@@ -73,6 +73,7 @@ enum status sequence_run_next(struct sequence *sequence, const struct sequence_o
     own.position = sequence->count + 1;
     own.count = sequence->wanted;
     own.backup = &sequence->backup;
+    own.damage = part_damage(sequence->arena, sequence->parts, sequence->count);
     own.kept_table_bytes = own.certifying ? &sequence->kept_table_bytes : NULL;
     own.delay_ms = planned->delay_ms;
     if (status == STATUS_OK)

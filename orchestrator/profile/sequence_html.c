@@ -138,8 +138,8 @@ static void put_row(const struct sequence *sequence, size_t index, const struct 
                     ? part->reason
                 : sequence->repeats ? NULL
                                     : part->title);
-    EACH (stress, part->stresses)
-        page_printf(out, "<div>%s</div>", *stress);
+    EACH (outcome, part->outcomes)
+        page_printf(out, "<div>%s</div>", *outcome);
     if (part->timeline != NULL)
         small_timeline_html(part->timeline, out);
     buffer_puts(out, "<td>");

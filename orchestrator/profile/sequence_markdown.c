@@ -20,12 +20,12 @@ static void put_run(struct arena *arena, const struct part *part, const char *re
                          : part_is_reason(part, reason)  ? "see above"
                                                          : part->reason;
 
-    EACH (stress, part->stresses)
+    EACH (outcome, part->outcomes)
         remark = arena_printf(arena, "%s%s%s", remark,
-                              remark[0] == '\0'                ? ""
-                              : stress == part->stresses.items ? ". "
-                                                               : " ",
-                              *stress);
+                              remark[0] == '\0'                 ? ""
+                              : outcome == part->outcomes.items ? ". "
+                                                                : " ",
+                              *outcome);
     markdown_row(
         out,
         CELLS(path_base(part->folder), passed ? part->verdict : verdict_word(arena, part->verdict),

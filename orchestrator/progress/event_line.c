@@ -109,6 +109,7 @@ static enum event_level write_method(const struct event *event, struct buffer *l
     case EVENT_step_healthy:
         return LINE(AS(step_healthy)->ok ? EVENT_MILESTONE : EVENT_PROBLEM, "%s", event->text);
     case EVENT_copy_kept:
+    case EVENT_copy_released:
     case EVENT_load_rate:
     case EVENT_step_level:
     case EVENT_step_waited:

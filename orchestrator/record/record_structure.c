@@ -78,6 +78,9 @@ static void check_faults(struct record *record)
         if (action->holds)
             require(record, EVENT_action_undone, "uid", action->uid);
     RECORD_EACH (record, fault_injected, fault) {
+        if (has(record, EVENT_copy_kept, "uid", fault->uid) &&
+            RECORD_LAST(record, copy_released) != NULL)
+            continue; /* a member that sets its data aside is sent no erase */
         require(record, EVENT_fault_inject, "uid", fault->uid);
         require(record, EVENT_fault_heartbeats, "uid", fault->uid);
         if (fault->holds && !has(record, EVENT_fault_undone, "uid", fault->uid))

@@ -346,6 +346,14 @@ static json_t *series_json(const struct result *result)
                      ms_json(grid->step_ns), "series", list);
 }
 
+static json_t *kept_copy_json(const struct event_copy_released *copy)
+{
+    if (copy == NULL || copy->path == NULL)
+        return json_null();
+    return json_pack("{s:s, s:s, s:o}", "node", copy->node, "path", copy->path, "bytes",
+                     copy->bytes.known ? json_integer(copy->bytes.value) : json_null());
+}
+
 json_t *stresses_json(const struct result *result)
 {
     json_t *list = json_array();
@@ -392,6 +400,7 @@ json_t *result_json(const struct result *result)
         {"gameday", gameday_json(result)},
         {"failover", failover_json(result)},
         {"failover_advice", text_json(result->advice)},
+        {"kept_copy", kept_copy_json(result->copy)},
         {"rpo", values_member_json(details_of(result, "durability"), "rpo")},
         {"residue", residue_json(result)},
         {"nodes", nodes_json(result)},

@@ -436,8 +436,16 @@ static void put_command(const struct text *text, const char *label, char *words)
         buffer_printf(text->out, "%s%s\n", label_text(text, label), terminal_plain(words));
 }
 
+static void put_copy(struct text text)
+{
+    text.lines = TEXT_UNLIMITED; /* it ends in a command */
+    if (text.result->copy != NULL)
+        text_entry(&text, "copy", "%s", text.result->copy->text);
+}
+
 void text_leftovers(const struct text *text, size_t most)
 {
+    put_copy(*text);
     size_t count = 0;
 
     EACH (node, text->result->nodes) {

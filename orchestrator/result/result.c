@@ -285,6 +285,7 @@ static struct result *result_of(const struct record *record)
                               .start_ns = record_time(record, &record->start->head),
                               .reasons.arena = arena,
                               .advice = settings == NULL ? NULL : settings->failover_advice,
+                              .copy = RECORD_LAST(record, copy_released),
                               .versions = versions_of(record),
                               .analysis = analysis_new(record, arena)};
     result->faults = result->analysis->faults;

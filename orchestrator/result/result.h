@@ -91,7 +91,8 @@ struct result {
     struct texts warnings; /* what limits the verdict, such as a primary that was not fenced */
     struct texts limitations, skipped_steps;
     struct result_ending ending;
-    const char *advice; /* which setting of the HA manager to change, or NULL */
+    const char *advice;                     /* which setting of the HA manager to change, or NULL */
+    const struct event_copy_released *copy; /* what is left from before all was erased, or NULL */
 
     struct {
         size_t count;

@@ -326,5 +326,5 @@ const char *risk_condition(struct arena *arena, const struct step *step,
     return lack != NULL
                ? arena_printf(arena, "another healthy member with the data, because %s", lack)
                : "a restore of the archive on the primary's host; the run begins with that trial. "
-                 "Of several members, one keeps its data until the real restore is complete";
+                 "Of several members, one keeps its data, and sets it aside if it has room";
 }

@@ -344,19 +344,35 @@ enum status ha_kill_server(struct cluster *cluster, const struct topology_node *
         FENCE_MS + ANSWER_MS, NULL, err);
 }
 
+static bool has_own_data(const struct ha_member *member)
+{
+    return member->reachable && !member->erased && !member->server.unconfirmed;
+}
+
+/* While a member is kept, only one other is restored. */
 const struct ha_member *ha_kept_member(const struct ha_state *state)
 {
     const struct ha_member *kept = NULL;
+    size_t others = 0;
 
     for (size_t i = 0; i < state->count; i++) {
         const struct ha_member *member = &state->members[i];
 
-        if (member->server.kept_timeline.value > 0)
+        if (member->server.kept_timeline.value > 0 && !member->server.running && kept == NULL)
             kept = member;
-        else if (member->streaming)
-            return NULL;
+        else
+            others += has_own_data(member);
     }
-    return kept;
+    return others <= 1 ? kept : NULL;
+}
+
+const struct ha_member *ha_other_data(const struct ha_state *state, const struct ha_member *kept)
+{
+    for (const struct ha_member *member = state->members; member < state->members + state->count;
+         member++)
+        if (member != kept && (has_own_data(member) || !member->reachable))
+            return member;
+    return NULL;
 }
 
 void ha_report(struct ha *ha, const char *event, const char *node, json_t *details)

@@ -42,8 +42,12 @@ struct ha_kept {
     const struct topology_node *node;     /* NULL: none is kept now */
     const struct topology_node *restored; /* on which a restore has begun since; or NULL */
     uint64_t least_lsn;                   /* a complete restore gets so far */
-    /* Blocks; for when the restored primary is complete. NULL: nothing may be restored. */
-    void (*erase)(void *argument);
+    bool may_restore;                     /* false in a process that ends a dead run */
+    bool complete;                        /* the restored primary was found to be */
+    /* Why its data cannot be set aside, once the restored primary's pages are verified; or "". */
+    char goes_last[512];
+    /* Blocks. Its data is in `copy` now; with NULL, it may be erased. */
+    void (*release)(void *argument, const struct server_copy *copy);
 };
 
 struct ha {
@@ -72,6 +76,7 @@ struct ha {
     /* Has restored the archive in a trial, and so gets the real restore; or NULL. */
     const struct topology_node *restorer;
     struct ha_kept kept;
+    bool damage_found; /* by a check of an earlier run in the same profile */
 };
 
 /* What Ordeal does itself under a driver. Everything else is the work of the cluster's manager. */
@@ -125,10 +130,11 @@ struct ha_driver {
     enum status (*resume)(struct ha *ha, const json_t *told, struct error *err);
     /*
      * With HA_RESTORE, outside a run: makes a kept member the primary, and rebuilds the others
-     * from it. `told` is as above, or NULL.
+     * from it. `told` is as above, or NULL. `risk_all_data`: whatever data the members have, and
+     * also from a copy that was set aside.
      */
     enum status (*start_from)(struct ha *ha, const struct topology_node *node, const json_t *told,
-                              struct error *err);
+                              bool risk_all_data, struct error *err);
     /* Asked fresh from all nodes. */
     enum status (*state)(struct ha *ha, struct arena *arena, struct ha_state *ret_state,
                          struct error *err);
@@ -140,7 +146,7 @@ struct ha_driver {
     enum status (*attend)(struct ha *ha, struct error *err);
     /*
      * Recovery phase: bring every member back until ha_healthy() or ha_wait_over(); a driver that
-     * does not act only waits.
+     * does not act only waits. STATUS_CONFLICT: it refuses what is left to do.
      */
     enum status (*recover)(struct ha *ha, int64_t deadline_ns, struct error *err);
     /* Optional, after a recovery between two steps: waits until it could fail over again. */
@@ -178,6 +184,8 @@ MUST_CHECK enum status ha_kill_server(struct cluster *cluster, const struct topo
                                       struct error *err);
 /* The member that has the mark of postgres.keep, unless the cluster was repaired without it. */
 const struct ha_member *ha_kept_member(const struct ha_state *state);
+/* Another member whose data may be newer than that of `kept`, or NULL. */
+const struct ha_member *ha_other_data(const struct ha_state *state, const struct ha_member *kept);
 /* Sends one event to the journal, and takes `details`. See HA_EVENT_OF(). */
 void ha_report(struct ha *ha, const char *event, const char *node, json_t *details);
 /* The same with the event's `text`. A "note" and a "warning" have NULL as their details. */

@@ -141,9 +141,7 @@ static enum status keep_files(struct arena *arena, const struct session *session
         TRY(tree_copy(tree_path(arena, wal, *names), incomplete, err));
         TRY(tree_move(incomplete, copy, err));
     }
-    OWNED_FD int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return fd >= 0 && fsync(fd) == 0 ? STATUS_OK
-                                     : error_system(err, "could not sync %s", directory);
+    return tree_sync(directory, err);
 }
 
 enum status pending_wal_save(struct arena *arena, const struct session *session, int64_t stall_ms,

@@ -17,6 +17,7 @@
 #include "agents/postgres/copy/replace.h"
 #include "agents/postgres/copy/tree.h"
 #include "agents/postgres/postgres_files.h"
+#include "agents/postgres/postgres_kept.h"
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_lock_files.h"
 #include "agents/postgres/postgres_methods.h"
@@ -111,6 +112,7 @@ static enum status fetch(const struct method_call *call, const struct data_layou
     TRY(own_files_restore(layout, err));
     TRY(want_command(call, arena, err));
     TRY(postgres_write_file(session, arena_printf(arena, "%s/recovery.signal", data), "", 0, err));
+    TRY(postgres_kept_mark(session, 0, err));
     return replace_finish(session, err);
 }
 

@@ -12,6 +12,7 @@
 #include "agents/postgres/copy/tree.h"
 #include "agents/postgres/postgres_files.h"
 #include "agents/postgres/postgres_local.h"
+#include "lib/base/kill_point.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
@@ -233,6 +234,7 @@ static enum status give_up_old(const struct work *work, struct error *err)
     const struct session *session = work->layout->session;
 
     TRY(postgres_write_file(session, postgres_files_marker(work->arena, session), "", 0, err));
+    KILL_POINT("before-removing-data");
     return each_part(work, remove_old, err);
 }
 
@@ -460,6 +462,16 @@ static enum status make_room(const struct work *work, struct error *err)
     return give_up_old(work, err);
 }
 
+enum status replace_give_up(const struct data_layout *layout, struct error *err)
+{
+    struct work work = {.replacement = &(struct replacement){.layout = layout},
+                        .layout = layout,
+                        .arena = layout->arena};
+
+    list_parts(&work);
+    return give_up_old(&work, err);
+}
+
 enum status replace_data(const struct replacement *replacement, struct error *err)
 {
     struct work work = {.replacement = replacement,
@@ -474,6 +486,7 @@ enum status replace_data(const struct replacement *replacement, struct error *er
         status = copy(&work, err);
     if (status == STATUS_OK && !first)
         status = give_up_old(&work, err);
+    KILL_POINT("before-installing-data");
     if (status == STATUS_OK)
         status = each_part(&work, install_staged, err);
     return status == STATUS_OK ? each_part(&work, install, err) : status;

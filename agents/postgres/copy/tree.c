@@ -64,10 +64,12 @@ static int is_entry(const struct dirent *entry)
     return strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;
 }
 
-const char *const *tree_names(struct arena *arena, const char *directory)
+enum status tree_list(struct arena *arena, const char *directory, const char *const **ret_names,
+                      struct error *err)
 {
     struct dirent **entries = NULL;
     int count = scandir(directory, &entries, is_entry, alphasort);
+    enum status status = count < 0 ? error_system(err, "could not list %s", directory) : STATUS_OK;
     const char **names = arena_array(arena, count > 0 ? (size_t) count + 1 : 1, sizeof *names);
 
     for (int i = 0; i < count; i++) {
@@ -75,6 +77,16 @@ const char *const *tree_names(struct arena *arena, const char *directory)
         free(entries[i]);
     }
     free(entries);
+    *ret_names = names;
+    return status;
+}
+
+const char *const *tree_names(struct arena *arena, const char *directory)
+{
+    const char *const *names;
+    enum status ignored = tree_list(arena, directory, &names, NULL);
+
+    (void) ignored;
     return names;
 }
 
@@ -235,19 +247,25 @@ static enum status copy_file(const char *from, const char *to, struct error *err
     return source >= 0 ? tree_write(source, to, err) : error_system(err, "could not read %s", from);
 }
 
+enum status tree_sync(const char *directory, struct error *err)
+{
+    OWNED_FD int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    return fd >= 0 && fsync(fd) == 0 ? STATUS_OK
+                                     : error_system(err, "could not sync %s", directory);
+}
+
 static enum status merge(enum status (*each)(const char *from, const char *to, struct error *err),
                          const char *from, const char *to, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    enum status status = tree_create(to, err);
+    const char *const *name;
 
-    for (const char *const *name = tree_names(arena, from); status == STATUS_OK && *name != NULL;
-         name++)
-        status = each(tree_path(arena, from, *name), tree_path(arena, to, *name), err);
-    OWNED_FD int fd = open(to, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (status == STATUS_OK && (fd < 0 || fsync(fd) != 0))
-        return error_system(err, "could not sync %s", to);
-    return status;
+    TRY(tree_list(arena, from, &name, err));
+    TRY(tree_create(to, err));
+    for (; *name != NULL; name++)
+        TRY(each(tree_path(arena, from, *name), tree_path(arena, to, *name), err));
+    return tree_sync(to, err);
 }
 
 enum status tree_copy(const char *from, const char *to, struct error *err)
@@ -258,6 +276,15 @@ enum status tree_copy(const char *from, const char *to, struct error *err)
     if (text != NULL)
         return tree_set_link(to, text, err);
     return tree_type(from) == S_IFDIR ? merge(tree_copy, from, to, err) : copy_file(from, to, err);
+}
+
+enum status tree_share(const char *from, const char *to, struct error *err)
+{
+    mode_t type = tree_type(from);
+
+    if (type == S_IFDIR)
+        return merge(tree_share, from, to, err);
+    return type == S_IFREG && link(from, to) == 0 ? STATUS_OK : tree_copy(from, to, err);
 }
 
 enum status tree_move(const char *from, const char *to, struct error *err)

@@ -28,7 +28,10 @@ void acting_end(struct acting *acting);
 #define LOST_AND_FOUND "lost+found"
 
 const char *tree_path(struct arena *arena, const char *directory, const char *name);
-/* The entries without . and .., up to NULL; none if the directory cannot be read. */
+/* The entries without . and .., up to NULL. */
+MUST_CHECK enum status tree_list(struct arena *arena, const char *directory,
+                                 const char *const **ret_names, struct error *err);
+/* The same, with none if the directory cannot be read. */
 const char *const *tree_names(struct arena *arena, const char *directory);
 /* S_IFDIR, S_IFLNK ..., or 0 if there is no such entry. */
 mode_t tree_type(const char *path);
@@ -47,8 +50,11 @@ MUST_CHECK enum status tree_remove(const char *path, struct error *err);
 MUST_CHECK enum status tree_write(int source, const char *to, struct error *err);
 /* Merges directories and replaces all else. The copy is synced. */
 MUST_CHECK enum status tree_copy(const char *from, const char *to, struct error *err);
+/* Likewise, with hard links where that is possible: only one of the two trees may be changed. */
+MUST_CHECK enum status tree_share(const char *from, const char *to, struct error *err);
 /* Likewise, by renaming where that is possible. `to` may be a link to a directory. */
 MUST_CHECK enum status tree_move(const char *from, const char *to, struct error *err);
+MUST_CHECK enum status tree_sync(const char *directory, struct error *err);
 /* Creates a directory and its parents; fine if it exists. */
 MUST_CHECK enum status tree_create(const char *directory, struct error *err);
 /* Makes `path` a symbolic link with that text, whatever it was. */

@@ -3,11 +3,13 @@
  * The proof before a step may erase the last copy. The primary archives all its WAL, and its host
  * restores a new full backup as the real restore would. The copy must get as far as the primary
  * was: PostgreSQL takes a WAL gap, or a segment that it cannot decrypt, for the end of the archive.
+ * Every page of the copy and of the members must be intact, since any of them may be the last.
  */
 #include "lib/base/owned.h"
 #include "orchestrator/audit/costs.h"
 #include "orchestrator/base/hint.h"
 #include "orchestrator/engine/parts/archive.h"
+#include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/record/record.h"
 #include "orchestrator/scenario/data_risk.h"
 #include "topologies/archive/requests.h"
@@ -101,6 +103,34 @@ static enum status require_new_agents(const struct ha_state *state, struct error
     return STATUS_OK;
 }
 
+static enum status verify_member(struct engine *engine, const struct topology_node *node,
+                                 struct error *err)
+{
+    const struct job_limits limits = engine_job_limits(engine, ARCHIVE_STALL_MS, 0);
+    const struct postgres_pages_reply *reply = NULL;
+
+    archive_announce(engine, "verifying the pages of", node->name, 0);
+    TRY(CLUSTER_CALL(engine->arena, engine->cluster, node->name, postgres_pages, limits.call_ms,
+                     &reply, err, .run = engine->run, .timeout_ms = limits.timeout_ms,
+                     .stall_ms = limits.stall_ms));
+    if (reply->problems.count > 0)
+        return error_set(err, STATUS_FAILED, "%s has a damaged page: %s", node->name,
+                         reply->problems.items[0]);
+    LIST_ADD(engine->arena, engine->method.verified, node->name);
+    return STATUS_OK;
+}
+
+/* A standby writes its shared buffers only once it has replayed the backup's checkpoint. */
+static enum status verify_members(struct engine *engine, const struct ha_state *state,
+                                  struct error *err)
+{
+    TRY(members_await_replay(engine, ha_primary(state)->lsn, err));
+    for (size_t i = 0; i < state->count; i++)
+        if (state->members[i].running)
+            TRY(verify_member(engine, state->members[i].node, err));
+    return STATUS_OK;
+}
+
 static enum status try_restore(struct engine *engine, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -113,6 +143,7 @@ static enum status try_restore(struct engine *engine, struct error *err)
     if (primary == NULL)
         return error_set(err, STATUS_FAILED, "there is no single primary");
     TRY(require_new_agents(&state, err));
+    TRY(verify_members(engine, &state, err));
     archive_announce(engine, "restoring the archive as a trial on", primary->node->name,
                      engine->topology->archive.restore_ms);
     if (!archive_switch_segment(engine, primary, last) ||
@@ -126,6 +157,12 @@ static enum status try_restore(struct engine *engine, struct error *err)
                         "database except template0 must allow connections.");
         return STATUS_FAILED;
     }
+    if (!reply->blocks.known)
+        JOURNAL(engine->journal, warning,
+                .text = arena_printf(engine->arena,
+                                     "the agent of %s does not verify the pages of a trial "
+                                     "restore; run `ordeal deploy` to upgrade it",
+                                     primary->node->name));
     journal_note(engine->journal, "%s has restored the latest backup and the WAL through %s",
                  primary->node->name, last);
     JOURNAL(engine->journal, restore_trial, .node = primary->node->name, .passed = true);

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * No proof shows that the next restore will work. So one member keeps its data until it has:
+ * No proof shows that a restore is good. So one member keeps its data, also beyond the run:
  *
- *     all targets consent -> postgres.keep -> copy.kept -> the others are erased
- *         -> the HA driver restores one, and finds it complete -> the kept member is erased
+ *     all targets consent -> earlier copies are discarded -> postgres.keep -> copy.kept
+ *         -> the others are erased -> the HA driver restores one, and finds it complete
+ *         -> the kept member sets its data aside -> copy.released
  *
- * That last erase is the step's own injection, which is only sent late.
+ * That takes the place of its erase. Only a member that cannot do so gets the step's own
+ * injection, which is then sent late.
  */
 #include "orchestrator/engine/steps/last_copy.h"
 
@@ -14,15 +16,19 @@
 
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
+#include "lib/data/json.h"
+#include "lib/protocol/kept_copy.h"
 #include "orchestrator/engine/parts/archive.h"
 #include "orchestrator/record/record.h"
 
-enum { KEEP_MS = 20000, BACKLOG_MS = 3000 };
+enum { KEEP_MS = 20000, BACKLOG_MS = 3000, DISCARD_STALL_MS = 60000 };
 
 struct last_copy {
     const struct topology_node *node, *primary; /* the latter may be NULL */
     uint32_t timeline;
     uint64_t lsn, segment_bytes; /* of the primary, or else of that member */
+    struct texts earlier;        /* members whose copy from an earlier erase is yet to go */
+    const struct postgres_keep_reply *stop;
     bool asked;
 };
 
@@ -39,6 +45,14 @@ const struct topology_node *last_copy_holder(const struct engine *engine)
     return NULL;
 }
 
+static bool was_verified(const struct engine *engine, const struct topology_node *node)
+{
+    EACH (name, engine->method.verified)
+        if (strcmp(*name, node->name) == 0)
+            return true;
+    return false;
+}
+
 void last_copy_choose(struct step_run *run, const struct ha_member *member,
                       const struct ha_state *state)
 {
@@ -51,6 +65,9 @@ void last_copy_choose(struct step_run *run, const struct ha_member *member,
         .primary = state->primary,
         .lsn = primary != NULL ? primary->lsn : member->lsn,
         .segment_bytes = archive_segment_bytes(primary != NULL ? primary : member)};
+    for (size_t i = 0; was_verified(run->engine, member->node) && i < state->count; i++)
+        if (state->members[i].server.kept_copy != NULL)
+            LIST_ADD(run->engine->arena, run->last_copy->earlier, state->members[i].node->name);
 }
 
 bool last_copy_is_on(const struct step_run *run, const struct topology_node *node)
@@ -58,7 +75,7 @@ bool last_copy_is_on(const struct step_run *run, const struct topology_node *nod
     return run->last_copy != NULL && run->last_copy->node == node;
 }
 
-/* ---- the late erase ---- */
+/* ---- the release ---- */
 
 static void on_durable(void *argument, const struct error *error)
 {
@@ -81,21 +98,72 @@ static bool is_settled(void *argument)
     return injection->state != INJECTION_SENT && injection->state != INJECTION_UNDOING;
 }
 
+static void erase_late(struct engine *engine, struct injection *injection)
+{
+    JOURNAL(engine->journal, fault_inject, ABOUT(injection), .params = {injection->params});
+    journal_sync(engine->journal, cluster_loop(engine->cluster), on_durable, injection);
+    enum status ignored = cluster_wait(engine->cluster, is_settled, injection, INT64_MAX, NULL);
+    (void) ignored; /* the injection has its own outcome */
+}
+
+/* For the cluster, the member has lost its data as by that erase. */
+static void replace_erase(struct engine *engine, struct injection *injection)
+{
+    const struct postgres_keep_reply *stop = injection->run->last_copy->stop;
+
+    injection->deferred = false;
+    injection->state = life_cycle_next(injection->state, ON_CANCEL); /* no request is sent */
+    JOURNAL(engine->journal, fault_injected, ABOUT(injection), .clock = injection->node->name,
+            .params = {injection->params}, .record = {json_own(engine->arena, json_object())},
+            .f0_ns = stop->f0_ns, .f1_ns = KNOWN(stop->f1_ns), .effect.state = STATE_ACTIVE,
+            .effect.text = "its data was set aside instead, and its data directory is empty");
+}
+
+/* `directory` is the run's, or NULL. */
+static const char *recover_command(struct arena *arena, const struct topology *topology,
+                                   const char *directory, const char *options)
+{
+    return arena_printf(arena, "`ordeal recover%s%s %s%s%s`", directory != NULL ? " " : "",
+                        directory != NULL ? quote_shell(arena, directory) : "", options,
+                        topology->file != NULL ? " -t " : "",
+                        topology->file != NULL ? quote_shell(arena, topology->file) : "");
+}
+
+/* Only with the run's directory may `recover` use production nodes. */
+static void journal_release(struct engine *engine, const struct server_copy *copy)
+{
+    const char *node = engine->ha.kept.node->name;
+    const char *directory = engine->options->production ? engine->options->folder : NULL;
+    struct arena *arena = engine->arena;
+
+    if (copy == NULL)
+        JOURNAL(engine->journal, copy_released, .node = node,
+                .text = arena_printf(arena,
+                                     "no copy of the data from before the erase remains, because "
+                                     "%s could not set its data aside: %s",
+                                     node, engine->ha.kept.goes_last));
+    else
+        JOURNAL(engine->journal, copy_released, .node = node, .path = copy->path,
+                .bytes = copy->bytes,
+                .text = arena_printf(
+                    arena, "on %s, %s. When you have checked your data, run %s", node,
+                    kept_copy_text(arena, copy),
+                    recover_command(arena, engine->topology, directory, "--discard-copy")));
+}
+
 /* An aborted run injects nothing more; the driver then rewinds or rebuilds the member. */
-static void erase_kept(void *argument)
+static void release(void *argument, const struct server_copy *copy)
 {
     struct engine *engine = argument;
 
+    journal_release(engine, copy);
     EACH_INJECTION (injection, engine) {
-        if (!waits(injection) || injection->node != engine->ha.kept.node || engine_aborted(engine))
+        if (!waits(injection) || injection->node != engine->ha.kept.node)
             continue;
-        progress_next_is(engine->progress, EVENT_MILESTONE);
-        journal_note(engine->journal, "the restored primary is complete; erasing %s",
-                     injection->node->name);
-        JOURNAL(engine->journal, fault_inject, ABOUT(injection), .params = {injection->params});
-        journal_sync(engine->journal, cluster_loop(engine->cluster), on_durable, injection);
-        if (cluster_wait(engine->cluster, is_settled, injection, INT64_MAX, NULL) != STATUS_OK)
-            return;
+        if (copy != NULL && injection->run->last_copy->stop != NULL)
+            replace_erase(engine, injection);
+        else if (copy == NULL && !engine_aborted(engine))
+            erase_late(engine, injection);
     }
 }
 
@@ -115,12 +183,14 @@ static void note_kept(struct injection *injection, const struct postgres_keep_re
     struct ha_kept *kept = &engine->ha.kept;
 
     if (kept->node == NULL)
-        *kept = (struct ha_kept){
-            .node = injection->node, .least_lsn = kept->least_lsn, .erase = erase_kept};
+        *kept = (struct ha_kept){.node = injection->node,
+                                 .least_lsn = kept->least_lsn,
+                                 .may_restore = true,
+                                 .release = release};
+    injection->run->last_copy->stop = reply;
     JOURNAL(engine->journal, copy_kept, .uid = injection->uid, .node = injection->node->name,
             .f0_ns = reply->f0_ns, .f1_ns = reply->f1_ns,
-            .text = arena_printf(engine->arena,
-                                 "%s is stopped, and keeps its data until the restore is complete",
+            .text = arena_printf(engine->arena, "%s is stopped, and keeps its data",
                                  injection->node->name));
 }
 
@@ -169,6 +239,41 @@ static void on_backlog(void *argument, enum status status, const json_t *result,
     step_asked(run);
 }
 
+static void on_discarded(void *argument, enum status status, const json_t *result,
+                         const struct error *error)
+{
+    struct step_run *run = argument;
+
+    (void) result;
+    if (run->state != STEP_RUNNING)
+        return;
+    if (status != STATUS_OK) {
+        run->last_copy->asked = true;
+        cancel_step(run, error);
+    }
+    step_asked(run);
+}
+
+static void discard_earlier(struct step_run *run)
+{
+    struct engine *engine = run->engine;
+    struct last_copy *self = run->last_copy;
+    const struct job_limits limits = engine_job_limits(engine, DISCARD_STALL_MS, 0);
+
+    run->asking = self->earlier.count;
+    EACH (node, self->earlier) {
+        progress_next_is(engine->progress, EVENT_MILESTONE);
+        journal_note(engine->journal,
+                     "discarding the earlier copy on %s, since all pages of %s are intact", *node,
+                     self->node->name);
+        cluster_post(engine->cluster, *node,
+                     REQUEST_OF(postgres_discard_copy, .run = engine->run,
+                                .timeout_ms = limits.timeout_ms, .stall_ms = limits.stall_ms),
+                     limits.call_ms, on_discarded, run);
+    }
+    self->earlier = (struct texts){0};
+}
+
 bool last_copy_stop(struct step_run *run)
 {
     struct engine *engine = run->engine;
@@ -178,7 +283,6 @@ bool last_copy_stop(struct step_run *run)
 
     if (self == NULL || self->asked)
         return false;
-    self->asked = true;
     EACH_INJECTION (injection, engine) {
         if (injection->run == run && injection->state != INJECTION_READY)
             error_set(&refusal, STATUS_REFUSED, "%s cannot be erased", injection->node->name);
@@ -189,6 +293,11 @@ bool last_copy_stop(struct step_run *run)
         cancel_step(run, &refusal);
         return false;
     }
+    if (self->earlier.count > 0) {
+        discard_earlier(run);
+        return true;
+    }
+    self->asked = true;
     run->asking = self->primary != NULL ? 2 : 1;
     if (self->primary != NULL)
         cluster_post(
@@ -210,46 +319,120 @@ bool last_copy_stop(struct step_run *run)
 void last_copy_resume(struct engine *engine, const struct record *record)
 {
     const struct event_copy_kept *kept = RECORD_LAST(record, copy_kept);
+    const struct event_copy_released *released = RECORD_LAST(record, copy_released);
     const struct event_ha_restore *restore = RECORD_LAST(record, ha_restore);
 
-    if (kept == NULL)
+    if (kept == NULL || (released != NULL && released->head.seq > kept->head.seq))
         return;
-    RECORD_EACH (record, fault_inject, sent)
+    RECORD_EACH (record, fault_inject, sent) /* of a run of 1.3 */
         if (strcmp(sent->uid, kept->uid) == 0)
             return;
     engine->ha.kept.node = topology_node(engine->topology, kept->node);
+    engine->ha.kept.release = release;
     if (restore != NULL && restore->head.seq > kept->head.seq)
         engine->ha.kept.restored = topology_node(engine->topology, restore->node);
 }
 
-const char *last_copy_advice(struct arena *arena, const struct topology *topology, const char *node,
+const char *last_copy_advice(struct arena *arena, const struct topology *topology,
+                             const struct ha_state *state, const struct ha_member *kept,
                              const char *directory)
 {
-    return arena_printf(
-        arena,
-        "%s holds the last copy of the data. To make it the primary, and to replace the data of "
-        "the other members with it, run `ordeal recover%s%s --start-from %s%s%s`",
-        node, directory != NULL ? " " : "", directory != NULL ? quote_shell(arena, directory) : "",
-        node, topology->file != NULL ? " -t " : "",
-        topology->file != NULL ? quote_shell(arena, topology->file) : "");
+    const struct ha_member *other = ha_other_data(state, kept);
+    const char *node = kept->node->name;
+    const char *command = recover_command(
+        arena, topology, directory,
+        arena_printf(arena, "--start-from %s%s", node, other != NULL ? " --risk-all-data" : ""));
+
+    if (other == NULL)
+        return arena_printf(arena,
+                            "%s holds the last copy of the data. To make it the primary, and to "
+                            "replace the data of the other members with it, run %s",
+                            node, command);
+    return arena_printf(arena,
+                        "%s is stopped with the data from before an erase, but %s may have newer "
+                        "data. If it has, make %s its standby. Only if you have found that it has "
+                        "not, run %s",
+                        node, other->node->name, node, command);
+}
+
+/* A member that does not answer is unreachable in the result. */
+static struct ha_state ask_members(struct engine *engine)
+{
+    struct ha_state state;
+
+    return ha_ask(&engine->ha, engine->arena, &state, NULL) == STATUS_OK
+               ? state
+               : ha_list_members(engine->topology, engine->arena);
+}
+
+/* Without a mark, the advice only becomes more cautious. */
+static void mark(struct engine *engine, const struct topology_node *node, uint32_t timeline)
+{
+    struct error error = {0};
+
+    if (cluster_call(engine->cluster, node->name,
+                     REQUEST_OF(postgres_keep, .run = engine->run, .timeline = timeline,
+                                .timeout_ms = KNOWN(KEEP_MS)),
+                     KEEP_MS + ARCHIVE_ANSWER_MS, NULL, &error) != STATUS_OK)
+        engine_routine_note(engine, "could not mark the data of %s: %s", node->name, error.message);
+}
+
+/*
+ * A run that has lasted until now knows that nothing else has happened to the two members. One
+ * that is ended later relies on the agents' marks, and adds none.
+ */
+static void give_up_restore(struct engine *engine, const struct ha_state *state)
+{
+    const struct ha_kept *kept = &engine->ha.kept;
+    const struct ha_member *member = ha_member_of(state, kept->node);
+    struct error error = {0};
+
+    if (kept->may_restore && member->reachable && member->server.kept_timeline.value == 0)
+        mark(engine, kept->node, MAX(member->timeline, 1)); /* it has run since a reboot */
+    if (kept->restored == NULL || !(kept->may_restore || ha_kept_member(state) == member))
+        return;
+    if (ha_kill_server(engine->cluster, kept->restored, &error) != STATUS_OK)
+        engine_note_unclean(engine, kept->restored->name, "could not stop the restored server: %s",
+                            error.message);
+    else if (kept->may_restore)
+        mark(engine, kept->restored, 0);
+}
+
+static void leave_kept(struct engine *engine, const struct error *why)
+{
+    const struct ha_kept *kept = &engine->ha.kept;
+    struct ha_state state = ask_members(engine);
+    const struct ha_member *member = ha_member_of(&state, kept->node);
+
+    if (member->erased && member->server.kept_copy != NULL) { /* the reply was lost */
+        release(engine, member->server.kept_copy);
+        return;
+    }
+    if (!kept->complete) {
+        give_up_restore(engine, &state);
+        state = ask_members(engine);
+        member = ha_member_of(&state, kept->node);
+    }
+    const char *advice =
+        member->server.kept_timeline.value > 0 || !member->reachable
+            ? last_copy_advice(engine->arena, engine->topology, &state, member,
+                               engine->options->folder)
+            : arena_printf(engine->arena,
+                           "The run had kept the data of %s, but a server has run on it since. "
+                           "Compare the members, and start the one with the newest data",
+                           kept->node->name);
+    LIST_ADD(engine->arena, engine->unclean, .node = kept->node->name, .kept = true,
+             .text = arena_printf(engine->arena, "%s. %s", why->message, advice));
 }
 
 void last_copy_end(struct engine *engine, const struct error *why)
 {
-    const struct ha_kept *kept = &engine->ha.kept;
-    struct error error = {.code = STATUS_FAILED, .message = "it had the last copy of the data"};
+    const struct error error = {.code = STATUS_FAILED,
+                                .message = "it had the last copy of the data"};
 
+    if (engine->ha.kept.node != NULL)
+        leave_kept(engine, why);
     EACH_INJECTION (injection, engine)
         if (injection->deferred && injection->state == INJECTION_READY)
             injection_fail(injection, ON_CANCEL, &error);
-    if (kept->node == NULL)
-        return;
-    LIST_ADD(engine->arena, engine->unclean, .node = kept->node->name, .kept = true,
-             .text = arena_printf(engine->arena, "%s. %s", why->message,
-                                  last_copy_advice(engine->arena, engine->topology,
-                                                   kept->node->name, engine->options->folder)));
-    if (kept->restored != NULL &&
-        ha_kill_server(engine->cluster, kept->restored, &error) != STATUS_OK)
-        engine_note_unclean(engine, kept->restored->name, "could not stop the restored server: %s",
-                            error.message);
 }

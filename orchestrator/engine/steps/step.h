@@ -82,6 +82,7 @@ struct method_run {
     bool skipped;                /* a step was, because a node cannot do it */
     bool refused;                /* a step was, for lack of a proof */
     const char *restore_failure; /* of the trial restore, or NULL */
+    struct texts verified;       /* members whose pages it has found intact */
     struct {
         size_t count;
         const struct veto *items;

@@ -7,6 +7,7 @@
 #include "topologies/ha/quorum.h"
 
 enum { FIRST_LSN = 0x5000000, TIMELINES = 64, SLOTS = 4, COMMIT_WAIT_MS = 2000 };
+#define KEPT_COPY "{'path':'/data.ordeal-kept', 'bytes':104857600, 'age_s':30}"
 #define VOLUMES "'volumes':[{'path':'/data', 'free_bytes':90000000000, 'total_bytes':99000000000}]"
 
 struct model_node model[MODEL_NODES];
@@ -150,6 +151,8 @@ const char *model_lsn(uint64_t lsn)
 void model_start(struct model_node *node)
 {
     node->running = !node->erased;
+    node->kept_timeline = 0;
+    node->unconfirmed = false;
     node->accepting = node->running && !node->stuck && !node->frozen;
     node->ruined = node->ruined || node->half;
 }
@@ -165,6 +168,7 @@ void model_erase(struct model_node *node)
     model_stop(node);
     node->erased = true;
     node->kept_timeline = 0;
+    node->unconfirmed = false;
     sim_check_copies();
 }
 
@@ -287,6 +291,9 @@ static json_t *describe(const struct model_node *node)
         node->delay == NULL, "hung_writes", node->hung_writes, "refusal", node->refusal);
 
     put(state, "kept_timeline", json_integer(node->kept_timeline));
+    put(state, "unconfirmed", json_boolean(node->unconfirmed));
+    if (node->has_copy)
+        put(state, "kept_copy", sim_json(KEPT_COPY));
     put(state, "birth_times", node->erased ? json_null() : json_string(node->incarnation));
     put(state, "settings",
         json_pack("{s:s, s:s, s:s, s:s}", "primary_slot_name",
@@ -344,7 +351,6 @@ static void start(struct sim_message *request)
     struct model_node *node = sim_server(request->agent);
 
     model_start(node);
-    node->kept_timeline = 0;
     request->status = node->running ? STATUS_OK : STATUS_FAILED;
 }
 
@@ -358,9 +364,30 @@ static void keep(struct sim_message *request)
     struct model_node *node = sim_server(request->agent);
 
     model_stop(node);
-    node->kept_timeline = node->timeline;
+    node->kept_timeline = (uint32_t) json_number(request->params, "timeline", 0);
+    node->unconfirmed = node->kept_timeline == 0;
     request->reply = json_pack("{s:I, s:I}", "f0_ns", sim_clock(request->agent), "f1_ns",
                                sim_clock(request->agent));
+}
+
+static void set_aside(struct sim_message *request)
+{
+    struct model_node *node = sim_server(request->agent);
+
+    SIM_REQUIRE(!node->running, "the data of %s is set aside while its server runs", node->name);
+    if (node->has_copy && !node->erased) {
+        request->status = STATUS_REFUSED;
+        return;
+    }
+    node->has_copy = true;
+    model_erase(node);
+    request->reply = sim_json("{'kept_copy':" KEPT_COPY "}");
+}
+
+static void discard_copy(struct sim_message *request)
+{
+    sim_server(request->agent)->has_copy = false;
+    sim_check_copies();
 }
 
 static void repoint(struct sim_message *request)
@@ -494,6 +521,8 @@ const struct sim_method sim_postgres_methods[] = {
     {"postgres.stop", .serve = stop},
     {"postgres.fence", .serve = stop},
     {"postgres.keep", .serve = keep},
+    {"postgres.set-aside", .serve = set_aside},
+    {"postgres.discard-copy", .serve = discard_copy},
     {"postgres.relation-files", SIM_PRIMARY, .reply = "{'relations':12}"},
     {"postgres.receiver", SIM_SERVER, .serve = repoint},
     {"postgres.slots", SIM_SERVER, .serve = change_slots},

@@ -11,6 +11,7 @@ struct model_node {
     const char *name;
     bool running; /* the postmaster exists */
     uint32_t kept_timeline;
+    bool unconfirmed, has_copy; /* its data is a marked restore; it has set data aside */
     bool accepting, frozen, standby, erased, paused;
     bool receiving;    /* standby: its walreceiver is on */
     bool half, ruined; /* a copy into its data folder was cut short; it was started so */

@@ -144,6 +144,7 @@ static void destroy_data(const struct sim_fault *fault)
 
     if (server == NULL || !erases)
         return;
+    SIM_REQUIRE(!server->has_copy, "the kept copy on %s is erased", server->name);
     model_erase(server);
     if (has_own_manager() && !fault->target->off)
         sim_after(REBUILD_MS, model_bring_back, server);

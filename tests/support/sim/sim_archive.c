@@ -108,8 +108,8 @@ static void try_restore(struct sim_message *request)
     const struct model_node *primary = model_primary();
 
     if (sim_fetch_backup(request))
-        request->reply = sim_json("{'history':[{'timeline':%u, 'lsn':'%s'}]}", primary->timeline,
-                                  model_lsn(primary->lsn));
+        request->reply = sim_json("{'history':[{'timeline':%u, 'lsn':'%s'}], 'blocks':4000}",
+                                  primary->timeline, model_lsn(primary->lsn));
 }
 
 const struct sim_method sim_archive_methods[] = {

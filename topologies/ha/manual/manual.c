@@ -97,6 +97,7 @@ void runbook_remember(struct runbook *runbook, const struct ha_state *state,
 {
     arena_free(runbook->knowledge);
     runbook->knowledge = arena_new();
+    runbook->source = (struct source_check){0};
     memory_begin(&runbook->memory, runbook->knowledge, state, primary);
     runbook_care(runbook, primary->node)->patient.deposed = false;
     runbook_care(runbook, primary->node)->fork_lsn = 0; /* a fenced primary must stay down */
@@ -271,7 +272,7 @@ static enum status manual_resume(struct ha *ha, const json_t *saved, struct erro
 }
 
 static enum status manual_start_from(struct ha *ha, const struct topology_node *node,
-                                     const json_t *saved, struct error *err)
+                                     const json_t *saved, bool risk_all_data, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct values places = values_in((struct values){saved}, "places");
@@ -279,14 +280,15 @@ static enum status manual_start_from(struct ha *ha, const struct topology_node *
     enum status status = STATUS_OK;
 
     TRY(ha_await(ha, arena, &state, err));
-    if (ha_kept_member(&state) == NULL && (saved == NULL || state.primary != node))
-        return error_set(err, STATUS_REFUSED, "no member is kept as the last copy");
+    enum kept_start from = START_DONE;
+    if (risk_all_data || saved == NULL || state.primary != node)
+        TRY(runbook_may_start_from(&state, node, risk_all_data, &from, err));
     struct runbook *runbook = new_runbook(ha, &state);
     for (size_t i = 0; status == STATUS_OK && i < state.count; i++)
         status =
             place_recall(arena, &state, &state.members[i], places, &runbook->cares[i].place, err);
     if (status == STATUS_OK)
-        status = runbook_start_from(runbook, &state, node, err);
+        status = runbook_start_from(runbook, &state, node, from, err);
     free_runbook(runbook);
     return status;
 }

@@ -23,5 +23,15 @@ MUST_CHECK enum status repair_start_server(const struct repair_step *step, int64
 /* A copy cannot be resumed, so it may stand still for all the time that is left. Takes `params`. */
 MUST_CHECK enum status repair_call_copy(const struct repair_step *step, const char *method,
                                         json_t *params, json_t **ret_reply, struct error *err);
+/* It replays all its WAL first, and takes writes then. `ret_state` lives as long as the runbook. */
+MUST_CHECK enum status repair_start_primary(const struct repair_step *step,
+                                            struct ha_state *ret_state, struct error *err);
+
+/* ---- repair_source.c ---- */
+
+/* Reads every page of the step's node. STATUS_CONFLICT names a damaged one. */
+MUST_CHECK enum status repair_verify_pages(const struct repair_step *step, struct error *err);
+/* Before a rewind or a rebuild. After an error none may begin; runbook.source has a lasting one. */
+MUST_CHECK enum status repair_check_source(const struct repair_step *step, struct error *err);
 
 #endif

@@ -115,6 +115,8 @@ static enum status treat(const struct repair_step *step, enum repair repair, str
     if (repair >= REPAIR_REWIND &&
         deadline_left_ms(ha_wait_deadline(runbook->ha, step->deadline_ns)) < ANSWER_MARGIN_MS)
         return STATUS_OK; /* a copy that is cut short leaves less than there was */
+    if (repair >= REPAIR_REWIND && repair_check_source(step, &problem) != STATUS_OK)
+        return runbook_hold(runbook, step->node->name, "its data is left as it is", &problem, err);
     enum status status = repair_take_step(step, repair, &problem);
     return note_step(runbook, runbook_care(runbook, step->node), repair, status, &problem, err);
 }
@@ -207,6 +209,26 @@ static enum status open_on_primary(struct runbook *runbook, struct error *err)
 
 /* ---- passes ---- */
 
+/* Waiting changes nothing once only copies are left to do, and their source was refused. */
+static enum status require_hope(const struct runbook *runbook, const struct ha_state *state,
+                                const enum repair *repairs, struct error *err)
+{
+    const char *left = NULL;
+
+    for (size_t i = 0; i < state->count; i++) {
+        const char *name = state->members[i].node->name;
+
+        if (repairs[i] >= REPAIR_REWIND)
+            left = left == NULL ? name : arena_printf(state->arena, "%s or %s", left, name);
+        else if (repairs[i] != REPAIR_NOTHING)
+            return STATUS_OK;
+    }
+    if (left == NULL || runbook->source.refusal.code == STATUS_OK)
+        return STATUS_OK;
+    return error_set(err, STATUS_CONFLICT, "Ordeal does not rewind or rebuild %s, because %s", left,
+                     runbook->source.refusal.message);
+}
+
 /*
  * All decisions come first: the time of one member's copy must not count as another's standstill.
  * Copies come last, since writes may wait for a standby that only needs to be started, and none
@@ -221,7 +243,9 @@ static enum status treat_all(struct runbook *runbook, const struct ha_state *sta
 
     primary = primary->primary ? primary : NULL;
     for (size_t i = 0; i < state->count; i++)
-        repairs[i] = choose_repair(runbook, state, &state->members[i], primary);
+        repairs[i] = state->members[i].node == runbook->ha->kept.node
+                         ? REPAIR_NOTHING
+                         : choose_repair(runbook, state, &state->members[i], primary);
     for (int copies = 0; copies <= 1; copies++)
         for (size_t i = 0; i < state->count; i++) {
             const struct ha_member *member = &state->members[i];
@@ -230,7 +254,7 @@ static enum status treat_all(struct runbook *runbook, const struct ha_state *sta
             if ((repairs[i] >= REPAIR_REWIND) == copies && !(copies && deadline_passed(stale_ns)))
                 TRY(treat(&step, repairs[i], err));
         }
-    return STATUS_OK;
+    return require_hope(runbook, state, repairs, err);
 }
 
 /* A late member is not killed or replaced as long as Ordeal's load may be what slows it. */
@@ -260,8 +284,11 @@ static enum status pass(struct runbook *runbook, int64_t deadline_ns, bool *ret_
     TRY(runbook_poll(runbook, arena, &state, err));
     TRY(settle_primary(runbook, &state, deadline_ns, err));
     TRY(runbook_poll(runbook, arena, &state, err));
-    if (runbook->ha->kept.node != NULL) {
-        error_set(why, STATUS_FAILED, "a member does not answer, or still has a data directory");
+    if (runbook->ha->kept.node != NULL && runbook->ha->kept.goes_last[0] == '\0') {
+        error_set(why, STATUS_FAILED, "%s",
+                  runbook->ha->kept.complete
+                      ? "the kept member has not set its data aside"
+                      : "a member does not answer, or still has a data directory");
         return STATUS_OK;
     }
     TRY(runbook_tidy_slots(runbook, &state, &slots_right, err));

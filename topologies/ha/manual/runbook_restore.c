@@ -4,19 +4,22 @@
  * and all WAL behind it from the archive, and is the primary on a timeline of its own. What the
  * archive did not have is lost, which the run's checks say. The others are built from it as usual.
  *
- * Of several members, the run has only stopped the last one (ha.kept). It counts as lost, but is
- * erased only when the restored primary is complete. Otherwise the user can start from it.
+ * Of several members, the run has only stopped the last one (ha.kept). It counts as lost. When the
+ * restored primary is complete, it sets its data aside, and is rebuilt like the others. If it
+ * cannot, it goes last: after the primary's pages are verified, and the others stream from it.
  */
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/utf8.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/ha/manual/repair_steps.h"
 #include "topologies/node_mark.h"
 
-enum { LOOK_MS = 200, START_FROM_MS = 120000 };
+enum { LOOK_MS = 200 };
 
 /* Certainly: one that does not answer may have all of it. */
 bool runbook_all_is_lost(const struct runbook *runbook, const struct ha_state *state)
@@ -54,7 +57,7 @@ struct texts runbook_fetch(const struct runbook *runbook, const struct topology_
     return texts_of_json(runbook->arena, archiver_argv(archiver->fetch, &use));
 }
 
-static const char *restore_command(const struct runbook *runbook, const struct topology_node *node)
+const char *runbook_restore_command(const struct runbook *runbook, const struct topology_node *node)
 {
     const struct archive_use use =
         archiver_use(topology_on(runbook->arena, runbook->ha->topology, node->name));
@@ -74,18 +77,18 @@ static enum status fetch(const struct repair_step *step, struct error *err)
     struct runbook *runbook = step->runbook;
     OWNED_JSON json_t *reply = NULL;
 
-    TRY(repair_call_copy(step,
-                         REQUEST_OF(postgres_restore, .run = runbook_run(runbook),
-                                    .argv = runbook_fetch(runbook, step->node),
-                                    .restore_command = restore_command(runbook, step->node)),
-                         &reply, err));
+    TRY(repair_call_copy(
+        step,
+        REQUEST_OF(postgres_restore, .run = runbook_run(runbook),
+                   .argv = runbook_fetch(runbook, step->node),
+                   .restore_command = runbook_restore_command(runbook, step->node)),
+        &reply, err));
     if (runbook->ha->kept.node == NULL)
         return accept_folder(runbook, err);
     return require_none(REPLY_OF(runbook->arena, postgres_restore, reply)->unchecked, err);
 }
 
-/* It replays all its WAL first, and takes writes then. `ret_state` lives as long as the runbook. */
-static enum status start_primary(const struct repair_step *step, struct ha_state *ret_state,
+enum status repair_start_primary(const struct repair_step *step, struct ha_state *ret_state,
                                  struct error *err)
 {
     struct runbook *runbook = step->runbook;
@@ -162,7 +165,7 @@ static enum status restore(struct runbook *runbook, int64_t deadline_ns, struct 
         "no member is left to promote: restoring the latest backup from the archive");
     runbook->stage = STAGE_CALM; /* whoever was about to be promoted has nothing, either */
     TRY(fetch(&step, err));
-    TRY(start_primary(&step, &state, err));
+    TRY(repair_start_primary(&step, &state, err));
     const struct ha_member *primary = ha_member_of(&state, node);
     ha_report_text(ha,
                    HA_EVENT_OF(promote, node->name, .timeline = primary->timeline,
@@ -192,28 +195,108 @@ static bool has_other_copy(const struct runbook *runbook, const struct ha_state 
     return false;
 }
 
+static enum status restore_for_kept(struct runbook *runbook, int64_t deadline_ns, struct error *err)
+{
+    if (restore(runbook, deadline_ns, err) != STATUS_OK)
+        return error_context(err, "the restore failed");
+    runbook_care(runbook, runbook->ha->kept.node)->patient.deposed = true;
+    runbook_note(runbook);
+    return STATUS_OK;
+}
+
+static void release(struct ha *ha, const struct server_copy *copy)
+{
+    ha->kept.release(ha->argument, copy);
+    ha->kept.node = NULL;
+}
+
+static enum status go_last(struct runbook *runbook, const struct error *why, int64_t deadline_ns,
+                           struct error *err)
+{
+    struct ha_kept *kept = &runbook->ha->kept;
+    const struct repair_step step = {
+        .runbook = runbook, .node = runbook->memory.primary, .deadline_ns = deadline_ns};
+
+    ha_report_text(runbook->ha, HA_EVENT_OF(wait, kept->node->name),
+                   "could not set the data aside, so this member goes last: %s", why->message);
+    if (repair_verify_pages(&step, err) != STATUS_OK) {
+        kept->complete = false;
+        return error_context(err, "the restore failed");
+    }
+    utf8_print(kept->goes_last, sizeof kept->goes_last, "%s",
+               why->code == STATUS_UNSUPPORTED ? "its agent is too old; run `ordeal deploy`"
+                                               : why->message);
+    return STATUS_OK;
+}
+
+/* Only a refusal says that the data is where it was. After any other error, it is asked again. */
+static enum status set_aside(struct runbook *runbook, const struct ha_member *kept,
+                             int64_t deadline_ns, struct error *err)
+{
+    const struct repair_step step = {
+        .runbook = runbook, .node = kept->node, .deadline_ns = deadline_ns};
+    int64_t timeline = MAX(MAX(kept->server.kept_timeline.value, (int64_t) kept->timeline), 1);
+    OWNED_JSON json_t *reply = NULL;
+    struct error problem = {0};
+    enum status status = repair_call_copy(
+        &step, REQUEST_OF(postgres_set_aside, .run = runbook_run(runbook), .timeline = timeline),
+        &reply, &problem);
+
+    if (status == STATUS_REFUSED || status == STATUS_UNSUPPORTED)
+        return go_last(runbook, &problem, deadline_ns, err);
+    if (status != STATUS_OK)
+        return runbook_hold(runbook, kept->node->name, "could not set the data aside", &problem,
+                            err);
+    release(runbook->ha, &REPLY_OF(runbook->arena, postgres_set_aside, reply)->kept_copy);
+    return STATUS_OK;
+}
+
+static bool others_stream(const struct ha_state *state, const struct ha_member *kept)
+{
+    const struct ha_member *primary = ha_primary(state);
+
+    for (const struct ha_member *member = state->members;
+         primary != NULL && member < state->members + state->count; member++)
+        if (member != kept && member != primary && !member->holding &&
+            !(member->streaming && member->timeline == primary->timeline))
+            return false;
+    return primary != NULL;
+}
+
+/* Another member was not erased after all, or an operator has brought the kept one back. */
+static bool needs_no_keeping(const struct runbook *runbook, const struct ha_state *state,
+                             const struct ha_member *member)
+{
+    const struct ha_kept *kept = &runbook->ha->kept;
+
+    return (kept->restored == NULL && has_other_copy(runbook, state)) ||
+           (!kept->may_restore && (member->streaming || state->primary == member->node));
+}
+
 static enum status restore_beside_kept(struct runbook *runbook, const struct ha_state *state,
                                        int64_t deadline_ns, struct error *err)
 {
-    struct ha *ha = runbook->ha;
-    const struct ha_member *kept = ha_member_of(state, ha->kept.node);
+    struct ha_kept *kept = &runbook->ha->kept;
+    const struct ha_member *member = ha_member_of(state, kept->node);
 
-    if (has_other_copy(runbook, state)) {
-        ha->kept.node = NULL;
+    if (needs_no_keeping(runbook, state, member)) {
+        kept->node = NULL;
         return STATUS_OK;
     }
-    if (ha->kept.erase == NULL || ha->kept.restored != NULL)
+    kept->complete |= has_other_copy(runbook, state);
+    if (!kept->complete && (!kept->may_restore || kept->restored != NULL))
         return error_set(err, STATUS_FAILED, "the restore did not finish");
-    if (!runbook_all_is_lost(runbook, state))
+    if (!kept->complete && !runbook_all_is_lost(runbook, state))
         return STATUS_OK;
-    if (kept->server.running) /* after a reboot */
-        TRY(ha_kill_server(ha->cluster, kept->node, err));
-    if (restore(runbook, deadline_ns, err) != STATUS_OK)
-        return error_context(err, "the restore failed");
-    runbook_care(runbook, kept->node)->patient.deposed = true;
-    runbook_note(runbook);
-    ha->kept.erase(ha->argument);
-    ha->kept.node = NULL;
+    if (member->server.running) /* after a reboot */
+        return ha_kill_server(runbook->ha->cluster, member->node, err);
+    if (!kept->complete)
+        TRY(restore_for_kept(runbook, deadline_ns, err));
+    kept->complete = true;
+    if (kept->goes_last[0] == '\0')
+        return set_aside(runbook, member, deadline_ns, err);
+    if (others_stream(state, member))
+        release(runbook->ha, NULL);
     return STATUS_OK;
 }
 
@@ -228,60 +311,4 @@ enum status runbook_restore(struct runbook *runbook, const struct ha_state *stat
         return STATUS_OK;
     return runbook_hold(runbook, runbook->memory.primary->name, "the restore failed", &problem,
                         err);
-}
-
-/* ---- the start from the kept member ---- */
-
-static enum status promote_kept(const struct repair_step *step, const struct ha_state *state,
-                                struct error *err)
-{
-    struct runbook *runbook = step->runbook;
-    const struct ha_member *kept = ha_member_of(state, step->node);
-
-    for (size_t i = 0; i < state->count; i++) {
-        if (!state->members[i].primary || &state->members[i] == kept)
-            continue;
-        error_set(err, STATUS_REFUSED, "%s runs as a primary, and would lose its data",
-                  state->members[i].node->name);
-        error_hint(err,
-                   "If it is the restored server, stop it, and repeat this command. Otherwise, "
-                   "start %s as its standby.",
-                   kept->node->name);
-        return STATUS_REFUSED;
-    }
-    for (size_t i = 0; i < state->count; i++)
-        TRY(ha_kill_server(runbook->ha->cluster, state->members[i].node, err));
-    return repair_call_copy(
-        step,
-        REQUEST_OF(postgres_promote_kept, .run = runbook_run(runbook),
-                   .timeline = MAX(kept->server.kept_timeline.value, (int64_t) kept->timeline),
-                   .restore_command = restore_command(runbook, step->node)),
-        NULL, err);
-}
-
-enum status runbook_start_from(struct runbook *runbook, const struct ha_state *state,
-                               const struct topology_node *node, struct error *err)
-{
-    OWNED_WAIT struct ha_wait *wait = ha_wait_begin(runbook->ha, HA_STALL_MS);
-    const struct ha_member *kept = ha_kept_member(state);
-    const struct repair_step step = {
-        .runbook = runbook, .node = node, .deadline_ns = deadline_in_ms(START_FROM_MS)};
-    struct ha_state now = {0};
-
-    if (kept != NULL && kept->node != node)
-        return error_set(err, STATUS_REFUSED, "the kept member is %s, not %s", kept->node->name,
-                         node->name);
-    if (kept != NULL)
-        TRY(promote_kept(&step, state, err));
-    TRY(start_primary(&step, &now, err));
-    /* Neither a rewind of the restored copy nor a rebuild from the archive would be complete. */
-    for (size_t i = 0; i < now.count; i++)
-        if (!now.members[i].running)
-            runbook->cares[i].patient = (struct patient){
-                .node = now.members[i].node, .deposed = true, .last = REPAIR_REBUILD};
-    runbook_care(runbook, node)->place.upstream = NULL;
-    runbook_remember(runbook, &now, ha_member_of(&now, node));
-    runbook->routed = node; /* without a workload there is nothing to route */
-    return runbook_recover(
-        runbook, deadline_in_ms(START_FROM_MS + runbook->ha->topology->ha.rebuild_ms), err);
 }

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: MIT */
+/* What agents, faults and the orchestrator all know of the copy that postgres.set-aside makes. */
+#ifndef ORDEAL_LIB_PROTOCOL_KEPT_COPY_H
+#define ORDEAL_LIB_PROTOCOL_KEPT_COPY_H
+
+#include "lib/protocol/protocol.h"
+
+/* Follows the path of the data directory, in which symbolic links are resolved. */
+#define KEPT_COPY_SUFFIX ".ordeal-kept"
+#define KEPT_COPY_DESCRIPTION "ordeal-kept.json"
+
+/* Is that directory a complete copy? It gets its PG_VERSION last, and loses it first. */
+bool kept_copy_is_at(const char *path);
+/* "a copy of the data from before an erase is in PATH (96 MiB, 3 days old, from ... UTC)" */
+const char *kept_copy_text(struct arena *arena, const struct server_copy *copy);
+
+#endif
