@@ -25,14 +25,17 @@
 
 /*
  * Each row has the number of relations, and a problem or NULL. The application's tables come first.
- * A table of an extension's access method need not have a file.
+ * A table of an extension's access method need not have a file. Nor does an unlogged index whose
+ * concurrent build has not succeeded: its init fork comes last, and the WAL has no other fork.
  */
 /* clang-format off */
 static const char problems_query[] =
     "WITH relations AS MATERIALIZED ("
     " SELECT oid, relpages, relpersistence, pg_relation_filepath(oid) AS path FROM pg_class"
     " WHERE relpersistence <> 't' AND (relkind IN ('i', 'S') OR relkind IN ('r', 'm', 't')"
-    " AND relam IN (SELECT oid FROM pg_am WHERE amhandler = 'heap_tableam_handler'::regproc))),"
+    " AND relam IN (SELECT oid FROM pg_am WHERE amhandler = 'heap_tableam_handler'::regproc))"
+    " AND (relpersistence <> 'u' OR oid NOT IN (SELECT indexrelid FROM pg_index"
+    " WHERE NOT indisready))),"
     " segment AS MATERIALIZED (SELECT setting::bigint AS blocks,"
     " setting::bigint * current_setting('block_size')::bigint AS bytes"
     " FROM pg_settings WHERE name = 'segment_size'),"

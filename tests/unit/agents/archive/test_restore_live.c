@@ -68,6 +68,31 @@ START_TEST(a_relation_needs_each_segment)
 }
 END_TEST
 
+static void fail_to_index(const char *name)
+{
+    site_shell(TEXT("! psql -X -c 'CREATE UNIQUE INDEX CONCURRENTLY %s ON t (i)'", name));
+    ck_assert_str_eq(
+        site_sql(TEXT("SELECT indisready FROM pg_index WHERE indexrelid = '%s'::regclass", name)),
+        "f");
+}
+
+/* Restored, `early` lacks its init fork, and `late` has no file at all. */
+START_TEST(an_unlogged_index_that_was_never_built_needs_no_files)
+{
+    site_sql("CREATE UNLOGGED TABLE t AS VALUES (1), (1); ALTER TABLE t RENAME column1 TO i;"
+             "CREATE INDEX built ON t (i)");
+    fail_to_index("early");
+    site_back_up();
+    fail_to_index("late");
+    expect_found(NO_PROBLEM);
+    const char *init = site_sql("SELECT pg_relation_filepath('built') || '_init'");
+    site_shell(TEXT("rm %s/%s", site.server.data, init));
+    expect_found(TEXT("lacks file %s", init));
+    site_archive_and_stop();
+    SUCCEEDS(site_restore(false, NULL));
+}
+END_TEST
+
 START_TEST(a_database_that_cannot_be_read_is_named)
 {
     const char *file = add_orders();
@@ -91,6 +116,7 @@ int main(void)
     OWNED_MEMORY char *stand_in = realpath("tests/doubles/wal-g", NULL);
     const TTest *const tests[] = {a_backup_passes_only_with_all_its_files,
                                   a_relation_needs_each_segment,
+                                  an_unlogged_index_that_was_never_built_needs_no_files,
                                   a_database_that_cannot_be_read_is_named};
 
     if (why != NULL)
