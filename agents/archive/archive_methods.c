@@ -204,6 +204,7 @@ static enum status make_backup(const struct method_call *call, const char *const
 static enum status back_up(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     const struct session_database *database = &call->session->database;
+    const struct archive_backup_request *request = call->request;
     OWNED_ARENA struct arena *arena = arena_new();
     int64_t begun_ns = clock_boot_ns();
     struct backup_service service;
@@ -211,7 +212,7 @@ static enum status back_up(const struct method_call *call, json_t **ret_result, 
     struct texts variables = service.variables;
     const char *const *common = backup_environment(
         arena, database->data, container_for_programs(database->data, database->container_data),
-        json_text(call->session->archive, "config", ""));
+        json_text(call->session->archive, "config", ""), request->argv.items);
 
     for (; *common != NULL; common++)
         LIST_ADD(arena, variables, *common);
@@ -231,18 +232,10 @@ void archive_learn_secrets(const struct session *session, const char *const *arg
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct session with_archive = *session;
-    const char *config = "";
 
     if (session->archive != NULL || argv == NULL)
         return;
-    for (const char *const *word = argv; *word != NULL; word++) {
-        if (strcmp(*word, "--config") == 0 && word[1] != NULL)
-            config = word[1];
-        if (strncmp(*word, "--config=", strlen("--config=")) == 0)
-            config = *word + strlen("--config=");
-    }
-    with_archive.archive =
-        json_own(arena, json_pack("{s:s, s:o}", "config", config, "back_up", json_from_argv(argv)));
+    with_archive.archive = json_own(arena, json_pack("{s:o}", "back_up", json_from_argv(argv)));
     session_secrets(arena, &with_archive);
 }
 

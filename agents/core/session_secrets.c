@@ -12,6 +12,7 @@
 #include "lib/data/json.h"
 #include "lib/os/container.h"
 #include "lib/os/process.h"
+#include "lib/pg/backup_environment.h"
 #include "lib/pg/pg_processes.h"
 
 enum { FILE_BYTES = 64 * 1024 };
@@ -45,11 +46,14 @@ static void learn_envdir(struct arena *arena, pid_t container, const char *path)
     closedir(directory);
 }
 
-static void learn_archiver(struct arena *arena, pid_t container, const json_t *archive)
+static void learn_archiver(struct arena *arena, pid_t container, const json_t *archive,
+                           const char *const *environment)
 {
     const char *const *argv = json_argv(arena, json_object_get(archive, "back_up"));
 
-    redact_learn_from(text_of(arena, container, json_text(archive, "config", "")));
+    redact_learn_from(
+        text_of(arena, container,
+                archiver_config_file(json_text(archive, "config", ""), argv, environment)));
     if (argv == NULL)
         return;
     redact_learn_command(argv);
@@ -72,12 +76,16 @@ const char *const *session_secrets(struct arena *arena, const struct session *se
         if (files[i] != NULL && pg_password(files[i], secret, PASSWORD_BYTES, NULL) == STATUS_OK)
             secrets[count++] = secret;
     }
+    /* archive_command inherits it */
+    const char *const *environment =
+        session->is_database && session->database.data != NULL
+            ? process_environment(arena, pg_postmaster(session->database.data))
+            : NULL;
     if (session->archive != NULL)
         learn_archiver(
             arena, container_for_programs(session->database.data, session->database.container_data),
-            session->archive);
-    /* archive_command inherits it */
-    if (session->is_database && session->database.data != NULL)
-        redact_learn_environment(process_environment(arena, pg_postmaster(session->database.data)));
+            session->archive, environment);
+    if (environment != NULL)
+        redact_learn_environment(environment);
     return secrets;
 }

@@ -143,9 +143,10 @@ static enum status inject(const struct fault_context *context, const struct undo
 {
     OWNED_ARENA struct arena *arena = arena_new();
     pid_t container = container_for_programs(context->data_directory, context->container_data);
-    struct plan plan = {
-        record, container,
-        backup_environment(arena, context->data_directory, container, context->archive->config)};
+    struct plan plan = {record, container,
+                        backup_environment(arena, context->data_directory, container,
+                                           context->archive->config,
+                                           json_argv(arena, context->archive->back_up))};
 
     return burden_start(&record->burden, "archive.backup", back_up, &plan, context->deadline_ns,
                         err);

@@ -42,14 +42,40 @@ static const char *line_of(struct arena *arena, const char *text, int number)
     return arena_strndup(arena, text, strcspn(text, "\n"));
 }
 
+/* What follows `start` in the last word that begins with it, or `otherwise`. */
+static const char *value_in(const char *const *words, const char *start, const char *otherwise)
+{
+    for (; words != NULL && *words != NULL; words++)
+        if (strncmp(*words, start, strlen(start)) == 0)
+            otherwise = *words + strlen(start);
+    return otherwise;
+}
+
+const char *archiver_config_file(const char *config, const char *const *argv,
+                                 const char *const *environment)
+{
+    const char *variable =
+        value_in(argv, "--stanza=", NULL) != NULL ? "PGBACKREST_CONFIG=" : "WALG_CONFIG_PATH=";
+    /* A prefix such as env sets it in `argv`. */
+    const char *file = value_in(argv, variable, value_in(environment, variable, ""));
+
+    if (config != NULL && config[0] != '\0')
+        return config;
+    for (const char *const *word = argv; word != NULL && *word != NULL; word++)
+        if (strcmp(*word, "--config") == 0 && word[1] != NULL)
+            file = word[1];
+    return value_in(argv, "--config=", file);
+}
+
 /* The container's environment and the archiver's file, as lines. */
 static const char *settings_of(struct arena *arena, const char *data, pid_t container,
-                               const char *config)
+                               const char *given, const char *const *argv)
 {
     static const char *const endings[] = {"json", "toml", "yaml", "yml", "env"};
     const struct passwd *owner = owner_account(owner_of(arena, data));
     const char *home = owner != NULL ? arena_strdup(arena, owner->pw_dir) : "", *text = "";
     const char *const *variable = container != 0 ? process_environment(arena, container) : NULL;
+    const char *config = archiver_config_file(given, argv, variable);
 
     for (; variable != NULL && *variable != NULL; variable++) {
         if (strncmp(*variable, "HOME=", strlen("HOME=")) == 0)
@@ -91,7 +117,7 @@ static const char *host_of(struct arena *arena, const char *lock_file)
 }
 
 const char *const *backup_environment(struct arena *arena, const char *data, pid_t container,
-                                      const char *config)
+                                      const char *config, const char *const *argv)
 {
     static const char *const marks[] = {BACKUP_MARK_VARIABLES};
     const char **variables = arena_array(arena, VARIABLES_MAX, sizeof *variables);
@@ -103,7 +129,7 @@ const char *const *backup_environment(struct arena *arena, const char *data, pid
     memcpy(variables, marks, sizeof marks);
     if (port <= 0)
         return variables;
-    const char *settings = settings_of(arena, data, container, config != NULL ? config : "");
+    const char *settings = settings_of(arena, data, container, config, argv);
     /* pgBackRest uses PGHOST if it has no pg1-socket-path, but never PGPORT. */
     if (!is_set(arena, settings, "PGHOST"))
         variables[count++] = arena_printf(arena, "PGHOST=%s", host_of(arena, lock_file));

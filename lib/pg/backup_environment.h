@@ -8,10 +8,16 @@
 #include "lib/base/arena.h"
 
 /*
+ * The file that an archiver reads if it is run as `argv` in `environment`, which may both be NULL:
+ * `config`, or else its option, or else its variable. "": its default.
+ */
+const char *archiver_config_file(const char *config, const char *const *argv,
+                                 const char *const *environment);
+/*
  * The mark of backup_mark.h, and the socket and port of the server in `data` unless they are
- * configured. `config` is the archiver's file; NULL or "": its default. The array ends with NULL.
+ * configured. `config` and `argv` are as above. The array ends with NULL.
  */
 const char *const *backup_environment(struct arena *arena, const char *data, pid_t container,
-                                      const char *config);
+                                      const char *config, const char *const *argv);
 
 #endif

@@ -45,7 +45,7 @@ expand() { # TOKEN
 
 is_setting() { # NAME
     case $1 in
-    *_BIN | *_CMD | *_LOG | *_CONF | *_CONFIG | PGBACKREST_STANZA) return 1 ;;
+    *_BIN | *_CMD | *_LOG | *_CONF | *_CONFIG | WALG_CONFIG_PATH | PGBACKREST_STANZA) return 1 ;;
     WAL[EG]_* | AWS_* | S3_* | AZURE_* | GOOGLE_* | GCS_* | OS_* | SSH_* | *_PROXY | *_proxy | \
         PGBACKREST_* | PGHOST | PGPORT | PGUSER | PGDATABASE | PGPASS* | PGSSL* | PGSERVICE* | \
         SSL_CERT_* | LD_LIBRARY_PATH) ;;

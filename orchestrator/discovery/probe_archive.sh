@@ -85,6 +85,7 @@ remember HOME "$home"
 remember PATH "$PATH:/usr/local/bin"
 read_commands 3 "$(cat)"
 [ -n "$tool" ] || exit 0
+[ "$tool" != wal-g ] || config=${config:-$(variable WALG_CONFIG_PATH)}
 [ "$tool" != pgbackrest ] ||
     config=${config:-$(variable PGBACKREST_CONFIG)} stanza=${stanza:-$(variable PGBACKREST_STANZA)}
 case $config in '') ;; /*) [ -f "$config" ] ;; *) false ;; esac || obstacle=config config=''

@@ -139,7 +139,27 @@ START_TEST(the_secrets_of_its_envdir_are_hidden)
 }
 END_TEST
 
+/* The file has an address and a secret. The archiver prints the secret and the variable PGHOST. */
+START_TEST(a_variable_names_the_file_of_the_archiver)
+{
+    static const char script[] =
+        "echo said tulip-4712-rose at ${PGHOST:-its own address} >&2; false";
+    json_t *argv =
+        json_pack("[s, s, s, s, s]", "env", "WALG_CONFIG_PATH=/volume/w.yaml", "sh", "-c", script);
+
+    must_shell("cd %s; printf 'PGHOST: a\\nAWS_SECRET_ACCESS_KEY: tulip-4712-rose\\n' >w.yaml;"
+               "printf '1\\n\\n\\n5432\\n/socket\\n' >data/postmaster.pid",
+               box.volume);
+    session.archive = json_own(arena, json_pack("{s:O}", "back_up", argv));
+    const char *message =
+        call_with("archive.backup", json_pack("{s:s, s:o}", "run", "r", "argv", argv));
+
+    ck_assert_msg(strstr(message, "at its own address") != NULL && strstr(message, "tulip") == NULL,
+                  "%s", message);
+}
+END_TEST
+
 TEST_MAIN("archive_container", 60, setup, teardown, a_backup_gets_its_mark_and_its_service_inside,
           queries_run_inside_or_not_at_all, a_backup_ends_with_its_container,
           a_job_that_is_killed_leaves_neither_backup_nor_service, nothing_is_restored_on_its_host,
-          the_secrets_of_its_envdir_are_hidden)
+          the_secrets_of_its_envdir_are_hidden, a_variable_names_the_file_of_the_archiver)

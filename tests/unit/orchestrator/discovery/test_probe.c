@@ -103,6 +103,33 @@ START_TEST(finds_the_directory_that_wal_g_uses)
 }
 END_TEST
 
+START_TEST(a_variable_names_the_file_unless_an_option_does)
+{
+    static const char *const commands[] = {
+        "WALG_CONFIG_PATH=@/new.json wal-g wal-push %p", "@/push %p",
+        "envdir @/env wal-g wal-push %p",
+        "WALG_CONFIG_PATH=@/old.json wal-g --config @/new.json wal-push %p"};
+
+    put("@/new.json", "{\"AWS_SECRET_ACCESS_KEY\": \"hidden\", \"WALG_FILE_PREFIX\": \"/new\"}");
+    put("@/old.json", "{\"WALG_FILE_PREFIX\": \"/old\"}");
+    put("@/push", "#!/bin/sh\nexport WALG_CONFIG_PATH=@/new.json\nwal-g wal-push \"$1\"\n");
+    must_shell("cd %s; chmod +x push; cp /bin/true bin/envdir; mkdir env;"
+               "echo $PWD/new.json >env/WALG_CONFIG_PATH",
+               folder);
+    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
+        struct found_archiver found = archiver_of(commands[i]);
+
+        ck_assert_pstr_eq(found.config, here("@/new.json"));
+        ck_assert_pstr_eq(found.repository, "/new");
+        ck_assert_uint_eq(found.obstacles.count, 0);
+        /* A prefix would keep Ordeal from reading where the store is. */
+        ck_assert((found.prefix.count > 0) == (strstr(commands[i], "envdir") != NULL));
+    }
+    struct found_archiver lost = archiver_of("WALG_CONFIG_PATH=@/absent wal-g wal-push %p");
+    ck_assert(text_list_has(&lost.obstacles, "config"));
+}
+END_TEST
+
 START_TEST(finds_the_settings_in_a_containers_environment)
 {
     const char *argv[] = {"env",
@@ -281,6 +308,7 @@ END_TEST
 
 TEST_MAIN("probe", 20, setup, teardown, finds_wal_g_and_its_repository,
           finds_the_directory_that_wal_g_uses, reads_a_wrapper_without_running_it,
+          a_variable_names_the_file_unless_an_option_does,
           finds_the_settings_in_a_containers_environment,
           the_prefix_gives_the_archiver_its_environment, names_what_no_prefix_can_supply,
           follows_lvm_and_raid_to_the_disks, tells_added_addresses_from_the_first,
