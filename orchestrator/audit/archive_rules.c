@@ -5,6 +5,7 @@
 
 #include "lib/base/timestamp.h"
 #include "lib/base/units.h"
+#include "lib/data/json.h"
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/checks/check.h"
 #include "topologies/archive/archiver.h"
@@ -89,16 +90,47 @@ static void origin_unchecked(const struct audit *audit)
 
 /* ---- base backups ---- */
 
+/* The cluster's backups that the archiver has flagged, or the others. */
+static const json_t *backups_with(const struct facts *facts, bool damage)
+{
+    const struct values own = {facts_own_backups(facts)};
+    json_t *backups = json_own(facts->arena, json_array());
+
+    for (size_t i = 0; i < json_array_size(own.json); i++)
+        if (values_is_true(values_at(own, i), "damaged") == damage)
+            json_array_append_new(backups, values_json(values_at(own, i)));
+    return backups;
+}
+
 static void no_backup(const struct audit *audit)
 {
     if (json_array_size(facts_own_backups(audit->facts)) == 0)
         audit_found(audit, "%s", facts_no_backup_text(audit->facts));
+    else if (json_array_size(backups_with(audit->facts, false)) == 0)
+        audit_found(audit, "every base backup of this cluster has page checksum errors");
+}
+
+static void damaged_backup(const struct audit *audit)
+{
+    struct arena *arena = audit->facts->arena;
+    const json_t *damaged = backups_with(audit->facts, true), *last = archiver_newest(damaged, 1);
+    struct archive_use use = archiver_use(audit->topology);
+
+    if (last == NULL)
+        return;
+    use.backup = values_text((struct values){last}, "name");
+    size_t older = json_array_size(damaged) - 1;
+    bool is_newest = json_equal(last, archiver_newest(audit->fact->json, 1));
+    audit_found_with(audit, NULL, archiver_text(arena, use.archiver->damage_hint, &use),
+                     "%s found page checksum errors in base backup %s%s%s", use.archiver->name,
+                     use.backup, is_newest ? ", which is the newest" : "",
+                     older > 0 ? arena_printf(arena, ", and in %zu before it", older) : "");
 }
 
 static void old_backup(const struct audit *audit)
 {
     const char *limit = param_find(check_find("backup")->params, "max-age")->fallback;
-    const struct values newest = {archiver_newest(facts_own_backups(audit->facts), 1)};
+    const struct values newest = {archiver_newest(backups_with(audit->facts, false), 1)};
     int64_t age_ms = (audit->fact->number - values_int(newest, "ended_s").value) * 1000,
             limit_ms = 0;
 
@@ -204,6 +236,14 @@ const struct audit_rule archive_rules[] = {
      .why = "Nothing can be restored from WAL alone, and the check `backup` fails.",
      .fix = "Take a base backup, and schedule one a day.",
      .check = no_backup,
+     .applies = has_archive},
+    {.id = "damaged-backup",
+     .source = FACT_BACKUPS,
+     .risk = RISK_RESTORE,
+     .why = "A restore from it stops at the damaged page, or restores the damage. If it is the "
+            "newest, the check `restore` fails.",
+     .fix = "Repair the damaged files, and take a new full backup.",
+     .check = damaged_backup,
      .applies = has_archive},
     {.id = "old-backup",
      .source = FACT_BACKUPS,

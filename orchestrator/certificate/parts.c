@@ -246,6 +246,13 @@ static const char *restored_cluster_backup(const struct result *result)
     return backup != NULL && has_decided(result, "restore") ? backup->cluster_backup : NULL;
 }
 
+static bool restore_failed(const struct result *result)
+{
+    const struct event_restore *restore = RECORD_LAST(result->analysis->record, restore);
+
+    return restore != NULL && restore->error != NULL;
+}
+
 unsigned parts_tested_by(const struct result *result)
 {
     unsigned conditions = (has_decided(result, "archive") ? TESTS_ARCHIVE : 0) |
@@ -270,8 +277,8 @@ const char *parts_note(struct arena *arena, const struct result *result, unsigne
         return flushes_note(arena, result);
     if ((tested & (TESTS_DRIVE_STALL | TESTS_HUNG_DRIVE)) == 0)
         return (tested & TESTS_CLUSTER_BACKUP) != 0
-                   ? arena_printf(arena, "the base backup %s was restored",
-                                  restored_cluster_backup(result))
+                   ? arena_printf(arena, "the base backup %s %s", restored_cluster_backup(result),
+                                  restore_failed(result) ? "did not pass" : "was restored")
                    : NULL;
     EACH (fault, result->faults)
         reset = reset || fault->reset;

@@ -125,10 +125,11 @@ struct archiver {
     /*
      * Appends {"name", "ended_s" (since 1970, UTC), "first" (segment that it needs)} for each whole
      * one in that answer. Where a backup's metadata has them, it also gets "system" (identifier, as
-     * text), "version" (major), "marked" (see lib/pg/backup_mark.h) and "former" (its repository
-     * has been given to a later cluster).
+     * text), "version" (major), "marked" (see lib/pg/backup_mark.h), "former" (its repository has
+     * been given to a later cluster) and "damaged" (it has pages with wrong checksums).
      */
     void (*read_list)(const json_t *answer, json_t *backups);
+    const char *damage_hint; /* text: what to do about a "damaged" {backup}; NULL: none ever is */
     /* An error if that answer is a report of one, and no list. NULL: its exit code says so. */
     enum status (*check_list)(const json_t *answer, struct error *err);
     const char *const *list_wal; /* argv: the files in `wal_folder`, as archive.list reads them */

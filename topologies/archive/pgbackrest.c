@@ -81,6 +81,10 @@ static const json_t *find_database(const json_t *stanza, int64_t repository, int
     return found;
 }
 
+/*
+ * "error" means page checksum errors. Such a backup exits with 0, and `restore` still selects it:
+ * from 2.60 on it stops at the page, and earlier versions restore the damage.
+ */
 static json_t *read_backup(const json_t *stanza, const json_t *one)
 {
     const json_t *named = json_object_get(one, "database");
@@ -89,16 +93,16 @@ static json_t *read_backup(const json_t *stanza, const json_t *one)
     long long system = json_number(database, "system-id", 0);
 
     return json_pack(
-        "{s:s, s:I, s:s, s:o*, s:b, s:b, s:I}", "name", json_text(one, "label", "?"), "ended_s",
-        (json_int_t) json_number(json_object_get(one, "timestamp"), "stop", 0), "first",
+        "{s:s, s:I, s:s, s:o*, s:b, s:b, s:b, s:I}", "name", json_text(one, "label", "?"),
+        "ended_s", (json_int_t) json_number(json_object_get(one, "timestamp"), "stop", 0), "first",
         json_text(json_object_get(one, "archive"), "start", ""), "system",
         system != 0 ? json_sprintf("%lld", system) : NULL, "marked",
         json_object_get(json_object_get(one, "annotation"), BACKUP_MARK) != NULL, "former",
-        database != find_database(stanza, repository_of(named), 0), "end_lsn",
+        database != find_database(stanza, repository_of(named), 0), "damaged",
+        json_flag(one, "error", false), "end_lsn",
         (json_int_t) pg_lsn_parse(json_text(json_object_get(one, "lsn"), "stop", "0/0")));
 }
 
-/* One with an error has pages whose checksums were wrong. */
 static void read_list(const json_t *answer, json_t *backups)
 {
     const json_t *stanza, *one;
@@ -108,8 +112,7 @@ static void read_list(const json_t *answer, json_t *backups)
     {
         json_array_foreach(json_object_get(stanza, "backup"), j, one)
         {
-            if (!json_flag(one, "error", false))
-                json_array_append_new(backups, read_backup(stanza, one));
+            json_array_append_new(backups, read_backup(stanza, one));
         }
     }
 }
@@ -228,6 +231,8 @@ const struct archiver archiver_pgbackrest = {
     .aside = aside,
     .list = list,
     .read_list = read_list,
+    .damage_hint = "`pgbackrest --stanza={stanza} --set={backup} info` lists the damaged files. "
+                   "Repair them, or remove those of no relation, and take a new full backup.",
     .check_list = check_list,
     .list_wal = list_wal,
     .read_repositories = read_repositories,

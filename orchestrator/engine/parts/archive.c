@@ -177,7 +177,9 @@ static enum status ask_own_backups(struct engine *engine, const struct ha_member
     for (size_t i = 0; i < json_array_size(all); i++) {
         const struct values backup = values_at((struct values){all}, i);
         const char *name = values_text(backup, "name");
-        const char *problem = origin_backup_problem(primary, backup);
+        const char *problem = values_is_true(backup, "damaged")
+                                  ? "has page checksum errors"
+                                  : origin_backup_problem(primary, backup);
 
         if (problem != NULL)
             journal_note(engine->journal, "base backup %s does not count: it %s", name, problem);
@@ -207,6 +209,38 @@ static json_t *list_backups(struct engine *engine, const struct ha_member *prima
     return NULL;
 }
 
+/*
+ * Fails if the archiver has flagged the backup `chosen`, or the newest one, which a restore takes
+ * by default. A sound older backup must not pass for it.
+ */
+static enum status require_no_damage(struct engine *engine, const char *chosen, struct error *err)
+{
+    struct archive_use use = archiver_use(engine->topology);
+    OWNED_JSON json_t *backups = json_array();
+
+    if (use.archiver->damage_hint == NULL)
+        return STATUS_OK;
+    if (ask_backups(engine, use.archiver, backups, err) != STATUS_OK) {
+        error_context(err, "could not find out whether the newest base backup is damaged");
+        return err->code = err->code == STATUS_FAILED ? STATUS_UNREACHABLE : err->code;
+    }
+    const json_t *newest = archiver_newest(backups, 1);
+    for (size_t i = 0; i < json_array_size(backups); i++) {
+        const struct values backup = values_at((struct values){backups}, i);
+
+        use.backup = values_text(backup, "name");
+        if (!values_is_true(backup, "damaged") ||
+            (backup.json != newest && strcmp(use.backup, chosen) != 0))
+            continue;
+        error_set(err, STATUS_FAILED, "%s found page checksum errors in base backup %s%s",
+                  use.archiver->name, use.backup,
+                  backup.json == newest ? ", which is the newest" : "");
+        error_hint(err, "%s", archiver_text(engine->arena, use.archiver->damage_hint, &use));
+        return STATUS_FAILED;
+    }
+    return STATUS_OK;
+}
+
 static void journal_version(struct engine *engine, const struct archiver *archiver)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -232,11 +266,18 @@ static enum status take_earlier(struct engine *engine, const json_t *backups,
 {
     size_t looked = (size_t) values_int(params_of(engine, "archive"), "earlier").value;
     size_t wanted = looked == 0 && restore_has(engine, "from", "earlier") ? 1 : looked;
+    struct archive_run *archive = archive_of(engine);
+    const char *chosen = archive->earlier.name;
 
     if (wanted == 0)
         return STATUS_OK;
     if (backups == NULL)
         return error_set(err, STATUS_UNREACHABLE, "could not list the earlier base backups");
+    if (looked == 0 && chosen != NULL) { /* if it is damaged, `backups` lacks it */
+        snprintf(archive->oldest, sizeof archive->oldest, "%s", chosen);
+        snprintf(archive->backup, sizeof archive->backup, "%s", chosen);
+        return STATUS_OK;
+    }
     if (json_array_size(backups) < wanted) {
         error_set(err, STATUS_NOT_FOUND,
                   "the checks need %zu base backups from before the run, but %zu were found",
@@ -245,9 +286,7 @@ static enum status take_earlier(struct engine *engine, const json_t *backups,
                    "Take a base backup, or remove `earlier` from the archive and restore checks.");
         return STATUS_NOT_FOUND;
     }
-    struct archive_run *archive = archive_of(engine);
     const struct values oldest = {archiver_newest(backups, wanted)};
-    const char *chosen = archive->earlier.name;
     bool is_older =
         chosen != NULL && archive->earlier.ended_s < values_int(oldest, "ended_s").value;
     snprintf(archive->oldest, sizeof archive->oldest, "%s",
@@ -283,6 +322,7 @@ static enum status keep_name(struct engine *engine, const struct archiver *archi
     OWNED_JSON json_t *backups = json_array();
 
     primary.lsn = UINT64_MAX; /* it was read before the backup began */
+    TRY(require_no_damage(engine, "", err));
     TRY(ask_own_backups(engine, &primary, backups, err));
     const char *name = backup_text(backups, 1, "name");
     if (name == NULL || is_among(earlier, name))
@@ -322,6 +362,8 @@ static enum status take_backup(struct engine *engine, const struct archiver *arc
         (struct shared_backup){.lsn = primary->lsn, .timeline = primary->timeline};
     if (restore_has(engine, "from", "own"))
         return keep_name(engine, archiver, *primary, earlier, err);
+    if (archive_needs_trial(engine)) /* the trial, and then the cluster, restore the newest */
+        TRY(require_no_damage(engine, "", err));
     if (engine->options->backup != NULL &&
         keep_name(engine, archiver, *primary, earlier, &unnamed) != STATUS_OK)
         engine_routine_note(engine, "%s", unnamed.message);
@@ -627,6 +669,12 @@ static bool try_restore(struct engine *engine, const struct ha_member *primary, 
         archive_clean(engine, node, use.data);
     if (may_repeat && met_partial_file(status, &error))
         return false;
+    struct error damage = {0};
+    enum status flagged = require_no_damage(engine, archive_of(engine)->backup, &damage);
+    if (flagged == STATUS_FAILED || (flagged != STATUS_OK && status == STATUS_OK)) {
+        status = flagged;
+        error = damage;
+    }
     /* STATUS_FAILED would say that the restore failed, not the copy of its result */
     if (status == STATUS_OK && reply->file != NULL &&
         collect_file(engine, node, reply->file, "ledger", &error) != STATUS_OK)

@@ -9,6 +9,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/audit/audit.h"
 #include "tests/support/suite.h"
+#include "tests/unit/orchestrator/audit/archive_examples.h"
 #include "tests/unit/orchestrator/audit/healthy_cluster.h"
 #include "tests/unit/orchestrator/audit/resource_replies.h"
 #include "topologies/topology_local.h"
@@ -341,77 +342,10 @@ static void unreplicated(bool bad)
     set(PRIMARY, "fsync", bad ? "off" : "on");
 }
 
-static void with_archive(void)
-{
-    topology.archive.tool = "wal-g";
-    for (size_t i = 0; i < NODES; i++)
-        answer(i, FACT_GREETING, "{'policy': {'allow': null}}");
-    facts->facts[FACT_SCRATCH].number = INT64_MAX;
-    facts->facts[FACT_BACKUPS].json = parse("[{'name': 'new', 'ended_s': 100, 'first': ''}, "
-                                            "{'name': 'old', 'ended_s': 1, 'first': ''}]");
-}
-
-static void list_only(bool bad)
-{
-    topology.archive.list_only = bad;
-}
-
-static void foreign_archive(bool bad)
-{
-    with_archive();
-    facts->archive.origin =
-        (struct origin){.kind = bad ? ORIGIN_FOREIGN : ORIGIN_UNCHECKED, .text = "a file"};
-    if (bad)
-        LIST_ADD(arena, facts->archive.omissions, "WAL: no listing");
-}
-
 static void no_listing(bool bad)
 {
     with_archive();
     spoil_if(bad, &facts->facts[FACT_BACKUPS]);
-}
-
-static void no_backup(bool bad)
-{
-    with_archive();
-    if (bad)
-        facts->facts[FACT_BACKUPS].json = parse("[]");
-}
-
-static void old_backup(bool bad)
-{
-    with_archive();
-    facts->facts[FACT_BACKUPS].number = 100 + 24 * 3600 + bad;
-}
-
-static void no_scratch(bool bad)
-{
-    with_archive();
-    answer(STANDBY, FACT_SERVER, "{'data_bytes': 1048576000}");
-    facts->facts[FACT_SCRATCH].number = INT64_C(1100) * 1048576 - bad;
-}
-
-static void archiver_fails(bool bad)
-{
-    with_archive();
-    answer(STANDBY, FACT_SERVER,
-           "{'in_recovery': true, 'archiver': {'waiting': 1, 'failing': 'A1'}}");
-    set(STANDBY, "archive_mode", bad ? "always" : "on");
-}
-
-static void archiver_lags(bool bad)
-{
-    with_archive();
-    answer(PRIMARY, FACT_SERVER,
-           arena_printf(arena, "{'archiver': {'waiting': 2, 'waiting_s': %d}}", 60 + bad));
-}
-
-static void archiving_is_off(bool bad)
-{
-    if (bad)
-        with_archive();
-    answer(PRIMARY, FACT_SERVER,
-           "{'settings': {'archive_mode': 'off'}, 'archiver': {'timeout_s': 0}}");
 }
 
 #define LOGINS(outcome) "{'logins': [" LOGIN("n2") ", " outcome "}, " LOGIN("n3") ", " outcome "}]}"
@@ -455,6 +389,9 @@ static const struct example {
     {"backup-list", "it went wrong", .change = no_listing},
     {"no-backup", "wal-g lists no base backup", .change = no_backup},
     {"old-backup", "new, is 24.0h old", .change = old_backup},
+    {"damaged-backup", "errors in base backup new, which is the newest", .change = damaged_backup},
+    {"old-backup", "old, is 24.0h old", .change = damaged_backup},
+    {"no-backup", "has page checksum errors", .change = only_damaged_backup},
     {"scratch-space", "needs at least 1100 MiB", .change = no_scratch},
     {"archiver", "fails on A1", .change = archiver_fails},
     {"archiver", "lags: 2 WAL files wait, the oldest for 61s", .change = archiver_lags},

@@ -69,6 +69,23 @@ START_TEST(a_lost_standby_is_no_node_kill)
 }
 END_TEST
 
+START_TEST(a_damaged_backup_is_not_noted_as_restored)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){0});
+
+    run_param(run, "restore", "max", 60000);
+    run_event_in_time(run, 50, "backup",
+                      json_pack("{s:s, s:i, s:s, s:s}", "node", "n1", "took_ms", 0, "first", "",
+                                "cluster_backup", "b2"));
+    run_event_in_time(run, RUN_END_MS, "restore",
+                      json_pack("{s:s, s:{s:s, s:s}}", "node", "c1", "error", "code", "failed",
+                                "message", "page checksum errors"));
+    const struct entry entry = entry_of(run);
+    ck_assert_int_eq(entry.state, ENTRY_FAILED);
+    ck_assert_pstr_eq(entry.note, "the base backup b2 did not pass");
+}
+END_TEST
+
 static struct run_builder *losing_the_last_commit(void)
 {
     struct run_builder *run =
@@ -341,9 +358,10 @@ START_TEST(the_summary_has_no_control_characters)
 END_TEST
 
 TEST_MAIN("certificate verdict", 120, setup, teardown, coverage_follows_from_the_effect,
-          a_lost_standby_is_no_node_kill, no_promise_allows_a_loss,
-          an_interruption_hides_no_failure_and_causes_none, writes_that_never_return_are_a_failure,
-          only_a_refusal_of_the_scenario_is_final, an_untested_part_needs_without,
+          a_lost_standby_is_no_node_kill, a_damaged_backup_is_not_noted_as_restored,
+          no_promise_allows_a_loss, an_interruption_hides_no_failure_and_causes_none,
+          writes_that_never_return_are_a_failure, only_a_refusal_of_the_scenario_is_final,
+          an_untested_part_needs_without,
           the_worst_moment_is_required_only_by_a_profile_that_has_it,
           some_parts_are_required_only_where_possible, an_archive_without_a_restore_is_untested,
           another_scenario_replaces_only_an_unsupported_one, a_failure_outranks_all,

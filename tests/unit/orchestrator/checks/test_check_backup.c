@@ -100,8 +100,7 @@ START_TEST(lists_are_read)
     expect_one("wal-g", "[{\"backup_name\":\"b\",\"time\":\"2026-12-22T23:36:13-05:00\"}]", "b");
     expect_one("pgbackrest",
                "[{\"name\":\"x\",\"backup\":[{\"label\":\"20261223-043610F\",\"error\":false,"
-               "\"timestamp\":{\"start\":1798000570,\"stop\":1798000573}},{\"label\":\"bad\","
-               "\"error\":true,\"timestamp\":{\"start\":1,\"stop\":2}}]}]",
+               "\"timestamp\":{\"start\":1798000570,\"stop\":1798000573}}]}]",
                "20261223-043610F");
 }
 END_TEST
