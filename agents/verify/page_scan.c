@@ -262,6 +262,8 @@ static enum status forget_if_orphan(const struct reader *reader, const char *pat
         scan->bad = earlier;
         while (json_array_size(scan->problems) > (size_t) earlier)
             json_array_remove(scan->problems, (size_t) earlier);
+        if (scan->orphans != NULL && json_array_size(scan->orphans) < POSTGRES_PROBLEMS_MAX)
+            json_array_append_new(scan->orphans, json_lossy_string(relative_name(scan, path)));
     } else if (status != STATUS_OK && first != NULL) {
         const char *text =
             arena_printf(arena, "%s (could not tell whether a relation uses the file: %s)",

@@ -16,6 +16,7 @@ struct page_scan {
 
     json_int_t blocks, bad;
     json_t *problems; /* the caller's array, which gets the first ones */
+    json_t *orphans;  /* the same for the paths of damaged files of no relation; may be NULL */
 };
 
 /* Damaged pages are the result; an error says that not all files could be read. */

@@ -24,7 +24,8 @@ static enum status prepare(struct arena *arena, const struct method_call *call,
                            .rules = {(size_t) bytes, ret_control->checksums, ret_control->lsn},
                            .segment_blocks = (uint32_t) ret_control->relation_segment_blocks,
                            .deadline_ns = call->deadline_ns,
-                           .problems = json_own(arena, json_array())};
+                           .problems = json_own(arena, json_array()),
+                           .orphans = json_own(arena, json_array())};
     return STATUS_OK;
 }
 
@@ -62,8 +63,9 @@ enum status postgres_pages(const struct method_call *call, json_t **ret_result, 
         json_array_append_new(scan.problems, json_lossy_string(err->message));
         error_clear(err);
     }
-    *ret_result = json_pack("{s:I, s:I, s:b, s:O}", "blocks", scan.blocks, "bad", scan.bad,
-                            "checksums", scan.rules.checksums, "problems", scan.problems);
+    *ret_result =
+        json_pack("{s:I, s:I, s:b, s:O, s:O}", "blocks", scan.blocks, "bad", scan.bad, "checksums",
+                  scan.rules.checksums, "problems", scan.problems, "orphans", scan.orphans);
     return STATUS_OK;
 }
 

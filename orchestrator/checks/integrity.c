@@ -60,6 +60,12 @@ static void take(struct integrity *all, const struct event_integrity *event,
 
     EACH (omitted, event->omitted)
         check_unjudged(result, "%s on %s: %s", method, node, *omitted);
+    EACH (path, event->orphans)
+        check_warning(
+            result,
+            "%s has the damaged file %s in its data directory; it belongs to no relation, "
+            "so remove it, or pgBackRest flags every later backup of %s",
+            node, *path, node);
     if (event->skipped == NULL && event->error == NULL)
         note_gaps(all, event, result);
     if (event->skipped != NULL) {

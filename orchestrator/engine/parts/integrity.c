@@ -107,6 +107,8 @@ static void check_pages(const struct examination *all, const char *node)
         found.event.examined = reply->blocks;
         found.event.bad_pages = (struct opt_int) KNOWN(reply->bad);
         found.event.problems = reply->problems;
+        if (reply->orphans.count > 0)
+            found.event.orphans = reply->orphans;
         if (!reply->checksums)
             LIST_ADD(arena, found.event.omitted,
                      "all but their headers, since data_checksums is off");

@@ -457,12 +457,16 @@ START_TEST(only_files_of_relations_count)
         must_shell("cd %s; umask 022; t=%s; mkdir base/99999; for f in global/99999 base/99999/1259"
                    " base/1/${t##*/} ${t%%/*}/99999_vm.1 $t.0; do yes | head -c 500000 >$f; done",
                    data, things);
-        ck_assert_uint_eq(json_array_size(json_object_get(expect(server, 0, ""), "problems")), 0);
+        const json_t *reply = expect(server, 0, "");
+        ck_assert_uint_eq(json_array_size(json_object_get(reply, "problems")), 0);
+        ck_assert(values_lists((struct values){reply}, "orphans", "global/99999"));
+        ck_assert_uint_eq(json_array_size(json_object_get(reply, "orphans")), 4);
         change_pages(TEXT("%s/base/%s/2609", data, closed), 1, flip_bit);
         expect(server, 1, "2609 block 0 has a wrong checksum (could not tell whether");
         change_pages(TEXT("%s/base/1/2609", data), 1, flip_bit);
         change_pages(things, 1, flip_bit);
-        expect(server, 3, "wrong checksum");
+        reply = expect(server, 3, "wrong checksum");
+        ck_assert_uint_eq(json_array_size(json_object_get(reply, "orphans")), 4);
     }
 }
 END_TEST

@@ -463,6 +463,15 @@ START_TEST(a_damaged_page_on_a_standby_fails_the_run)
 }
 END_TEST
 
+START_TEST(a_damaged_file_of_no_relation_is_a_warning)
+{
+    sim_prepare("", PAUSE "checks: { integrity: {} }\n");
+    SIM_RULE(.method = "postgres.pages", .node = "n3", .reply = "{'orphans':['base/5/99999']}");
+    ASSERT_RUN(EXIT_PASS, "n3 has the damaged file base/5/99999");
+    ASSERT_SAYS("so remove it");
+}
+END_TEST
+
 START_TEST(pages_that_were_not_verified_are_named)
 {
     sim_prepare("", PAUSE "checks: { integrity: {} }\n");
@@ -533,5 +542,6 @@ TEST_MAIN("phases", 60, NULL, sim_remove, a_refused_run_changes_nothing,
           logs_are_redacted_whatever_the_agent_sends,
           unknown_lines_are_omitted_whatever_the_agent_keeps,
           an_agent_that_does_not_filter_is_named, missing_evidence_is_no_pass,
-          a_damaged_page_on_a_standby_fails_the_run, pages_that_were_not_verified_are_named,
-          old_agents_get_no_new_requests, a_member_with_sound_data_is_not_to_be_rebuilt)
+          a_damaged_page_on_a_standby_fails_the_run, a_damaged_file_of_no_relation_is_a_warning,
+          pages_that_were_not_verified_are_named, old_agents_get_no_new_requests,
+          a_member_with_sound_data_is_not_to_be_rebuilt)
