@@ -249,6 +249,13 @@ $(addprefix $(KILL)/,ordeal $(HELPERS)): $(KILL)/%: $(BUILD)/%
 	@mkdir -p $(@D)
 	$(call step,CP,$@)cp $< $@
 
+# The same programs with an agent whose checks find nothing.
+BLIND := $(BUILD)/variants/blind
+BLIND_CHECKS := postgres_pages postgres_relation_files backup_files_check_stored backup_files_check_fetched
+$(BLIND)/ordeald: $(BUILD)/agents/ordeald.o $(BUILD)/tests/mutation/blind_agent.o $(ARCHIVE) $(PROGRAMS)
+	@mkdir -p $(@D) && cp $(PROGRAMS) $(@D)
+	$(LINK) $(filter %.o %.a,$^) $(BLIND_CHECKS:%=-Wl,--wrap=%) $(MODULE_LIBS) -o $@
+
 # Test programs are many and compute little: optimising and linking them would be most of the build.
 $(UNIT_TESTS:=.o): OPTIMISE := -Og
 $(UNIT_TESTS): private override LDFLAGS += $(if $(shell command -v ld.gold),-fuse-ld=gold)
@@ -283,7 +290,7 @@ $(SIM_TESTS): private override LDFLAGS += @tests/support/sim/link-flags
 
 ifneq ($(COVERAGE),)
 $(PROGRAMS) $(UNIT_TESTS) $(TEST_TOOLS) $(KILL)/ordeald $(KILL)/ordeal-guardian $(BUILD)/tests/kill/kill_table \
-	$(BUILD)/tests/bench/bench_evaluate: $(BUILD)/tests/coverage/flush.o
+	$(BLIND)/ordeald $(BUILD)/tests/bench/bench_evaluate: $(BUILD)/tests/coverage/flush.o
 endif
 
 # What a sanitizer reports in any of them reaches tests/run.
@@ -294,7 +301,8 @@ endif
 
 bench-programs: $(BENCHES)
 
-SCRIPT_PROGRAMS := $(TEST_TOOLS) $(KILL_PROGRAMS) $(BUILD)/tests/kill/kill_table $(BUILD)/tests/bench/bench_evaluate
+SCRIPT_PROGRAMS := $(TEST_TOOLS) $(KILL_PROGRAMS) $(BLIND)/ordeald \
+	$(BUILD)/tests/kill/kill_table $(BUILD)/tests/bench/bench_evaluate
 
 test-programs: $(UNIT_TESTS) $(SCRIPT_PROGRAMS)
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 300 s
+# takes: 480 s
 # limit: 1800 s
 # Whatever happens to the archive or to the orchestrator, `disaster` leaves every table on every member, if need be after the
 # command that `ordeal recover` prints. The archiver is WAL-G. Each case begins with the cluster that the one before has left.
@@ -10,18 +10,7 @@
 . tests/support/lab.sh "$1" "t-last-copy-$$"
 . tests/support/archive.sh
 . tests/support/wal_g.sh
-topology=$labs/$lab/topology.yaml
-members='n1 n2 n3'
-
-digest() { sql "$1" 'SELECT count(*), sum(hashtext(t::text)) FROM (TABLE orders UNION ALL TABLE customers) t'; }
-has_data() { [ "$(digest "$1")" = "$wanted" ]; }
-all_have_data() { for node in $members; do until_ok 10 has_data "$node"; done; }
-
-begin_disaster() { # NAME EVENT: returns when its journal has that
-    "$ordeal" run "$work/scenario.yaml" -t "$topology" -o "$work/$1" >"$work/$1.out" 2>&1 &
-    runner=$!
-    until_ok 180 grep -q "$2" "$work/$1/journal.ndjson"
-}
+. tests/support/kept_copy.sh
 
 ends_with_kept_member() { # NAME PATTERN
     expect 5 wait "$runner"
@@ -33,29 +22,45 @@ ends_with_kept_member() { # NAME PATTERN
 }
 
 follow_advice() { # ARGUMENT... of `ordeal recover`
-    local -a words
     expect 5 "$ordeal" recover "$@" -t "$topology"
-    # shellcheck disable=SC2016
-    read -ra words < <(unwrapped "$work/out" | sed -n 's/.*holds the last copy.* run `ordeal \([^`]*\)`.*/\1/p')
-    "$ordeal" "${words[@]}" >"$work/out" 2>"$work/err" || true
-    says 'is the primary, and the other members follow it'
+    follow_printed_advice
     all_have_data
 }
 
 # A delta of the damaged backup would lack the table, too.
 case_missing_part() {
-    local file part backup
-    file=$(sql n1 "SELECT pg_relation_filepath('orders')")
+    local backup
     on n1 runuser -u postgres -- "$walg" --config "$config" backup-push --full "$(sql n1 'SHOW data_directory')" 2>"$work/push"
     backup=$files/basebackups_005/$(sed -n 's/.*Wrote backup with name \([^ ]*\).*/\1/p' "$work/push")
-    part=$(on c1 cat "$backup/files_metadata.json" | grep -oP "part_[^\"]*(?=\": *\[[^]]*\"/$file\")")
     expect 0 "$ordeal" run restore-cluster-backup -t "$topology" -o "$work/whole"
-    on c1 rm "$backup/tar_partitions/$part"
+    remove_part_of_orders "$backup" "$(sql n1 "SELECT pg_relation_filepath('orders')")"
     expect 1 "$ordeal" run restore-cluster-backup -t "$topology" -o "$work/damaged"
     says 'orders'
     says "${backup##*/}"
+
+    # Within one profile, that finding stops the erase.
+    printf '%s\n' 'schema: ordeal/profile-1' 'title: Two runs' "scenarios: [restore-cluster-backup, $work/scenario.yaml]" >"$work/profile.yaml"
+    expect 1 "$ordeal" run "$work/profile.yaml" -t "$topology" -o "$work/profile"
+    says 'would erase a volume, but the check restore failed in restore-cluster-backup'
+    has_copies 0
+
     run 0 missing-part
-    says 'the restored primary is complete; erasing n[23]'
+    has_copies 1
+    all_have_data
+}
+
+# WAL-G backs the page up as it is. Only the standbys, or the earlier copy, still have its rows.
+case_damaged_page() {
+    local node holder file
+    node=$(primary) holder=$(holders)
+    file=$data/$(sql "$node" "SELECT pg_relation_filepath('orders')")
+    on "$node" cp "$file" /var/lib/ordeal/intact
+    damage_page "$node"
+    run 2 damaged-page
+    says "$node has a damaged page: base/[0-9]+/${file##*/} block 3 has a wrong checksum"
+    ! grep -E '"(fault.inject|copy.kept)"' "$work/damaged-page/journal.ndjson" || fail "a member was stopped or erased"
+    [ "$(holders)" = "$holder" ] || fail "the earlier copy is gone"
+    on "$node" dd if=/var/lib/ordeal/intact of="$file" conv=notrunc status=none
     all_have_data
 }
 
@@ -78,7 +83,7 @@ case_destroyed() {
 # The restored server comes up, and adds a timeline to the archive.
 case_wal_gap() {
     local primary segment
-    for node in $members; do [ "$(sql "$node" 'SELECT pg_is_in_recovery()')" = t ] || primary=$node; done
+    primary=$(primary)
     begin_disaster gap '"passed": *true'
     sql "$primary" "INSERT INTO orders VALUES (0, 'after the trial')"
     wanted=$(digest "$primary")
@@ -95,41 +100,95 @@ case_killed() {
     begin_disaster killed '"ha.restore"'
     kill -KILL "$runner"
     expect 137 wait "$runner"
-    until_ok 30 sh -c "'$ordeal' recover -t '$topology' | grep 'holds the last copy'"
+    until_ok 30 sh -c "'$ordeal' recover -t '$topology' | grep -e --start-from"
     follow_advice "$work/killed"
+    expect 0 "$ordeal" recover -t "$topology"
+}
+
+# An operator starts the kept member by hand. Much later, no server runs.
+case_stale_mark() {
+    local kept
+    begin_disaster stale '"passed": *true'
+    on c1 find "$files" -type f -delete
+    ends_with_kept_member stale 'the restore failed'
+    kept=$(unwrapped "$work/out" | grep -oP 'n.(?= holds the last copy)' | head -n 1)
+    start_postgres "$kept"
+    on "$kept" runuser -u postgres -- "$pg_bin/pg_ctl" -D "$data" -s stop
+    expect 5 "$ordeal" recover -t "$topology"
+    ! grep -e --start-from "$work/out" || fail "the mark outlasted a start"
+    expect 4 "$ordeal" recover --start-from "$kept" -t "$topology"
+    on "$kept" touch "$data/ordeal-last-copy" # as if it had not run
+    follow_advice "$work/stale"
     expect 0 "$ordeal" recover -t "$topology"
 }
 
 # The primary has the last copy, so another member restores.
 case_one_by_one() {
+    expect 0 "$ordeal" recover --discard-copy -t "$topology"
     sed 's/role: database, mode: all }/role: standby, mode: all }\n  - { name: last, fault: node.erase, target: { role: primary } }/' \
         "$work/scenario.yaml" >"$work/one-by-one.yaml"
     expect 0 "$ordeal" run "$work/one-by-one.yaml" -t "$topology" -o "$work/one-by-one"
-    says 'the restored primary is complete'
+    has_copies 1
     all_have_data
 }
 
-case_again() {
-    expect 4 "$ordeal" recover --start-from n1 -t "$topology"
+case_three_in_a_row() {
+    for turn in 1 2 3; do
+        run 0 "turn-$turn"
+        has_copies 1
+        says "on $(holders), a copy of the data from before an erase is in $data.ordeal-kept \([0-9]+ MiB, [0-9]+ s old"
+        grep -q "\"path\": *\"$data.ordeal-kept\"" "$work/turn-$turn/result.json" || fail "result.json lacks the copy"
+    done
+    all_have_data
+}
+
+# Needs the copy of the case before.
+case_only_when_told() {
+    local holder
+    holder=$(holders)
+    expect 0 "$ordeal" doctor -t "$topology"
+    says "kept-copy. on $holder: a copy of the data from before an erase"
+    says "$data.ordeal-kept \([0-9]+ MiB, [0-9]+ [a-z]+ old"
+    expect 0 "$ordeal" recover -t "$topology"
+    ! grep -e --start-from "$work/out" || fail "recover advises to start from the copy"
+    expect 4 "$ordeal" recover --start-from "$holder" -t "$topology"
+    says 'lacks all that was committed since'
+    expect 4 "$ordeal" inject node.erase --target "$holder" -t "$topology"
+    says 'volume data holds the copy that an earlier run has kept'
+
+    sql "$(primary)" 'DROP TABLE orders'
+    start_from_copy "$work/turn-3"
+    expect 0 "$ordeal" recover --discard-copy -t "$topology"
+    says "discarded $data.ordeal-kept"
+    has_copies 0
+    expect 4 "$ordeal" recover --start-from "$holder" --risk-all-data -t "$topology"
     says 'no member is kept'
-    run 0 again
+}
+
+case_no_room() {
+    fill_volumes
+    run 0 no-room
+    says 'no copy of the data from before the erase remains.* would leave less than 20% free'
+    has_copies 0
     all_have_data
 }
 
-sed 's/for: 20s/for: 4s/; s|300/s|50/s|; /^  restore:/d' scenarios/disaster.yaml >"$work/scenario.yaml"
-sed "s#TOOL#wal-g#; s#PROGRAM#$walg#; s#\[client\], volumes: { system: 320MiB#[client], volumes: { system: 1GiB#" "$work/lab.yaml" >"$work/now.yaml"
-lab_up -t "$work/now.yaml"
-files=$(sed -nE 's/^archive:.* files: ([^, ]*).*/\1/p' "$topology")
-on n1 cat "$config" >"$work/base.yaml"
-configure "$members c1" 'WALG_DELTA_MAX_STEPS: 5' 'WALG_TAR_SIZE_THRESHOLD: 4000000'
-for table in customers orders; do
-    sql n1 "CREATE TABLE $table AS SELECT g AS id, repeat(md5(g::text), 4) AS note FROM generate_series(1, 30000) g"
-done
-sql n1 'VACUUM FREEZE'
-wanted=$(digest n1)
-cases=("${@:2}")
-[ $# -gt 1 ] || cases=(missing_part archive_on_standby destroyed wal_gap killed one_by_one again)
-for name in "${cases[@]}"; do
-    "case_$name"
-    echo "passed: $name"
-done
+# The former primary has the only intact copy of a page.
+case_damaged_source() {
+    local old node
+    old=$(primary)
+    for node in $members; do [ "$node" = "$old" ] || damage_page "$node"; done
+    scenario 'pause: 1s'
+    sed 's/^checks:.*/checks: { integrity: {} }/' "$work/scenario.yaml" >"$work/look.yaml"
+    scenario "$kill"
+    sed 's/^checks:.*/checks: { durability: {} }/' "$work/scenario.yaml" >"$work/kill.yaml"
+    printf '%s\n' 'schema: ordeal/profile-1' 'title: Two runs' "scenarios: [$work/look.yaml, $work/kill.yaml]" >"$work/profile.yaml"
+    expect 5 "$ordeal" run "$work/profile.yaml" -t "$topology" -o "$work/source"
+    reported "$work/source/02-kill" "Ordeal does not rewind or rebuild $old, because n. has a damaged page"
+    start_postgres "$old"
+    has_data "$old" || fail "$old was overwritten"
+}
+
+wal_g_lab_with_tables
+run_cases missing-part damaged-page archive-on-standby destroyed wal-gap killed stale-mark one-by-one three-in-a-row \
+    only-when-told no-room damaged-source -- "${@:2}"

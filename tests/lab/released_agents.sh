@@ -45,6 +45,10 @@ for commit in ${2-${releases[*]}}; do
         expect 2 run disaster
         says 'needs an agent newer than 1.2.*ordeal deploy'
     fi
+    if [ "$commit" = 66b9e31f ]; then
+        expect 0 run disaster
+        says 'no copy of the data from before the erase remains.*its agent is too old'
+    fi
     expect 0 "$ordeal" lab down --name "$lab"
     rm -r "$work"/run-*
 done

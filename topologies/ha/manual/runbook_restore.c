@@ -242,7 +242,7 @@ static enum status set_aside(struct runbook *runbook, const struct ha_member *ke
         &step, REQUEST_OF(postgres_set_aside, .run = runbook_run(runbook), .timeline = timeline),
         &reply, &problem);
 
-    if (status == STATUS_REFUSED || status == STATUS_UNSUPPORTED)
+    if ((status == STATUS_REFUSED || status == STATUS_UNSUPPORTED) && !kept->erased)
         return go_last(runbook, &problem, deadline_ns, err);
     if (status != STATUS_OK)
         return runbook_hold(runbook, kept->node->name, "could not set the data aside", &problem,

@@ -111,6 +111,23 @@ START_TEST(no_kind_of_restore_accepts_a_lost_table)
 }
 END_TEST
 
+START_TEST(the_trial_verifies_the_pages_of_the_backup)
+{
+    json_t *result = NULL;
+
+    add_shop();
+    site_back_up();
+    SUCCEEDS(site_restore_member("archive.trial", &result));
+    ck_assert_int_gt(json_number(result, "blocks", 0), 4000);
+    site_shell(TEXT("yes | head -c 1024 | dd bs=1024 seek=24 conv=notrunc status=none of=%s/$(psql "
+                    "-XAt shop -c \"SELECT pg_relation_filepath('orders')\")",
+                    site.server.data));
+    site_back_up();
+    site_expect_failure(site_restore_member("archive.trial", NULL),
+                        " block 3 has an invalid header");
+}
+END_TEST
+
 START_TEST(without_a_list_only_the_relations_are_checked)
 {
     json_t *result = NULL;
@@ -190,6 +207,7 @@ int main(void)
     const TTest *const tests[] = {no_kind_of_restore_accepts_a_lost_table,
                                   a_sound_backup_passes_despite_concurrent_ddl,
                                   each_object_of_a_backup_and_its_delta_is_removed,
+                                  the_trial_verifies_the_pages_of_the_backup,
                                   without_a_list_only_the_relations_are_checked,
                                   other_ways_to_take_a_backup_pass,
                                   an_encrypted_backup_with_a_large_list_in_a_second_storage};

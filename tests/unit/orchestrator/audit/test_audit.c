@@ -228,6 +228,13 @@ static void pause_unknown(bool bad)
     spoil_if(bad, &facts->facts[FACT_PAUSE]);
 }
 
+static void kept_copy(bool bad)
+{
+    static const struct server_copy copy = {"/data.ordeal-kept", KNOWN(96 << 20), KNOWN(260000)};
+
+    facts->state.members[STANDBY].server.kept_copy = bad ? &copy : NULL;
+}
+
 static void postgres_down(bool bad)
 {
     facts->state.members[STANDBY].running = false;
@@ -434,6 +441,7 @@ static const struct example {
     {"paused", "is paused", .change = paused},
     {"paused", "could not determine", .change = pause_unknown},
     {"postgres-down", "PostgreSQL is down", .change = postgres_down},
+    {"kept-copy", "/data.ordeal-kept (96 MiB, 3 days old, from 20", .change = kept_copy},
     {"unhealthy", "n2", .change = unhealthy},
     {"settings", "it went wrong", .change = no_settings},
     {"fsync", "fsync = off", NULL, STANDBY, FACT_SERVER, SETTING("fsync", "off"),

@@ -34,4 +34,10 @@ build_standby
 check 'rebuilt' gives 0 'db2: removed' undeploy --yes
 check 'nothing is left' is_clean
 check 'or recorded' gives 0 'nothing is deployed' undeploy --yes
+
+check 'deploy' gives 0 ready deploy --yes
+on 2 sh -c 'mkdir /srv/data.ordeal-kept && cd /srv/data.ordeal-kept && echo 15 >PG_VERSION &&
+    head -c 3M /dev/urandom >table && touch -d "3 days ago" ordeal-kept.json'
+check 'a kept copy is named' gives 0 'db2: a copy*/srv/data.ordeal-kept (3 MiB, 3 days old*rm -r*db2: removed' undeploy --yes
+check 'and stays' on 2 test -s /srv/data.ordeal-kept/table
 finish

@@ -114,7 +114,8 @@ START_TEST(members_that_are_erased_one_by_one_count_together)
         sim_prepare(WITH_ARCHIVE, scenarios[i / 2]);
         sim.unrestorable = i % 2 == 1;
         ck_assert_int_eq(sim_execute(), sim.unrestorable ? EXIT_INCONCLUSIVE : EXIT_PASS);
-        ck_assert_int_eq(injections_of("node.erase"), sim.unrestorable ? 2 : 3);
+        ck_assert_int_eq(injections_of("node.erase"), 2);
+        ASSERT_SENT(sim.unrestorable ? 0 : 1, "postgres.set-aside", "{'node':'n1'}");
     }
 }
 END_TEST

@@ -231,7 +231,7 @@ static const struct exception {
     /* A member stays down: it went down while no HA driver ran, or its repair was cut short. */
     {"reboot", "@(prepare|recovery|checks) *", "@(n? is not clean|the cluster did not recover)*",
      .code = EXIT_NOT_RECOVERED},
-    {"@(lose|delay)", "recovery * postgres.rewind",
+    {"@(lose|delay)", "recovery * postgres.@(rewind|relation-files)",
      "@(n? is not clean|the cluster did not recover)*", .code = EXIT_NOT_RECOVERED},
     {"interrupt-twice", "@(method|recovery) *", "*", .code = EXIT_NOT_RECOVERED},
     /* The removal of the stated load, a slot or the tables is not confirmed. */

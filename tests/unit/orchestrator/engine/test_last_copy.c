@@ -129,7 +129,7 @@ START_TEST(the_earlier_copy_stays_if_the_erase_does_not_take_place)
         sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL));
         model[2].has_copy = true;
         sim_rule(&causes[i]);
-        ASSERT_RUN(EXIT_INCONCLUSIVE, i < 2 ? "has a damaged page: base/5/16384" : "step");
+        ASSERT_RUN(EXIT_INCONCLUSIVE, i < 2 ? "has a damaged page: base/5/16384" : "inconclusive");
         ASSERT_SENT(0, "fault.inject", NULL);
         ASSERT_SENT(0, "postgres.keep", NULL);
         ck_assert(model[2].has_copy);
@@ -303,9 +303,9 @@ static _Noreturn void run_disturbed(struct sim_rule rule, bool room)
     sim.forked = rule.method;
     sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL));
     model[2].has_copy = true;
+    sim_rule(&rule);
     if (!room)
         SIM_RULE(NO_ROOM);
-    sim_rule(&rule);
     sim_run.dead_ms = 35000;
     int code = sim_execute();
     bool in_place = model_has_data(&model[1]) && model[1].timeline == 1;
