@@ -10,6 +10,7 @@
 #include "agents/core/policy.h"
 #include "agents/core/power.h"
 #include "agents/core/spool.h"
+#include "agents/postgres/copy/data_layout.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/version.h"
@@ -68,7 +69,7 @@ static enum status session_close(const struct method_call *call, json_t **ret_re
     enum status status = STATUS_OK;
 
     (void) ret_result;
-    if (request->purge)
+    if (request->purge && !data_layout_is_needed(call->session))
         status = spool_remove(call->state_folder, call->session->run, err);
     else
         spool_remove_empty(call->state_folder, call->session->run);

@@ -146,7 +146,7 @@ static enum status connect_as(struct arena *arena, const struct topology *topolo
 {
     struct cluster *cluster = NULL;
 
-    options.purge = options.run == NULL;
+    options.purge |= options.run == NULL;
     if (options.run == NULL)
         TRY(files_run_id(arena, what, &options.run, err));
     TRY(cluster_new(topology, &options, &cluster, err));

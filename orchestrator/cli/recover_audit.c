@@ -202,7 +202,8 @@ bool recover_audit(struct arena *arena, const struct topology *topology,
 {
     /* An agent drops only the tables of the run that its session belongs to. */
     const struct cluster_options options = {.run = finished != NULL ? finished->run : NULL,
-                                            .production = finished != NULL && finished->production};
+                                            .production = finished != NULL && finished->production,
+                                            .purge = true};
     struct cluster *cluster = NULL;
     struct error error = {0};
 

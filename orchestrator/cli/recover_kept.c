@@ -69,10 +69,9 @@ static enum status discard_all(struct arena *arena, const struct topology *topol
     size_t count = 0;
 
     TRY(files_members(arena, topology, cluster, &state, err));
-    if (state.primary == NULL) {
-        error_set(err, STATUS_REFUSED, "there is no single primary, so a copy may be the last one");
-        error_hint(err, "Repair the cluster first; `ordeal recover` says what is wrong.");
-        return STATUS_REFUSED;
+    if (!ha_healthy(&state, err)) {
+        error_hint(err, "Repair the cluster first: the copy may have the only intact data.");
+        return err->code = STATUS_REFUSED;
     }
     for (size_t i = 0; i < state.count; i++)
         TRY(discard_on(arena, cluster, &state.members[i], &count, err));

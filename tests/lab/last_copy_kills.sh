@@ -28,6 +28,7 @@ has_intact_copy() { # NODE
 }
 
 require_intact_copy() { # WHEN
+    local node
     for node in $members; do ! has_intact_copy "$node" || return 0; done
     fail "no intact copy $1"
 }
@@ -55,7 +56,7 @@ killed_at() { # VICTIM NUMBER COMMAND...
             if [ "$1" = agent ]; then kill_agent "$pid"; else kill -KILL "$runner"; fi
         fi
         echo >&"$to"
-    done
+    done 2>/dev/null # the shell reports the kill
     exec {to}>&-
     wait "$helper"
     code=0
@@ -123,7 +124,11 @@ case_start_from() { # VICTIM
         [ -n "$hit" ] || fail "there is no step $step"
         until_ok 90 is_idle
         has_intact_copy "$(holders)" || fail "the copy is damaged after $hit"
-        (start_from) >"$work/out" 2>"$work/err" || true
+        if [ "$(primary)" = "$(holders)" ]; then
+            "$ordeal" recover --start-from "$(holders)" -t "$topology" >"$work/out" 2>"$work/err" || true
+        else
+            (start_from) >"$work/out" 2>"$work/err" || true
+        fi
         says 'is the primary, and the other members follow it'
         all_have_data
         echo "table: start from the copy, $1 killed at $hit: repeated"

@@ -344,6 +344,17 @@ enum status ha_kill_server(struct cluster *cluster, const struct topology_node *
         FENCE_MS + ANSWER_MS, NULL, err);
 }
 
+enum status ha_keep_member(struct cluster *cluster, const struct topology_node *node,
+                           uint32_t timeline, struct error *err)
+{
+    enum { KEEP_MS = 20000, ANSWER_MS = 1000 };
+
+    return cluster_call(cluster, node->name,
+                        REQUEST_OF(postgres_keep, .run = cluster_run(cluster), .timeline = timeline,
+                                   .timeout_ms = KNOWN(KEEP_MS)),
+                        KEEP_MS + ANSWER_MS, NULL, err);
+}
+
 static bool has_own_data(const struct ha_member *member)
 {
     return member->reachable && !member->erased && !member->server.unconfirmed;

@@ -76,7 +76,8 @@ struct ha {
     /* Has restored the archive in a trial, and so gets the real restore; or NULL. */
     const struct topology_node *restorer;
     struct ha_kept kept;
-    bool damage_found; /* by a check of an earlier run in the same profile */
+    bool backup_damaged; /* the archiver has flagged the latest one */
+    bool damage_found;   /* by a check of an earlier run in the same profile */
 };
 
 /* What Ordeal does itself under a driver. Everything else is the work of the cluster's manager. */
@@ -182,6 +183,9 @@ MUST_CHECK enum status ha_follow(struct cluster *cluster, const struct topology_
 /* Kills the member's server through its agent. */
 MUST_CHECK enum status ha_kill_server(struct cluster *cluster, const struct topology_node *node,
                                       struct error *err);
+/* The same, and marks its data: as kept on that timeline, or with 0 as given up. */
+MUST_CHECK enum status ha_keep_member(struct cluster *cluster, const struct topology_node *node,
+                                      uint32_t timeline, struct error *err);
 /* The member that has the mark of postgres.keep, unless the cluster was repaired without it. */
 const struct ha_member *ha_kept_member(const struct ha_state *state);
 /* Another member whose data may be newer than that of `kept`, or NULL. */

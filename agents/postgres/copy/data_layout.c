@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "agents/postgres/copy/data_layout.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <string.h>
@@ -236,6 +237,17 @@ enum status data_layout_record(const struct data_layout *layout, struct error *e
                   layout->tablespaces, "files", layout->files, "mounts", layout->mounts);
 
     return json_write_file(record_path(layout->arena, layout->session), record, err);
+}
+
+bool data_layout_is_needed(const struct session *session)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    if (!session->is_database || access(record_path(arena, session), F_OK) != 0)
+        return false;
+    return postgres_half_restored(session) ||
+           (access(tree_path(arena, session->database.data, "PG_VERSION"), F_OK) != 0 &&
+            errno == ENOENT);
 }
 
 /* ---- the preflight ---- */

@@ -29,6 +29,8 @@ struct data_layout {
 MUST_CHECK enum status data_layout_read(struct arena *arena, const struct session *session,
                                         struct data_layout *ret_layout, struct error *err);
 MUST_CHECK enum status data_layout_record(const struct data_layout *layout, struct error *err);
+/* The spool has a record, and the member has no data: `ordeal recover RUN` will need it. */
+bool data_layout_is_needed(const struct session *session);
 /* Reads and records it anew. `named`: the files that the server's settings name. */
 MUST_CHECK enum status data_layout_survey(struct arena *arena, const struct session *session,
                                           const json_t *named, struct data_layout *ret_layout,

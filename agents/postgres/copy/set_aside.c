@@ -183,6 +183,14 @@ static enum status list_entries(struct aside *self, struct error *err)
 
 /* ---- setting it aside ---- */
 
+/* No refusal, which would cost the copy: the server only has to be stopped again. */
+static enum status require_stopped(const struct session *session, struct error *err)
+{
+    if (postgres_require_stopped(session, err) == STATUS_OK)
+        return STATUS_OK;
+    return err->code = STATUS_CONFLICT;
+}
+
 /* A linked file takes no room now, but the member's rebuild writes it once more. */
 static enum status require_room(const struct aside *self, struct error *err)
 {
@@ -234,9 +242,11 @@ static enum status describe(const struct aside *self, struct error *err)
 {
     OWNED_JSON json_t *json = JSON_FROM(kept_description, &self->description);
     OWNED_MEMORY char *text = json_dumps(json, JSON_COMPACT);
+    OWNED_ACTING struct acting acting = {0};
 
     if (text == NULL)
         return error_set(err, STATUS_FAILED, "could not describe the copy");
+    TRY(acting_begin(self->call->session, &acting, err));
     return postgres_write_file(self->call->session, in_copy(self, KEPT_COPY_DESCRIPTION), text,
                                strlen(text), err);
 }
@@ -245,7 +255,7 @@ static enum status complete(const struct aside *self, struct error *err)
 {
     OWNED_ACTING struct acting acting = {0};
 
-    TRY(postgres_require_stopped(self->call->session, err));
+    TRY(require_stopped(self->call->session, err));
     TRY(tree_sync(tree_parent(self->arena, self->path), err));
     TRY(acting_begin(self->call->session, &acting, err));
     TRY(tree_sync(self->path, err));
@@ -291,7 +301,7 @@ static enum status ensure_copy(struct aside *self, struct error *err)
         return status;
     if (discard(self->call, self->path, &removal) != STATUS_OK)
         log_error(&removal);
-    return err->code = STATUS_REFUSED;
+    return status == STATUS_CONFLICT ? status : (err->code = STATUS_REFUSED);
 }
 
 enum status postgres_set_aside(const struct method_call *call, json_t **ret_result,
@@ -303,7 +313,7 @@ enum status postgres_set_aside(const struct method_call *call, json_t **ret_resu
 
     TRY(postgres_require_host(call->session, err));
     TRY(postgres_files_lock(call->session, call->deadline_ns, &lock, err));
-    TRY(postgres_require_stopped(call->session, err));
+    TRY(require_stopped(call->session, err));
     work_begin("setting the data aside", 0, NULL);
     work_follow(getpid());
     TRY(begin(arena, call, &self, err));

@@ -110,6 +110,8 @@ void archive_check(struct engine *engine, struct facts *facts)
     const struct values checks = {engine->scenario->checks};
 
     check_origin(engine, facts);
+    engine->ha.backup_damaged = values_is_true(
+        (struct values){archiver_newest(facts->facts[FACT_BACKUPS].json, 1)}, "damaged");
     if (values_has(checks, "restore")) {
         facts_ask_scratch(facts);
         facts_ask_restorer(facts);

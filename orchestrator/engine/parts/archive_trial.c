@@ -116,7 +116,8 @@ static enum status verify_member(struct engine *engine, const struct topology_no
     if (reply->problems.count > 0)
         return error_set(err, STATUS_FAILED, "%s has a damaged page: %s", node->name,
                          reply->problems.items[0]);
-    LIST_ADD(engine->arena, engine->method.verified, node->name);
+    if (reply->checksums) /* else only the headers were */
+        LIST_ADD(engine->arena, engine->method.verified, node->name);
     return STATUS_OK;
 }
 
@@ -126,7 +127,7 @@ static enum status verify_members(struct engine *engine, const struct ha_state *
 {
     TRY(members_await_replay(engine, ha_primary(state)->lsn, err));
     for (size_t i = 0; i < state->count; i++)
-        if (state->members[i].running)
+        if (state->members[i].running && !state->members[i].delayed)
             TRY(verify_member(engine, state->members[i].node, err));
     return STATUS_OK;
 }

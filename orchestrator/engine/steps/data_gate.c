@@ -11,6 +11,7 @@
 #include <sys/param.h>
 
 #include "lib/base/owned.h"
+#include "lib/protocol/kept_copy.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/engine/steps/last_copy.h"
 #include "orchestrator/scenario/data_risk.h"
@@ -206,6 +207,25 @@ static const struct ha_member *member_to_keep(const struct step_run *run,
     return best;
 }
 
+/* The agent would refuse, too, but only after other targets have been erased. */
+static const char *copy_in_the_way(const struct step_run *run, const struct target_nodes *targets,
+                                   const struct ha_state *state, const struct ha_member *keep)
+{
+    const struct engine *engine = run->engine;
+
+    if (!risk_erases(run->step) || (keep != NULL && last_copy_may_replace(engine, keep->node)))
+        return NULL;
+    for (const struct ha_member *member = state->members; member < state->members + state->count;
+         member++)
+        if (member->server.kept_copy != NULL && target_includes(targets, member->node))
+            return arena_printf(
+                engine->arena,
+                "on %s, %s%s; if you no longer need it, run `ordeal recover --discard-copy`",
+                member->node->name, kept_copy_text(engine->arena, member->server.kept_copy),
+                keep != NULL ? ", and no data checksums show that a new copy would be intact" : "");
+    return NULL;
+}
+
 static void warn_of_old_agents(const struct step_run *run, const struct target_nodes *targets,
                                const struct ha_state *state)
 {
@@ -257,6 +277,9 @@ struct gate_answer data_gate_ask(const struct step_run *run, const struct target
             .reason = arena_printf(
                 engine->arena, "it could cost the last usable copy of the data, and %s", reason),
             .unproven = true};
-    warn_of_old_agents(run, targets, state);
-    return (struct gate_answer){.keep = member_to_keep(run, targets, state, takes_last)};
+    const struct ha_member *keep = member_to_keep(run, targets, state, takes_last);
+    reason = copy_in_the_way(run, targets, state, keep);
+    if (reason == NULL)
+        warn_of_old_agents(run, targets, state);
+    return (struct gate_answer){.reason = reason, .keep = keep};
 }

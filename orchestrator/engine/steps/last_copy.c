@@ -45,7 +45,7 @@ const struct topology_node *last_copy_holder(const struct engine *engine)
     return NULL;
 }
 
-static bool was_verified(const struct engine *engine, const struct topology_node *node)
+bool last_copy_may_replace(const struct engine *engine, const struct topology_node *node)
 {
     EACH (name, engine->method.verified)
         if (strcmp(*name, node->name) == 0)
@@ -65,7 +65,7 @@ void last_copy_choose(struct step_run *run, const struct ha_member *member,
         .primary = state->primary,
         .lsn = primary != NULL ? primary->lsn : member->lsn,
         .segment_bytes = archive_segment_bytes(primary != NULL ? primary : member)};
-    for (size_t i = 0; was_verified(run->engine, member->node) && i < state->count; i++)
+    for (size_t i = 0; last_copy_may_replace(run->engine, member->node) && i < state->count; i++)
         if (state->members[i].server.kept_copy != NULL)
             LIST_ADD(run->engine->arena, run->last_copy->earlier, state->members[i].node->name);
 }
@@ -157,6 +157,7 @@ static void release(void *argument, const struct server_copy *copy)
     struct engine *engine = argument;
 
     journal_release(engine, copy);
+    engine->method.copy_holder = copy != NULL ? engine->ha.kept.node : NULL;
     EACH_INJECTION (injection, engine) {
         if (!waits(injection) || injection->node != engine->ha.kept.node)
             continue;
@@ -370,32 +371,25 @@ static void mark(struct engine *engine, const struct topology_node *node, uint32
 {
     struct error error = {0};
 
-    if (cluster_call(engine->cluster, node->name,
-                     REQUEST_OF(postgres_keep, .run = engine->run, .timeline = timeline,
-                                .timeout_ms = KNOWN(KEEP_MS)),
-                     KEEP_MS + ARCHIVE_ANSWER_MS, NULL, &error) != STATUS_OK)
+    if (ha_keep_member(engine->cluster, node, timeline, &error) != STATUS_OK)
         engine_routine_note(engine, "could not mark the data of %s: %s", node->name, error.message);
 }
 
-/*
- * A run that has lasted until now knows that nothing else has happened to the two members. One
- * that is ended later relies on the agents' marks, and adds none.
- */
-static void give_up_restore(struct engine *engine, const struct ha_state *state)
+/* Only a run that has lasted until now knows that nobody else has used the two members. */
+static void give_up_restore(struct engine *engine, const struct ha_member *member)
 {
     const struct ha_kept *kept = &engine->ha.kept;
-    const struct ha_member *member = ha_member_of(state, kept->node);
     struct error error = {0};
 
-    if (kept->may_restore && member->reachable && member->server.kept_timeline.value == 0)
+    if (member->reachable && member->server.kept_timeline.value == 0)
         mark(engine, kept->node, MAX(member->timeline, 1)); /* it has run since a reboot */
-    if (kept->restored == NULL || !(kept->may_restore || ha_kept_member(state) == member))
+    if (kept->restored == NULL)
         return;
-    if (ha_kill_server(engine->cluster, kept->restored, &error) != STATUS_OK)
+    if (ha_kill_server(engine->cluster, kept->restored, &error) == STATUS_OK)
+        mark(engine, kept->restored, 0);
+    else
         engine_note_unclean(engine, kept->restored->name, "could not stop the restored server: %s",
                             error.message);
-    else if (kept->may_restore)
-        mark(engine, kept->restored, 0);
 }
 
 static void leave_kept(struct engine *engine, const struct error *why)
@@ -408,8 +402,8 @@ static void leave_kept(struct engine *engine, const struct error *why)
         release(engine, member->server.kept_copy);
         return;
     }
-    if (!kept->complete) {
-        give_up_restore(engine, &state);
+    if (kept->may_restore && !kept->complete) {
+        give_up_restore(engine, member);
         state = ask_members(engine);
         member = ha_member_of(&state, kept->node);
     }
@@ -425,6 +419,18 @@ static void leave_kept(struct engine *engine, const struct error *why)
              .text = arena_printf(engine->arena, "%s. %s", why->message, advice));
 }
 
+static void offer_copy(struct engine *engine, const struct error *why)
+{
+    struct arena *arena = engine->arena;
+    const char *node = engine->method.copy_holder->name;
+    const char *options = arena_printf(arena, "--start-from %s --risk-all-data", node);
+
+    LIST_ADD(arena, engine->unclean, .node = node, .kept = true,
+             .text = arena_printf(
+                 arena, "%s. To give up the restored data for the copy on %s, run %s", why->message,
+                 node, recover_command(arena, engine->topology, engine->options->folder, options)));
+}
+
 void last_copy_end(struct engine *engine, const struct error *why)
 {
     const struct error error = {.code = STATUS_FAILED,
@@ -432,6 +438,8 @@ void last_copy_end(struct engine *engine, const struct error *why)
 
     if (engine->ha.kept.node != NULL)
         leave_kept(engine, why);
+    if (engine->method.copy_holder != NULL && !engine->recovered)
+        offer_copy(engine, why);
     EACH_INJECTION (injection, engine)
         if (injection->deferred && injection->state == INJECTION_READY)
             injection_fail(injection, ON_CANCEL, &error);

@@ -9,6 +9,8 @@ struct record;
 
 /* The member whose erase waits already, or NULL. */
 const struct topology_node *last_copy_holder(const struct engine *engine);
+/* Were all pages of this member found intact, so that keeping it makes earlier copies needless? */
+bool last_copy_may_replace(const struct engine *engine, const struct topology_node *node);
 /* Before the step's injections start. */
 void last_copy_choose(struct step_run *run, const struct ha_member *member,
                       const struct ha_state *state);

@@ -76,13 +76,14 @@ struct method_run {
     loop_handle poll_timer;
     json_t *connections; /* for target_scope; NULL if no step needs them */
     struct connections_poll *connections_polls;
-    size_t switchovers;          /* and actions: requested and not refused */
-    const char *given_up;        /* why the remaining steps are skipped, or NULL */
-    struct error failed;         /* of a step; ends the method */
-    bool skipped;                /* a step was, because a node cannot do it */
-    bool refused;                /* a step was, for lack of a proof */
-    const char *restore_failure; /* of the trial restore, or NULL */
-    struct texts verified;       /* members whose pages it has found intact */
+    size_t switchovers;                      /* and actions: requested and not refused */
+    const char *given_up;                    /* why the remaining steps are skipped, or NULL */
+    struct error failed;                     /* of a step; ends the method */
+    bool skipped;                            /* a step was, because a node cannot do it */
+    bool refused;                            /* a step was, for lack of a proof */
+    const char *restore_failure;             /* of the trial restore, or NULL */
+    const struct topology_node *copy_holder; /* has set its data aside in this run, or NULL */
+    struct texts verified;                   /* members whose pages it has found intact */
     struct {
         size_t count;
         const struct veto *items;

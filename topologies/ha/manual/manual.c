@@ -281,8 +281,7 @@ static enum status manual_start_from(struct ha *ha, const struct topology_node *
 
     TRY(ha_await(ha, arena, &state, err));
     enum kept_start from = START_DONE;
-    if (risk_all_data || saved == NULL || state.primary != node)
-        TRY(runbook_may_start_from(&state, node, risk_all_data, &from, err));
+    TRY(runbook_may_start_from(&state, node, saved != NULL, risk_all_data, &from, err));
     struct runbook *runbook = new_runbook(ha, &state);
     for (size_t i = 0; status == STATUS_OK && i < state.count; i++)
         status =

@@ -75,6 +75,7 @@ enum status repair_check_source(const struct repair_step *step, struct error *er
         return err->code;
     }
     enum status status = examine(step, err);
+    step->runbook->source.fit = status == STATUS_OK;
     if (status == STATUS_CONFLICT)
         *refusal = *err;
     return status;

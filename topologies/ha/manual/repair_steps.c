@@ -147,7 +147,7 @@ static enum status do_rewind(const struct repair_step *step, struct error *err)
                              err);
 }
 
-/* The primary is copied if the archive has not helped, or may be what a check has found damaged. */
+/* The primary is copied if the archive has not helped, or after any sign of damage. */
 static enum status do_rebuild(const struct repair_step *step, struct error *err)
 {
     struct runbook *runbook = step->runbook;
@@ -155,8 +155,9 @@ static enum status do_rebuild(const struct repair_step *step, struct error *err)
     bool keep_old = left_ms(step) < runbook->ha->topology->ha.rebuild_ms;
     struct texts argv = {0};
 
-    if (runbook->ha->topology->ha.from_archive && !runbook->ha->damage_found &&
-        patient->failed == 0 && patient->last != REPAIR_REBUILD) {
+    if (runbook->ha->topology->ha.from_archive && !runbook->ha->backup_damaged &&
+        !runbook->source.verified_at.known && patient->failed == 0 &&
+        patient->last != REPAIR_REBUILD) {
         ha_report_text(runbook->ha, HA_EVENT_OF(restore, step->node->name),
                        "rebuilding from the latest backup in the archive");
         argv = runbook_fetch(runbook, step->node);

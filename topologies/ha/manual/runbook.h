@@ -43,6 +43,7 @@ struct care {
 
 /* What is known of the primary as the source of rewinds and rebuilds. */
 struct source_check {
+    bool fit;                   /* it has passed the check, and no copy has begun since */
     struct opt_int verified_at; /* its count of checksum failures when its pages were found sound */
     struct error refusal;       /* why no copy may begin from it; STATUS_OK if nothing is known */
 };
@@ -210,8 +211,9 @@ enum kept_start {
 };
 /* STATUS_REFUSED if the node keeps no data, or the start could cost newer data without consent. */
 MUST_CHECK enum status runbook_may_start_from(const struct ha_state *state,
-                                              const struct topology_node *node, bool risk_all_data,
-                                              enum kept_start *ret_from, struct error *err);
+                                              const struct topology_node *node, bool with_run,
+                                              bool risk_all_data, enum kept_start *ret_from,
+                                              struct error *err);
 MUST_CHECK enum status runbook_start_from(struct runbook *runbook, const struct ha_state *state,
                                           const struct topology_node *node, enum kept_start from,
                                           struct error *err);

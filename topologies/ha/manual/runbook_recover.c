@@ -115,10 +115,24 @@ static enum status treat(const struct repair_step *step, enum repair repair, str
     if (repair >= REPAIR_REWIND &&
         deadline_left_ms(ha_wait_deadline(runbook->ha, step->deadline_ns)) < ANSWER_MARGIN_MS)
         return STATUS_OK; /* a copy that is cut short leaves less than there was */
-    if (repair >= REPAIR_REWIND && repair_check_source(step, &problem) != STATUS_OK)
-        return runbook_hold(runbook, step->node->name, "its data is left as it is", &problem, err);
     enum status status = repair_take_step(step, repair, &problem);
     return note_step(runbook, runbook_care(runbook, step->node), repair, status, &problem, err);
+}
+
+/* The check of the source may take so long that the next pass has to decide again. */
+static enum status copy(const struct repair_step *step, enum repair repair, int64_t stale_ns,
+                        struct error *err)
+{
+    struct runbook *runbook = step->runbook;
+    struct error problem = {0};
+
+    if (!runbook->source.fit && !deadline_passed(stale_ns) &&
+        repair_check_source(step, &problem) != STATUS_OK)
+        return runbook_hold(runbook, step->node->name, "its data is left as it is", &problem, err);
+    if (deadline_passed(stale_ns))
+        return STATUS_OK;
+    runbook->source.fit = false; /* this copy may meet a damaged page */
+    return treat(step, repair, err);
 }
 
 /* ---- the primary ---- */
@@ -251,8 +265,9 @@ static enum status treat_all(struct runbook *runbook, const struct ha_state *sta
             const struct ha_member *member = &state->members[i];
             const struct repair_step step = {runbook, member->node, member, primary, deadline_ns};
 
-            if ((repairs[i] >= REPAIR_REWIND) == copies && !(copies && deadline_passed(stale_ns)))
-                TRY(treat(&step, repairs[i], err));
+            if ((repairs[i] >= REPAIR_REWIND) == copies)
+                TRY(copies ? copy(&step, repairs[i], stale_ns, err)
+                           : treat(&step, repairs[i], err));
         }
     return require_hope(runbook, state, repairs, err);
 }
@@ -319,6 +334,7 @@ enum status runbook_recover(struct runbook *runbook, int64_t deadline_ns, struct
     int64_t sixth_ms = deadline_left_ms(deadline_ns) / 6;
     bool whole = false;
 
+    runbook->source.fit = false;
     runbook->start_stall_ms = MIN(MAX(sixth_ms, REPAIR_STALL_MS), START_STALL_MAX_MS);
     for (size_t i = 0; i < runbook->care_count; i++)
         runbook->cares[i].moved_ns = clock_boot_ns();

@@ -201,6 +201,7 @@ static enum status restore_for_kept(struct runbook *runbook, int64_t deadline_ns
         return error_context(err, "the restore failed");
     runbook_care(runbook, runbook->ha->kept.node)->patient.deposed = true;
     runbook_note(runbook);
+    runbook->ha->kept.complete = true;
     return STATUS_OK;
 }
 
@@ -291,8 +292,7 @@ static enum status restore_beside_kept(struct runbook *runbook, const struct ha_
     if (member->server.running) /* after a reboot */
         return ha_kill_server(runbook->ha->cluster, member->node, err);
     if (!kept->complete)
-        TRY(restore_for_kept(runbook, deadline_ns, err));
-    kept->complete = true;
+        return restore_for_kept(runbook, deadline_ns, err);
     if (kept->goes_last[0] == '\0')
         return set_aside(runbook, member, deadline_ns, err);
     if (others_stream(state, member))

@@ -28,11 +28,32 @@ static enum status refuse_other_node(const struct ha_state *state, const struct 
     return error_set(err, STATUS_REFUSED, "no member is kept as the last copy");
 }
 
+/* An earlier attempt has made the member the primary, and has given up the data of the others. */
+static bool is_left_to_finish(const struct ha_state *state, const struct ha_member *kept,
+                              bool with_run)
+{
+    size_t stopped = 0;
+
+    for (const struct ha_member *member = state->members; member < state->members + state->count;
+         member++) {
+        bool follows = member->server.in_recovery && member->timeline == kept->timeline;
+
+        if (!member->running && !member->erased && !member->server.unconfirmed && !follows)
+            return false;
+        stopped += !member->running;
+    }
+    return state->primary == kept->node && (stopped > 0 || (with_run && !keeps_data(kept)));
+}
+
 enum status runbook_may_start_from(const struct ha_state *state, const struct topology_node *node,
-                                   bool risk_all_data, enum kept_start *ret_from, struct error *err)
+                                   bool with_run, bool risk_all_data, enum kept_start *ret_from,
+                                   struct error *err)
 {
     const struct ha_member *kept = ha_member_of(state, node), *other = ha_other_data(state, kept);
 
+    *ret_from = START_DONE;
+    if (!(risk_all_data && keeps_data(kept)) && is_left_to_finish(state, kept, with_run))
+        return STATUS_OK;
     if (!keeps_data(kept))
         return refuse_other_node(state, node, err);
     *ret_from = kept->server.kept_timeline.value > 0 ? START_IN_PLACE : START_FROM_COPY;
@@ -54,8 +75,11 @@ static enum status promote_kept(const struct repair_step *step, const struct ha_
     struct runbook *runbook = step->runbook;
     const struct ha_member *kept = ha_member_of(state, step->node);
 
-    for (size_t i = 0; i < state->count; i++)
-        TRY(ha_kill_server(runbook->ha->cluster, state->members[i].node, err));
+    for (const struct ha_member *member = state->members; member < state->members + state->count;
+         member++)
+        TRY(member == kept || member->erased
+                ? ha_kill_server(runbook->ha->cluster, member->node, err)
+                : ha_keep_member(runbook->ha->cluster, member->node, 0, err));
     return repair_call_copy(
         step,
         REQUEST_OF(postgres_promote_kept, .run = runbook_run(runbook),
@@ -85,6 +109,13 @@ enum status runbook_start_from(struct runbook *runbook, const struct ha_state *s
     runbook_care(runbook, node)->place.upstream = NULL;
     runbook_remember(runbook, &now, ha_member_of(&now, node));
     runbook->routed = node; /* without a workload there is nothing to route */
-    return runbook_recover(
-        runbook, deadline_in_ms(START_FROM_MS + runbook->ha->topology->ha.rebuild_ms), err);
+    if (runbook_recover(runbook,
+                        deadline_in_ms(START_FROM_MS + runbook->ha->topology->ha.rebuild_ms),
+                        err) == STATUS_OK)
+        return STATUS_OK;
+    error_hint(err,
+               "%s is the primary now. To keep what it has committed since, repeat the command "
+               "without --risk-all-data.",
+               node->name);
+    return err->code;
 }

@@ -98,7 +98,8 @@ START_TEST(an_unanswered_request_is_not_taken_for_a_lack_of_room)
     sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL));
     SIM_RULE(.method = "postgres.set-aside", .lose = true);
     ASSERT_RUN(EXIT_NOT_RECOVERED, "/data.ordeal-kept");
-    ck_assert(!sim_says("--start-from") && model[0].running);
+    ASSERT_SAYS("--start-from n2 --risk-all-data");
+    ck_assert(model[0].running);
 }
 END_TEST
 
@@ -120,6 +121,7 @@ START_TEST(the_earlier_copy_stays_if_the_erase_does_not_take_place)
     static const struct sim_rule causes[] = {
         {.method = "postgres.pages", .node = "n1", .reply = DAMAGED},
         {.method = "postgres.pages", .node = "n2", .reply = DAMAGED},
+        {.method = "postgres.pages", .reply = "{'checksums':false}"},
         {.method = "postgres.pages", .node = "n2", .status = STATUS_FAILED},
         {.method = "archive.trial", .status = STATUS_FAILED},
         {.method = "fault.supported", .node = "n1", .reply = "{'supported':false, 'reason':'no'}"},
@@ -134,6 +136,30 @@ START_TEST(the_earlier_copy_stays_if_the_erase_does_not_take_place)
         ASSERT_SENT(0, "postgres.keep", NULL);
         ck_assert(model[2].has_copy);
     }
+}
+END_TEST
+
+START_TEST(the_erase_of_one_member_spares_its_copy)
+{
+    sim_prepare("", "method: [" ERASE("n3") "]\n");
+    model[2].has_copy = true;
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "on n3, a copy of the data from before an erase");
+    ASSERT_SENT(0, "fault.inject", NULL);
+}
+END_TEST
+
+static void start_kept_member(void *unused)
+{
+    (void) unused;
+    model_start(&model[1]);
+}
+
+START_TEST(a_kept_member_that_starts_during_the_restore_still_sets_its_data_aside)
+{
+    sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL));
+    SIM_RULE(.method = "postgres.restore", .then = start_kept_member, .after_ms = 1);
+    ASSERT_PASSES();
+    ck_assert(model[1].has_copy);
 }
 END_TEST
 
@@ -377,6 +403,8 @@ TEST_MAIN("last copy", 120, NULL, sim_remove, the_primary_is_kept_if_the_standby
           the_kept_member_sets_its_data_aside_and_rejoins, without_room_the_kept_member_goes_last,
           a_member_that_goes_last_waits_for_sound_pages_and_for_the_others,
           an_unanswered_request_is_not_taken_for_a_lack_of_room, a_later_erase_replaces_the_copy,
+          the_erase_of_one_member_spares_its_copy,
+          a_kept_member_that_starts_during_the_restore_still_sets_its_data_aside,
           the_data_outlasts_a_death_at_every_request,
           the_earlier_copy_stays_if_the_erase_does_not_take_place,
           nothing_is_erased_after_an_earlier_run_has_found_damage,
