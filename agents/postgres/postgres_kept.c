@@ -7,6 +7,7 @@
  */
 #include "agents/postgres/postgres_kept.h"
 
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -174,6 +175,28 @@ static enum status replay(struct arena *arena, const struct method_call *call, u
     return postgres_run(session, argv, NULL, call->deadline_ns, NULL, err);
 }
 
+/*
+ * The restore may have archived a .partial file of the same name, with less WAL. An archiver that
+ * refuses to overwrite it would stand still for good. The new timeline's first segment has that
+ * WAL.
+ */
+static enum status skip_partial_segments(struct arena *arena, const struct session *session,
+                                         struct error *err)
+{
+    const char *folder = in_data(arena, session, "pg_wal/archive_status");
+    OWNED_DIR DIR *directory = opendir(folder);
+
+    for (const struct dirent *entry; directory != NULL && (entry = readdir(directory)) != NULL;) {
+        const char *done = arena_printf(arena, "%.*s.partial.done",
+                                        (int) strcspn(entry->d_name, "."), entry->d_name);
+
+        if (fnmatch("*.partial.ready", entry->d_name, 0) == 0 &&
+            renameat(dirfd(directory), entry->d_name, dirfd(directory), done) != 0)
+            return error_system(err, "could not rename %s/%s", folder, entry->d_name);
+    }
+    return STATUS_OK;
+}
+
 enum status postgres_promote_kept(const struct method_call *call, json_t **ret_result,
                                   struct error *err)
 {
@@ -195,6 +218,7 @@ enum status postgres_promote_kept(const struct method_call *call, json_t **ret_r
     TRY(postgres_write_file(session, in_data(arena, session, "recovery.signal"), "", 0, err));
     unlink(in_data(arena, session, "standby.signal"));
     TRY(replay(arena, call, timeline, err));
+    TRY(skip_partial_segments(arena, session, err));
     *ret_result = json_object();
     return STATUS_OK;
 }

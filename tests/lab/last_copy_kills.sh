@@ -116,6 +116,8 @@ case_disaster() { # room|no-room VICTIM
 
 start_from() { exec "$ordeal" recover --start-from "$(holders)" --risk-all-data -t "$topology"; }
 
+has_archived_all() { [ "$(sql "$(primary)" "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'")" = 0 ]; }
+
 case_start_from() { # VICTIM
     local step
     ensure_copy
@@ -131,6 +133,8 @@ case_start_from() { # VICTIM
         fi
         says 'is the primary, and the other members follow it'
         all_have_data
+        sql "$(primary)" 'SELECT pg_switch_wal()' >/dev/null
+        until_ok 30 has_archived_all
         echo "table: start from the copy, $1 killed at $hit: repeated"
     done
 }
