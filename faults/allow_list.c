@@ -60,6 +60,7 @@ static const struct {
     {"postgres.restore", "argv", "archiver"},
     {"postgres.restore", "restore_command", "archiver"},
     {"user-load.check", "load.password-file", "password-file"},
+    {"user-load.logins", "load.password-file", "password-file"},
     {"user-load.start", "load.password-file", "password-file"},
 };
 

@@ -6,6 +6,7 @@ schema: ordeal/profile-1
 title: Full certification
 scenarios:
   - restore-cluster-backup # first, so that it does not replay the WAL of the others
+  - each-member
   - switchover
   - patroni-kill
   - dcs-member-loss
@@ -37,9 +38,9 @@ optional: [standbys-cut-and-primary-kill, archive-and-primary-kill, power-loss-p
            connect-storm-fixed-rate, backend-oom-before-checkpoint, replay-behind-and-primary-loss,
            backup-and-primary-loss, disk-stall, disk-hung, disk-vanished, flushes]
 # These do not apply to every cluster. Where one cannot run, it is listed as not tested.
-where-possible: [restore-cluster-backup, switchover, patroni-kill, dcs-member-loss, primary-dcs-cut,
-                 connection-slots, storm-and-primary-kill, multixact-and-primary-kill,
-                 disk-vanished-wal]
+where-possible: [restore-cluster-backup, each-member, switchover, patroni-kill, dcs-member-loss,
+                 primary-dcs-cut, connection-slots, storm-and-primary-kill,
+                 multixact-and-primary-kill, disk-vanished-wal]
 checks:
   backup: { max-age: 192h } # allows weekly base backups
   integrity: {} # every page of every member: in primary-oom and flushes

@@ -4,6 +4,7 @@
 schema: ordeal/profile-1
 title: Standard certification
 scenarios:
+  - each-member # first, since a later failover may promote any member
   - standbys-cut-and-primary-kill
   - archive-and-primary-kill
   - power-loss-primary
@@ -18,6 +19,7 @@ scenarios:
 optional: [standbys-cut-and-primary-kill, archive-and-primary-kill, power-loss-primary,
            primary-isolated, both-standbys-loss, memory-to-swap, primary-oom, multixact-sessions,
            connect-storm-fixed-rate]
+where-possible: [each-member] # it needs an HA manager that takes a request for a switchover
 checks:
   backup: { max-age: 192h } # allows weekly base backups
   integrity: {} # every page of every member, once: in primary-oom, the last of the crashes

@@ -86,6 +86,7 @@ struct topology {
         int64_t table_bytes;
         const char *wal_rate_text;
         const struct yaml_node *programs; /* as a scenario's `loads`, and read with them; or NULL */
+        bool by_programs;                 /* one of them does more than log in */
     } load;
     struct {
         const char *manager, *fence; /* control | power | script | none */
@@ -190,5 +191,7 @@ bool topology_has_power(const struct topology *topology);
 /* Parameters of session.open for a node. */
 json_t *topology_session(const struct topology *topology, const struct topology_node *node,
                          const char *run, int64_t lease_ms);
+/* An item of `load.programs` with a user, but neither pgbench nor a command. */
+bool topology_load_is_login(const struct yaml_node *load);
 
 #endif

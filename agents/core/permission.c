@@ -36,6 +36,8 @@ static const char *const reads[] = {
     "postgres.backlog",
     "postgres.tokens",
     "postgres.preflight",
+    "postgres.needs",
+    "postgres.describe",
     "ha.request",
     "fault.forecast",
     "ha.watchdog",
@@ -71,9 +73,17 @@ static const char *const repairs[] = {
 };
 
 /* The node itself stays as it is. */
-static const char *const serves[] = {
-    "load.start", "load.route", "user-load.check", "user-load.start", "load.measure",
-    "load.pool",  "load.proxy", "consumers.start", "power",           NULL};
+static const char *const serves[] = {"load.start",
+                                     "load.route",
+                                     "user-load.check",
+                                     "user-load.logins",
+                                     "user-load.start",
+                                     "load.measure",
+                                     "load.pool",
+                                     "load.proxy",
+                                     "consumers.start",
+                                     "power",
+                                     NULL};
 
 static bool is_in(const char *const *methods, const char *method)
 {

@@ -51,6 +51,8 @@ const struct method postgres_methods[] = {
     {.name = "postgres.restore", .timeout_ms = HOUR, .call = postgres_restore},
     {.name = "postgres.quorum-wait", .timeout_ms = 10 * SECOND, .call = postgres_quorum_wait},
     {.name = "postgres.preflight", .timeout_ms = 2 * MINUTE, .call = postgres_preflight},
+    {.name = "postgres.needs", .timeout_ms = 2 * MINUTE, .call = postgres_needs},
+    {.name = "postgres.describe", .timeout_ms = 2 * MINUTE, .call = postgres_describe_member},
     {.name = "postgres.tokens", .timeout_ms = 10 * MINUTE, .call = postgres_tokens},
     {.name = "postgres.checksums", .timeout_ms = HOUR, .call = postgres_checksums},
     {.name = "postgres.checkpoint", .timeout_ms = HOUR, .call = postgres_checkpoint},

@@ -34,6 +34,8 @@ MUST_CHECK enum status postgres_bring_back(const struct method_call *call, uint3
 POSTGRES_METHOD(postgres_promote_kept);
 POSTGRES_METHOD(postgres_slots);
 POSTGRES_METHOD(postgres_preflight);
+POSTGRES_METHOD(postgres_needs);
+POSTGRES_METHOD(postgres_describe_member);
 POSTGRES_METHOD(postgres_record_layout); /* the member `layout` of the preflight's answer */
 POSTGRES_METHOD(postgres_quorum_wait);
 POSTGRES_METHOD(postgres_checkpoint);

@@ -18,6 +18,7 @@
 #include "agents/postgres/postgres_methods.h"
 #include "agents/postgres/postgres_resources.h"
 #include "agents/postgres/url_server.h"
+#include "faults/common/local_server.h"
 #include "faults/common/server_settings.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -51,19 +52,7 @@ static const char server_query[] =
     "'wal_segment_bytes', pg_size_bytes(current_setting('wal_segment_size')),"
     "'sessions', (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'"
     " AND pid <> pg_backend_pid()))"
-    " FROM pg_settings WHERE name IN ('archive_command', 'archive_mode', 'autovacuum',"
-    " 'archive_timeout', 'checkpoint_completion_target', 'checkpoint_timeout', 'huge_pages',"
-    " 'maintenance_io_concurrency', 'max_standby_archive_delay', 'max_standby_streaming_delay',"
-    " 'max_wal_size', 'recovery_init_sync_method', 'recovery_prefetch', 'wal_compression',"
-    " 'data_checksums', 'data_sync_retry', 'fsync', 'full_page_writes', 'hot_standby',"
-    " 'max_connections', 'max_prepared_transactions', 'max_replication_slots',"
-    " 'max_slot_wal_keep_size', 'max_wal_senders', 'primary_slot_name',"
-    " 'recovery_min_apply_delay', 'recovery_target_timeline', 'restart_after_crash',"
-    " 'restore_command', 'shared_buffers', 'ssl', 'superuser_reserved_connections',"
-    " 'synchronous_commit', 'synchronous_standby_names', 'track_activities', 'track_counts',"
-    " 'hot_standby_feedback', 'sync_replication_slots', 'synchronized_standby_slots',"
-    " 'wal_keep_size', 'wal_level',"
-    " 'wal_log_hints', 'wal_receiver_timeout', 'wal_sender_timeout', 'wal_sync_method')";
+    " FROM pg_settings WHERE name = ANY (string_to_array($1, ' '))";
 
 static const char size_query[] =
     "SELECT json_build_object('data_bytes', sum(pg_database_size(oid))) FROM pg_database";
@@ -113,6 +102,16 @@ static const char archiver_query[] =
     " WHERE last_failed_time > coalesce(last_archived_time, '-infinity')))"
     " FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'";
 
+static const char *setting_names(struct arena *arena)
+{
+    const char *names = "";
+
+    for (const struct schema_field *field = preflight_settings_schema()->fields; field->key != NULL;
+         field++)
+        names = arena_printf(arena, "%s %s", names, field->key);
+    return names;
+}
+
 /* A run does not need it, so a failure only leaves it out. */
 static void add_archiver(const struct method_call *call, PGconn *connection, json_t *facts)
 {
@@ -137,12 +136,15 @@ static void add_alter_system(const struct method_call *call, PGconn *connection,
 static enum status ask_server(const struct method_call *call, json_t **ret_facts, struct error *err)
 {
     OWNED_PG PGconn *connection = NULL;
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *names = setting_names(arena);
     json_t *size = NULL, *locales = NULL;
     char pause[32] = "";
 
     TRY(postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err));
     TRY(pg_query(connection, "RESET synchronous_commit", call->deadline_ns, NULL, err));
-    TRY(postgres_query_json(connection, server_query, call->deadline_ns, ret_facts, err));
+    TRY(local_server_json_query(connection, server_query, 1, &names, call->deadline_ns, ret_facts,
+                                err));
     TRY(postgres_query_json(connection, size_query, call->deadline_ns, &size, err));
     json_object_update_new(*ret_facts, size);
     if (postgres_query_json(connection, recycled_query, call->deadline_ns, &size,
@@ -280,7 +282,8 @@ static enum status ask_through_url(const struct method_call *call, json_t **ret_
     json_t *workload = NULL;
 
     TRY(postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err));
-    TRY(hidden_query(connection, server_query, NULL, call->deadline_ns, ret_facts, err));
+    TRY(hidden_query(connection, server_query, setting_names(arena), call->deadline_ns, ret_facts,
+                     err));
     hidden_fill_settings(json_object_get(*ret_facts, "settings"));
     json_object_set_new(*ret_facts, "data_bytes", json_integer(0)); /* it needs privileges */
     TRY(url_server_access(connection, call->deadline_ns, *ret_facts, err));

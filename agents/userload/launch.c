@@ -200,20 +200,26 @@ static enum status find_command(struct launch *launch, const struct policy *poli
     return status;
 }
 
+enum status launch_find_login(struct launch *launch, const char *state_folder,
+                              struct policy *ret_policy, struct error *err)
+{
+    if (!launch->session->has_database)
+        return error_set(err, STATUS_INVALID, "the topology has no database for the load");
+    TRY(policy_load(launch->arena, state_folder, ret_policy, err));
+    TRY(load_spec_allowed(launch->spec, ret_policy, err));
+    if (launch->spec->password_file != NULL)
+        TRY(check_password_file(launch, ret_policy, state_folder, err));
+    return find_login(launch, err);
+}
+
 enum status launch_prepare(struct launch *launch, const char *state_folder, struct error *err)
 {
     const char *search_path = getenv("PATH");
-    struct policy policy;
+    struct policy policy = {0};
 
-    if (!launch->session->has_database)
-        return error_set(err, STATUS_INVALID, "the topology has no database for the load");
-    TRY(policy_load(launch->arena, state_folder, &policy, err));
-    TRY(load_spec_allowed(launch->spec, &policy, err));
-    if (launch->spec->password_file != NULL)
-        TRY(check_password_file(launch, &policy, state_folder, err));
+    TRY(launch_find_login(launch, state_folder, &policy, err));
     TRY(needs_root(err));
     TRY(find_account(launch, &policy, err));
-    TRY(find_login(launch, err));
     TRY(isolate(launch, err));
     TRY(put_files(launch, err));
     if (launch->spec->pgbench == NULL)

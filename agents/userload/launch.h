@@ -26,6 +26,9 @@ struct launch {
     char password[LAUNCH_PASSWORD_SIZE];
 };
 
+/* The first part of launch_prepare(): the policy's checks, `target` and `password`. */
+MUST_CHECK enum status launch_find_login(struct launch *launch, const char *state_folder,
+                                         struct policy *ret_policy, struct error *err);
 /*
  * Completes a launch that has its arena, session and spec. The caller must be in new PID and mount
  * namespaces. STATUS_REFUSED if the policy forbids the load.

@@ -1,18 +1,20 @@
 /* SPDX-License-Identifier: MIT */
-/* Methods user-load.check, user-load.start and user-load.stop (lib/protocol/load.def). */
+/* The methods user-load.* (lib/protocol/load.def). */
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 
+#include "agents/core/logins.h"
 #include "agents/load/load.h"
+#include "agents/userload/launch.h"
 #include "agents/userload/supervisor.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
-enum { CHECK_MS = 15000, LOADS_MAX = 16, KILL_MS = SUPERVISOR_GRACE_MS + 3000 };
+enum { CHECK_MS = 15000, LOGINS_MS = 60000, LOADS_MAX = 16, KILL_MS = SUPERVISOR_GRACE_MS + 3000 };
 
 /* It stays listed until both its supervisor and its session have ended. */
 struct user_load {
@@ -152,6 +154,48 @@ static enum status check(const struct method_call *call, json_t **ret_result, st
     return STATUS_OK;
 }
 
+static bool takes_reserved_slots(PGconn *connection, int64_t deadline_ns)
+{
+    static const char sql[] = "SELECT current_setting('is_superuser')::bool OR CASE"
+                              " WHEN current_setting('reserved_connections', true) <> '0'"
+                              " THEN pg_has_role('pg_use_reserved_connections', 'USAGE') END";
+    char answer[sizeof "t"] = "";
+
+    return pg_query_text(connection, sql, deadline_ns, answer, sizeof answer, NULL) == STATUS_OK &&
+           answer[0] == 't';
+}
+
+static enum status logins(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    const struct user_load_logins_request *request = call->request;
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct launch launch = {.arena = arena, .session = call->session, .spec = &request->load};
+    struct user_load_logins_reply reply = {.logins.items = schema_no_items};
+    struct policy policy;
+
+    TRY(load_spec_check(&request->load, err));
+    TRY(launch_find_login(&launch, call->state_folder, &policy, err));
+    launch.target.port = call->session->database.port;
+    reply.user = launch.target.user;
+    EACH (name, request->nodes) {
+        const struct fault_peer *peer = session_peer(call->session, *name);
+        OWNED_PG PGconn *connection = NULL;
+        struct error refusal = {0};
+
+        if (peer == NULL)
+            return error_set(err, STATUS_NOT_FOUND, "the session has no node %s", *name);
+        launch.target.host = peer->address;
+        enum status status =
+            pg_connect(&launch.target, deadline_in_ms(LOGIN_MS), &connection, &refusal);
+        const struct member_login login = login_outcome(arena, *name, status, &refusal);
+        LIST_ADD(arena, reply.logins, .node = *name, .error = login.error, .refused = login.refused,
+                 .reserved = status == STATUS_OK &&
+                             takes_reserved_slots(connection, deadline_in_ms(LOGIN_MS)));
+    }
+    *ret_result = JSON_FROM(user_load_logins_reply, &reply);
+    return STATUS_OK;
+}
+
 static enum status has_room(const char *name, struct error *err)
 {
     size_t count = 0;
@@ -215,6 +259,7 @@ static enum status stop(const struct method_call *call, json_t **ret_result, str
 extern const struct method user_load_methods[];
 const struct method user_load_methods[] = {
     {.name = "user-load.check", .timeout_ms = CHECK_MS, .call = check},
+    {.name = "user-load.logins", .timeout_ms = LOGINS_MS, .call = logins},
     {.name = "user-load.start", .call = start},
     {.name = "user-load.stop", .call = stop},
     {0},

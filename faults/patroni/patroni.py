@@ -256,6 +256,25 @@ def try_login(member: Dict[str, Any], login: Dict[str, Any]) -> Dict[str, Any]:
         return {"member": member["name"], "error": refusal(error), "denied": None}
 
 
+def try_replication(member: Dict[str, Any], login: Dict[str, Any]) -> Dict[str, Any]:
+    """libpq gives no SQLSTATE for a refused login, so the text says whether the server is only slow or full."""
+    from patroni import psycopg
+    try:
+        psycopg.connect(host=member["host"], port=member.get("port", 5432), connect_timeout=LOGIN_TIMEOUT_S,
+                        application_name="ordeal", **{**login, "replication": 1}).close()
+        return {"node": member["name"], "error": None, "refused": False}
+    except psycopg.Error as error:
+        passing = re.search("timeout expired|max_wal_senders|too many|the database system is", refusal(error))
+        return {"node": member["name"], "error": refusal(error), "refused": not passing}
+
+
+def login_of(section: Dict[str, Any], entry: str) -> Dict[str, Any]:
+    login = {key: value for key, value in section["authentication"].get(entry, {}).items() if value is not None}
+    login.update(user=login.pop("username", None) or os.getenv("PGUSER") or pwd.getpwuid(os.getuid()).pw_name,
+                 dbname=section.get("database", "postgres"))
+    return login
+
+
 def other_members(patroni: Patroni) -> List[Dict[str, Any]]:
     status, cluster = call(patroni, "GET", "/cluster", None)
     if status != 200:
@@ -265,14 +284,14 @@ def other_members(patroni: Patroni) -> List[Dict[str, Any]]:
 
 
 def rewind_logins(patroni: Patroni) -> None:
-    """Logs in as Patroni does before a rewind. Only Patroni says where the password is sent."""
+    """Logs in as Patroni does for a rewind and for streaming. Only Patroni says where the password is sent."""
     section = patroni.config["postgresql"]
     entry = "rewind" if "rewind" in section["authentication"] else "superuser"
-    login = {key: value for key, value in section["authentication"].get(entry, {}).items() if value is not None}
-    login.update(user=login.pop("username", None) or os.getenv("PGUSER") or pwd.getpwuid(os.getuid()).pw_name,
-                 dbname=section.get("database", "postgres"))
+    login, streaming = login_of(section, entry), login_of(section, "replication")
     with ThreadPoolExecutor() as pool:
-        logins = list(pool.map(lambda member: try_login(member, login), other_members(patroni)))
+        logins = list(pool.map(
+            lambda member: {**try_login(member, login), "replication": try_replication(member, streaming)},
+            other_members(patroni)))
     show({"entry": entry, "user": login["user"], "database": login["dbname"], "logins": logins,
           "credential": next((key for key in ("password", "sslcert") if login.get(key)), "none"),
           "hba_source": hba_source(patroni), "use_pg_rewind": bool(section.get("use_pg_rewind")),

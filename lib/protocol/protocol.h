@@ -8,6 +8,9 @@
 
 #include "lib/schema/schema.h"
 
+/* In a fact of postgres.describe, a blank, a keyed hash and "]" follow this. */
+#define MEMBER_HIDDEN "[hidden"
+
 enum protocol_flag {
     INLINE = 0,          /* the agent replies at once */
     JOB = 1 << 0,        /* it replies {job: N}, and later notifies job.done with the reply */

@@ -186,7 +186,8 @@ static void take_statuses(const struct record *record, struct arena *arena, stru
         take_totals(status, load);
     }
     load->stayed_down = !load->start->rare && worked_t != 0 && recovered != NULL &&
-                        worked_t < recovered->head.t && RECORD_LAST(record, calm_end) != NULL;
+                        worked_t < recovered->head.t && RECORD_LAST(record, calm_end) != NULL &&
+                        RECORD_LAST(record, user_loads_back) == NULL;
 }
 
 /* From the start of a phase to that of the next one; empty if the run did not reach it. */

@@ -27,7 +27,7 @@ struct user_load {
     const char *early_error; /* the last one before the method */
     const char *problem;     /* why it did not run until it was stopped */
     bool idle;               /* it is known to have completed no transaction */
-    bool stayed_down;        /* it reported transactions, but none after the cluster recovered */
+    bool stayed_down;        /* none after the recovery, in a run up to 1.3, which did not wait */
 
     size_t count;
     struct user_load_point *points;

@@ -6,7 +6,9 @@
 #include "lib/base/timestamp.h"
 #include "lib/base/units.h"
 #include "lib/data/json.h"
+#include "lib/pg/archive_command.h"
 #include "orchestrator/audit/audit.h"
+#include "orchestrator/audit/member.h"
 #include "orchestrator/checks/check.h"
 #include "topologies/archive/archiver.h"
 
@@ -30,23 +32,13 @@ static bool lacks_section(const struct facts *facts)
 
 /* ---- other clusters ---- */
 
-/* These keep archive_mode on without an archive. An empty command may mean an archive_library. */
-static bool discards_wal(const char *command)
-{
-    static const char *const idle[] = {"true", "/bin/true", "/usr/bin/true", ":", "cd .", "exit 0"};
-
-    for (size_t i = 0; command != NULL && i < sizeof idle / sizeof *idle; i++)
-        if (strcmp(command, idle[i]) == 0)
-            return true;
-    return false;
-}
-
 static void no_section(const struct audit *audit)
 {
     const struct preflight_settings *settings = &audit->server->settings;
 
-    if (!audit->server->in_recovery && strcmp(settings->archive_mode, "off") != 0 &&
-        !discards_wal(settings->archive_command))
+    if (member_may_lead(ha_member_of(&audit->facts->state, audit->node)) &&
+        strcmp(settings->archive_mode, "off") != 0 &&
+        !archive_command_discards(settings->archive_command))
         audit_found(audit,
                     "WAL is archived, but the topology has no archive section, so Ordeal cannot "
                     "check whether the archive is another cluster's; `ordeal init` writes one");

@@ -12,7 +12,8 @@ const struct audit_rule *const *audit_tables(void)
 {
     static const struct audit_rule *const tables[] = {
         cluster_rules, manager_rules,  server_rules,  host_rules,     rewind_rules, archive_rules,
-        url_rules,     consumer_rules, version_rules, resource_rules, need_rules,   NULL};
+        url_rules,     consumer_rules, version_rules, resource_rules, need_rules,   member_rules,
+        NULL};
 
     return tables;
 }
@@ -208,6 +209,18 @@ struct audit_findings audit_needs(const struct facts *facts, const struct scenar
     for (const struct audit_rule *rule = need_rules; rule->id != NULL; rule++)
         for (size_t i = 0; rule->need->is_of(scenario) && i < subjects_of(facts, rule->source); i++)
             apply(facts, rule, subject(facts, rule->source, i), false, &findings);
+    return findings;
+}
+
+struct audit_findings audit_takeovers(const struct facts *facts)
+{
+    struct audit_findings findings = {0};
+
+    for (const struct audit_rule *const *table = audit_tables(); *table != NULL; table++)
+        for (const struct audit_rule *rule = *table; rule->id != NULL; rule++)
+            for (size_t i = 0;
+                 rule->takeover != TAKEOVER_WORKS && i < subjects_of(facts, rule->source); i++)
+                apply(facts, rule, subject(facts, rule->source, i), false, &findings);
     return findings;
 }
 

@@ -25,6 +25,14 @@ enum audit_risk {
     RISK_MEMBER   /* an ordinary failover costs a member until it is repaired by hand */
 };
 
+/* What a failover to the member of a finding would do. With any but the first, no PASS is
+ * certified. */
+enum audit_takeover {
+    TAKEOVER_WORKS,
+    TAKEOVER_FAILS, /* the application, or a part of it */
+    TAKEOVER_UNSAFE /* it would damage data or the archive, or stop all commits */
+};
+
 /* The access to a cluster under which a rule applies. */
 enum audit_access { WITH_AGENTS, WITH_EITHER, WITH_URL };
 
@@ -43,6 +51,7 @@ struct audit_rule {
     enum fact_source source;
     enum audit_severity severity;
     enum audit_risk risk;
+    enum audit_takeover takeover;
     enum audit_access access;
     const struct audit_need *need; /* or NULL */
     bool preflight;
@@ -78,6 +87,8 @@ struct audit_findings audit_all(const struct facts *facts);
 struct audit_findings audit_preflight(const struct facts *facts, enum fact_source source);
 /* The rules for what this scenario needs. A fact that is not known gives nothing. */
 struct audit_findings audit_needs(const struct facts *facts, const struct scenario *scenario);
+/* The rules with a `takeover`. A fact that is not known gives nothing. */
+struct audit_findings audit_takeovers(const struct facts *facts);
 /* "n1, n2: text" for the first of the findings that differ only in their node; NULL for the rest.
  */
 const char *audit_joint_text(struct arena *arena, const struct audit_findings *findings,
@@ -104,7 +115,7 @@ struct audit {
 
 extern const struct audit_rule cluster_rules[], manager_rules[], server_rules[], host_rules[],
     rewind_rules[], archive_rules[], url_rules[], consumer_rules[], version_rules[],
-    resource_rules[], need_rules[];
+    resource_rules[], need_rules[], member_rules[];
 
 void audit_found(const struct audit *audit, const char *format, ...) PRINTF_LIKE(2, 3);
 /* About another node than the fact's, or with another fix than the rule's; NULL keeps either. */

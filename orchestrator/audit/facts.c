@@ -36,7 +36,7 @@ bool fact_is_of_nodes(enum fact_source source)
 
 static bool is_of_servers(enum fact_source source)
 {
-    return source == FACT_SERVER || source == FACT_REWIND;
+    return source == FACT_SERVER || source == FACT_MEMBER || source == FACT_REWIND;
 }
 
 bool fact_applies(enum fact_source source, const struct topology_node *node)
@@ -146,6 +146,14 @@ static bool is_open(const struct node_facts *node, enum fact_source source)
 
 void facts_ask_nodes(struct facts *facts, enum fact_source source, const char *method)
 {
+    facts_ask_nodes_with(facts, source, method,
+                         source == FACT_GREETING ? JSON_OF(hello_request, .protocol = RPC_PROTOCOL)
+                                                 : NULL);
+}
+
+void facts_ask_nodes_with(struct facts *facts, enum fact_source source, const char *method,
+                          json_t *params)
+{
     size_t most = facts->topology->node_count, count = 0;
     struct cluster_request *requests = arena_array(facts->arena, most, sizeof *requests);
     struct fact **answers = arena_array(facts->arena, most, sizeof(struct fact *));
@@ -154,13 +162,13 @@ void facts_ask_nodes(struct facts *facts, enum fact_source source, const char *m
         if (!is_open(&facts->nodes[i], source))
             continue;
         answers[count] = &facts->nodes[i].facts[source];
-        requests[count++] = (struct cluster_request){
-            .node = facts->nodes[i].node->name,
-            .method = method,
-            .params =
-                source == FACT_GREETING ? JSON_OF(hello_request, .protocol = RPC_PROTOCOL) : NULL,
-            .timeout_ms = is_of_servers(source) ? SERVER_MS : ASK_MS};
+        requests[count++] =
+            (struct cluster_request){.node = facts->nodes[i].node->name,
+                                     .method = method,
+                                     .params = json_deep_copy(params),
+                                     .timeout_ms = is_of_servers(source) ? SERVER_MS : ASK_MS};
     }
+    json_decref(params);
     if (count > 0)
         cluster_call_all(facts->ha->cluster, requests, count);
     for (size_t i = 0; i < count; i++) {

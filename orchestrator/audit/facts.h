@@ -20,6 +20,8 @@ enum fact_source {
     FACT_ORIGIN,           /* facts.archive */
     FACT_SCRATCH,          /* number: free bytes for a test restore */
     FACT_RESTORER,         /* json: archive.needs of the restoring node */
+    FACT_SERVERS,          /* the descriptions of member.h; its rules run once for all members */
+    FACT_APPLICATION,      /* json: user-load.logins by the name of the load */
     FACT_CLOCKS,           /* node_facts.clock */
     /* Of each node: */
     FACT_FAULTS,   /* json: fault.list */
@@ -27,6 +29,7 @@ enum fact_source {
     FACT_CONSENT,  /* its policy and its emergency stop let a run begin */
     FACT_HOST,     /* json: node.facts */
     FACT_REWIND,   /* json: ha.rewind-logins; database nodes only */
+    FACT_MEMBER,   /* json: postgres.describe; database nodes only */
     FACT_SERVER,   /* json: postgres.preflight; database nodes only */
     FACT_SOURCES
 };
@@ -64,6 +67,7 @@ struct facts {
         struct texts omissions;  /* what could not be checked, and why */
         const char *allow_lines; /* that a policy lacks for it; or NULL */
     } archive;
+    int64_t unread_databases; /* whose needs the descriptions lack */
     struct node_facts *nodes; /* in the order of the topology */
 };
 
@@ -83,6 +87,9 @@ MUST_CHECK enum status facts_ask_manager(struct facts *facts, struct arena *sett
 MUST_CHECK enum status facts_ask_members(struct facts *facts, struct error *err);
 /* One method without parameters, on every node whose fact is not asked yet and has no `problem`. */
 void facts_ask_nodes(struct facts *facts, enum fact_source source, const char *method);
+/* The same with parameters, which it takes. */
+void facts_ask_nodes_with(struct facts *facts, enum fact_source source, const char *method,
+                          json_t *params);
 /* After facts_ask_members(). */
 void facts_ask_servers(struct facts *facts);
 /* What FACT_BACKUPS would be with the archiver of that node. `repositories` may be NULL. */

@@ -63,12 +63,11 @@ static void primary_commit(const struct audit *audit)
         check_commit(audit);
 }
 
-/* A delayed standby is not there to be promoted. */
 static bool may_be_promoted(const struct audit *audit)
 {
     const struct ha_member *member = ha_member_of(&audit->facts->state, audit->node);
 
-    return member == NULL || (!member->primary && !member->delayed);
+    return member == NULL || (!member->primary && ha_is_candidate(member));
 }
 
 static void standby_commit(const struct audit *audit)
@@ -166,10 +165,18 @@ static void apply_delay(const struct audit *audit)
 static void read_only_workload(const struct audit *audit)
 {
     const struct preflight_workload *workload = audit->server->workload;
+    bool concerned =
+        audit->rule->takeover == TAKEOVER_WORKS ? is_primary(audit) : may_be_promoted(audit);
 
-    if (is_primary(audit) && workload != NULL && strcmp(workload->read_only, "on") == 0)
+    if (concerned && workload != NULL && strcmp(workload->read_only, "on") == 0)
         audit_found(audit, "default_transaction_read_only is on for user %s in database %s",
                     workload->user, workload->database);
+}
+
+/* Another manager may set it on its standbys, and reset it when it promotes one. */
+static bool manager_is_known(const struct facts *facts)
+{
+    return ha_may(facts->ha->driver, HA_REPOINT) || facts->ha->driver->process != NULL;
 }
 
 static void published_tables(const struct audit *audit)
@@ -320,12 +327,14 @@ const struct audit_rule server_rules[] = {
     {.id = "standby-synchronous-commit",
      .source = FACT_SERVER,
      .severity = AUDIT_ERROR,
+     .takeover = TAKEOVER_UNSAFE,
      .why = once_promoted,
      .fix = "Set it to on.",
      .check = standby_commit},
     {.id = "standby-sync-set",
      .source = FACT_SERVER,
      .severity = AUDIT_ERROR,
+     .takeover = TAKEOVER_UNSAFE,
      .why = once_promoted,
      .fix = list_standbys,
      .check = standby_sync_set,
@@ -351,6 +360,14 @@ const struct audit_rule server_rules[] = {
      .why = "The workload could not write.",
      .fix = "Turn it off for the workload's user with ALTER ROLE.",
      .check = read_only_workload},
+    {.id = "standby-read-only",
+     .source = FACT_SERVER,
+     .severity = AUDIT_ERROR,
+     .takeover = TAKEOVER_UNSAFE,
+     .why = once_promoted,
+     .fix = "Turn it off, and reload the configuration.",
+     .check = read_only_workload,
+     .applies = manager_is_known},
     {.id = "publication",
      .access = WITH_EITHER,
      .source = FACT_SERVER,

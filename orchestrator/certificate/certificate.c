@@ -10,6 +10,7 @@
 #include "lib/base/version.h"
 #include "lib/data/json.h"
 #include "orchestrator/certificate/manifest.h"
+#include "orchestrator/certificate/member_rows.h"
 #include "orchestrator/certificate/render.h"
 #include "orchestrator/reports/report.h"
 
@@ -87,6 +88,7 @@ enum status certificate_create(const struct state *state, const struct profile *
 
     json_object_update_new(json, verdict_json(arena, entries));
     json_object_update_new(json, runs_json(state, entries));
+    json_object_set_new(json, "members", member_rows_json(arena, entries, saved->cluster.nodes));
     TRY(certificate_load(arena, json, ret_certificate, err));
     ret_certificate->nearly_idle = was_nearly_idle(ret_certificate);
     json_object_set_new(json, "nearly_idle", json_boolean(ret_certificate->nearly_idle));

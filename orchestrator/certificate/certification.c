@@ -300,10 +300,11 @@ static enum status examine(struct certification *self, struct error *err)
     const struct certification_options *options = self->options;
 
     fprintf(stderr, "examining the cluster\n");
-    const struct diagnosis *diagnosis =
-        doctor_examine(self->arena, options->topology, options->session, options->production);
+    const struct diagnosis *diagnosis = doctor_examine(
+        self->arena, options->topology, options->session, options->production, EXAMINE_ALL);
     enum status status = state_take_cluster(&self->state, diagnosis, err);
     self->facts = diagnosis->facts;
+    self->entries.findings = diagnosis->findings;
     self->entries.asynchronous = self->state.saved.at_start.asynchronous;
     self->entries.withholds_promotion =
         ha_may(ha_of(options->topology, false), HA_REPOINT) && !options->topology->ha.allow_loss;

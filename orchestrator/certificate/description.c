@@ -7,6 +7,7 @@
 #include "lib/base/crc32c.h"
 #include "lib/data/json.h"
 #include "lib/protocol/protocol.h"
+#include "orchestrator/audit/member.h"
 #include "orchestrator/audit/rebuild.h"
 #include "orchestrator/record/topology_json.h"
 #include "topologies/ha/quorum.h"
@@ -91,26 +92,6 @@ static bool nodes_keep_sync_sets(const struct facts *facts)
     return ha_may(facts->ha->driver, HA_REPOINT);
 }
 
-/* A setting that this version of PostgreSQL or of the agent does not report is left out. */
-static void add_recovery_settings(json_t *server, struct values settings)
-{
-    static const char *const names[] = {"archive_timeout",
-                                        "checkpoint_completion_target",
-                                        "checkpoint_timeout",
-                                        "huge_pages",
-                                        "maintenance_io_concurrency",
-                                        "max_standby_archive_delay",
-                                        "max_standby_streaming_delay",
-                                        "max_wal_size",
-                                        "recovery_init_sync_method",
-                                        "recovery_prefetch",
-                                        "wal_compression"};
-
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (values_has(settings, names[i]))
-            json_object_set_new(server, names[i], values_member_json(settings, names[i]));
-}
-
 static void set_integer(json_t *object, const char *key, int64_t value)
 {
     json_object_set_new(object, key, json_integer(value));
@@ -143,38 +124,41 @@ static void add_resources(json_t *server, const struct postgres_preflight_reply 
     json_object_set_new(server, "at_start", at_start);
 }
 
-/* Not the commands for the archive, which may hold passwords, and no setting of a standby. */
+/* Issued certificates have these keys. Every other setting is in `member`, so add none here. */
 static json_t *server_json(const struct facts *facts, const struct fact *fact)
 {
-    static const char *const names[] = {"archive_mode",
-                                        "autovacuum",
-                                        "data_checksums",
-                                        "data_sync_retry",
-                                        "fsync",
-                                        "full_page_writes",
-                                        "max_connections",
-                                        "max_slot_wal_keep_size",
-                                        "max_wal_senders",
-                                        "restart_after_crash",
-                                        "shared_buffers",
-                                        "synchronous_commit",
-                                        "wal_level",
-                                        "wal_log_hints",
-                                        "wal_receiver_timeout",
-                                        "wal_sender_timeout",
-                                        "wal_sync_method",
-                                        "synchronous_standby_names"};
+    char names[] =
+        "archive_mode autovacuum data_checksums data_sync_retry fsync full_page_writes "
+        "max_connections max_slot_wal_keep_size max_wal_senders restart_after_crash shared_buffers "
+        "synchronous_commit wal_level wal_log_hints wal_receiver_timeout wal_sender_timeout "
+        "wal_sync_method synchronous_standby_names archive_timeout checkpoint_completion_target "
+        "checkpoint_timeout huge_pages maintenance_io_concurrency max_standby_archive_delay "
+        "max_standby_streaming_delay max_wal_size recovery_init_sync_method recovery_prefetch "
+        "wal_compression";
     const struct values reply = {fact->json}, settings = values_in(reply, "settings");
-    size_t count = sizeof names / sizeof names[0] - !nodes_keep_sync_sets(facts);
 
     if (fact->state != FACT_KNOWN)
         return json_null();
     json_t *server = json_pack("{s:o}", "version", values_member_json(reply, "version"));
-    for (size_t i = 0; i < count; i++)
-        json_object_set_new(server, names[i], values_member_json(settings, names[i]));
-    add_recovery_settings(server, settings);
+    for (char *rest = names, *name; (name = strsep(&rest, " ")) != NULL;)
+        if (values_has(settings, name))
+            json_object_set_new(server, name, values_member_json(settings, name));
+    if (!nodes_keep_sync_sets(facts))
+        json_object_del(server, "synchronous_standby_names");
     add_resources(server, REPLY_OF(facts->arena, postgres_preflight, fact->json));
     return server;
+}
+
+/* Without what `server` has already. */
+static json_t *member_json(const struct facts *facts, const struct node_facts *of,
+                           struct values server)
+{
+    json_t *member = values_json(member_description(facts, of));
+
+    json_object_del(member, "settings.server_version");
+    EACH_KEY (name, server)
+        json_object_del(member, arena_printf(facts->arena, "settings.%s", name));
+    return member;
 }
 
 static json_t *node_json(const struct facts *facts, const struct node_facts *of)
@@ -186,6 +170,10 @@ static json_t *node_json(const struct facts *facts, const struct node_facts *of)
     if ((node->roles & ROLE_DATABASE) != 0) {
         json_object_set_new(json, "host", host_json(facts->arena, &of->facts[FACT_HOST]));
         json_object_set_new(json, "postgresql", server_json(facts, &of->facts[FACT_SERVER]));
+        if (!member_agent_is_old(of))
+            json_object_set_new(
+                json, "member",
+                member_json(facts, of, values_in((struct values){json}, "postgresql")));
     }
     return json;
 }
@@ -268,11 +256,11 @@ json_t *description_of(const struct facts *facts)
     const struct values recorded = {
         json_own(facts->arena, topology_json(topology, facts->ha->driver))};
 
-    return json_pack("{s:s, s:o, s:o, s:o, s:o, s:s, s:o, s:I, s:o}", "name", topology->name,
+    return json_pack("{s:s, s:o, s:o, s:o, s:o, s:s, s:o, s:I, s:o, s:s}", "name", topology->name,
                      "promise", values_member_json(recorded, "promise"), "endpoint",
                      values_member_json(recorded, "endpoint"), "ha", ha_json(facts), "replication",
                      replication_json(facts), "archiver",
                      topology->archive.tool != NULL ? topology->archive.tool : "none", "nodes",
                      nodes_json(facts), "data_mib", (json_int_t) rebuild_largest_mib(facts), "load",
-                     load_json(topology));
+                     load_json(topology), "key_id", member_key_id(facts));
 }

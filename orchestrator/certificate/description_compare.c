@@ -6,6 +6,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "orchestrator/audit/member.h"
 #include "orchestrator/certificate/description.h"
 
 static void add_paths(struct arena *arena, struct values object, const char *prefix, json_t *flat)
@@ -117,6 +118,88 @@ static void compare_data(struct values before, struct values now, json_t *change
                                                     was.value, is.value));
 }
 
+/* ---- the description of a member ---- */
+
+struct member_comparison {
+    struct arena *arena;
+    bool same_key; /* otherwise equal hidden values have different hashes */
+    struct values skipped;
+    json_t *changed, *unknown;
+    struct description_changes *changes;
+    bool hides;
+};
+
+static void compare_fact(struct member_comparison *self, const char *path, const char *name,
+                         struct values before, struct values now)
+{
+    struct arena *arena = self->arena;
+    const char *was = values_text(before, name), *is = values_text(now, name);
+    const char *was_text = member_value_text(arena, was), *is_text = member_value_text(arena, is);
+    bool look_alike = strcmp(was_text, is_text) == 0;
+
+    if ((was == NULL && json_object_get(before.json, name) != NULL) ||
+        (is == NULL && json_object_get(now.json, name) != NULL) || is_within(path, self->skipped) ||
+        (was != NULL && is != NULL && strcmp(was, is) == 0))
+        return;
+    self->hides |= look_alike && !self->same_key;
+    if (look_alike && !self->same_key)
+        return;
+    const char *rules = member_rules_difference(arena, name, self->same_key ? is : is_text,
+                                                self->same_key ? was : was_text);
+    const char *text = rules != NULL ? arena_printf(arena, "%s %s", path, rules)
+                       : look_alike  ? arena_printf(arena, "%s: its hidden value has changed", path)
+                                     : arena_printf(arena, "%s: %s -> %s", path, was_text, is_text);
+    if ((member_kind_of(name, is)->traits & TRAIT_HARMLESS) != 0)
+        LIST_ADD(arena, self->changes->harmless, text);
+    else
+        json_array_append_new(self->changed, json_string(text));
+}
+
+static void compare_member(struct member_comparison *self, const char *node, struct values before,
+                           struct values now)
+{
+    const char *path = arena_printf(self->arena, "nodes.%s.member", node);
+    const struct values was = values_in(before, "member"), is = values_in(now, "member");
+
+    if (json_object_get(before.json, "member") != NULL && !values_is_object(is))
+        json_array_append_new(self->unknown, json_string(path));
+    if (!values_is_object(was) || !values_is_object(is))
+        return;
+    json_t *names = json_own(self->arena, values_json(was));
+    json_object_update_new(names, values_json(is));
+    EACH_KEY (name, (struct values){names})
+        compare_fact(self, arena_printf(self->arena, "%s.%s", path, name), name, was, is);
+}
+
+/* Afterward, `skipped` also has the descriptions. */
+static void compare_members(struct member_comparison self, struct values before, struct values now,
+                            json_t *skipped)
+{
+    const struct values then = values_in(before, "nodes"), nodes = values_in(now, "nodes");
+    bool described = false;
+
+    self.same_key =
+        json_equal(json_object_get(before.json, "key_id"), json_object_get(now.json, "key_id"));
+    self.skipped = (struct values){skipped};
+    EACH_KEY (name, nodes) {
+        described = described || values_has(values_in(then, name), "member");
+        compare_member(&self, name, values_in(then, name), values_in(nodes, name));
+        json_object_set_new(skipped, arena_printf(self.arena, "nodes.%s.member", name),
+                            json_true());
+    }
+    json_object_set_new(skipped, "key_id", json_true());
+    if (!described)
+        LIST_ADD(self.arena, self.changes->omitted,
+                 "most settings, the rules for logins, libraries, collations and the archiver's "
+                 "configuration: the certificate does not describe them");
+    if (self.hides)
+        LIST_ADD(self.arena, self.changes->omitted,
+                 "values that may hold a secret, such as archive_command: the certificate was made "
+                 "with another key of the orchestrator");
+}
+
+/* ---- the whole ---- */
+
 static struct description_changes compare(struct arena *arena, struct values before,
                                           struct values now, json_t *skipped)
 {
@@ -124,6 +207,7 @@ static struct description_changes compare(struct arena *arena, struct values bef
                         new = {description_flatten(arena, now)};
     json_t *changed = json_own(arena, json_array()), *unknown = json_own(arena, json_array());
     json_t *all = description_flatten(arena, before);
+    struct description_changes changes = {0};
 
     compare_nodes(arena, now, before, "added", changed, skipped);
     compare_nodes(arena, before, now, "removed", changed, skipped);
@@ -132,9 +216,12 @@ static struct description_changes compare(struct arena *arena, struct values bef
                             json_true());
     if (!is_within("data_mib", (struct values){skipped}))
         compare_data(before, now, changed, skipped);
+    compare_members((struct member_comparison){arena, .changed = changed, .unknown = unknown,
+                                               .changes = &changes},
+                    before, now, skipped);
     EACH_KEY (path, new) {
         if (!json_equal(json_own(arena, values_member_json(new, path)), json_null()) ||
-            !is_recorded(old, path))
+            fnmatch("nodes.*.member*", path, 0) == 0 || !is_recorded(old, path))
             continue;
         json_array_append_new(unknown, json_string(path));
         json_object_set_new(skipped, path, json_true());
@@ -148,8 +235,9 @@ static struct description_changes compare(struct arena *arena, struct values bef
             is_recorded(old, path))
             json_array_append_new(changed, json_sprintf("%s: %s -> %s", path, was, is));
     }
-    return (struct description_changes){{json_array_size(changed), json_argv(arena, changed)},
-                                        {json_array_size(unknown), json_argv(arena, unknown)}};
+    changes.changed = (struct texts){json_array_size(changed), json_argv(arena, changed)};
+    changes.unknown = (struct texts){json_array_size(unknown), json_argv(arena, unknown)};
+    return changes;
 }
 
 struct description_changes description_compare(struct arena *arena, struct values before,
@@ -165,6 +253,8 @@ struct description_changes description_compare_tested(struct arena *arena, struc
     json_t *skipped = json_own(arena, json_pack("{s:b}", "data_mib", true));
 
     EACH_KEY (name, nodes) {
+        json_object_set_new(skipped, arena_printf(arena, "nodes.%s.member.memory.limit", name),
+                            json_true());
         if (!values_has(values_in(then, name), "host.wal") ||
             values_has(values_in(nodes, name), "host.wal"))
             continue;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
+#include "orchestrator/analysis/turns.h"
 #include "orchestrator/certificate/documents.h"
 #include "orchestrator/profile/part.h"
 #include "orchestrator/reports/conditions_report.h"
@@ -139,6 +140,22 @@ static bool has_old_page_check(const struct record *record)
     return false;
 }
 
+static void take_members(struct arena *arena, struct entry *entry, const struct record *record)
+{
+    entry->members.count = 0;
+    entry->members.items = NULL;
+    for (const char *const *node = database_nodes(record, arena); *node != NULL; node++) {
+        const struct event_member_turn *turn = turn_of(record, *node);
+        bool was_primary = false;
+
+        RECORD_EACH (record, member, member)
+            was_primary |= member->role == MEMBER_PRIMARY && strcmp(member->node, *node) == 0;
+        LIST_ADD(arena, entry->members, .node = arena_strdup(arena, *node),
+                 .was_primary = was_primary, .outcome = turn != NULL ? turn->outcome : 0,
+                 .text = turn != NULL ? arena_strdup(arena, turn->text) : NULL);
+    }
+}
+
 void entry_take(struct arena *arena, struct entry *entry, const struct result *result)
 {
     const struct result_versions *versions = &result->versions;
@@ -149,6 +166,7 @@ void entry_take(struct arena *arena, struct entry *entry, const struct result *r
     entry->old_page_check = has_old_page_check(result->analysis->record);
     if (!entry_is_final(entry) || result->verdict == RUN_REFUSED)
         return;
+    take_members(arena, entry, result->analysis->record);
     entry->tested = entry_has_decided(entry) ? parts_tested_by(result) : 0;
     entry->note = parts_note(arena, result, entry->tested);
     entry->lost = result->figures.commits.verified ? result->figures.commits.lost : 0;

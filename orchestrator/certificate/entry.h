@@ -16,6 +16,13 @@ enum entry_state {
     ENTRY_FAILED,
 };
 
+struct entry_member {
+    const char *node;
+    bool was_primary;
+    enum turn_outcome outcome; /* of the check members; 0: it says nothing of this one */
+    const char *text;
+};
+
 struct entry {
     const char *name, *title;
     bool optional;
@@ -29,6 +36,10 @@ struct entry {
     json_t *measured, *limitations; /* NULL without a run */
     json_t *recorded;               /* the scenario, as its run recorded it */
     bool old_page_check;            /* by a base backup, which accepts most garbage */
+    struct {
+        size_t count;
+        const struct entry_member *items;
+    } members;
 };
 
 struct entry entry_of_scenario(const struct scenario *scenario);

@@ -22,6 +22,7 @@ const char *service_text(struct arena *arena, const struct service_figures *serv
 const char *activity_text(const struct certified_scenario *scenario); /* "under load" ... */
 const char *loss_text(struct arena *arena, const struct certified_loss *loss);
 /* Of a scenario that has a note. */
+const char *member_row_text(struct arena *arena, const struct certified_member *member);
 const char *note_text(struct arena *arena, const struct certified_scenario *scenario);
 /* "inconclusive (REASON)", of a member of `unfinished`. */
 const char *attempt_text(struct arena *arena, struct values attempt);

@@ -6,6 +6,7 @@
 #include "lib/base/embed.h"
 #include "lib/base/owned.h"
 #include "orchestrator/analysis/samples/drive_health.h"
+#include "orchestrator/audit/member.h"
 #include "orchestrator/certificate/description.h"
 #include "orchestrator/certificate/render.h"
 #include "orchestrator/certificate/render_gaps.h"
@@ -133,6 +134,25 @@ static void put_parts(const struct sheet *sheet)
                         note_text(sheet->arena, scenario));
 }
 
+static void put_member_rows(const struct sheet *sheet)
+{
+    struct buffer *out = sheet->out;
+
+    page_printf(out, "<h2>Members</h2>\n<div class=\"scroll\"><table id=\"members\">\n"
+                     "<thead><tr><th>Member<th>Verdict<th>As the primary</thead>\n");
+    EACH (member, sheet->certificate->members) {
+        page_printf(out, "<tr><td>%s<td>", member->name);
+        put_badge(sheet, member->verdict);
+        page_printf(out, "<td>");
+        certificate_message_html(out, member_row_text(sheet->arena, member));
+        if (member->primary_in.count > 0)
+            page_printf(out, "<br><span class=\"muted\">The primary in %s</span>",
+                        description_list(sheet->arena, member->primary_in));
+        page_printf(out, "\n");
+    }
+    page_printf(out, "</table></div>\n");
+}
+
 /* ---- scenarios ---- */
 
 static void put_rto(const struct sheet *sheet, const struct certified_rto *rto)
@@ -254,7 +274,8 @@ static void put_node_row(const struct sheet *sheet, const char *path, struct val
     const char **cells = arena_array(sheet->arena, count, sizeof *cells), *dot = strchr(path, '.');
 
     for (size_t i = 0; i < count; i++) {
-        cells[i] = description_text(sheet->arena, values_at(nodes, i), path);
+        cells[i] = member_value_text(sheet->arena,
+                                     description_text(sheet->arena, values_at(nodes, i), path));
         same += strcmp(cells[0], cells[i]) == 0;
     }
     page_printf(sheet->out, "<tr><th scope=\"row\">%s", dot != NULL ? dot + 1 : path);
@@ -263,7 +284,8 @@ static void put_node_row(const struct sheet *sheet, const char *path, struct val
     page_printf(sheet->out, "\n");
 }
 
-static void put_database_nodes(const struct sheet *sheet, struct values nodes)
+/* The descriptions of the members are long, so they have a table of their own. */
+static void put_database_nodes(const struct sheet *sheet, struct values nodes, bool descriptions)
 {
     OWNED_JSON json_t *columns = json_array();
     OWNED_JSON json_t *rows = json_object();
@@ -280,7 +302,8 @@ static void put_database_nodes(const struct sheet *sheet, struct values nodes)
     }
     page_printf(sheet->out, "</thead>\n");
     EACH_KEY (path, (struct values){rows})
-        put_node_row(sheet, path, (struct values){columns});
+        if ((strncmp(path, "member.", strlen("member.")) == 0) == descriptions)
+            put_node_row(sheet, path, (struct values){columns});
     page_printf(sheet->out, "</table></div>\n");
 }
 
@@ -363,12 +386,18 @@ void certificate_html(const struct certificate *certificate, struct buffer *out)
     put_conditions(&sheet);
     put_texts(&sheet, warnings_of(&sheet, true), "drives", "Warnings about the drives");
     put_parts(&sheet);
+    if (certificate->members.count > 0)
+        put_member_rows(&sheet);
     certificate_gaps_html(certificate, out);
     put_scenarios(&sheet);
     put_texts(&sheet, warnings_of(&sheet, false), "warnings", "Warnings");
     put_cluster(&sheet);
-    put_database_nodes(&sheet, certificate->cluster.nodes);
+    put_database_nodes(&sheet, certificate->cluster.nodes, false);
     put_other_nodes(&sheet, certificate->cluster.nodes);
+    page_printf(out, "<details id=\"descriptions\"><summary>Other settings, logins, libraries and "
+                     "the archiver</summary>\n");
+    put_database_nodes(&sheet, certificate->cluster.nodes, true);
+    page_printf(out, "</details>\n");
     put_texts(&sheet, certificate->limitations, "limitations", "Limitations");
     put_evidence(&sheet);
     page_end(out, &page);

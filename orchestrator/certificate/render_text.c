@@ -57,6 +57,12 @@ const char *note_text(struct arena *arena, const struct certified_scenario *scen
                             : "");
 }
 
+const char *member_row_text(struct arena *arena, const struct certified_member *member)
+{
+    return arena_printf(arena, "%s%s", member->primary_in.count == 0 ? "never the primary; " : "",
+                        member->text);
+}
+
 static void put_indented(struct buffer *out, int indent, const char *label, const char *text)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -128,6 +134,11 @@ static void put_summary(const struct certificate *certificate, bool scenarios, s
         }
         buffer_puts(out, "\n");
     }
+    EACH (member, certificate->members)
+        certificate_line(out, member == certificate->members.items ? "members" : "",
+                         arena_printf(arena, "%s %s: %s", member->name,
+                                      test_verdict_words[member->verdict],
+                                      member_row_text(arena, member)));
     put_longest(arena, certificate, out);
     EACH (warning, certificate->warnings)
         if (is_drive_warning(*warning) || is_known_defect_warning(*warning))

@@ -6,6 +6,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/certificate/documents.h"
+#include "orchestrator/certificate/member_rows.h"
 
 /* An optional scenario that the cluster cannot do leaves its part to the others. */
 static bool leaves_doubt(const struct entry *entry)
@@ -218,6 +219,9 @@ json_t *verdict_json(struct arena *arena, const struct entries *entries)
     if (first_failure(entries, 0) != NULL || entries->asynchronous != NULL) {
         verdict = CERTIFIED_FAIL;
         reason = why_failed(arena, entries);
+    } else if (member_rows_error(arena, entries) != NULL) {
+        verdict = CERTIFIED_FAIL;
+        reason = member_rows_error(arena, entries);
     } else if (gaps.missing[0] != '\0') {
         reason = arena_printf(arena, "not tested: %s", gaps.missing);
     } else if (count_passed(entries) > 0) {

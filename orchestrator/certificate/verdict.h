@@ -3,14 +3,16 @@
 #ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_VERDICT_H
 #define ORDEAL_ORCHESTRATOR_CERTIFICATE_VERDICT_H
 
+#include "orchestrator/audit/audit.h"
 #include "orchestrator/certificate/entry.h"
 
 struct entries {
     size_t count;
     struct entry *items;
-    unsigned without;         /* the conditions of the parts that --without names */
-    const char *asynchronous; /* as facts_asynchronous() */
-    bool withholds_promotion; /* Ordeal fails over itself, and only if nothing is lost */
+    unsigned without;               /* the conditions of the parts that --without names */
+    const char *asynchronous;       /* as facts_asynchronous() */
+    bool withholds_promotion;       /* Ordeal fails over itself, and only if nothing is lost */
+    struct audit_findings findings; /* of the latest examination */
 };
 
 /* The members verdict, reason, parts and not_tested of certificate.json; the caller owns them. */

@@ -18,6 +18,7 @@
 #include "lib/pg/unpack.h"
 #include "lib/pg/wal_segment.h"
 #include "orchestrator/analysis/samples/samples.h"
+#include "orchestrator/analysis/turns.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/record/record_archive.h"
 
@@ -30,6 +31,7 @@ struct archive {
     uint64_t segment_bytes, first_lsn, last_lsn;
     struct record_archive objects;
     size_t judged, segments, compared;
+    const char *missing; /* the first such file, or NULL */
     struct reasons bad, doubtful;
 };
 
@@ -135,6 +137,8 @@ static const struct archive_object *want(struct archive *archive, const char *na
     const char *problem = object != NULL ? object->entry.problem : NULL;
 
     archive->judged++;
+    if (object == NULL && archive->missing == NULL)
+        archive->missing = arena_strdup(archive->arena, name);
     if (object == NULL)
         reasons_add(&archive->bad, "%s is missing", name);
     if (problem != NULL && object->entry.foreign)
@@ -420,6 +424,24 @@ static const char *verification_text(const struct record *record, const struct a
     return text;
 }
 
+/* Who should have archived the first missing file, and what is known against that member. */
+static const char *blame_text(const struct record *record, const struct archive *archive)
+{
+    if (archive->missing == NULL)
+        return "";
+    const char *node = turn_on_timeline(
+        record,
+        strtoll(arena_strndup(archive->arena, archive->missing, TIMELINE_DIGITS), NULL, 16));
+    if (node == NULL)
+        return "";
+    RECORD_EACH (record, member_unfit, finding)
+        if (strcmp(finding->node, node) == 0 && strstr(finding->text, "archiver's") != NULL)
+            return arena_printf(archive->arena, "; on %s, %.*s", node,
+                                (int) strcspn(finding->text, ";"), finding->text);
+    return arena_printf(archive->arena, "; %s was the primary then, so check its archive_command",
+                        node);
+}
+
 static void conclude(const struct archive *archive, const char *notes, struct check_result *result)
 {
     const struct event_archive *event = archive->event;
@@ -471,8 +493,8 @@ static enum status evaluate(struct analysis *analysis, struct values params,
     check_detail(result, "compared", json_integer((json_int_t) archive.compared));
     check_detail(result, "drained_ms", json_integer(archive.event->waited_ms));
     conclude(&archive,
-             arena_printf(archive.arena, "%s%s", report_backlog(analysis, result),
-                          verification_text(record, &archive)),
+             arena_printf(archive.arena, "%s%s%s", blame_text(record, &archive),
+                          report_backlog(analysis, result), verification_text(record, &archive)),
              result);
     return STATUS_OK;
 }

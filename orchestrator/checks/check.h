@@ -41,6 +41,7 @@ enum check_need {
     CHECK_NEEDS_LOGINS,    /* samples of administrators' logins */
     CHECK_NEEDS_CONSUMER,  /* of the change stream, and its slot */
     CHECK_NEEDS_READERS,
+    CHECK_NEEDS_MEMBERS,  /* each primary is tried */
     CHECK_NEEDS_LONG_LOAD /* enough load after the recovery for percentiles */
 };
 

@@ -162,6 +162,12 @@ static void compare_standby(struct durability *d, const char *node, const struct
                     "%s differs from the primary, but the workload may not have ended", node);
         return;
     }
+    /* A commit that still waits for a standby is not yet visible on the primary. */
+    if (difference.extra > 0 && difference.extra == difference.extra_in_doubt) {
+        reasons_add(&d->doubtful, "%s has %s in doubt that the primary does not show", node,
+                    transactions(d, difference.extra));
+        difference.extra = 0;
+    }
     if (difference.extra > 0 || difference.odd > 0)
         reasons_add(&d->wrong, "%s has %s that the primary does not have", node,
                     transactions(d, difference.extra + difference.odd));
@@ -170,6 +176,11 @@ static void compare_standby(struct durability *d, const char *node, const struct
         return;
     if (!far_enough) {
         reasons_add(&d->doubtful, "%s was read before it had caught up (%s missing)", node,
+                    transactions(d, difference.missing));
+        return;
+    }
+    if (difference.missing == difference.missing_in_doubt) {
+        reasons_add(&d->doubtful, "%s lacks %s in doubt that the primary has", node,
                     transactions(d, difference.missing));
         return;
     }

@@ -189,6 +189,22 @@ static void refuse_rebuilds(const struct record *record, struct reasons *failure
     }
 }
 
+/* A load whose supervisor was lost says nothing about the cluster. */
+static void judge_user_loads(const struct record *record, struct reasons *failures,
+                             struct check_result *result)
+{
+    const struct event_user_loads_back *back = RECORD_LAST(record, user_loads_back);
+
+    RECORD_EACH (record, user_load_end, end)
+        if (end->problem != NULL)
+            return;
+    if (back == NULL || back->failure == NULL)
+        return;
+    result->always_counts = true;
+    reasons_add(failures, "with %s as the primary, %s",
+                back->node != NULL ? back->node : "no member", back->failure);
+}
+
 static enum status evaluate(struct analysis *analysis, struct values params,
                             struct check_result *result, struct error *err)
 {
@@ -208,6 +224,7 @@ static enum status evaluate(struct analysis *analysis, struct values params,
             reasons_add(&failures, "step %s: %s", wait->step, wait->text);
             result->leads = true;
         }
+    judge_user_loads(analysis->record, &failures, result);
     if (values_has(params, "allow-rebuild") && !values_is_true(params, "allow-rebuild"))
         refuse_rebuilds(analysis->record, &failures, result);
     if (failures.count > 0)

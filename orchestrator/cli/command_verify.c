@@ -44,19 +44,28 @@ static void print_obstacle(const struct diagnosis *diagnosis)
 }
 
 static bool is_unchanged(struct arena *arena, const struct diagnosis *diagnosis,
-                         const struct certificate *certificate)
+                         const struct certificate *certificate, bool other)
 {
     const struct description_changes changes =
-        description_compare(arena, certificate->description,
-                            (struct values){json_own(arena, description_of(diagnosis->facts))});
+        (other ? description_compare_by_role : description_compare)(
+            arena, certificate->description,
+            (struct values){json_own(arena, description_of(diagnosis->facts))});
 
-    print_texts("the cluster has CHANGED since it was tested:", changes.changed);
+    print_texts(other ? "this cluster DIFFERS from the one that was tested:"
+                      : "the cluster has CHANGED since it was tested:",
+                changes.changed);
+    print_texts(other ? "these differences cannot change a verdict:"
+                      : "these changes cannot change a verdict:",
+                changes.harmless);
+    print_texts("not compared:", changes.omitted);
     print_texts("these facts of the cluster could NOT be read:", changes.unknown);
     if (changes.unknown.count > 0)
         print_obstacle(diagnosis);
     if (changes.changed.count + changes.unknown.count > 0)
         return false;
-    puts("the cluster is unchanged since it was tested");
+    printf("%s cluster is %s%s\n", other ? "this" : "the",
+           changes.harmless.count > 0 ? "otherwise " : "",
+           other ? "like the one that was tested" : "unchanged since it was tested");
     return true;
 }
 
@@ -65,11 +74,15 @@ static enum status verify(struct arena *arena, const struct invocation *invocati
 {
     const char *ca = invocation_option(invocation, "ca"), *session = NULL;
     bool compare = invocation_flag(invocation, "topology");
+    bool other = invocation_flag(invocation, "other-cluster");
     struct topology *topology = NULL;
     OWNED_JSON json_t *withheld =
         invocation_flag(invocation, "without-logs") ? json_object() : NULL;
     struct certificate certificate;
 
+    if (other && !compare)
+        return error_set(err, STATUS_USAGE,
+                         "--other-cluster needs that cluster's topology with -t");
     if (ca == NULL && !compare)
         return error_set(err, STATUS_USAGE,
                          "verify needs --ca FILE, or a topology that names the CA");
@@ -82,9 +95,10 @@ static enum status verify(struct arena *arena, const struct invocation *invocati
                          err));
     print_certificate(&certificate, (struct values){withheld});
     bool production = invocation_flag(invocation, "production");
-    bool same =
-        !compare ||
-        is_unchanged(arena, doctor_examine(arena, topology, session, production), &certificate);
+    bool same = !compare || is_unchanged(arena,
+                                         doctor_examine(arena, topology, session, production,
+                                                        EXAMINE_DESCRIPTION),
+                                         &certificate, other);
     *ret_exit_code = certificate_exit_code(&certificate);
     if (!same && *ret_exit_code == EXIT_PASS)
         *ret_exit_code = EXIT_INCONCLUSIVE;
@@ -109,6 +123,9 @@ static const struct command_option options[] = {
      .letter = 't',
      .value = "FILE",
      .help = "also say whether this cluster has changed since the certification"},
+    {.name = "other-cluster",
+     .help = "with -t: the topology is another cluster's, so compare by role, and ignore names, "
+             "addresses and the archive's location"},
     {.name = "without-logs",
      .help = "accept that runs lack their *.log files and report.html, and list those"},
     OPTION_PRODUCTION,
@@ -126,8 +143,9 @@ const struct command command_verify = {
         "not expired, and that no file in DIR was changed, removed or added. If any of that "
         "fails, the exit code is 4.\n\n"
         "For a genuine certificate the exit code is that of its verdict: 0 for PASS, 1 for FAIL "
-        "and 2 for INCOMPLETE. With -t, a PASS gives 2 if the cluster has changed or cannot be "
-        "examined. Which node is the primary does not count as a change.",
+        "and 2 for INCOMPLETE. With -t, a PASS gives 2 if the cluster cannot be examined, or "
+        "has changed in a way that can change a verdict. Which node is the primary does not count "
+        "as a change.",
     .options = options,
     .run = run_verify,
 };

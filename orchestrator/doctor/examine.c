@@ -5,6 +5,7 @@
  */
 #include "lib/base/clock.h"
 #include "lib/rpc/tls.h"
+#include "orchestrator/audit/member.h"
 #include "orchestrator/audit/origin_facts.h"
 #include "orchestrator/doctor/doctor.h"
 #include "orchestrator/scenario/owners.h"
@@ -192,21 +193,24 @@ static void read_clocks(struct facts *facts)
     facts->facts[FACT_CLOCKS].state = FACT_KNOWN;
 }
 
-static void ask_in_sessions(struct facts *facts, struct diagnosis *diagnosis)
+static void ask_for_description(struct facts *facts)
 {
     await_each(facts, deadline_in_ms(CONNECT_MS), FACT_CONSENT, "the agent refused a session");
     ask_consent(facts);
     ask_cluster(facts);
     if (facts->topology->url == NULL)
         facts_ask_nodes(facts, FACT_HOST, "node.facts");
-    if (facts_manager_rewinds(facts))
-        facts_ask_nodes(facts, FACT_REWIND, "ha.rewind-logins");
+    members_ask(facts);
+}
+
+static void ask_for_rules(struct facts *facts, struct diagnosis *diagnosis)
+{
+    members_ask_application(facts);
     facts_ask_origin(facts);
     facts_ask_scratch(facts);
     facts_ask_restorer(facts);
     diagnosis_ask_faults(diagnosis);
     read_clocks(facts);
-    hang_up(facts);
 }
 
 static void drop_event(void *argument, const char *event, const char *node, json_t *details)
@@ -218,7 +222,7 @@ static void drop_event(void *argument, const char *event, const char *node, json
 }
 
 struct diagnosis *doctor_examine(struct arena *arena, const struct topology *topology,
-                                 const char *run, bool production)
+                                 const char *run, bool production, enum examination extent)
 {
     struct ha *ha = arena_alloc(arena, sizeof *ha);
 
@@ -229,11 +233,15 @@ struct diagnosis *doctor_examine(struct arena *arena, const struct topology *top
         facts->facts[FACT_CA] = read_certificate(arena, topology->control.ca);
         facts->facts[FACT_CERTIFICATE] = read_certificate(arena, topology->control.certificate);
     }
-    if (look(facts, run) &&
-        dial(facts, &(struct cluster_options){.run = run, .production = production, .purge = true}))
-        ask_in_sessions(facts, diagnosis);
-    else
+    if (look(facts, run) && dial(facts, &(struct cluster_options){
+                                            .run = run, .production = production, .purge = true})) {
+        ask_for_description(facts);
+        if (extent == EXAMINE_ALL)
+            ask_for_rules(facts, diagnosis);
+        hang_up(facts);
+    } else {
         diagnosis_ask_faults(diagnosis); /* asks nobody, and records why */
+    }
     diagnosis->findings = audit_all(facts);
     return diagnosis;
 }

@@ -369,18 +369,6 @@ static void check_plan(struct inspection *inspection)
                      "`ordeal plan` shows what each step would act on.", "%s", error.message);
 }
 
-static bool may_fail_over(const struct scenario *scenario)
-{
-    for (size_t i = 0; i < scenario->step_count; i++) {
-        const struct step *step = &scenario->steps[i];
-
-        if (step->expect.failover == FAILOVER_YES ||
-            (step->expect.failover == FAILOVER_ANY && target_has_role(&step->target, "primary")))
-            return true;
-    }
-    return false;
-}
-
 static void check_failover(struct inspection *inspection)
 {
     struct engine *engine = inspection->engine;
@@ -388,7 +376,7 @@ static void check_failover(struct inspection *inspection)
     const struct ha_state *state = &inspection->facts->state;
     struct error error = {0};
 
-    if (driver->check_failover != NULL && may_fail_over(engine->scenario) &&
+    if (driver->check_failover != NULL && scenario_may_fail_over(engine->scenario) &&
         ha_healthy(state, NULL) && driver->check_failover(&engine->ha, state, &error) != STATUS_OK)
         preflight_refuse(engine, "failover", NULL, error.hint, "%s", error.message);
 }

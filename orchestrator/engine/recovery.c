@@ -15,6 +15,7 @@
 #include "orchestrator/checks/check.h"
 #include "orchestrator/engine/conditions.h"
 #include "orchestrator/engine/parts/parts.h"
+#include "orchestrator/engine/parts/user_loads.h"
 #include "orchestrator/engine/steps/last_copy.h"
 
 /* A brownout is over after 10 s of ordinary service: a check that limits it must see them. */
@@ -351,16 +352,35 @@ int64_t recovery_load_ms(const struct scenario *scenario)
     return percentiles ? BROWNOUT_LOAD_MS : AFTER_LOAD_MS;
 }
 
+static enum status await_user_loads(struct engine *engine, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct ha_state state = {0};
+    const char *failure = NULL;
+
+    if (user_loads_first(engine) == NULL)
+        return STATUS_OK;
+    TRY(user_loads_await(engine, &failure, err));
+    if (failure != NULL)
+        TRY(engine_members(engine, arena, &state, err));
+    JOURNAL(engine->journal, user_loads_back,
+            .node = state.primary != NULL ? state.primary->name : NULL, .failure = failure);
+    return STATUS_OK;
+}
+
 /* A run that was aborted measures nothing more on the cluster that is back. */
 static enum status load_the_recovered(struct engine *engine, struct error *err)
 {
     if (engine_aborted(engine) || !load_is_running(engine))
         return STATUS_OK;
     int64_t recovered_ns = clock_boot_ns();
+    user_loads_mark(engine);
     enum status status = cluster_pause(engine->cluster, recovery_load_ms(engine->scenario), err);
     if (status == STATUS_OK)
         status = load_watch_failures(engine, recovered_ns, err);
     JOURNAL(engine->journal, calm_end);
+    if (status == STATUS_OK)
+        status = await_user_loads(engine, err);
     return status == STATUS_OK ? service_await(engine, err) : status;
 }
 

@@ -20,6 +20,7 @@ static const struct run_part *const agent_parts[] = {
     &part_consumers,
     &part_workload,
     &part_user_loads,
+    &part_takeover,
     &part_stated_load,
     &part_integrity,
     &part_member_errors,

@@ -108,6 +108,11 @@ static enum event_level write_method(const struct event *event, struct buffer *l
                     "%s: %s", AS(action)->fault, AS(action)->effect.text);
     case EVENT_step_healthy:
         return LINE(AS(step_healthy)->ok ? EVENT_MILESTONE : EVENT_PROBLEM, "%s", event->text);
+    case EVENT_member_turn:
+        if (AS(member_turn)->outcome == TURN_NOT_PROMOTED) /* step.skipped says so */
+            return EVENT_HIDDEN;
+        return LINE(AS(member_turn)->outcome == TURN_WORKED ? EVENT_MILESTONE : EVENT_PROBLEM,
+                    "with %s as the primary, %s", AS(member_turn)->node, event->text);
     case EVENT_copy_kept:
     case EVENT_copy_released:
     case EVENT_load_rate:

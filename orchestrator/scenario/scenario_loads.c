@@ -22,7 +22,8 @@ enum {
     NAME_LENGTH_MAX = 32,
     ITEMS_MAX = 128,               /* pgbench's limit for scripts; also arguments and variables */
     SCRIPT_BYTES_MAX = 256 * 1024, /* of all scripts: they are in one line of the journal */
-    CLIENTS_MAX = 1000
+    CLIENTS_MAX = 1000,
+    LOGINS_PER_SECOND = 4
 };
 
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -204,6 +205,15 @@ static json_t *read_pgbench(struct loads_reading *reading, const struct yaml_nod
                      read_variables(reading->errors, given.variables));
 }
 
+/* A new session for each transaction, so that every one of them proves the login. */
+static json_t *login_pgbench(void)
+{
+    return json_pack("{s:[{s:s, s:s, s:i}], s:i, s:i, s:f, s:s, s:b, s:[]}", "scripts", "name",
+                     "login", "sql", "SELECT 1;", "weight", 1, "clients", 1, "threads", 1, "rate",
+                     (double) LOGINS_PER_SECOND, "protocol", "simple", "connect", true,
+                     "variables");
+}
+
 /* ---- a load ---- */
 
 struct load_fields {
@@ -254,8 +264,10 @@ static void check_load(const struct loads_reading *reading, const struct yaml_no
 {
     const struct topology *topology = reading->scenario->topology;
 
-    if ((given->pgbench != NULL) == (yaml_get(node, "command") != NULL))
-        yaml_complain(reading->errors, node, "a load has either pgbench or command");
+    if ((given->pgbench != NULL) == (yaml_get(node, "command") != NULL) &&
+        !topology_load_is_login(node))
+        yaml_complain(reading->errors, node,
+                      "a load has either pgbench or command, or else only logs in as a user");
     if (given->command != NULL)
         check_command(reading->errors, yaml_get(node, "command"), given->command);
     if (given->password_file != NULL && given->password_file[0] != '/')
@@ -300,6 +312,8 @@ static void read_load(struct loads_reading *reading, const struct yaml_node *nod
     check_load(reading, node, &given, load);
     if (given.pgbench != NULL)
         json_object_set_new(load, "pgbench", read_pgbench(reading, given.pgbench));
+    if (topology_load_is_login(node))
+        json_object_set_new(load, "pgbench", login_pgbench());
     if (given.command != NULL)
         json_object_set_new(load, "command", json_from_argv(given.command));
     OWNED_JSON json_t *recorded = scenario_loads_redacted(loads);
@@ -348,11 +362,12 @@ void scenario_read_loads(struct scenario_reading *reading, const struct yaml_nod
     read_list(reading, reading->scenario->file, loads);
 }
 
-void scenario_check_programs(const struct topology *topology, struct yaml_errors *errors)
+const json_t *scenario_check_programs(const struct topology *topology, struct yaml_errors *errors)
 {
     struct scenario none = {0};
 
     scenario_read_loads(&(struct scenario_reading){errors->arena, errors, topology, &none}, NULL);
+    return none.loads;
 }
 
 const struct topology_node *scenario_load_node(const json_t *load, const struct topology *topology)

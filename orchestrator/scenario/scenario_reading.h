@@ -20,8 +20,9 @@ void scenario_read_ramp(struct scenario_reading *reading, const struct yaml_node
 extern const struct yaml_field scenario_ramp_fields[];
 void scenario_read_checks(struct scenario_reading *reading, const struct yaml_node *checks);
 void scenario_read_loads(struct scenario_reading *reading, const struct yaml_node *loads);
-/* Reports the errors in `load.programs` that any scenario on this topology would get. */
-void scenario_check_programs(const struct topology *topology, struct yaml_errors *errors);
+/* Reports the errors in `load.programs` that any scenario on this topology would get. Returns the
+ * loads, or NULL. */
+const json_t *scenario_check_programs(const struct topology *topology, struct yaml_errors *errors);
 void scenario_read_use(struct scenario_reading *reading, const struct yaml_node *node, bool stop,
                        struct probe_use *use);
 /* "500/s", or "max", which is 0. New reference; NULL after a complaint. */

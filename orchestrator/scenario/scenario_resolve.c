@@ -83,8 +83,11 @@ static void add_rolling(struct arena *arena, const struct step *step, size_t sta
 
         part.name = arena_printf(arena, "%s.%zu", step->name, i);
         part.rolling = false;
-        part.target.nth = (int64_t) i;
-        part.target.as_of_start = true;
+        part.nodes = copy_of(arena, step->nodes, step->node_count, sizeof *step->nodes);
+        struct target *standby =
+            step->kind == STEP_SWITCHOVER ? &part.nodes[0].target : &part.target;
+        standby->nth = (int64_t) i;
+        standby->as_of_start = true;
         if (i > 1) {
             part.timing = STEP_IN_TURN;
             part.offset_ms = 0;
@@ -263,6 +266,18 @@ struct scenario *scenario_resolve_for(struct arena *arena, const struct scenario
     if (topology->url != NULL)
         scenario_fit_url(arena, topology, scenario);
     return scenario;
+}
+
+bool scenario_may_fail_over(const struct scenario *scenario)
+{
+    for (size_t i = 0; i < scenario->step_count; i++) {
+        const struct step *step = &scenario->steps[i];
+
+        if (step->expect.failover == FAILOVER_YES ||
+            (step->expect.failover == FAILOVER_ANY && target_has_role(&step->target, "primary")))
+            return true;
+    }
+    return false;
 }
 
 const char *scenario_data_risk(const struct scenario *scenario)

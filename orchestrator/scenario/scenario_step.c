@@ -547,11 +547,14 @@ static void read_outage(struct scenario_reading *reading, struct step *step,
 static void check_rolling(struct scenario_reading *reading, const struct step *step)
 {
     enum { NAME_MAX_LENGTH = 20 }; /* leaves room for the names of its parts */
-    const struct target *target = &step->target;
+    bool switches = step->kind == STEP_SWITCHOVER;
+    const struct target *target =
+        switches && step->node_count > 0 ? &step->nodes[0].target : &step->target;
 
     if (!target_has_role(target, "standby") || target->mode != TARGET_ONE || target->nth != 0 ||
         target->zone != NULL || target->nodes != NULL)
-        yaml_complain(reading->errors, step->at, "rolling needs the target { role: standby }");
+        yaml_complain(reading->errors, step->at, "rolling needs %s { role: standby }",
+                      switches ? "a switchover to" : "the target");
     for (size_t i = 0, length = strlen(step->name); i < reading->scenario->step_count; i++) {
         const char *other = reading->scenario->steps[i].name;
 

@@ -35,7 +35,7 @@ bool scenario_has_load(const struct scenario *scenario, const struct topology *t
 bool scenario_generates_wal(const struct scenario *scenario, const struct topology *topology)
 {
     return scenario_has_load(scenario, topology) && !topology->load.running &&
-           topology->load.programs == NULL;
+           !topology->load.by_programs;
 }
 
 /* In MiB, with `rate` in MiB/s. Either is infinite where it is unknown. */

@@ -181,6 +181,12 @@ static const struct yaml_field load_fields[] = {
     {.type = YAML_END},
 };
 
+bool topology_load_is_login(const struct yaml_node *load)
+{
+    return load->kind == YAML_MAPPING && yaml_get(load, "user") != NULL &&
+           yaml_get(load, "pgbench") == NULL && yaml_get(load, "command") == NULL;
+}
+
 static void read_load(struct loading *loading, const struct sections *sections)
 {
     struct topology *topology = loading->topology;
@@ -192,7 +198,10 @@ static void read_load(struct loading *loading, const struct sections *sections)
     yaml_read(section, load_fields, topology, loading->errors);
     const char *rate = topology->load.wal_rate_text;
     const struct yaml_node *programs = topology->load.programs;
-    topology->load.stated = rate != NULL || programs != NULL;
+    for (size_t i = 0; programs != NULL && programs->kind == YAML_SEQUENCE && i < programs->count;
+         i++)
+        topology->load.by_programs |= !topology_load_is_login(programs->items[i]);
+    topology->load.stated = rate != NULL || topology->load.by_programs;
     if (rate != NULL &&
         (units_throughput(rate, &topology->load.wal_rate, &error) != STATUS_OK ||
          topology->load.wal_rate < 1024 || topology->load.wal_rate > INT64_C(1) << 40))

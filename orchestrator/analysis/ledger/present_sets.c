@@ -56,10 +56,24 @@ static bool is_acked(const struct tokens *tokens, uint32_t client, uint64_t seq)
     return state != NULL && (*state & TOKEN_CLASS_MASK) == TOKEN_ACKED;
 }
 
+static uint64_t count_in_doubt(const struct tokens *tokens, uint32_t client, uint64_t first,
+                               uint64_t last)
+{
+    uint64_t count = 0;
+
+    for (uint64_t seq = first; seq <= last && tokens_state(tokens, client, seq) != NULL; seq++) {
+        unsigned class = *tokens_state(tokens, client, seq) & TOKEN_CLASS_MASK;
+
+        count += class == TOKEN_IN_DOUBT || class == TOKEN_INTENT;
+    }
+    return count;
+}
+
 static void add_missing(const struct tokens *tokens, uint32_t client, uint64_t first, uint64_t last,
                         struct present_difference *difference)
 {
     difference->missing += last - first + 1;
+    difference->missing_in_doubt += count_in_doubt(tokens, client, first, last);
     for (uint64_t seq = first; seq <= last; seq++) {
         if (tokens_state(tokens, client, seq) == NULL) /* behind what the ledgers know */
             break;
@@ -139,6 +153,7 @@ struct present_difference present_compare(const struct tokens *tokens,
             add_missing(tokens, client, first, last, &difference);
         } else if (take_alone(&theirs, &ours, &client, &first, &last)) {
             difference.extra += last - first + 1;
+            difference.extra_in_doubt += count_in_doubt(tokens, client, first, last);
         } else { /* both begin at the same token */
             last = range_at(&ours)->last;
             if (range_at(&theirs)->last < last)

@@ -9,10 +9,12 @@
 const struct record_present *present_of(const struct record *record, const char *node);
 
 struct present_difference {
-    uint64_t missing;       /* tokens of the primary that the other one lacks */
-    uint64_t missing_acked; /* of those, acknowledged */
-    uint64_t extra;         /* tokens that only the other one holds */
-    uint64_t odd;           /* odd tokens of the other that are not odd in the same way here */
+    uint64_t missing;          /* tokens of the primary that the other one lacks */
+    uint64_t missing_acked;    /* of those, acknowledged */
+    uint64_t missing_in_doubt; /* of those, without an outcome for the client */
+    uint64_t extra;            /* tokens that only the other one holds */
+    uint64_t extra_in_doubt;   /* of those, without an outcome for the client */
+    uint64_t odd;              /* odd tokens of the other that are not odd in the same way here */
 };
 struct present_difference present_compare(const struct tokens *tokens,
                                           const struct present *primary,

@@ -46,6 +46,15 @@ static const char *both(const struct phase_evidence *e, const char *first, const
     return arena_printf(e->analysis->arena, "%s, %s", first, second);
 }
 
+/* Then the attempts have failed, and more frequent ones would have failed, too. */
+static bool outlasts_retries(const struct phase_evidence *e, const char *name)
+{
+    int64_t interval_ms = 0;
+
+    return units_duration(value_of(e, name), &interval_ms, NULL) == STATUS_OK &&
+           e->phases->ns[e->phases->largest] / NS_PER_MS > 2 * interval_ms + LEAST_PHASE_MS;
+}
+
 static const char *of_wait(const struct phase_evidence *e)
 {
     const char *list = NULL;
@@ -53,6 +62,8 @@ static const char *of_wait(const struct phase_evidence *e)
     for (size_t i = 0; i < WAIT_SETTINGS && e->wait.settings[i] != NULL; i++) {
         const char *name = e->wait.settings[i];
 
+        if (strcmp(name, "wal_retrieve_retry_interval") == 0 && outlasts_retries(e, name))
+            continue;
         if (strcmp(name, "archive_command") == 0 && value_of(e, "archive_library")[0] != '\0')
             name = "archive_library";
         list = both(e, list,

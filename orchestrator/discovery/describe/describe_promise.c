@@ -72,4 +72,14 @@ void describe_promise(struct describing *describing)
     draft_section(describing->draft, "promise");
     draft_text(describing->draft, "durability", durability(describing));
     draft_line(describing->draft, "failover: %" PRId64 "s", failover_s(describing));
+    draft_break(describing->draft);
+    draft_comment(describing->draft,
+                  "Your application's login, which must then work on every member "
+                  "and after every fault. The password file is on the client.");
+    describing->draft->commented_out = true;
+    draft_line(describing->draft, "load:");
+    draft_line(describing->draft, "  programs:");
+    draft_line(describing->draft, "    - { name: app, user: app, database: app, "
+                                  "password-file: /etc/ordeal/app.password }");
+    describing->draft->commented_out = false;
 }

@@ -100,6 +100,12 @@ bool archive_switch_segment(struct engine *engine, const struct ha_member *prima
                             char last[WAL_NAME_SIZE]);
 /* Before a restore to the end: waits for a backlog of complete segments, and remembers it. */
 void archive_await_backlog(struct engine *engine, const struct ha_member *primary);
+/*
+ * Ends the primary's segment, and looks for it where the restoring node reads the archive.
+ * STATUS_FAILED: it is not there. Any other error decides nothing.
+ */
+MUST_CHECK enum status archive_try_segment(struct engine *engine, const struct ha_member *primary,
+                                           struct error *err);
 /* Events archive and verify: what is in the repository, and what its archiver says of it. */
 void archive_read(struct engine *engine, const struct archiver *archiver,
                   const struct ha_member *primary);

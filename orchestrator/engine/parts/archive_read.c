@@ -361,6 +361,51 @@ static void journal_archive(struct engine *engine, const struct archiver *archiv
                     best.status == STATUS_OK ? describe(&best, range) : NULL, &best.error);
 }
 
+/* ---- one segment ---- */
+
+/* Never through the primary's own archiver, which would find it wherever it has put it. */
+static enum status find_segment(struct engine *engine, const struct range *range, struct error *err)
+{
+    const char *reader = archive_reader(engine)->name;
+    struct reading found =
+        scan(engine, reader, range, archiver_scan_files(engine->arena, engine->topology));
+
+    if (!is_complete(&found))
+        found = scan(engine, reader, range, through_archiver(engine, range));
+    if (is_complete(&found))
+        return STATUS_OK;
+    if (found.status != STATUS_OK && found.status != STATUS_NOT_FOUND)
+        return error_set(err, found.status == STATUS_ABORTED ? STATUS_ABORTED : STATUS_UNREACHABLE,
+                         "the archive could not be read: %s", found.error.message);
+    if (found.found.foreign > 0)
+        return error_set(err, STATUS_UNSUPPORTED, "%s cannot decode %s", reader, range->last);
+    return error_set(err, STATUS_FAILED,
+                     "%s counts as archived, but the cluster's archive lacks it; correct "
+                     "archive_command and the archiver's settings on %s, and take a base backup",
+                     range->last, range->primary->node->name);
+}
+
+enum status archive_try_segment(struct engine *engine, const struct ha_member *primary,
+                                struct error *err)
+{
+    struct range range = {.primary = primary,
+                          .within_ms = engine->topology->archive.restore_ms,
+                          .segment_bytes = (int64_t) archive_segment_bytes(primary)};
+
+    range.first = range.last;
+    if (!archive_switch_segment(engine, primary, range.last))
+        return error_set(err, STATUS_UNREACHABLE, "the WAL segment could not be switched");
+    const struct archive_wait wait = archive_await(engine, primary, range.last);
+    if (wait.complete)
+        return find_segment(engine, &range, err);
+    if (wait.late_segments > 0 || archive_of(engine)->stalled_lsn == 0)
+        return error_set(err, STATUS_TIMEOUT, "the archiver was not seen to reach %s", range.last);
+    return error_set(err, STATUS_FAILED,
+                     "the archiver stands still before %s; see the errors of archive_command in "
+                     "the log of %s",
+                     range.last, primary->node->name);
+}
+
 /* ---- the archiver's verification ---- */
 
 static void journal_verify(struct engine *engine, const struct archiver *archiver,

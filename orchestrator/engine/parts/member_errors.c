@@ -15,6 +15,7 @@ struct missing_member {
     const char *node;
     const char *repair;  /* that its state calls for, whatever its logs say; or NULL */
     const char *rebuild; /* how to rebuild it */
+    const char *primary; /* or NULL */
     bool erased;
     bool catching_up;
 };
@@ -82,6 +83,7 @@ void member_errors_note(struct engine *engine, const struct ha_state *state,
             LIST_ADD(engine->arena, self->missing, .node = node->name,
                      .repair = repair_by_state(member),
                      .rebuild = rebuild_text(engine, state, node), .erased = member->erased,
+                     .primary = state->primary != NULL ? state->primary->name : NULL,
                      .catching_up = is_catching_up(member));
     }
 }
@@ -133,6 +135,12 @@ static void journal_repair(struct engine *engine, const struct missing_member *m
                              ? "let it catch up from the archive, or speed up its restore_command"
                              : log_cause_repair(&cause);
 
+    /* The member's log has the error, but the file is the primary's. */
+    if (member->primary != NULL && strcmp(member->primary, member->node) != 0 &&
+        strstr(cause.text, "pg_hba.conf") != NULL) {
+        repair = arena_printf(engine->arena, "let pg_hba.conf on %s accept it", member->primary);
+        of_data = member->erased;
+    }
     JOURNAL(engine->journal, member_error, .node = member->node, .file = cause.file,
             .text = cause.file != NULL ? cause.text : NULL,
             .repair = arena_printf(engine->arena, "%s%s", repair, of_data ? member->rebuild : ""));

@@ -66,6 +66,18 @@ extern const struct run_part part_user_loads;
 /* After the baseline: STATUS_FAILED if a load keeps failing without doing any work. */
 MUST_CHECK enum status user_loads_working(struct engine *engine, struct error *err);
 
+extern const struct run_part part_takeover;
+bool takeover_is_checked(const struct engine *engine); /* the scenario names the check members */
+/* Why that step must not make its switchover, or NULL. */
+const char *takeover_obstacle(const struct step_run *run, const struct target_scope *scope);
+/* Journals why the member is not promoted, and returns that as a sentence. */
+const char *takeover_decline(struct engine *engine, const struct topology_node *node,
+                             const char *why);
+/* Blocks while it tries a new primary. `unhealthy`: why the wait for the cluster failed, or NULL.
+ */
+MUST_CHECK enum status takeover_try(struct engine *engine, const char *unhealthy,
+                                    struct error *err);
+
 extern const struct run_part part_stated_load;
 bool stated_load_is_needed(const struct engine *engine); /* in any run */
 bool stated_load_is_measured(const struct engine *engine);

@@ -2,6 +2,7 @@
 /* The scenario's `loads`: checked in the preflight, started, journaled and stopped. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/owned.h"
 #include "lib/base/redact.h"
@@ -13,9 +14,13 @@
 enum { CHECK_MS = 20000, CALL_MS = 5000, STOP_MS = 15000, STOP_POLL_MS = 50 };
 /* A load that has failed during the baseline gets this long to work, or to fail this often. */
 enum { DOUBT_MS = 3000, HOPELESS_EXITS = 3 };
+/* A load that fails is restarted and reports several times within the first. */
+enum { WORKING_MS = 2500, RETURN_MS = 30000, RETURN_POLL_MS = 100 };
 
 struct user_loads_run {
     struct user_load_run *first;
+    int64_t marked_ns;
+    bool stopped;
 };
 
 static struct user_loads_run *state_of(const struct engine *engine)
@@ -189,6 +194,7 @@ enum status user_loads_working(struct engine *engine, struct error *err)
 
         if (status != STATUS_OK && status != STATUS_TIMEOUT)
             return status;
+        load->baseline = (struct user_load_counts){load->transactions, load->failed_exits};
         if (!is_hopeless(load))
             continue;
         error_set(err, STATUS_FAILED, "no fault was injected: load %s keeps failing: %s",
@@ -200,10 +206,69 @@ enum status user_loads_working(struct engine *engine, struct error *err)
     return STATUS_OK;
 }
 
+/* ---- after a recovery ---- */
+
+void user_loads_mark(struct engine *engine)
+{
+    if (state_of(engine) != NULL)
+        state_of(engine)->marked_ns = clock_boot_ns();
+    EACH_USER_LOAD (load, engine)
+        load->mark = (struct user_load_counts){load->transactions, load->failed_exits};
+}
+
+/* Each load is held only to what it has shown in the baseline. */
+static bool has_failed_since_mark(const struct user_load_run *load)
+{
+    return load->baseline.failed_exits == 0 && load->failed_exits > load->mark.failed_exits;
+}
+
+static bool is_idle_since_mark(const struct user_load_run *load)
+{
+    return load->baseline.transactions > 0 && !user_load_is_rare(load) &&
+           load->transactions == load->mark.transactions;
+}
+
+static const struct user_load_run *first_not_working(const struct engine *engine)
+{
+    EACH_USER_LOAD (load, engine)
+        if (load->running && !state_of(engine)->stopped &&
+            (has_failed_since_mark(load) || is_idle_since_mark(load)))
+            return load;
+    return NULL;
+}
+
+enum status user_loads_await(struct engine *engine, const char **ret_failure, struct error *err)
+{
+    int64_t within_ms = MAX(RETURN_MS, engine->topology->service.within_ms);
+    int64_t deadline_ns = deadline_in_ms(within_ms);
+
+    *ret_failure = NULL;
+    while (user_loads_first(engine) != NULL) {
+        int64_t left_ms = deadline_left_ms(state_of(engine)->marked_ns + WORKING_MS * NS_PER_MS);
+
+        TRY(cluster_pause(engine->cluster, MAX(left_ms, RETURN_POLL_MS), err));
+        const struct user_load_run *load = first_not_working(engine);
+        if (load == NULL)
+            break;
+        if (deadline_passed(deadline_ns)) {
+            *ret_failure = arena_printf(engine->arena, "load %s still did not work after %d s: %s",
+                                        load->name, (int) (within_ms / 1000),
+                                        load->last_error[0] != '\0' ? load->last_error
+                                                                    : "it reported no transaction");
+            break;
+        }
+        if (has_failed_since_mark(load))
+            user_loads_mark(engine);
+    }
+    return STATUS_OK;
+}
+
 /* ---- end ---- */
 
 void user_loads_stop(struct engine *engine)
 {
+    if (state_of(engine) != NULL)
+        state_of(engine)->stopped = true;
     EACH_USER_LOAD (load, engine)
         if (load->running)
             cluster_post(engine->cluster, load->node,

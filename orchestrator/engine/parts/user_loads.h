@@ -13,6 +13,9 @@ struct user_load_run {
     bool started, running;
     int64_t at_ns, transactions, failed_exits; /* of its last status */
     char last_error[512];
+    struct user_load_counts {
+        int64_t transactions, failed_exits;
+    } baseline, mark; /* before the method; at user_loads_mark() */
 };
 
 struct user_load_run *user_loads_first(const struct engine *engine); /* NULL if there is none */
@@ -22,6 +25,15 @@ struct user_load_run *user_loads_first(const struct engine *engine); /* NULL if 
 enum { USER_LOAD_RATE_MIN = 2 }; /* a second; a rarer pgbench may do nothing for seconds */
 double user_load_rate(const struct user_load_run *load); /* as stated; 0 without one */
 bool user_load_is_rare(const struct user_load_run *load);
+
+/* From now on, their work counts for user_loads_await(). */
+void user_loads_mark(struct engine *engine);
+/*
+ * Blocks until each load that worked in the baseline is seen to work again, or a limit has passed.
+ * `ret_failure` is NULL if they do. Fails only if the run is aborted.
+ */
+MUST_CHECK enum status user_loads_await(struct engine *engine, const char **ret_failure,
+                                        struct error *err);
 
 /* Tells those that are running to stop, and waits for nothing. */
 void user_loads_stop(struct engine *engine);

@@ -506,10 +506,13 @@ void step_surveyed(void *argument, const struct ha_state *state)
         survey_soon(run);
         return;
     }
+    const char *obstacle = takeover_obstacle(run, &scope);
     if (run->ramp != NULL) { /* its later levels stay on the node of the first */
         ramp_inject(run, NULL, state);
     } else if (run->step->kind == STEP_ACTION && !outlook_has_own_target(run->step)) {
         act(run, NULL, state);
+    } else if (obstacle != NULL) {
+        skip_whole(run, obstacle);
     } else if (target_resolve(engine->arena, &run->step->target, &scope, &nodes, &error) !=
                    STATUS_OK ||
                outlook_params(engine->arena, run->step, &scope, &nodes, &params, &error) !=

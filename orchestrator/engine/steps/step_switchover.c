@@ -5,7 +5,7 @@
  */
 #include "lib/data/json.h"
 #include "orchestrator/base/hint.h"
-#include "orchestrator/engine/engine_state.h"
+#include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/scenario/survey.h"
 
 enum { CANDIDATE_LAG_BYTES = 64 * 1024 }; /* far below what an HA manager accepts by default */
@@ -13,7 +13,7 @@ enum { CANDIDATE_LAG_BYTES = 64 * 1024 }; /* far below what an HA manager accept
 struct switchover {
     struct step_run *run;
     const char *uid;
-    const struct topology_node *from;
+    const struct topology_node *from, *candidate; /* which may be NULL */
     int64_t offset_ns, requested_ns; /* of the client node's clock; on the orchestrator's */
     bool answered;
     bool has_candidate, unfounded; /* the cluster gave no reason for a refusal; it was refused */
@@ -34,6 +34,16 @@ static void journal_switchover(struct switchover *switchover, const struct topol
             .unfounded = switchover->unfounded, .effect = {.state = state, .text = text});
 }
 
+/* With the check `members`, an optional step only asks whether the HA manager would promote it. */
+static bool is_declined(const struct switchover *switchover, const struct error *error)
+{
+    const struct step_run *run = switchover->run;
+
+    return run->step->optional && takeover_is_checked(run->engine) &&
+           switchover->candidate != NULL &&
+           (error->code == STATUS_REFUSED || strcmp(error->detail, HA_BAD_CANDIDATE) == 0);
+}
+
 static void on_switched(void *argument, const struct topology_node *to, const struct error *error)
 {
     struct switchover *switchover = argument;
@@ -48,6 +58,12 @@ static void on_switched(void *argument, const struct topology_node *to, const st
     if (to != NULL) {
         journal_switchover(switchover, to, STATE_ACTIVE,
                            arena_printf(run->engine->arena, "%s is the leader", to->name));
+    } else if (is_declined(switchover, error)) {
+        switchover->answered = true;
+        run->engine->method.switchovers--;
+        step_skip(run, "-",
+                  takeover_decline(run->engine, switchover->candidate,
+                                   error_with_hint(run->engine->arena, error)));
     } else if (error->code == STATUS_REFUSED) {
         journal_switchover(switchover, NULL, STATE_ABSENT, error->message);
         run->engine->method.switchovers--;
@@ -89,6 +105,7 @@ enum status switchover_start(struct step_run *run, const struct topology_node *t
                       err));
     switchover->run = run;
     switchover->from = state->primary;
+    switchover->candidate = to;
     switchover->uid = arena_printf(engine->arena, "%s-s%zu-0", engine->prefix, run->index + 1);
     switchover->has_candidate = is_sure_candidate(run, to, state);
     run->switchover = switchover;

@@ -102,7 +102,9 @@ static enum status await_step(struct step_run *run, struct error *err)
                     : arena_printf(engine->arena, "after %.1f s, %s", seconds, err->message));
     if (status != STATUS_OK)
         steps_give_up(engine, "the cluster has not recovered from an earlier step");
+    const char *unhealthy = status != STATUS_OK ? arena_strdup(engine->arena, err->message) : NULL;
     error_clear(err);
+    TRY(takeover_try(engine, unhealthy, err));
     step_ended(run);
     return STATUS_OK;
 }

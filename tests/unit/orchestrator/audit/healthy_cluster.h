@@ -81,6 +81,7 @@ static inline void add_member(size_t i)
     *member = (struct ha_member){.node = &nodes[i], .sync = i != PRIMARY};
     ck_assert_int_eq(ha_read_member(arena, state_reply(state), member, NULL), STATUS_OK);
     answer(i, FACT_SERVER, preflight_reply);
+    answer(i, FACT_MEMBER, "{'facts': {}, 'logins': []}");
     answer(i, FACT_REWIND,
            "{'user': 'rw', 'database': 'postgres', 'entry': 'rewind', 'use_pg_rewind': true,"
            "'credential': 'password', 'hba_source': 'local', 'rebuilds': false,"

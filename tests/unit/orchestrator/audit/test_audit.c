@@ -443,6 +443,8 @@ static const struct example {
     {"postgres-down", "PostgreSQL is down", .change = postgres_down},
     {"kept-copy", "/data.ordeal-kept (96 MiB, 3 days old, from 20", .change = kept_copy},
     {"unhealthy", "n2", .change = unhealthy},
+    {"standby-read-only", "default_transaction_read_only is on", NULL, STANDBY, FACT_SERVER,
+     "{'workload': {'read_only': 'on'}}", "{'workload': {'read_only': 'off'}}"},
     {"settings", "it went wrong", .change = no_settings},
     {"fsync", "fsync = off", NULL, STANDBY, FACT_SERVER, SETTING("fsync", "off"),
      SETTING("full_page_writes", "off")},
@@ -588,14 +590,15 @@ static void assert_documented(const char *page, const struct audit_rule *rule)
 
 START_TEST(each_rule_has_an_example_and_a_row_in_the_docs)
 {
-    static char text[32768];
+    static char text[65536];
     size_t rules = 0, rows = 0;
 
     ck_assert_int_gt(file_read_text("docs/doctor.md", text, sizeof text), 0);
     for (const struct audit_rule *const *table = audit_tables(); *table != NULL; table++)
         for (const struct audit_rule *rule = *table; rule->id != NULL; rule++, rules++) {
             ck_assert_ptr_eq(audit_rule_find(rule->id), rule);
-            ck_assert_msg(has_example(rule->id) || rule->need != NULL /* see needs.sh */,
+            ck_assert_msg(has_example(rule->id) || rule->need != NULL /* see needs.sh */ ||
+                              *table == member_rules /* see test_member_rules.c */,
                           "%s has no example", rule->id);
             ck_assert(rule->why != NULL && rule->fix != NULL);
             assert_documented(text, rule);

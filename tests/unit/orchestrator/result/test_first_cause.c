@@ -25,7 +25,7 @@ static struct run_builder *diverged(const char *missing)
 {
     struct run_builder *run = run_standard(&(struct run_plan){0});
 
-    run_present(run, "n1", RUN_OLD_PROBE, run_first(run, RUN_OLD_PROBE, LEDGER_IN_DOUBT));
+    run_present(run, "n1", RUN_OLD_PROBE, 1000000);
     run_drop(run, "recovered");
     run_event_in_time(run, 11000, "recovery.timeout",
                       json_pack("{s:i, s:[{s:s, s:s}], s:s, s:s}", "ms", 1000, "missing", "node",

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: MIT */
+#include "agents/core/logins.h"
+
+#include <string.h>
+
+#include "lib/base/redact.h"
+
+struct member_login login_outcome(struct arena *arena, const char *node, enum status status,
+                                  const struct error *error)
+{
+    const char *fatal = strstr(error->message, "FATAL:  ");
+    bool passing = status == STATUS_TIMEOUT || strncmp(error->detail, "53", 2) == 0 ||
+                   strncmp(error->detail, "57", 2) == 0;
+
+    if (status == STATUS_OK)
+        return (struct member_login){.node = node};
+    return (struct member_login){
+        .node = node,
+        .error =
+            redact_text(arena, fatal != NULL ? fatal + strlen("FATAL:  ") : error->message, NULL),
+        .refused = !passing};
+}

@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: MIT */
+/* The method itself, with the settings, the rules for logins and the TLS certificate. */
+#include "agents/postgres/describe/describe.h"
+
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+#include <string.h>
+
+#include "agents/core/logins.h"
+#include "agents/postgres/postgres_methods.h"
+#include "lib/base/owned.h"
+#include "lib/base/redact.h"
+#include "lib/data/json.h"
+#include "lib/rpc/keyed_hash.h"
+
+enum { PG_15 = 150000, RULES_BYTES = 4 << 20, NAME_BYTES = 256 };
+
+/*
+ * The rows are kind, name, value and whether that is free text. The files have the settings that
+ * this session overrides, those of no loaded module, and the values that wait for a restart.
+ */
+static const char settings_query[] =
+    "WITH file AS (SELECT DISTINCT ON (lower(name)) lower(name) AS name, setting, error"
+    " FROM pg_file_settings ORDER BY lower(name), seqno DESC),"
+    " server AS (SELECT lower(name) AS key, * FROM pg_settings)"
+    " SELECT 'settings', key, CASE WHEN setting = reset_val THEN current_setting(name)"
+    " ELSE reset_val || coalesce(' ' || unit, '') END, vartype = 'string' FROM server"
+    " WHERE source NOT IN ('default', 'override', 'client') AND reset_val IS DISTINCT FROM boot_val"
+    " OR name IN ('server_version', 'data_checksums')"
+    " UNION ALL SELECT 'settings', file.name, file.setting, coalesce(vartype = 'string', true)"
+    " FROM file LEFT JOIN server ON key = file.name WHERE error IS NULL"
+    " AND (key IS NULL OR source = 'client' AND file.setting <> boot_val)"
+    " UNION ALL SELECT 'pending', coalesce(file.name, key, 'file'), coalesce(file.setting, error,"
+    " 'its default'), coalesce(vartype = 'string', file.name IS NOT NULL)"
+    " FROM file FULL JOIN server ON key = file.name WHERE pending_restart OR error IS NOT NULL";
+
+/* The rows are a rule and its options. An error may quote a part of a password. */
+static const char hba_query[] =
+    "SELECT CASE WHEN error IS NOT NULL THEN 'a line with an error' ELSE concat_ws(' ', type,"
+    " array_to_string(database, ','), array_to_string(user_name, ','),"
+    " address || coalesce('/' || netmask, ''), auth_method, (SELECT string_agg(o, ' ')"
+    " FROM unnest(options) AS o WHERE o ~ '^(map|clientcert|clientname)=')) END,"
+    " (SELECT string_agg(o, ' ') FROM unnest(options) AS o"
+    " WHERE o !~ '^(map|clientcert|clientname)=') FROM pg_hba_file_rules";
+
+static const char ident_query[] =
+    "SELECT CASE WHEN error IS NOT NULL THEN 'a line with an error'"
+    " ELSE concat_ws(' ', map_name, sys_name, pg_username) END, NULL FROM pg_ident_file_mappings";
+
+/* ---- values ---- */
+
+void describe_set(const struct describing *self, const char *kind, const char *name,
+                  const char *value)
+{
+    OWNED_JSON json_t *key = json_lossy_string(arena_printf(self->arena, "%s.%s", kind, name));
+
+    json_object_set_new(self->facts, json_string_value(key),
+                        value != NULL ? json_lossy_string(value) : json_null());
+}
+
+/* A command may name the data directory, which each member has in a place of its own. */
+const char *describe_hidden(const struct describing *self, const char *value)
+{
+    const char *data = postgres_inner_data(self->session), *rest = value, *general = "";
+
+    if (strcmp(value, self->session->node) == 0 || strcmp(value, self->session->address) == 0)
+        return value;
+    for (const char *at; (at = strstr(rest, data)) != NULL; rest = at + strlen(data))
+        general = arena_printf(self->arena, "%s%.*sPGDATA", general, (int) (at - rest), rest);
+    return arena_printf(self->arena, MEMBER_HIDDEN " %.16s]",
+                        keyed_hash(self->arena, self->request->secret,
+                                   arena_printf(self->arena, "%s%s", general, rest)));
+}
+
+const char *describe_shown(const struct describing *self, const char *value)
+{
+    return strcmp(redact_text(self->arena, value, NULL), value) == 0 ? value
+                                                                     : describe_hidden(self, value);
+}
+
+/* ---- settings and the rules for logins ---- */
+
+static enum status describe_settings(const struct describing *self, struct error *err)
+{
+    OWNED_PG_RESULT PGresult *rows = NULL;
+
+    TRY(pg_query(self->connection, settings_query, self->deadline_ns, &rows, err));
+    for (int i = 0; i < PQntuples(rows); i++) {
+        const char *name = PQgetvalue(rows, i, 1), *value = PQgetvalue(rows, i, 2);
+        bool secret = PQgetvalue(rows, i, 3)[0] == 't' && redact_is_secret(name, value);
+
+        describe_set(self, PQgetvalue(rows, i, 0), name,
+                     secret ? describe_hidden(self, value) : describe_shown(self, value));
+    }
+    return STATUS_OK;
+}
+
+static enum status describe_rules(const struct describing *self, const char *file, const char *sql,
+                                  struct error *err)
+{
+    OWNED_PG_RESULT PGresult *rows = NULL;
+    OWNED_BUFFER struct buffer text = BUFFER(RULES_BYTES);
+
+    TRY(pg_query(self->connection, sql, self->deadline_ns, &rows, err));
+    for (int i = 0; i < PQntuples(rows); i++) {
+        buffer_printf(&text, "%s%s", i > 0 ? "\n" : "", PQgetvalue(rows, i, 0));
+        if (!PQgetisnull(rows, i, 1))
+            buffer_printf(&text, " %s", describe_hidden(self, PQgetvalue(rows, i, 1)));
+    }
+    describe_set(self, "logins", file, buffer_text(&text));
+    return STATUS_OK;
+}
+
+/* ---- TLS ---- */
+
+static const char *name_text(const struct describing *self, const X509_NAME *name)
+{
+    char *text = arena_alloc(self->arena, NAME_BYTES);
+
+    return X509_NAME_oneline(name, text, NAME_BYTES);
+}
+
+/* The certificate that the server has presented to this session, which may be older than its file.
+ */
+static void describe_certificate(const struct describing *self)
+{
+    const SSL *ssl = PQsslStruct(self->connection, "OpenSSL");
+    X509 *certificate = ssl != NULL ? SSL_get0_peer_certificate(ssl) : NULL;
+    const char *endpoint = self->session->endpoint_address;
+    struct tm end = {0};
+    char day[sizeof "2000-01-01"];
+
+    if (certificate == NULL)
+        return;
+    const X509_NAME *subject = X509_get_subject_name(certificate);
+    const X509_NAME *issuer = X509_get_issuer_name(certificate);
+    describe_set(self, "tls", "subject", name_text(self, subject));
+    describe_set(self, "tls", "issuer",
+                 X509_NAME_cmp(subject, issuer) == 0 ? "the server itself"
+                                                     : name_text(self, issuer));
+    if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) == 1 &&
+        strftime(day, sizeof day, "%F", &end) > 0)
+        describe_set(self, "tls", "expires", day);
+    bool expired = X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0;
+    bool has_endpoint =
+        endpoint != NULL && (X509_check_ip_asc(certificate, endpoint, 0) == 1 ||
+                             X509_check_host(certificate, endpoint, 0, 0, NULL) == 1);
+    describe_set(self, "tls", "certificate",
+                 expired        ? "expired"
+                 : has_endpoint ? "valid, also for the endpoint"
+                                : "valid");
+}
+
+/* ---- the method ---- */
+
+static enum status try_replication(const struct describing *self, json_t *logins, struct error *err)
+{
+    EACH (name, self->request->replicate_from) {
+        const struct fault_peer *peer = NULL;
+        OWNED_PG PGconn *connection = NULL;
+        struct error refusal = {0};
+
+        TRY(postgres_peer(self->session, *name, &peer, err));
+        if (strcmp(*name, self->session->node) == 0)
+            continue;
+        enum status status = postgres_connect_replication(
+            self->session, peer->address, "ordeal-control",
+            postgres_deadline(self->deadline_ns, LOGIN_MS), &connection, &refusal);
+        const struct member_login login = login_outcome(self->arena, *name, status, &refusal);
+        json_array_append_new(logins, JSON_FROM(member_login, &login));
+    }
+    return STATUS_OK;
+}
+
+enum status postgres_describe_member(const struct method_call *call, json_t **ret_result,
+                                     struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_PG PGconn *connection = NULL;
+    json_t *logins = json_own(arena, json_array());
+
+    TRY(postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err));
+    const struct describing self = {arena,         call->session,
+                                    call->request, call->deadline_ns,
+                                    connection,    json_own(arena, json_object())};
+    TRY(describe_settings(&self, err));
+    TRY(describe_rules(&self, "pg_hba.conf", hba_query, err));
+    if (PQserverVersion(connection) >= PG_15)
+        TRY(describe_rules(&self, "pg_ident.conf", ident_query, err));
+    describe_certificate(&self);
+    TRY(describe_archiver(&self, err));
+    describe_needs(&self);
+    TRY(try_replication(&self, logins, err));
+    *ret_result = json_pack("{s:O, s:O}", "facts", self.facts, "logins", logins);
+    return STATUS_OK;
+}

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * postgres.describe: what decides how this member would behave as the primary, as a text for each
+ * name (docs/doctor.md). orchestrator/audit/member.c says what a difference in each one means.
+ */
+#ifndef ORDEAL_AGENTS_POSTGRES_DESCRIBE_H
+#define ORDEAL_AGENTS_POSTGRES_DESCRIBE_H
+
+#include "agents/postgres/postgres_local.h"
+#include "lib/protocol/protocol.h"
+
+struct describing {
+    struct arena *arena;
+    const struct session *session;
+    const struct postgres_describe_request *request;
+    int64_t deadline_ns;
+    PGconn *connection;
+    json_t *facts;
+};
+
+/* Sets the fact "KIND.NAME". A NULL value says that it could not be read. */
+void describe_set(const struct describing *self, const char *kind, const char *name,
+                  const char *value);
+/* What stands for a value that may hold a secret. Equal values give equal texts. */
+const char *describe_hidden(const struct describing *self, const char *value);
+/* The value itself, unless it has something like the password of a URL. */
+const char *describe_shown(const struct describing *self, const char *value);
+
+MUST_CHECK enum status describe_archiver(const struct describing *self, struct error *err);
+void describe_needs(const struct describing *self);
+
+#endif

@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/audit/member.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "lib/base/file.h"
+#include "lib/data/json.h"
+#include "lib/rpc/keyed_hash.h"
+#include "orchestrator/scenario/scenario_reading.h"
+
+enum { NEEDS_MS = 60000, LOGINS_MS = 65000, KEY_BYTES = 16384 };
+
+bool member_may_lead(const struct ha_member *member)
+{
+    return member != NULL && (member->primary || ha_is_candidate(member));
+}
+
+static struct texts running_leaders(const struct facts *facts)
+{
+    struct texts names = {.items = schema_no_items};
+
+    for (size_t i = 0; i < facts->state.count; i++)
+        if (member_may_lead(&facts->state.members[i]) && facts->state.members[i].running)
+            LIST_ADD(facts->arena, names, facts->state.members[i].node->name);
+    return names;
+}
+
+/* ---- hidden values ---- */
+
+/* It follows from the orchestrator's private key, which no certificate or report has. */
+static const char *secret_of(const struct facts *facts)
+{
+    char *key = arena_alloc(facts->arena, KEY_BYTES);
+
+    return facts->topology->control.key != NULL &&
+                   file_read_text(facts->topology->control.key, key, KEY_BYTES) > 0
+               ? keyed_hash(facts->arena, key, "descriptions of members")
+               : NULL;
+}
+
+const char *member_key_id(const struct facts *facts)
+{
+    const char *secret = secret_of(facts);
+
+    return secret != NULL
+               ? arena_printf(facts->arena, "%.16s", keyed_hash(facts->arena, "id", secret))
+               : "none";
+}
+
+/* ---- asking ---- */
+
+static void take_needs(struct facts *facts, const struct cluster_request *request, json_t *needs)
+{
+    const struct postgres_needs_reply *reply =
+        REPLY_OF(facts->arena, postgres_needs, json_own(facts->arena, request->result));
+
+    facts->unread_databases += reply->unread;
+    EACH (need, reply->needs) {
+        const char *key =
+            arena_printf(facts->arena, "%s %s", need_kind_words[need->kind], need->name);
+
+        if (need->written || json_object_get(needs, key) == NULL)
+            json_object_set_new(needs, key, JSON_FROM(member_need, need));
+    }
+}
+
+static bool lacks_method(enum status status)
+{
+    return status == STATUS_UNSUPPORTED;
+}
+
+/* The members share the databases. If one of them cannot take part, the others do it again. */
+static enum status ask_needs(struct facts *facts, struct texts nodes, json_t *needs,
+                             struct error *err)
+{
+    struct cluster_request *requests = arena_array(facts->arena, nodes.count + 1, sizeof *requests);
+    struct texts able = {0};
+
+    for (size_t i = 0; i < nodes.count; i++)
+        requests[i] = (struct cluster_request){
+            .node = nodes.items[i],
+            REQUEST_OF(postgres_needs, .parts = (int64_t) nodes.count, .part = (int64_t) i),
+            .timeout_ms = NEEDS_MS};
+    cluster_call_all(facts->ha->cluster, requests, nodes.count);
+    facts->unread_databases = 0;
+    for (size_t i = 0; i < nodes.count; i++) {
+        if (requests[i].status != STATUS_OK) {
+            *err = requests[i].error;
+            continue;
+        }
+        take_needs(facts, &requests[i], needs);
+        LIST_ADD(facts->arena, able, nodes.items[i]);
+    }
+    if (able.count == 0)
+        return err->code;
+    return able.count == nodes.count ? STATUS_OK : ask_needs(facts, able, needs, err);
+}
+
+static json_t *describe_request(struct facts *facts, const char *secret, struct texts leaders,
+                                struct values needs)
+{
+    json_t *list = json_array();
+    json_t *request = JSON_OF(
+        postgres_describe_request, .secret = secret,
+        .replicate_from = ha_may(facts->ha->driver, HA_REPOINT) ? leaders : (struct texts){0});
+
+    EACH_KEY (key, needs)
+        json_array_append_new(list, values_member_json(needs, key));
+    return schema_with(request, "needs", list);
+}
+
+void members_ask(struct facts *facts)
+{
+    const struct texts leaders = running_leaders(facts);
+    const char *secret = secret_of(facts);
+    json_t *needs = json_own(facts->arena, json_object());
+    struct error error = {0};
+
+    if (facts_manager_rewinds(facts))
+        facts_ask_nodes(facts, FACT_REWIND, "ha.rewind-logins");
+    if (secret == NULL || leaders.count == 0) {
+        facts->facts[FACT_SERVERS] = fact_not_asked("no member could be described");
+        return;
+    }
+    enum status status = ask_needs(facts, leaders, needs, &error);
+    facts->facts[FACT_SERVERS] =
+        fact_of_status(facts->arena, lacks_method(status) ? STATUS_OK : status, &error);
+    if (facts->facts[FACT_SERVERS].state == FACT_KNOWN)
+        facts_ask_nodes_with(facts, FACT_MEMBER, "postgres.describe",
+                             describe_request(facts, secret, leaders, (struct values){needs}));
+}
+
+bool member_agent_is_old(const struct node_facts *node)
+{
+    return node->facts[FACT_MEMBER].state == FACT_FAILED &&
+           lacks_method(node->facts[FACT_MEMBER].failure);
+}
+
+/* A load without a user or a database has Ordeal's own login, which the preflight tries. */
+void members_ask_application(struct facts *facts)
+{
+    const struct values loads = {scenario_check_programs(
+        facts->topology, &(struct yaml_errors){.arena = facts->arena, .file = ""})};
+    json_t *replies = json_own(facts->arena, json_object());
+
+    facts->facts[FACT_APPLICATION] = (struct fact){.state = FACT_KNOWN, .json = replies};
+    for (size_t i = 0; i < values_count(loads); i++) {
+        const struct values load = values_at(loads, i);
+        const struct topology_node *node = scenario_load_node(load.json, facts->topology);
+        json_t *spec = NULL, *reply = NULL;
+        struct error error = {0};
+
+        if (node == NULL || !(values_has(load, "user") || values_has(load, "database")))
+            continue;
+        spec = values_json(load);
+        json_object_del(spec, "node");
+        enum status status = cluster_call(facts->ha->cluster, node->name, "user-load.logins",
+                                          json_pack("{s:o, s:o}", "load", spec, "nodes",
+                                                    json_from_argv(running_leaders(facts).items)),
+                                          LOGINS_MS, &reply, &error);
+        json_object_set_new(replies, values_text(load, "name"),
+                            status == STATUS_OK ? reply : json_lossy_string(error.message));
+    }
+}
+
+/* ---- the description ---- */
+
+/* The kernel keeps a varying part for itself, so only the first two digits of a host's count. */
+static json_t *memory_text(int64_t bytes)
+{
+    double gib = (double) bytes / 0x1p30;
+
+    return gib < 100 ? json_sprintf("%.2g GiB", gib) : json_sprintf("%.0f0 GiB", gib / 10);
+}
+
+static void add_host(const struct facts *facts, const struct node_facts *node, json_t *description)
+{
+    const struct postgres_preflight_reply *server = facts_preflight(facts, node->node);
+    const struct node_facts_reply *host =
+        REPLY_OF(facts->arena, node_facts, node->facts[FACT_HOST].json);
+
+    if (server != NULL && server->memory_limit_bytes.known)
+        json_object_set_new(
+            description, "memory.limit",
+            json_sprintf("%" PRId64 " MiB", server->memory_limit_bytes.value >> 20));
+    if (server != NULL && server->memory_bytes.known)
+        json_object_set_new(description, "memory.size", memory_text(server->memory_bytes.value));
+    for (size_t i = 0; host != NULL && i < host->units.count; i++) {
+        const struct host_unit *unit = &host->units.items[i];
+
+        json_object_set_new(description, arena_printf(facts->arena, "unit.%s", unit->program),
+                            json_sprintf("Restart=%s OOMPolicy=%s KillMode=%s", unit->restart,
+                                         unit->oom_policy, unit->kill_mode));
+    }
+}
+
+struct values member_description(const struct facts *facts, const struct node_facts *node)
+{
+    const struct postgres_describe_reply *reply =
+        REPLY_OF(facts->arena, postgres_describe, node->facts[FACT_MEMBER].json);
+
+    if (reply == NULL)
+        return (struct values){0};
+    json_t *description = json_own(facts->arena, json_object());
+    EACH_KEY (name, reply->facts) {
+        const char *dot = strchr(name, '.');
+
+        if (dot != NULL && (member_kind_of(name, NULL)->traits & TRAIT_ROLE) == 0 &&
+            !ha_owns_setting(facts->ha->driver, dot + 1))
+            json_object_set_new(description, name, values_member_json(reply->facts, name));
+    }
+    add_host(facts, node, description);
+    return (struct values){description};
+}

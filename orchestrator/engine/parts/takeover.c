@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Would each member work as the primary? Before any run that may promote one, the audit says what
+ * is known against it. With the check `members`, no switchover leads to a member that would do
+ * harm, and whichever member is the primary after a `pause: until-healthy` is tried.
+ */
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "orchestrator/audit/member.h"
+#include "orchestrator/checks/check.h"
+#include "orchestrator/engine/parts/archive.h"
+#include "orchestrator/engine/parts/user_loads.h"
+
+struct takeover_run {
+    struct texts unsafe;
+    uint32_t tried_timeline;
+};
+
+static struct takeover_run *state_of(const struct engine *engine)
+{
+    return run_part_state(engine, &part_takeover);
+}
+
+bool takeover_is_checked(const struct engine *engine)
+{
+    return state_of(engine) != NULL &&
+           check_needing(engine->scenario->checks, CHECK_NEEDS_MEMBERS) != NULL;
+}
+
+/* ---- the preflight ---- */
+
+static void report_finding(struct engine *engine, const struct audit_finding *finding)
+{
+    bool unsafe = finding->rule->takeover == TAKEOVER_UNSAFE;
+
+    preflight_warn(engine, finding->rule->id, finding->node, finding->text, finding->fix);
+    JOURNAL(engine->journal, member_unfit, .node = finding->node, .finding = finding->rule->id,
+            .unsafe = unsafe, .text = finding->text, .fix = finding->fix);
+    if (unsafe)
+        LIST_ADD(engine->arena, state_of(engine)->unsafe, finding->node);
+}
+
+static void takeover_check(struct engine *engine, struct facts *facts)
+{
+    members_ask_application(facts);
+    const struct audit_findings slots = audit_preflight(facts, FACT_APPLICATION);
+    EACH (finding, slots)
+        preflight_warn(engine, finding->rule->id, NULL, finding->text, finding->fix);
+    if (!takeover_is_checked(engine) && !scenario_may_fail_over(engine->scenario))
+        return;
+    members_ask(facts);
+    const struct audit_findings findings = audit_takeovers(facts);
+    EACH (finding, findings)
+        if (finding->checked && finding->node != NULL)
+            report_finding(engine, finding);
+    for (size_t i = 0; takeover_is_checked(engine) && i < facts->state.count; i++) {
+        const struct topology_node *node = facts->state.members[i].node;
+
+        if (member_description(facts, &facts->nodes[node - engine->topology->nodes]).json == NULL)
+            preflight_warn(engine, "member-not-compared", node->name,
+                           "the member was not compared with the others before its promotion",
+                           "See `ordeal doctor`.");
+    }
+}
+
+/* ---- before a switchover ---- */
+
+static bool is_unsafe(const struct engine *engine, const struct topology_node *node)
+{
+    EACH (name, state_of(engine)->unsafe)
+        if (node != NULL && strcmp(*name, node->name) == 0)
+            return true;
+    return false;
+}
+
+const char *takeover_decline(struct engine *engine, const struct topology_node *node,
+                             const char *why)
+{
+    JOURNAL(engine->journal, member_turn, .node = node->name, .outcome = TURN_NOT_PROMOTED,
+            .text = why);
+    return arena_printf(engine->arena, "%s was not promoted: %s", node->name, why);
+}
+
+const char *takeover_obstacle(const struct step_run *run, const struct target_scope *scope)
+{
+    struct engine *engine = run->engine;
+    struct target_nodes to = {0};
+
+    if (!takeover_is_checked(engine) || run->step->kind != STEP_SWITCHOVER ||
+        run->step->node_count == 0 ||
+        target_resolve(engine->arena, &run->step->nodes[0].target, scope, &to, NULL) != STATUS_OK)
+        return NULL;
+    const struct topology_node *node = to.nodes[0];
+    if (node == scope->state->primary)
+        return arena_printf(engine->arena, "%s is the primary already", node->name);
+    if (!member_may_lead(ha_member_of(engine->method.at_start, node)))
+        return takeover_decline(engine, node,
+                                "it is delayed, cascading or excluded from failovers");
+    if (is_unsafe(engine, node))
+        return takeover_decline(engine, node, "that would be unsafe");
+    if (is_unsafe(engine, scope->state->primary))
+        return takeover_decline(engine, node, "it would be unsafe to leave the primary");
+    return NULL;
+}
+
+/* ---- after it ---- */
+
+static enum status try_primary(struct engine *engine, const struct ha_member *primary,
+                               struct error *err)
+{
+    struct error of_archive = {0};
+    const char *failure = NULL;
+    bool archives = engine->topology->archive.tool != NULL;
+
+    user_loads_mark(engine);
+    enum status archived = archives ? archive_try_segment(engine, primary, &of_archive) : STATUS_OK;
+    TRY(user_loads_await(engine, &failure, err));
+    if (archived == STATUS_ABORTED)
+        return error_set(err, archived, "%s", of_archive.message);
+    if (failure == NULL && archived == STATUS_FAILED)
+        failure = of_archive.message;
+    const char *worked =
+        arena_printf(engine->arena, "commits succeeded and the other members streamed%s%s",
+                     archives && archived == STATUS_OK ? "; its WAL reached the archive" : "",
+                     user_loads_first(engine) != NULL ? "; the application worked" : "");
+    JOURNAL(engine->journal, member_turn, .node = primary->node->name,
+            .outcome = failure != NULL         ? TURN_FAILED
+                       : archived != STATUS_OK ? TURN_UNDECIDED
+                                               : TURN_WORKED,
+            .text = failure != NULL         ? failure
+                    : archived != STATUS_OK ? of_archive.message
+                                            : worked);
+    return STATUS_OK;
+}
+
+enum status takeover_try(struct engine *engine, const char *unhealthy, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct ha_state state;
+
+    if (!takeover_is_checked(engine))
+        return STATUS_OK;
+    TRY(engine_members(engine, arena, &state, err));
+    const struct ha_member *primary = ha_primary(&state);
+    if (primary == NULL || primary->timeline == state_of(engine)->tried_timeline)
+        return STATUS_OK;
+    state_of(engine)->tried_timeline = primary->timeline;
+    if (unhealthy == NULL)
+        return try_primary(engine, primary, err);
+    JOURNAL(engine->journal, member_turn, .node = primary->node->name, .outcome = TURN_FAILED,
+            .text = unhealthy);
+    return STATUS_OK;
+}
+
+const struct run_part part_takeover = {
+    .size = sizeof(struct takeover_run),
+    .check = takeover_check,
+};
