@@ -3,14 +3,15 @@
 
 #include <string.h>
 
+#include "lib/base/clock.h"
 #include "lib/base/redact.h"
 
 struct member_login login_outcome(struct arena *arena, const char *node, enum status status,
-                                  const struct error *error)
+                                  const struct error *error, int64_t deadline_ns)
 {
     const char *fatal = strstr(error->message, "FATAL:  ");
-    bool passing = status == STATUS_TIMEOUT || strncmp(error->detail, "53", 2) == 0 ||
-                   strncmp(error->detail, "57", 2) == 0;
+    bool passing = (status != STATUS_DATABASE && deadline_passed(deadline_ns)) ||
+                   strncmp(error->detail, "53", 2) == 0 || strncmp(error->detail, "57", 2) == 0;
 
     if (status == STATUS_OK)
         return (struct member_login){.node = node};

@@ -8,6 +8,6 @@ enum { LOGIN_MS = 3000 };
 
 /* The outcome of pg_connect() to that member. A server that is slow or full decides nothing. */
 struct member_login login_outcome(struct arena *arena, const char *node, enum status status,
-                                  const struct error *error);
+                                  const struct error *error, int64_t deadline_ns);
 
 #endif

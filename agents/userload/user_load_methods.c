@@ -185,9 +185,10 @@ static enum status logins(const struct method_call *call, json_t **ret_result, s
         if (peer == NULL)
             return error_set(err, STATUS_NOT_FOUND, "the session has no node %s", *name);
         launch.target.host = peer->address;
-        enum status status =
-            pg_connect(&launch.target, deadline_in_ms(LOGIN_MS), &connection, &refusal);
-        const struct member_login login = login_outcome(arena, *name, status, &refusal);
+        int64_t deadline_ns = deadline_in_ms(LOGIN_MS);
+        enum status status = pg_connect(&launch.target, deadline_ns, &connection, &refusal);
+        const struct member_login login =
+            login_outcome(arena, *name, status, &refusal, deadline_ns);
         LIST_ADD(arena, reply.logins, .node = *name, .error = login.error, .refused = login.refused,
                  .reserved = status == STATUS_OK &&
                              takes_reserved_slots(connection, deadline_in_ms(LOGIN_MS)));

@@ -13,7 +13,7 @@ enum { NEEDS_MS = 60000, LOGINS_MS = 65000, KEY_BYTES = 16384 };
 
 bool member_may_lead(const struct ha_member *member)
 {
-    return member != NULL && (member->primary || ha_is_candidate(member));
+    return member != NULL && (member->primary || !(member->never_promoted || member->delayed));
 }
 
 static struct texts running_leaders(const struct facts *facts)

@@ -12,7 +12,7 @@
 
 /* ---- member.c: reading it ---- */
 
-/* It is the primary, or a failover may promote it. */
+/* It is the primary, or a failover may promote it, if only as the last choice. */
 bool member_may_lead(const struct ha_member *member);
 /* After facts_ask_servers(): FACT_MEMBER, FACT_REWIND and FACT_SERVERS. */
 void members_ask(struct facts *facts);

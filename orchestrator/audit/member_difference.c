@@ -36,11 +36,13 @@ static const struct member_kind kinds[] = {
     {"archive.WAL[GE]_*PREFIX archive.repo*-path archive.repo*-bucket archive.repo*-container "
      "archive.stanza",
      NULL, TRAIT_NAME, TAKEOVER_UNSAFE, "WAL would go to another archive",
-     "Correct the archiver's configuration on that member."},
+     "Give the archiver the same location on all members."},
     {"archive.*access_key* archive.*token archive.*s3-key* archive.*credentials",
      .traits = TRAIT_NAME | TRAIT_HARMLESS, .breaks = "the archiver would use other credentials"},
     {"archive.*endpoint* archive.*region archive.*host", .traits = TRAIT_NAME,
      .breaks = "the archiver would use another server"},
+    {"*.archive_command", .traits = TRAIT_NAME, .breaks = "WAL would be archived differently"},
+    {"*.restore_command", .traits = TRAIT_NAME, .breaks = "it would fetch WAL differently"},
     {"archive.* *.archive_*", .breaks = "WAL would be archived differently"},
 
     {"collation.*", "*(the indexes were *", TRAIT_WRONG | TRAIT_PRIMARY, TAKEOVER_UNSAFE,

@@ -154,11 +154,23 @@ static void differences(const struct audit *audit)
         compare_fact(&self, name);
 }
 
+static void unread_facts(const struct audit *audit)
+{
+    const struct comparison self = comparison_of(audit);
+
+    EACH (leader, self)
+        EACH_KEY (name, leader->description)
+            if (values_text(leader->description, name) == NULL)
+                audit_unchecked(audit, "%s could not be read on %s", member_label(self.arena, name),
+                                leader->node->name);
+}
+
 static void not_compared(const struct audit *audit)
 {
     const struct facts *facts = audit->facts;
 
     audit_failure(audit);
+    unread_facts(audit);
     for (size_t i = 0; i < facts->topology->node_count; i++) {
         const struct node_facts *node = &facts->nodes[i];
         const struct ha_member *member = ha_member_of(&facts->state, node->node);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "orchestrator/audit/audit.h"
+#include "orchestrator/audit/member.h"
 #include "orchestrator/audit/promise.h"
 
 enum { FREE_PERCENT_MIN = 10 }; /* of a volume under test */
@@ -67,7 +68,7 @@ static bool may_be_promoted(const struct audit *audit)
 {
     const struct ha_member *member = ha_member_of(&audit->facts->state, audit->node);
 
-    return member == NULL || (!member->primary && ha_is_candidate(member));
+    return member == NULL || (!member->primary && member_may_lead(member));
 }
 
 static void standby_commit(const struct audit *audit)

@@ -37,8 +37,8 @@ const char *description_text(struct arena *arena, struct values object, const ch
 const char *description_list(struct arena *arena, struct texts items);
 /*
  * description_compare() without what the tests themselves can change: loads add data, a restart
- * drops a memory limit that was set by hand, and a member that was rebuilt may have lost its WAL
- * volume. Such members are added to `moved_wal`.
+ * applies pending settings and drops a memory limit that was set by hand, and a member that was
+ * rebuilt may have lost its WAL volume. Such members are added to `moved_wal`.
  */
 struct description_changes description_compare_tested(struct arena *arena, struct values before,
                                                       struct values now, struct texts *moved_wal);

@@ -138,9 +138,12 @@ static void compare_fact(struct member_comparison *self, const char *path, const
     bool look_alike = strcmp(was_text, is_text) == 0;
 
     if ((was == NULL && json_object_get(before.json, name) != NULL) ||
-        (is == NULL && json_object_get(now.json, name) != NULL) || is_within(path, self->skipped) ||
-        (was != NULL && is != NULL && strcmp(was, is) == 0))
+        is_within(path, self->skipped) || (was != NULL && is != NULL && strcmp(was, is) == 0))
         return;
+    if (is == NULL && json_object_get(now.json, name) != NULL) {
+        json_array_append_new(self->unknown, json_string(path));
+        return;
+    }
     self->hides |= look_alike && !self->same_key;
     if (look_alike && !self->same_key)
         return;
@@ -246,6 +249,22 @@ struct description_changes description_compare(struct arena *arena, struct value
     return compare(arena, before, now, json_own(arena, json_object()));
 }
 
+/* A restart puts these into effect. */
+static void skip_pending(struct arena *arena, const char *node, struct values member,
+                         json_t *skipped)
+{
+    EACH_KEY (name, member) {
+        if (!is_below(name, "pending"))
+            continue;
+        json_object_set_new(skipped, arena_printf(arena, "nodes.%s.member.%s", node, name),
+                            json_true());
+        json_object_set_new(
+            skipped,
+            arena_printf(arena, "nodes.%s.member.settings%s", node, name + strlen("pending")),
+            json_true());
+    }
+}
+
 struct description_changes description_compare_tested(struct arena *arena, struct values before,
                                                       struct values now, struct texts *moved_wal)
 {
@@ -255,6 +274,7 @@ struct description_changes description_compare_tested(struct arena *arena, struc
     EACH_KEY (name, nodes) {
         json_object_set_new(skipped, arena_printf(arena, "nodes.%s.member.memory.limit", name),
                             json_true());
+        skip_pending(arena, name, values_in(values_in(then, name), "member"), skipped);
         if (!values_has(values_in(then, name), "host.wal") ||
             values_has(values_in(nodes, name), "host.wal"))
             continue;

@@ -8,6 +8,7 @@
 #include <ctype.h>
 #include <fnmatch.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agents/postgres/describe/describe.h"
 #include "lib/base/owned.h"
@@ -112,8 +113,9 @@ static void read_lines(const struct archiver_reading *self, char *text, const ch
         } else if (applies && next != NULL) {
             name = next;
             set(self, name, bare(self->arena, sign + 1));
-        } else if (strncmp(line, "PG", strlen("PG")) == 0 && strchr("=:", *sign) != NULL) {
-            name = NULL; /* WAL-G's login, which archiving does not use */
+        } else if (length > 0 &&
+                   (*sign == ':' || (*sign == '=' && sign[strspn(sign, "=")] != '\0'))) {
+            name = NULL; /* a setting that archiving does not use, and not the end of Base64 */
         } else if (self->wal_g && name != NULL && line[0] != '\0' && line[0] != '#') {
             set(self, name,
                 arena_printf(self->arena, "%s\n%s", json_text(self->settings, name, ""), line));
@@ -239,11 +241,21 @@ static void read_option(const struct archiver_reading *self, const char *option,
                      : "y");
 }
 
+/* A server that the agent has started has inherited these, which is no change of the cluster. */
+static bool is_the_agents(const char *assignment)
+{
+    for (char **own = environ; *own != NULL; own++)
+        if (strcmp(*own, assignment) == 0)
+            return true;
+    return false;
+}
+
 static void read_command(const struct archiver_reading *self, const char *const *words,
                          const char *const *program)
 {
     for (const char *const *at = self->environment; at != NULL && *at != NULL; at++)
-        read_assignment(self, *at);
+        if (!is_the_agents(*at))
+            read_assignment(self, *at);
     for (; *words != NULL; words++)
         if (words > program && strncmp(*words, "--", strlen("--")) == 0)
             read_option(self, *words + strlen("--"), words[1]);
@@ -318,13 +330,14 @@ static const char *describe_known(const struct describing *describing, const cha
 static const char *describe_command(const struct describing *self, const char *command)
 {
     static const char *const known[] = {"wal-g", "wal-g-pg*", "pgbackrest", NULL};
+    static const char *const readers[] = {"envdir", ".", "source", NULL};
     const char *const *words = archive_command_words(self->arena, command);
     const char *first = NULL;
 
     for (const char *const *word = words; *word != NULL; word++) {
-        /* A directory of that name, as for envdir, is followed by the program. */
+        /* After these, it is a file or directory with the archiver's variables. */
         if (matches(known, path_base(*word)) && strchr(*word, '=') == NULL &&
-            (word == words || strcmp(path_base(word[-1]), "envdir") != 0))
+            (word == words || !matches(readers, path_base(word[-1]))))
             return describe_known(self, words, word);
         if (first == NULL && strchr(*word, '=') == NULL)
             first = path_base(*word);

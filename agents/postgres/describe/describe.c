@@ -163,10 +163,11 @@ static enum status try_replication(const struct describing *self, json_t *logins
         TRY(postgres_peer(self->session, *name, &peer, err));
         if (strcmp(*name, self->session->node) == 0)
             continue;
+        int64_t deadline_ns = postgres_deadline(self->deadline_ns, LOGIN_MS);
         enum status status = postgres_connect_replication(
-            self->session, peer->address, "ordeal-control",
-            postgres_deadline(self->deadline_ns, LOGIN_MS), &connection, &refusal);
-        const struct member_login login = login_outcome(self->arena, *name, status, &refusal);
+            self->session, peer->address, "ordeal-control", deadline_ns, &connection, &refusal);
+        const struct member_login login =
+            login_outcome(self->arena, *name, status, &refusal, deadline_ns);
         json_array_append_new(logins, JSON_FROM(member_login, &login));
     }
     return STATUS_OK;

@@ -94,7 +94,8 @@ const char *takeover_obstacle(const struct step_run *run, const struct target_sc
     const struct topology_node *node = to.nodes[0];
     if (node == scope->state->primary)
         return arena_printf(engine->arena, "%s is the primary already", node->name);
-    if (!member_may_lead(ha_member_of(engine->method.at_start, node)))
+    if (node != engine->method.at_start->primary &&
+        !ha_is_candidate(ha_member_of(engine->method.at_start, node)))
         return takeover_decline(engine, node,
                                 "it is delayed, cascading or excluded from failovers");
     if (is_unsafe(engine, node))
@@ -105,6 +106,15 @@ const char *takeover_obstacle(const struct step_run *run, const struct target_sc
 }
 
 /* ---- after it ---- */
+
+/* Of a load that reports none, it is known only that it has not exited. */
+static bool has_transactions(const struct engine *engine)
+{
+    EACH_USER_LOAD (load, engine)
+        if (load->transactions > load->mark.transactions)
+            return true;
+    return false;
+}
 
 static enum status try_primary(struct engine *engine, const struct ha_member *primary,
                                struct error *err)
@@ -123,7 +133,7 @@ static enum status try_primary(struct engine *engine, const struct ha_member *pr
     const char *worked =
         arena_printf(engine->arena, "commits succeeded and the other members streamed%s%s",
                      archives && archived == STATUS_OK ? "; its WAL reached the archive" : "",
-                     user_loads_first(engine) != NULL ? "; the application worked" : "");
+                     has_transactions(engine) ? "; the application worked" : "");
     JOURNAL(engine->journal, member_turn, .node = primary->node->name,
             .outcome = failure != NULL         ? TURN_FAILED
                        : archived != STATUS_OK ? TURN_UNDECIDED

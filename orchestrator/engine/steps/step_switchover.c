@@ -40,7 +40,7 @@ static bool is_declined(const struct switchover *switchover, const struct error 
     const struct step_run *run = switchover->run;
 
     return run->step->optional && takeover_is_checked(run->engine) &&
-           switchover->candidate != NULL &&
+           switchover->candidate != NULL && strcmp(error->detail, HA_DENIED) != 0 &&
            (error->code == STATUS_REFUSED || strcmp(error->detail, HA_BAD_CANDIDATE) == 0);
 }
 

@@ -145,5 +145,6 @@ case_many_databases() {
 sed "s#TOOL#wal-g#; s#PROGRAM#$walg#; s#data: 1GiB#data: 2GiB#" "$work/lab.yaml" >"$work/now.yaml"
 lab_up -t "$work/now.yaml"
 add_application
-run_cases healthy:90 application-login replication-login missing-library other-collation other-prefix discards-wal \
-    application-stays-down application-is-superuser other-defects script-discards-wal many-databases promoted-without-replication -- "${@:2}"
+run_cases healthy:90 application-login replication-login missing-library other-prefix discards-wal \
+    application-stays-down application-is-superuser other-defects many-databases other-collation script-discards-wal \
+    promoted-without-replication -- "${@:2}"

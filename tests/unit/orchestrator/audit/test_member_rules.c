@@ -9,6 +9,8 @@ static void setup(void)
 {
     arena = arena_new();
     make_healthy();
+    topology.kind = "hosts";
+    topology.file = "topology.yaml";
     facts->state.members[PRIMARY].answer.system_identifier = "1";
     for (size_t i = 0; i < CLIENT; i++)
         answer(i, FACT_HOST, "{'kernel': 'Linux'}");
@@ -187,7 +189,7 @@ static void expect_changes(struct description_changes changes, const char *chang
 {
     ck_assert_str_eq(description_list(arena, changes.changed), changed);
     ck_assert_str_eq(description_list(arena, changes.harmless), harmless);
-    ck_assert_uint_eq(changes.unknown.count, 0);
+    ck_assert_str_eq(description_list(arena, changes.unknown), "none");
 }
 
 static struct description_changes since(const json_t *before)
@@ -224,6 +226,30 @@ START_TEST(hashes_of_another_key_are_no_change)
     json_object_set_new(before, "key_id", json_string("other"));
     expect_changes(since(before), "none", "none");
     ck_assert_uint_eq(since(before).omitted.count, 1);
+}
+END_TEST
+
+START_TEST(a_fact_that_cannot_be_read_is_not_unchanged)
+{
+    all_have("library.x", "loadable");
+    const json_t *before = described();
+    answer(STANDBY, FACT_MEMBER, "{'facts': {'library.x': null}}");
+    ck_assert_str_eq(description_list(arena, since(before).unknown), "nodes.n2.member.library.x");
+}
+END_TEST
+
+START_TEST(a_restart_by_the_tests_stops_no_resume)
+{
+    struct texts moved = {0};
+    const struct fact applied = facts->nodes[STANDBY].facts[FACT_MEMBER];
+
+    has(STANDBY, "pending.wal_buffers", "16MB");
+    const struct values before = {described()};
+    facts->nodes[STANDBY].facts[FACT_MEMBER] = applied;
+    has(STANDBY, "settings.wal_buffers", "16MB");
+    ck_assert_uint_eq(since(before.json).changed.count, 2);
+    expect_changes(description_compare_tested(arena, before, (struct values){described()}, &moved),
+                   "none", "none");
 }
 END_TEST
 
@@ -271,4 +297,5 @@ TEST_MAIN("member rules", 20, setup, teardown, the_member_that_differs_from_most
           only_a_refused_replication_login_is_an_error,
           the_application_must_log_in_wherever_it_can_be_tried,
           every_change_is_listed_and_only_some_count, hashes_of_another_key_are_no_change,
-          an_earlier_certificate_shows_no_change, another_cluster_is_compared_by_role)
+          an_earlier_certificate_shows_no_change, another_cluster_is_compared_by_role,
+          a_fact_that_cannot_be_read_is_not_unchanged, a_restart_by_the_tests_stops_no_resume)

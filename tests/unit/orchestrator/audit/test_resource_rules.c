@@ -22,6 +22,8 @@ static void teardown(void)
 static struct audit_findings after(const char *reply)
 {
     answer(PRIMARY, FACT_SERVER, reply);
+    for (size_t i = STANDBY; i < CLIENT; i++) /* so that they are not compared with the primary */
+        facts->nodes[i].facts[FACT_MEMBER] = (struct fact){0};
     return audit_all(facts);
 }
 
@@ -100,6 +102,7 @@ static struct values described(void)
     facts->state.members[PRIMARY].answer.system_identifier = "1";
     for (size_t i = 0; i < CLIENT; i++) {
         answer(i, FACT_HOST, "{'kernel': 'Linux'}");
+        answer(i, FACT_MEMBER, "{'facts': {}, 'logins': []}");
         answer(i, FACT_SERVER,
                "{'settings': {'autovacuum': 'on', 'data_sync_retry': 'off',"
                "'max_connections': '1000', 'max_wal_senders': '9', 'restart_after_crash': 'on',"
