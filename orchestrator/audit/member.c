@@ -166,14 +166,6 @@ void members_ask_application(struct facts *facts)
 
 /* ---- the description ---- */
 
-/* The kernel keeps a varying part for itself, so only the first two digits of a host's count. */
-static json_t *memory_text(int64_t bytes)
-{
-    double gib = (double) bytes / 0x1p30;
-
-    return gib < 100 ? json_sprintf("%.2g GiB", gib) : json_sprintf("%.0f0 GiB", gib / 10);
-}
-
 static void add_host(const struct facts *facts, const struct node_facts *node, json_t *description)
 {
     const struct postgres_preflight_reply *server = facts_preflight(facts, node->node);
@@ -184,8 +176,6 @@ static void add_host(const struct facts *facts, const struct node_facts *node, j
         json_object_set_new(
             description, "memory.limit",
             json_sprintf("%" PRId64 " MiB", server->memory_limit_bytes.value >> 20));
-    if (server != NULL && server->memory_bytes.known)
-        json_object_set_new(description, "memory.size", memory_text(server->memory_bytes.value));
     for (size_t i = 0; host != NULL && i < host->units.count; i++) {
         const struct host_unit *unit = &host->units.items[i];
 

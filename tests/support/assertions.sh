@@ -40,6 +40,12 @@ until_ok() {
     done
 }
 
+members_agree() { # COMMAND...: a `doctor` that has compared the members, and finds nothing about them
+    "$@" --json >"$work/out" 2>"$work/err" || true
+    says '"ordeal/doctor-1"'
+    ! grep -A 4 '"id": *"member-' "$work/out" || fail "the members of a healthy cluster differ"
+}
+
 skip() {
     echo "$*"
     exit 77

@@ -8,7 +8,6 @@
 #include <ctype.h>
 #include <fnmatch.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "agents/postgres/describe/describe.h"
 #include "lib/base/owned.h"
@@ -241,21 +240,11 @@ static void read_option(const struct archiver_reading *self, const char *option,
                      : "y");
 }
 
-/* A server that the agent has started has inherited these, which is no change of the cluster. */
-static bool is_the_agents(const char *assignment)
-{
-    for (char **own = environ; *own != NULL; own++)
-        if (strcmp(*own, assignment) == 0)
-            return true;
-    return false;
-}
-
 static void read_command(const struct archiver_reading *self, const char *const *words,
                          const char *const *program)
 {
     for (const char *const *at = self->environment; at != NULL && *at != NULL; at++)
-        if (!is_the_agents(*at))
-            read_assignment(self, *at);
+        read_assignment(self, *at);
     for (; *words != NULL; words++)
         if (words > program && strncmp(*words, "--", strlen("--")) == 0)
             read_option(self, *words + strlen("--"), words[1]);

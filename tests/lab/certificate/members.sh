@@ -40,7 +40,8 @@ case_certify() {
 case_changes() { # F9
     set_on n2 'log_min_duration_statement = 100'
     verify 0 -t "$topology"
-    says 'cannot change a verdict: +nodes.n2.member.settings.log_min_duration_statement: not set -> 100ms'
+    says 'these changes cannot change a verdict'
+    says 'nodes.n2.member.settings.log_min_duration_statement: not set -> 100ms'
     certify 0 --profile "$work/profile.yaml" "$waived"
 
     for setting in 'superuser_reserved_connections = 0' "work_mem = '64MB'" 'commit_delay = 100'; do set_on n2 "$setting"; done
@@ -78,10 +79,11 @@ case_other_cluster() { # F10
     compare() { expect "$1" "$ordeal" verify "$certificate" --ca "$work/ca.crt" -t "$topology" --other-cluster; }
     compare 0
     says 'this cluster is like the one that was tested'
-    says 'not compared: +values that may hold a secret'
+    says '^ +values that may hold a secret'
     set_on db2 'full_page_writes = off'
     compare 2
-    says 'DIFFERS from the one that was tested: +nodes.db2.postgresql.full_page_writes: on -> off +not compared'
+    says 'DIFFERS from the one that was tested'
+    [ "$(grep '^ *nodes[.]' "$work/out")" = '    nodes.db2.postgresql.full_page_writes: on -> off' ] || fail "$(cat "$work/out")"
 }
 
 sed "s#TOOL#wal-g#; s#PROGRAM#$walg#" "$work/lab.yaml" >"$work/now.yaml"

@@ -7,6 +7,7 @@
 . tests/support/containers.sh "$1" spilo
 
 deploy_with_archive
+members_agree site doctor
 expect 0 site inject archive.backup --target pg-01 --for 5s
 says 'the base backup was killed'
 

@@ -9,6 +9,7 @@
 . tests/support/lab.sh "$1" "t-members-patroni-$$"
 . tests/support/certificate.sh
 . tests/support/wal_g.sh
+. tests/support/patroni.sh
 . tests/support/members.sh
 
 case_replication_login() { # F2
@@ -23,7 +24,7 @@ has_one_synchronous() { [ "$(sql "$(primary)" "SELECT string_agg(sync_state, ' '
 
 # Patroni switches over only to the synchronous standby.
 case_synchronous_mode() {
-    on n1 patronictl -c "$(on n1 sh -c 'tr "\0" "\n" </proc/"$(pgrep -of bin/patroni)"/cmdline | tail -n 1')" edit-config --force -q -s synchronous_mode=true
+    patronictl edit-config --force -q -s synchronous_mode=true
     until_ok 60 has_one_synchronous
     finds_nothing
     each_member 0 synchronous

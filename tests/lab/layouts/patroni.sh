@@ -36,6 +36,9 @@ until_ok 60 is n3 "$senders" n5
 until_ok 60 is n1 "SELECT current_setting('synchronous_standby_names') ~ 'n[45]'" f
 until_ok 60 "$ordeal" status -t "$topology"
 n4_born=$(sql n4 "$born")
+members_agree "$ordeal" doctor -t "$topology"
+run_expecting 0 each-member each-member
+reported "$run" 'n1, n2, n3 worked as the primary'
 
 for scenario in primary-kill switchover; do
     run_expecting 0 $scenario $scenario

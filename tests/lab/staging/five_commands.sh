@@ -23,6 +23,7 @@ expect 0 site doctor && keep
 ! grep no-allow-list "$work/out" || fail "deploy wrote no list"
 echo "table: init, deploy and doctor took $((SECONDS - started)) s"
 [ $((SECONDS - started)) -lt 60 ] || fail "the first three commands took a minute or more"
+members_agree site doctor
 staging on pg-02 grep -q '^# Consent given by runner@.* at the prompt' /var/lib/ordeal/policy.yaml || fail "no consent"
 expect 0 site status && keep
 says '^pg-01 .*primary'

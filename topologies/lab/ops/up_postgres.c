@@ -102,6 +102,8 @@ static enum status run_one(void *argument, struct error *err)
         TRY(split_wal(at, err));
     if (at->up->spec->ha.daemon != NULL)
         return STATUS_OK;
+    clearenv(); /* as at every later start; the archiver would use the caller's credentials */
+    setenv("PATH", LAB_SEARCH_PATH, 1);
     return lab_postgres_start(at->up->spec, up_node(at), err);
 }
 

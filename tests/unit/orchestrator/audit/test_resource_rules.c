@@ -19,11 +19,19 @@ static void teardown(void)
     arena_free(arena);
 }
 
+static const char *limit_of_primary(void)
+{
+    const struct opt_int limit = facts_preflight(facts, &nodes[PRIMARY])->memory_limit_bytes;
+
+    return limit.known ? arena_printf(arena, "%lld", (long long) limit.value) : "null";
+}
+
 static struct audit_findings after(const char *reply)
 {
     answer(PRIMARY, FACT_SERVER, reply);
-    for (size_t i = STANDBY; i < CLIENT; i++) /* so that they are not compared with the primary */
-        facts->nodes[i].facts[FACT_MEMBER] = (struct fact){0};
+    for (size_t i = STANDBY; i < CLIENT; i++) /* else their memory limits would differ */
+        answer(i, FACT_SERVER,
+               arena_printf(arena, "{'memory_limit_bytes': %s}", limit_of_primary()));
     return audit_all(facts);
 }
 
@@ -102,7 +110,6 @@ static struct values described(void)
     facts->state.members[PRIMARY].answer.system_identifier = "1";
     for (size_t i = 0; i < CLIENT; i++) {
         answer(i, FACT_HOST, "{'kernel': 'Linux'}");
-        answer(i, FACT_MEMBER, "{'facts': {}, 'logins': []}");
         answer(i, FACT_SERVER,
                "{'settings': {'autovacuum': 'on', 'data_sync_retry': 'off',"
                "'max_connections': '1000', 'max_wal_senders': '9', 'restart_after_crash': 'on',"
