@@ -48,6 +48,12 @@ for commit in ${2-${releases[*]}}; do
     if [ "$commit" = 66b9e31f ]; then
         expect 0 run disaster
         says 'no copy of the data from before the erase remains.*its agent is too old'
+        printf 'schema: ordeal/profile-1\ntitle: Members\nscenarios: [each-member]\n' >"$work/profile.yaml"
+        expect 0 "$current" certify -t "$labs/$lab/topology.yaml" -o "$work/run-certify" --profile "$work/profile.yaml" \
+            --without swap,oom,multixact,connection-storm,node-kill,archive
+        grep -q 'too old, so the member.s settings.* were not compared' "$work/run-certify/certificate.json" || fail "no warning"
+        expect 0 "$current" verify "$work/run-certify" -t "$labs/$lab/topology.yaml"
+        says '^not compared'
     fi
     expect 0 "$ordeal" lab down --name "$lab"
     rm -r "$work"/run-*

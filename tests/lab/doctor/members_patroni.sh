@@ -20,15 +20,20 @@ case_replication_login() { # F2
     drop_rules "$node"
 }
 
-has_one_synchronous() { [ "$(sql "$(primary)" "SELECT string_agg(sync_state, ' ' ORDER BY 1) FROM pg_stat_replication WHERE sync_state <> 'async'")" = sync ]; }
+is_synchronous() { [ "$(sql "$(primary)" "SELECT sync_state FROM pg_stat_replication WHERE application_name = '$1'")" = sync ]; }
 
-# Patroni switches over only to the synchronous standby.
+# Patroni switches over only to the synchronous standby, which n3 never is.
 case_synchronous_mode() {
-    patronictl edit-config --force -q -s synchronous_mode=true
-    until_ok 60 has_one_synchronous
+    on n3 python3 -c 'import json, sys, yaml
+c = yaml.safe_load(open(sys.argv[1]))
+json.dump({**c, "tags": {"nosync": True}}, open(sys.argv[1], "w"))' /var/lib/ordeal/patroni/patroni.yml
+    patronictl reload "$lab" n3 --force >/dev/null
+    patronictl edit-config --force -q -s synchronous_mode=true >/dev/null
+    until_ok 60 is_synchronous n2
     finds_nothing
     each_member 0 synchronous
-    echo "table: $(grep -o '"text": *"[^"]*' <(grep '"member.turn"' "$work/synchronous/journal.ndjson") | cut -d'"' -f4 | paste -sd'|')"
+    reported "$work/synchronous" 'n1, n2 worked as the primary'
+    reported "$work/synchronous" 'n3 was never the primary: Patroni answered'
 }
 
 sed 's/^database:/archive: { tool: wal-g }\n&/' topologies/lab-patroni.yaml >"$work/lab.yaml"

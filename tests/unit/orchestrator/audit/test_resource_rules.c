@@ -127,7 +127,7 @@ static void expect_changes(struct values before, const char *expected)
     ck_assert_str_eq(description_list(arena, changes.unknown), "none");
 }
 
-START_TEST(only_a_recorded_sysctl_can_be_a_change)
+START_TEST(only_a_recorded_sysctl_or_limit_can_be_a_change)
 {
     const struct values without = described();
 
@@ -141,11 +141,14 @@ START_TEST(only_a_recorded_sysctl_can_be_a_change)
                    parse("{'commit_limit_mib': 3, 'memory_mib': 262144, 'cgroup_limit_mib': 2,"
                          "'postmaster_oom_score_adj': -900, 'backend_oom_score_adj': 0,"
                          "'huge_pages_status': 'off', 'multixact_members': 1073741824}")));
-    after(OVERCOMMIT(0, null));
+    after(OVERCOMMIT(0, 2097152));
     after("{'oom': null, 'pages': {'huge': true}, 'multixact': {'members': 1}, 'memory_bytes': 1}");
     expect_changes(with, "none");
-    after(OVERCOMMIT(2, null));
+    after(OVERCOMMIT(2, 2097152));
     expect_changes(with, "nodes.n1.postgresql.vm.overcommit_memory: 0 -> 2");
+    after(OVERCOMMIT(0, null));
+    ck_assert_str_eq(description_compare(arena, with, described()).changed.items[0],
+                     "nodes.n1.member.memory.limit: 2 MiB -> not set");
 }
 END_TEST
 
@@ -172,4 +175,4 @@ END_TEST
 TEST_MAIN("resource rules", 20, setup, teardown, no_fix_names_what_is_in_force,
           page_tables_depend_on_the_cgroup_and_the_page_size,
           advice_is_no_error_and_no_warning_of_a_run, an_older_agent_gives_no_finding,
-          only_a_recorded_sysctl_can_be_a_change, a_certificate_repeats_only_the_warnings)
+          only_a_recorded_sysctl_or_limit_can_be_a_change, a_certificate_repeats_only_the_warnings)
