@@ -60,7 +60,7 @@ static void take_needs(struct facts *facts, const struct cluster_request *reques
         const char *key =
             arena_printf(facts->arena, "%s %s", need_kind_words[need->kind], need->name);
 
-        if (need->written || json_object_get(needs, key) == NULL)
+        if (need->written || !values_has((struct values){needs}, key))
             json_object_set_new(needs, key, JSON_FROM(member_need, need));
     }
 }

@@ -124,8 +124,7 @@ static void compare_fact(const struct comparison *self, const char *name)
     EACH (leader, *self) {
         leader->value = member_general_value(
             self->arena, name, values_text(leader->description, name), self->own_words, false);
-        leader->known =
-            leader->value != NULL || json_object_get(leader->description.json, name) == NULL;
+        leader->known = leader->value != NULL || !values_has(leader->description, name);
     }
     const struct leader *reference = reference_of(self, name);
     EACH (leader, *self) {

@@ -137,10 +137,10 @@ static void compare_fact(struct member_comparison *self, const char *path, const
     const char *was_text = member_value_text(arena, was), *is_text = member_value_text(arena, is);
     bool look_alike = strcmp(was_text, is_text) == 0;
 
-    if ((was == NULL && json_object_get(before.json, name) != NULL) ||
-        is_within(path, self->skipped) || (was != NULL && is != NULL && strcmp(was, is) == 0))
+    if ((was == NULL && values_has(before, name)) || is_within(path, self->skipped) ||
+        (was != NULL && is != NULL && strcmp(was, is) == 0))
         return;
-    if (is == NULL && json_object_get(now.json, name) != NULL) {
+    if (is == NULL && values_has(now, name)) {
         json_array_append_new(self->unknown, json_string(path));
         return;
     }
@@ -164,7 +164,7 @@ static void compare_member(struct member_comparison *self, const char *node, str
     const char *path = arena_printf(self->arena, "nodes.%s.member", node);
     const struct values was = values_in(before, "member"), is = values_in(now, "member");
 
-    if (json_object_get(before.json, "member") != NULL && !values_is_object(is))
+    if (values_has(before, "member") && !values_is_object(is))
         json_array_append_new(self->unknown, json_string(path));
     if (!values_is_object(was) || !values_is_object(is))
         return;
@@ -181,8 +181,8 @@ static void compare_members(struct member_comparison self, struct values before,
     const struct values then = values_in(before, "nodes"), nodes = values_in(now, "nodes");
     bool described = false;
 
-    self.same_key =
-        json_equal(json_object_get(before.json, "key_id"), json_object_get(now.json, "key_id"));
+    self.same_key = strcmp(description_text(self.arena, before, "key_id"),
+                           description_text(self.arena, now, "key_id")) == 0;
     self.skipped = (struct values){skipped};
     EACH_KEY (name, nodes) {
         described = described || values_has(values_in(then, name), "member");

@@ -155,6 +155,17 @@ static bool has_stopped_member(const struct result *result)
     return false;
 }
 
+/* Likewise that the workload's tables remain, if it accepts no commit. */
+static bool has_unsafe_primary(const struct result *result)
+{
+    const char *primary = result->analysis->history.node;
+
+    RECORD_EACH (result->analysis->record, member_unfit, finding)
+        if (finding->unsafe && primary != NULL && strcmp(finding->node, primary) == 0)
+            return true;
+    return false;
+}
+
 /* An aborted run has no check of the recovery, yet must leave a healthy cluster. */
 static bool not_recovered(struct result *result, const struct event_run_end *end)
 {
@@ -162,7 +173,8 @@ static bool not_recovered(struct result *result, const struct event_run_end *end
     const struct event_recovery_timeout *timeout = RECORD_LAST(record, recovery_timeout);
     bool aborted = end != NULL && end->outcome == OUTCOME_ABORTED;
     bool unclean = end != NULL && !end->clean;
-    bool timeout_leads = timeout != NULL && has_stopped_member(result);
+    bool timeout_leads =
+        timeout != NULL && (has_stopped_member(result) || has_unsafe_primary(result));
     struct reasons *dirty = &result->reasons;
 
     for (size_t i = 0; unclean && i < end->unclean.count; i++)

@@ -195,7 +195,6 @@ const struct topology_node *scenario_load_node(const json_t *load, const struct 
 /* What a workload takes; its rate is a text in a file and a number when it is recorded. */
 extern const struct param scenario_workload_params[];
 
-/* Let the arena own a JSON value. */
-json_t *scenario_own(struct arena *arena, json_t *json);
+json_t *scenario_own(struct arena *arena, json_t *json); /* the arena then owns the value */
 
 #endif

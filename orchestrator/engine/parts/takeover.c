@@ -88,9 +88,10 @@ const char *takeover_obstacle(const struct step_run *run, const struct target_sc
     struct target_nodes to = {0};
 
     if (!takeover_is_checked(engine) || run->step->kind != STEP_SWITCHOVER ||
-        run->step->node_count == 0 ||
-        target_resolve(engine->arena, &run->step->nodes[0].target, scope, &to, NULL) != STATUS_OK)
+        run->step->node_count == 0)
         return NULL;
+    if (target_resolve(engine->arena, &run->step->nodes[0].target, scope, &to, NULL) != STATUS_OK)
+        return run->step->optional ? "no further standby can be promoted" : NULL;
     const struct topology_node *node = to.nodes[0];
     if (node == scope->state->primary)
         return arena_printf(engine->arena, "%s is the primary already", node->name);

@@ -14,6 +14,7 @@
 #include "lib/data/json.h"
 #include "lib/pg/slot_name.h"
 #include "topologies/ha/manual/runbook_fork.h"
+#include "topologies/ha/manual/runbook_restore.h"
 
 enum {
     PRIMARY_TIMEOUT_MS = 5000, /* begin: until a primary accepts connections, */

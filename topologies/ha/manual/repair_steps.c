@@ -5,6 +5,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "topologies/ha/manual/runbook_restore.h"
 
 enum { STOP_TIMEOUT_MS = 10000, FENCE_TIMEOUT_MS = 5000, POINT_TIMEOUT_MS = 5000 };
 

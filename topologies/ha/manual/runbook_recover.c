@@ -10,6 +10,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/utf8.h"
 #include "topologies/ha/manual/repair_steps.h"
+#include "topologies/ha/manual/runbook_restore.h"
 
 enum { PASS_MS = 200, COMMIT_TIMEOUT_MS = 5000, STALE_MS = 2000, START_STALL_MAX_MS = 120000 };
 

@@ -17,6 +17,7 @@
 #include "lib/base/utf8.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/ha/manual/repair_steps.h"
+#include "topologies/ha/manual/runbook_restore.h"
 #include "topologies/node_mark.h"
 
 enum { LOOK_MS = 200 };

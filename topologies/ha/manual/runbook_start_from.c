@@ -10,6 +10,7 @@
 #include "lib/base/owned.h"
 #include "lib/protocol/kept_copy.h"
 #include "topologies/ha/manual/repair_steps.h"
+#include "topologies/ha/manual/runbook_restore.h"
 
 enum { START_FROM_MS = 120000 };
 

@@ -6,6 +6,7 @@
 #include "lib/base/owned.h"
 #include "tests/support/suite.h"
 #include "topologies/ha/manual/runbook.h"
+#include "topologies/ha/manual/runbook_restore.h"
 
 enum { REFUSED = -1 };
 
