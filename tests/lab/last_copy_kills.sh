@@ -44,7 +44,7 @@ killed_at() { # VICTIM NUMBER COMMAND...
     local node point pid count=0 runner
     hit=
     coproc holder { exec tests/support/hold_points.py "$programs" "$points" $members; }
-    local from=${holder[0]} to=${holder[1]} helper=$holder_PID
+    local from=${holder[0]} to=${holder[1]} helper=$!
     read -r _ <&"$from"
     "${@:3}" >"$work/killed.out" 2>&1 &
     runner=$!

@@ -8,6 +8,7 @@
 
 deploy_shape docker
 says '^Not checked: failover-slow \(' # and nothing else; init cannot see the HAProxy of app-01
+members_agree site doctor
 [ "$(inside pg-01 cat /proc/1/comm)" = patroni ] || fail "Patroni is not pid 1"
 partition_outlasts_restart pg-02 pg-03
 expect 0 site run primary-kill
