@@ -133,7 +133,7 @@ json_t *postgres_kept_copy(const struct session *session)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *path = postgres_kept_path(arena, session);
-    struct kept_description found;
+    struct kept_description found = {0};
 
     if (!kept_copy_is_at(path))
         return NULL;

@@ -203,9 +203,9 @@ static enum status find_command(struct launch *launch, const struct policy *poli
 enum status launch_find_login(struct launch *launch, const char *state_folder,
                               struct policy *ret_policy, struct error *err)
 {
+    TRY(policy_load(launch->arena, state_folder, ret_policy, err));
     if (!launch->session->has_database)
         return error_set(err, STATUS_INVALID, "the topology has no database for the load");
-    TRY(policy_load(launch->arena, state_folder, ret_policy, err));
     TRY(load_spec_allowed(launch->spec, ret_policy, err));
     if (launch->spec->password_file != NULL)
         TRY(check_password_file(launch, ret_policy, state_folder, err));
@@ -215,7 +215,7 @@ enum status launch_find_login(struct launch *launch, const char *state_folder,
 enum status launch_prepare(struct launch *launch, const char *state_folder, struct error *err)
 {
     const char *search_path = getenv("PATH");
-    struct policy policy = {0};
+    struct policy policy;
 
     TRY(launch_find_login(launch, state_folder, &policy, err));
     TRY(needs_root(err));

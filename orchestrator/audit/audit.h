@@ -47,13 +47,13 @@ struct audit_need {
 };
 
 struct audit_rule {
-    const char *id; /* stable: journals and the JSON of `ordeal doctor` have it */
+    const char *id;                /* stable: journals and the JSON of `ordeal doctor` have it */
+    const struct audit_need *need; /* or NULL */
     enum fact_source source;
     enum audit_severity severity;
     enum audit_risk risk;
     enum audit_takeover takeover;
     enum audit_access access;
-    const struct audit_need *need; /* or NULL */
     bool preflight;
     bool of_durability;    /* asynchronous replication violates it */
     bool of_failure;       /* `check` is also called when asking for the fact failed */

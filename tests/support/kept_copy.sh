@@ -37,7 +37,7 @@ has_copies() { [ "$(holders | wc -l)" = "$1" ] || fail "not $1 copies: $(holders
 fill_volumes() {
     for node in $members; do
         # shellcheck disable=SC2016
-        on "$node" sh -c 'cd /var/lib/postgresql; rm -f filler; set -- $(df -B1 --output=size,avail . | tail -n 1)
+        on "$node" sh -c 'cd /var/lib/postgresql; rm -f filler; sync -f .; set -- $(df -B1 --output=size,avail . | tail -n 1)
             fallocate -l $(($2 - $1 * 22 / 100)) filler'
     done
 }
