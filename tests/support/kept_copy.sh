@@ -33,11 +33,11 @@ primary() { for node in $members; do [ "$(sql "$node" 'SELECT pg_is_in_recovery(
 holders() { for node in $members; do ! on "$node" test -e "$data.ordeal-kept" || echo "$node"; done; }
 has_copies() { [ "$(holders | wc -l)" = "$1" ] || fail "not $1 copies: $(holders)"; }
 
-# Leaves room for the server, but not for a copy.
+# Leaves room for the server, but not for a copy. XFS frees a removed file later, and a truncated one at once.
 fill_volumes() {
     for node in $members; do
         # shellcheck disable=SC2016
-        on "$node" sh -c 'cd /var/lib/postgresql; rm -f filler; sync -f .; set -- $(df -B1 --output=size,avail . | tail -n 1)
+        on "$node" sh -c 'cd /var/lib/postgresql; : >filler; set -- $(df -B1 --output=size,avail . | tail -n 1)
             fallocate -l $(($2 - $1 * 22 / 100)) filler'
     done
 }
