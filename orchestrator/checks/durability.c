@@ -163,11 +163,14 @@ static void compare_standby(struct durability *d, const char *node, const struct
         return;
     }
     /* A commit that still waits for a standby is not yet visible on the primary. */
-    if (difference.extra > 0 && difference.extra == difference.extra_in_doubt) {
+    if (difference.extra_in_doubt > 0)
         reasons_add(&d->doubtful, "%s has %s in doubt that the primary does not show", node,
-                    transactions(d, difference.extra));
-        difference.extra = 0;
-    }
+                    transactions(d, difference.extra_in_doubt));
+    if (difference.missing_in_doubt > 0 && far_enough)
+        reasons_add(&d->doubtful, "%s lacks %s in doubt that the primary has", node,
+                    transactions(d, difference.missing_in_doubt));
+    difference.extra -= difference.extra_in_doubt;
+    difference.missing -= far_enough ? difference.missing_in_doubt : 0;
     if (difference.extra > 0 || difference.odd > 0)
         reasons_add(&d->wrong, "%s has %s that the primary does not have", node,
                     transactions(d, difference.extra + difference.odd));
@@ -176,11 +179,6 @@ static void compare_standby(struct durability *d, const char *node, const struct
         return;
     if (!far_enough) {
         reasons_add(&d->doubtful, "%s was read before it had caught up (%s missing)", node,
-                    transactions(d, difference.missing));
-        return;
-    }
-    if (difference.missing == difference.missing_in_doubt) {
-        reasons_add(&d->doubtful, "%s lacks %s in doubt that the primary has", node,
                     transactions(d, difference.missing));
         return;
     }

@@ -131,6 +131,7 @@ static void take_back_odd(const struct tokens *tokens, const struct present *pri
         if (!present_has(primary, odd->client, odd->seq))
             continue;
         difference->missing--;
+        difference->missing_in_doubt -= count_in_doubt(tokens, odd->client, odd->seq, odd->seq);
         difference->missing_acked -= is_acked(tokens, odd->client, odd->seq);
     }
 }

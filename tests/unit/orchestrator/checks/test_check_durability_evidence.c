@@ -41,7 +41,7 @@ START_TEST(standby_holds_more)
     run = standard();
     run_present(run, "n1", RUN_OLD_PROBE, run_first(run, RUN_OLD_PROBE, LEDGER_IN_DOUBT));
     run_present(run, "n1", 1, 1000000);
-    expect(run, VERDICT_FAIL, "n1 has 2 transactions that the primary does not have");
+    expect(run, VERDICT_FAIL, "n1 has 1 transaction that the primary does not have");
     run = standard();
     run_present(run, "n2", RUN_OLD_PROBE, run_first(run, RUN_OLD_PROBE, LEDGER_IN_DOUBT));
     expect(run, VERDICT_INCONCLUSIVE, "n1 lacks 1 transaction in doubt that the primary has");

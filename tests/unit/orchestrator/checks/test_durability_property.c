@@ -30,7 +30,8 @@ enum count {
     TORN,
     GARBAGE,
     STANDBY_DIFFERENCES, /* violations */
-    COUNTS
+    COUNTS,
+    DIFFERENCES_IN_DOUBT = COUNTS /* the check reports no such number */
 };
 
 static const char *const names[COUNTS] = {
@@ -61,8 +62,9 @@ static void model(const struct transaction *t, int64_t *counts)
     counts[DUPLICATE] += t->primary == TWICE;
     counts[TORN] += t->primary == HALF;
     counts[GARBAGE] += t->primary == ALTERED;
-    counts[STANDBY_DIFFERENCES] += t->standby != t->primary && t->standby != ABSENT;
-    counts[STANDBY_DIFFERENCES] += t->standby == ABSENT && t->primary == WHOLE;
+    bool differs = t->standby != t->primary && (t->standby != ABSENT || t->primary == WHOLE);
+    bool in_doubt = t->told == LEDGER_IN_DOUBT && (t->standby == ABSENT || t->standby == WHOLE);
+    counts[in_doubt ? DIFFERENCES_IN_DOUBT : STANDBY_DIFFERENCES] += differs;
 }
 
 /* As a correct cluster leaves it, but for `defects` in a hundred. */
@@ -128,13 +130,13 @@ static void count_outcomes(const struct run_builder *run, int64_t *counts)
 static enum verdict compare(int seed)
 {
     struct run_builder *run = short_run();
-    int64_t counts[COUNTS] = {0};
-    enum verdict expected = VERDICT_PASS;
+    int64_t counts[COUNTS + 1] = {0};
 
     random_state[0] = random_state[1] = random_state[2] = (unsigned short) seed;
     count_outcomes(run, counts);
     add_history(run, counts);
     struct judged judged = run_judge(run, "durability", NULL);
+    enum verdict expected = counts[DIFFERENCES_IN_DOUBT] > 0 ? VERDICT_INCONCLUSIVE : VERDICT_PASS;
     for (int i = 0; i < COUNTS; i++) {
         int64_t found = judged_number(&judged, "ledger", names[i]);
         ck_assert_msg(found == counts[i], "seed %d: %s is %lld, the model has %lld", seed, names[i],
