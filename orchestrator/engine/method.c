@@ -18,7 +18,8 @@
 #include "orchestrator/scenario/step_outlook.h"
 
 enum { ATTEND_MS = 50, SURVEY_EVERY_MS = 1000, UNDER_WAY_MS = 1000 };
-enum { USUAL_WAIT_MS = 120000 }; /* a `wait-for` rarely lasts until its time limit */
+enum { USUAL_WAIT_MS = 120000 };    /* a `wait-for` rarely lasts until its time limit */
+enum { USUAL_RECOVERY_MS = 10000 }; /* nor does a `pause: until-healthy` */
 
 /* ---- scheduling ---- */
 
@@ -286,6 +287,8 @@ int64_t method_planned_ms(const struct scenario *scenario)
         if (step->wait.probe != NULL)
             step->pause_ms =
                 step->expected_ms > 0 ? step->expected_ms : MIN(step->pause_ms, USUAL_WAIT_MS);
+        if (step->until_healthy)
+            step->pause_ms = MIN(step->pause_ms, USUAL_RECOVERY_MS);
         if (step->until != NULL)
             step->hold_ms = 0;
     }

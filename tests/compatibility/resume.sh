@@ -40,8 +40,8 @@ certify 0 "${standard[@]}"
 for scenario in memory-to-swap multixact-sessions connect-storm-fixed-rate; do
     says "repeating $scenario: the scenario has changed since Ordeal 1\.2\.0"
 done
-says 'resuming; 6 of 10 scenarios'
+says 'resuming; 6 of 11 scenarios'
 sha256sum --quiet -c "$work/unchanged" || fail "a scenario that has not changed was repeated"
-states 'len(c["unfinished"]) == 4 and [one["verdict"] for one in c["scenarios"]] == 10 * ["pass"]'
+states 'len(c["unfinished"]) == 4 and [one["verdict"] for one in c["scenarios"]] == 11 * ["pass"]'
 verify 0 -t "$topology"
 says 'the cluster is unchanged'

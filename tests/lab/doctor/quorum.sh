@@ -26,7 +26,7 @@ settings() {
     alter_system n2 fsync off
     alter_system n3 synchronous_standby_names ''
     diagnose 4
-    shows 'ids == {"own-synchronous-commit", "fsync", "standby-sync-set"}'
+    shows 'ids == {"own-synchronous-commit", "fsync", "standby-sync-set", "member-difference"}'
     shows 'found("fsync") == ["n2"] and found("standby-sync-set") == ["n3"]'
     shows '"role ordeal_load" in what("own-synchronous-commit") and len(found("own-synchronous-commit")) == 2'
     sql n1 "ALTER ROLE ordeal_load RESET ALL; ALTER ROLE ordeal_admin RESET ALL; ALTER DATABASE postgres RESET ALL"
@@ -35,7 +35,7 @@ settings() {
     alter_system n1 max_slot_wal_keep_size -1
     alter_system n2 full_page_writes off
     diagnose 0
-    shows 'ids == {"unlimited-slots", "full_page_writes"} and d["ok"]'
+    shows 'ids == {"unlimited-slots", "full_page_writes", "member-difference"} and d["ok"]'
 }
 
 logins() {
