@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 1500 s
+# takes: 1800 s
 # limit: 5400 s
 # The orchestrator, or the agent that is at work, is killed at each step of keeping, restoring and discarding. At every step of
 # every run, some member has an intact copy, and the commands that `ordeal recover` prints bring all members back.
