@@ -17,7 +17,7 @@ enum { PG_15 = 150000, RULES_BYTES = 4 << 20, NAME_BYTES = 256 };
 
 /*
  * The rows are kind, name, value and whether that is free text. The files have the settings that
- * this session overrides, those of no loaded module, and the values that wait for a restart.
+ * a control connection overrides, those of no loaded module, and those that wait for a restart.
  */
 static const char settings_query[] =
     "WITH file AS (SELECT DISTINCT ON (lower(name)) lower(name) AS name, setting, error"
@@ -120,7 +120,7 @@ static const char *name_text(const struct describing *self, const X509_NAME *nam
     return X509_NAME_oneline(name, text, NAME_BYTES);
 }
 
-/* The certificate that the server has presented to this session, which may be older than its file.
+/* The certificate that the server presents, which may be older than its file.
  */
 static void describe_certificate(const struct describing *self)
 {

@@ -231,10 +231,10 @@ END_TEST
 
 START_TEST(a_fact_that_cannot_be_read_is_not_unchanged)
 {
-    all_have("library.x", "loadable");
+    all_have("locale.x", "installed");
     const json_t *before = described();
-    answer(STANDBY, FACT_MEMBER, "{'facts': {'library.x': null}}");
-    ck_assert_str_eq(description_list(arena, since(before).unknown), "nodes.n2.member.library.x");
+    answer(STANDBY, FACT_MEMBER, "{'facts': {'locale.x': null}}");
+    ck_assert_str_eq(description_list(arena, since(before).unknown), "nodes.n2.member.locale.x");
 }
 END_TEST
 
