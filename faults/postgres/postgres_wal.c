@@ -14,6 +14,7 @@ enum {
 PARAMS(DEFAULT(THROUGHPUT, rate, "16MiB/s", .minimum = PIECE_BYTES, .maximum = INT64_C(1) << 40,
                .help = "rate at which the fault writes WAL"),
        OPTIONAL(SIZE, skip, .help = "WAL that is first used up by switching segments"),
+       OPTIONAL(SIZE, size, .help = "WAL that is first written as fast as the standbys follow"),
        STORM_TARGET_PARAMS);
 
 enum figure { WRITTEN, REPLAY_LAG, FIGURES };
@@ -30,41 +31,80 @@ static double rate_of(const struct fault_params *params)
     return (double) params->rate;
 }
 
-/*
- * Each of the sessions writes its part of every tenth of a second, and then waits until the next
- * one begins: what it took to write it is no pause. Messages leave nothing behind but the WAL.
- */
-static struct stress plan_of(struct arena *arena, const struct fault_context *context,
-                             const struct fault_params *params)
-{
-    static const char *const setup[] = {NULL};
-    int64_t pieces = (int64_t) (rate_of(params) / 10 / CLIENTS / PIECE_BYTES + 0.5);
-    int64_t bytes = (int64_t) (rate_of(params) / 10 / CLIENTS);
-    const char **fill = arena_array(arena, 3, sizeof *fill);
+/* 10 MiB, more than a compressor's window, of rows that compress as an application's WAL does. */
+static const char pieces[] =
+    "CREATE TABLE pieces (id int PRIMARY KEY, content bytea);"
+    "ALTER TABLE pieces ALTER content SET STORAGE EXTERNAL;"
+    "INSERT INTO pieces SELECT id, string_agg(int8send(i) || float8send(random()) || 'customer '"
+    " || int4send((random() * 1e6)::int) || repeat(' ', 35)::bytea, '')"
+    " FROM generate_series(0, 159) AS id, generate_series(1, 1024) AS i GROUP BY id";
 
+static const char *switched(struct arena *arena, int64_t bytes)
+{
     /* at most 160 MB a second, and no faster than the synchronous standbys */
-    fill[0] = "SET synchronous_commit = on";
-    fill[1] = arena_printf(
+    return arena_printf(
         arena,
         "DO $$ DECLARE segment bigint := pg_size_bytes(current_setting('wal_segment_size'));"
         " BEGIN FOR i IN 1..%" PRId64 " / segment LOOP"
         " PERFORM pg_logical_emit_message(true, 'ordeal', ''), pg_switch_wal(); COMMIT;"
         " PERFORM pg_sleep(segment / 160e6); END LOOP; END $$",
-        params->skip.value);
-    (void) context;
+        bytes);
+}
+
+/*
+ * No slot may be lost by this. It waits while one has used half of max_slot_wal_keep_size, and
+ * ends after 20 s of that. An HA manager advances its copies of the slots only once a cycle, so
+ * there the second half takes 20 s.
+ */
+static const char *at_once(struct arena *arena, int64_t bytes, bool slots_are_copied)
+{
+    return arena_printf(
+        arena,
+        "DO $$ DECLARE keep float8 := pg_size_bytes(current_setting('max_slot_wal_keep_size'));"
+        " start pg_lsn := pg_current_wal_insert_lsn(); begun timestamptz := clock_timestamp();"
+        " done float8 := 0; waits int := 0; turn int := 0; BEGIN"
+        " WHILE done < %" PRId64 " AND waits < 200 LOOP"
+        " IF EXISTS (SELECT FROM pg_replication_slots WHERE safe_wal_size < keep / 2) THEN"
+        " waits := waits + 1; PERFORM pg_sleep(0.1); CONTINUE; END IF;"
+        " IF %s AND keep > 0 THEN PERFORM pg_sleep((done / keep - 0.5) * 40"
+        " - extract(epoch FROM clock_timestamp() - begun)); END IF;"
+        " PERFORM pg_logical_emit_message(true, 'ordeal', content) FROM pieces"
+        " WHERE id / 16 = turn %% 10; COMMIT;"
+        " turn := turn + 1; done := pg_current_wal_insert_lsn() - start; END LOOP; END $$",
+        bytes, slots_are_copied ? "true" : "false");
+}
+
+/*
+ * Each of the sessions writes its part of every tenth of a second, and then waits until the next
+ * one begins: what it took to write it is no pause. Messages add nothing to the data.
+ */
+static struct stress plan_of(struct arena *arena, const struct fault_context *context,
+                             const struct fault_params *params)
+{
+    static const char *const setup[] = {pieces, NULL};
+    int64_t bytes = (int64_t) (rate_of(params) / 10 / CLIENTS);
+    int64_t count = (bytes + PIECE_BYTES - 1) / PIECE_BYTES;
+    const char **fill = arena_array(arena, 4, sizeof *fill);
+
+    fill[0] = "SET synchronous_commit = on";
+    fill[1] = switched(arena, params->skip.value);
+    fill[2] =
+        params->size.known ? at_once(arena, params->size.value, context->ha.process != NULL) : NULL;
     return (struct stress){
         .title = "postgres.wal",
         .setup = setup,
-        .fill = params->skip.known ? fill : NULL,
+        .fill = params->skip.known || params->size.known ? fill : NULL,
         .session = "SET synchronous_commit = local",
         .work_count = 1,
         .works = {{arena_printf(
                        arena,
-                       "SELECT count(pg_logical_emit_message(false, 'ordeal', repeat('x', %" PRId64
-                       "))) FROM generate_series(1, %" PRId64 ");"
+                       "SELECT count(pg_logical_emit_message(false, 'ordeal', substr(content, 1, "
+                       "%" PRId64 "))) FROM (SELECT floor(random() * 160)::int AS n FROM "
+                       "generate_series(1, %" PRId64 ")) AS chosen"
+                       " JOIN pieces ON id = n;"
                        " SELECT pg_sleep(0.1 - extract(epoch FROM clock_timestamp())::numeric %% "
                        "0.1)",
-                       pieces > 0 ? bytes / pieces : bytes, pieces > 0 ? pieces : 1),
+                       bytes / count, count),
                    CLIENTS}},
         .sample_sql = sample_sql,
         .figure_count = FIGURES,
@@ -75,7 +115,7 @@ static void forecast(const struct fault_context *context, const struct fault_par
                      struct forecast *ret_forecast)
 {
     (void) context;
-    stress_forecast_fill(params->skip.value, ret_forecast);
+    stress_forecast_fill(params->skip.value + params->size.value, ret_forecast);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */

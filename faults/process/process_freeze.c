@@ -26,8 +26,9 @@ enum { FROZEN_QUERY_MS = 1000, THAWED_QUERY_MS = 3000, REFREEZES = 3 };
 PARAMS(
     REQUIRED(
         CHOICE, process,
-        .choices = "postmaster|backend|checkpointer|walwriter|walsender|walreceiver|startup|"
-                   "children|everything|" PROCESS_DAEMONS,
+        .choices =
+            "postmaster|backend|checkpointer|walwriter|walsender|walreceiver|archiver|startup|"
+            "children|everything|" PROCESS_DAEMONS,
         .help = "all server processes of this kind, or a daemon; children: all but the postmaster; "
                 "everything: postmaster and children; manager: the HA manager's daemon"),
     DEFAULT(CHOICE, method, "signal", .choices = "signal|cgroup",
