@@ -77,6 +77,7 @@ struct node_manager {
 
     /* What a line of its log contains when its rewind login has failed, and how to repair that. */
     const char *login_failure, *login_repair;
+    const char *rebuilt; /* likewise when it has taken a new base backup */
 };
 
 enum {

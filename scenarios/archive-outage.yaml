@@ -14,6 +14,7 @@ method:
     fault: disk.fill
     target: { role: primary }
     with: { leave: 384MiB }
+    only-if: no-stated-load # which would fill the rest
     for: 18s
     expect: { failover: no }
   - name: outage
@@ -41,6 +42,7 @@ checks:
   recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}
+  archiver: {}
   archive: {}
   backup: {}
   restore: {}

@@ -8,8 +8,10 @@ scenarios:
   - archive-behind-and-primary-kill
   - archive-point-in-time
   - archive-outage
+  - archive-rate
   - archive-hang
   - backup-killed
   - disaster
-# Only the built-in failover restores a cluster. Under Patroni, this is listed as not tested.
-where-possible: [disaster]
+# Only the built-in failover restores a cluster. Under Patroni, this is listed as not tested,
+# as archive-rate is without a stated load.
+where-possible: [disaster, archive-rate]

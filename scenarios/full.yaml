@@ -1,12 +1,15 @@
 # SPDX-License-Identifier: MIT
 # The profile `standard`, failures at the worst moment under load and during a stress, a primary
-# without free connection slots, failures of the drives, Patroni and the DCS, a switchover, and a
-# restore of the cluster's own backup. Certify with it before a cluster goes into production.
+# without free connection slots, failures of the drives, Patroni and the DCS, a switchover, an
+# outage of the archive, and a restore of the cluster's own backup. Certify with it before a cluster
+# goes into production.
 schema: ordeal/profile-1
 title: Full certification
 scenarios:
   - restore-cluster-backup # first, so that it does not replay the WAL of the others
   - each-member
+  - archive-rate
+  - archive-outage
   - switchover
   - patroni-kill
   - dcs-member-loss
@@ -40,7 +43,7 @@ optional: [standbys-cut-and-primary-kill, archive-and-primary-kill, power-loss-p
 # These do not apply to every cluster. Where one cannot run, it is listed as not tested.
 where-possible: [restore-cluster-backup, each-member, switchover, patroni-kill, dcs-member-loss,
                  primary-dcs-cut, connection-slots, storm-and-primary-kill,
-                 multixact-and-primary-kill, disk-vanished-wal]
+                 multixact-and-primary-kill, disk-vanished-wal, archive-rate, archive-outage]
 checks:
   backup: { max-age: 192h } # allows weekly base backups
   integrity: {} # every page of every member: in primary-oom and flushes

@@ -29,3 +29,4 @@ checks:
   recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}
+  archiver: {}

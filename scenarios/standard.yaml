@@ -5,6 +5,7 @@ schema: ordeal/profile-1
 title: Standard certification
 scenarios:
   - each-member # first, since a later failover may promote any member
+  - archive-rate
   - standbys-cut-and-primary-kill
   - archive-and-primary-kill
   - power-loss-primary
@@ -19,7 +20,8 @@ scenarios:
 optional: [standbys-cut-and-primary-kill, archive-and-primary-kill, power-loss-primary,
            primary-isolated, both-standbys-loss, memory-to-swap, primary-oom, multixact-sessions,
            connect-storm-fixed-rate]
-where-possible: [each-member] # it needs an HA manager that takes a request for a switchover
+# They need an HA manager that takes a request for a switchover, and a stated load.
+where-possible: [each-member, archive-rate]
 checks:
   backup: { max-age: 192h } # allows weekly base backups
   integrity: {} # every page of every member, once: in primary-oom, the last of the crashes

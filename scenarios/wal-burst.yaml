@@ -26,5 +26,6 @@ checks:
   recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}
+  archiver: {}
   latency: {}
   throughput: {}

@@ -12,7 +12,8 @@ struct service_promise {
     double rate_percent;
     int64_t p99_ms; /* 0: no promise */
     int64_t within_ms;
-    double logins; /* a second; 0: no promise */
+    double logins;             /* a second; 0: no promise */
+    int64_t archive_outage_ms; /* that the WAL volumes outlast; 0: no promise */
 };
 
 extern const struct yaml_field service_promise_fields[];
@@ -20,7 +21,9 @@ extern const struct yaml_field service_promise_fields[];
 /* Its keys under `promise`, for a table whose FIELD(key, type, member, ...) finds `service`. */
 #define SERVICE_PROMISE_FIELDS(FIELD)                                                              \
     FIELD("service", YAML_NODE, service.stated, .fields = service_promise_fields),                 \
-        FIELD("logins", YAML_RATE, service.logins, .minimum = 1, .maximum = 100000)
+        FIELD("logins", YAML_RATE, service.logins, .minimum = 1, .maximum = 100000),               \
+        FIELD("archive-outage", YAML_DURATION, service.archive_outage_ms, .minimum = 1000,         \
+              .maximum = INT64_C(365) * 86400000)
 
 /* After that table has been read. */
 void service_promise_read(struct service_promise *promise, struct yaml_errors *errors);

@@ -102,6 +102,17 @@ static const char archiver_query[] =
     " WHERE last_failed_time > coalesce(last_archived_time, '-infinity')))"
     " FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'";
 
+/* A recycled file keeps its old time until it is written again. */
+static const char wal_query[] =
+    "WITH files AS (SELECT *, CASE WHEN NOT pg_is_in_recovery() THEN substr(name, 9) COLLATE \"C\""
+    " < substr(pg_walfile_name(pg_current_wal_lsn()), 9) END AS complete"
+    " FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$')"
+    " SELECT json_build_object('bytes', (SELECT sum(size) FROM files), 'recent_bytes',"
+    " coalesce(CASE WHEN count(*) > 0 THEN (count(DISTINCT substr(name, 9)) - 1) * min(size)"
+    " + (pg_current_wal_lsn() - '0/0') % min(size) END, 0)::bigint, 'recent_s',"
+    " greatest(extract(epoch FROM now() - min(modification))::bigint, 0)) FROM files WHERE "
+    "complete";
+
 static const char *setting_names(struct arena *arena)
 {
     const char *names = "";
@@ -113,14 +124,14 @@ static const char *setting_names(struct arena *arena)
 }
 
 /* A run does not need it, so a failure only leaves it out. */
-static void add_archiver(const struct method_call *call, PGconn *connection, json_t *facts)
+static void add_optional(const struct method_call *call, PGconn *connection, const char *name,
+                         const char *query, json_t *facts)
 {
-    json_t *archiver = NULL;
+    json_t *answer = NULL;
     struct error ignored = {0};
 
-    if (postgres_query_json(connection, archiver_query, call->deadline_ns, &archiver, &ignored) ==
-        STATUS_OK)
-        json_object_set_new(facts, "archiver", archiver);
+    if (postgres_query_json(connection, query, call->deadline_ns, &answer, &ignored) == STATUS_OK)
+        json_object_set_new(facts, name, answer);
 }
 
 static void add_alter_system(const struct method_call *call, PGconn *connection, json_t *facts)
@@ -153,7 +164,8 @@ static enum status ask_server(const struct method_call *call, json_t **ret_facts
     TRY(postgres_query_json(connection, locales_query, call->deadline_ns, &locales, err));
     json_object_set_new(*ret_facts, "locales", locales);
     add_alter_system(call, connection, *ret_facts);
-    add_archiver(call, connection, *ret_facts);
+    add_optional(call, connection, "archiver", archiver_query, *ret_facts);
+    add_optional(call, connection, "wal", wal_query, *ret_facts);
     postgres_add_resources(connection, call->session->database.data, call->deadline_ns, *ret_facts);
     if (json_flag(*ret_facts, "in_recovery", false))
         TRY(pg_query_text(connection,

@@ -78,6 +78,8 @@ static const struct part parts[] = {
     {"archiver",
      "SELECT to_jsonb(a) - 'stats_reset' || jsonb_build_object('waiting', (SELECT count(*) FROM"
      " pg_ls_dir('pg_wal/archive_status', true, false) name WHERE name LIKE '%.ready'))"
+     " || jsonb_strip_nulls(jsonb_build_object('archived_ms_ago', (extract(epoch FROM"
+     " greatest(now(), last_archived_time) - last_archived_time) * 1000)::bigint))"
      " FROM pg_stat_archiver a",
      0},
     {"wal", "SELECT to_jsonb(w) - 'stats_reset' FROM pg_stat_wal w", PG_14},

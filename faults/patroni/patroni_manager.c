@@ -361,6 +361,7 @@ const struct node_manager node_manager_patroni = {
     .config_title = "Patroni's dynamic configuration",
     .set_command = "patronictl edit-config --force --set", /* it reads JSON as YAML */
     .slots_key = "slots",
+    .rebuilt = "replica has been created using",
     .login_failure = "OperationalError",
     .login_repair = "let Patroni's rewind user log in to the other members",
 };

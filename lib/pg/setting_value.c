@@ -23,7 +23,7 @@ static double size_of(const char *unit)
 }
 
 /* A number without a unit counts in the setting's own, which may be a multiple, such as 8kB. */
-static bool read_amount(const char *text, const char *own_unit, double *ret_amount)
+bool setting_amount(const char *text, const char *own_unit, double *ret_amount)
 {
     char *unit = NULL, *own = NULL;
     double number = strtod(text, &unit), multiple = strtod(own_unit, &own);
@@ -42,7 +42,8 @@ bool setting_values_equal(const char *type, const char *unit, const char *left, 
     if (strcmp(left, right) == 0)
         return true;
     if (strcmp(type, "integer") == 0 || strcmp(type, "real") == 0)
-        return read_amount(left, unit, &amounts[0]) && read_amount(right, unit, &amounts[1]) &&
-               amounts[0] <= amounts[1] && amounts[0] >= amounts[1];
+        return setting_amount(left, unit, &amounts[0]) &&
+               setting_amount(right, unit, &amounts[1]) && amounts[0] <= amounts[1] &&
+               amounts[0] >= amounts[1];
     return (strcmp(type, "bool") == 0 || strcmp(type, "enum") == 0) && param_same_word(left, right);
 }

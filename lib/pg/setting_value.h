@@ -5,6 +5,8 @@
 
 #include <stdbool.h>
 
+/* In bytes or microseconds. False if the text is no number with a known unit. */
+bool setting_amount(const char *text, const char *own_unit, double *ret_amount);
 /* Such as 8s and 8000, or True and on. `type` and `unit` are as in pg_settings, or "". */
 bool setting_values_equal(const char *type, const char *unit, const char *left, const char *right);
 

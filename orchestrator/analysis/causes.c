@@ -27,6 +27,24 @@ const char *cause_of_missing(const struct record *record, struct arena *arena)
                          : arena_printf(arena, ". To repair %s, %s", first->node, first->repair);
 }
 
+const char *cause_of_rebuild(struct arena *arena, const struct event_member_rebuilt *why)
+{
+    return why->file != NULL ? arena_printf(arena, "%s: %s", why->file, why->text) : why->text;
+}
+
+const char *cause_of_blocked_archiver(const struct record *record, struct arena *arena)
+{
+    const struct event_archiver_blocked *blocked = RECORD_LAST(record, archiver_blocked);
+
+    if (blocked == NULL)
+        return NULL;
+    if (blocked->text == NULL)
+        return arena_printf(arena, "the archiver of %s stands still at %s, and logs no error",
+                            blocked->node, blocked->segment);
+    return arena_printf(arena, "the archiver of %s is blocked by %s, and later segments wait: %s",
+                        blocked->node, blocked->segment, blocked->text);
+}
+
 const char *cause_of_unarchived(const struct record *record, struct arena *arena)
 {
     const struct event_backup *backup = RECORD_LAST(record, backup);

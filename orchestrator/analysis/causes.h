@@ -11,5 +11,8 @@ bool cause_is_missing(const struct record *record, const char *node);
 const char *cause_of_missing(const struct record *record, struct arena *arena);
 /* "; archive_timeout is 30m", or "" if it was not recorded. */
 const char *cause_of_unarchived(const struct record *record, struct arena *arena);
+const char *cause_of_rebuild(struct arena *arena, const struct event_member_rebuilt *why);
+/* A sentence with the segment at which the archiver stopped, and its error; or NULL. */
+const char *cause_of_blocked_archiver(const struct record *record, struct arena *arena);
 
 #endif

@@ -9,6 +9,7 @@
 #include "lib/pg/archive_command.h"
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/member.h"
+#include "orchestrator/audit/wal_times.h"
 #include "orchestrator/checks/check.h"
 #include "topologies/archive/archiver.h"
 
@@ -179,6 +180,32 @@ static void no_timeout(const struct audit *audit)
                     "archive_timeout is off, so the RPO of the archive has no limit in time");
 }
 
+static void hidden_failure(const struct audit *audit)
+{
+    const char *how =
+        archive_command_hides_failure(audit->facts->arena, audit->server->settings.archive_command);
+
+    if (how != NULL && member_may_lead(ha_member_of(&audit->facts->state, audit->node)))
+        audit_found(audit, "archive_command reports success when the archiver fails, since %s",
+                    how);
+}
+
+static bool promises_outage(const struct facts *facts)
+{
+    return facts->topology->service.archive_outage_ms > 0;
+}
+
+static void short_outage(const struct audit *audit)
+{
+    const struct wal_times *times = wal_times_of(audit->facts, (struct wal_measurements){0});
+    const char *shortfall = wal_times_shortfall(audit->facts, times);
+
+    if (shortfall != NULL)
+        audit_found(audit, "%s", shortfall);
+    else if (times == NULL || !times->wal_bytes_per_second.known)
+        audit_unchecked(audit, "the WAL rate is unknown; state load.wal-rate in the topology");
+}
+
 const struct audit_rule archive_rules[] = {
     {.id = "foreign-archive",
      .source = FACT_ORIGIN,
@@ -222,6 +249,23 @@ const struct audit_rule archive_rules[] = {
      .fix = "Repair archive_command or the store. The command's errors are in PostgreSQL's log.",
      .check = not_archiving,
      .applies = has_archive},
+    {.id = "archive-status",
+     .source = FACT_SERVER,
+     .severity = AUDIT_ERROR,
+     .takeover = TAKEOVER_FAILS,
+     .preflight = true,
+     .why = "PostgreSQL removes a segment that counts as archived, so the first outage of the "
+            "storage leaves a WAL gap.",
+     .fix = "Let archive_command end with the archiver's exit status. To keep its output, use "
+            "`>>FILE 2>&1`.",
+     .check = hidden_failure},
+    {.id = "archive-outage",
+     .source = FACT_MEMBERS,
+     .severity = AUDIT_ERROR,
+     .why = "PostgreSQL keeps WAL until it is archived, and stops when the volume is full.",
+     .fix = "Free space on the WAL volume, write less WAL, or promise a shorter outage.",
+     .check = short_outage,
+     .applies = promises_outage},
     {.id = "no-backup",
      .source = FACT_BACKUPS,
      .risk = RISK_RESTORE,

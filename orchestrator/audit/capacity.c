@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "lib/base/units.h"
+#include "orchestrator/audit/wal_times.h"
 
 static void lower(struct opt_real *base, bool known, double value)
 {
@@ -54,6 +55,7 @@ static void add_primary(const struct postgres_preflight_reply *server,
     lower(&of[SHARE_FREE_CONNECTIONS], slots.known, fmax((double) (slots.value - taken), 0));
     lower(&of[SHARE_SHARED_BUFFERS], pages.known, (double) pages.value * PAGE_BYTES);
     lower_to(&of[SHARE_RECYCLED_WAL], server->recycled_wal_bytes);
+    lower_to(&of[SHARE_WAL_SEGMENT], server->wal_segment_bytes);
 }
 
 static void add_checkpoints(const struct postgres_preflight_reply *server,
@@ -82,9 +84,12 @@ struct capacity capacity_of(const struct facts *facts, const struct scenario *sc
 
         if (hello != NULL && (node->roles & ROLE_CLIENT) != 0)
             lower_to(&capacity.of[SHARE_CLIENT_CORES], hello->cores);
-        if (server != NULL && server->volumes.count > 0) /* the first has the data directory */
+        if (server != NULL && server->volumes.count > 0) { /* the first has the data directory */
             lower(&capacity.of[SHARE_FREE_SPACE], true,
                   (double) server->volumes.items[0].free_bytes);
+            lower(&capacity.of[SHARE_FREE_WAL_SPACE], true,
+                  (double) wal_volume_of(server)->free_bytes);
+        }
         if (server != NULL && node == facts->state.primary) {
             add_primary(server, scenario, capacity.of);
             add_checkpoints(server, &capacity);

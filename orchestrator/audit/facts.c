@@ -10,6 +10,7 @@
 #include "lib/data/json.h"
 #include "lib/os/process.h"
 #include "lib/rpc/rpc.h"
+#include "orchestrator/audit/member.h"
 #include "topologies/archive/backup_list.h"
 #include "topologies/archive/requests.h"
 
@@ -131,7 +132,7 @@ enum status facts_ask_members(struct facts *facts, struct error *err)
     TRY(await_members(facts, err));
     facts->facts[FACT_MEMBERS].state = FACT_KNOWN;
     facts->facts[FACT_PAUSE] = ask_pause(facts);
-    return STATUS_OK;
+    return members_ask_logs(facts, err);
 }
 
 /* ---- the nodes ---- */

@@ -67,6 +67,7 @@ struct facts {
         struct texts omissions;  /* what could not be checked, and why */
         const char *allow_lines; /* that a policy lacks for it; or NULL */
     } archive;
+    const char *logged_cause; /* "; why" a member does not stream; or NULL */
     int64_t unread_databases; /* whose needs the descriptions lack */
     struct node_facts *nodes; /* in the order of the topology */
 };

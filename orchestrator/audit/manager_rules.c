@@ -184,7 +184,8 @@ static void unhealthy(const struct audit *audit)
     struct error why = {0};
 
     if (!ha_healthy(&audit->facts->state, &why))
-        audit_found(audit, "%s", why.message);
+        audit_found(audit, "%s%s", why.message,
+                    audit->facts->logged_cause != NULL ? audit->facts->logged_cause : "");
 }
 
 static void kept_copy(const struct audit *audit)

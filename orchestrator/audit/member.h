@@ -24,6 +24,11 @@ struct values member_description(const struct facts *facts, const struct node_fa
 /* Descriptions can be compared in their hidden values only if this is the same. */
 const char *member_key_id(const struct facts *facts);
 
+/* ---- member_logs.c ---- */
+
+/* Sets facts.logged_cause. It takes 6 s if a member does not stream, and fails only on an abort. */
+MUST_CHECK enum status members_ask_logs(struct facts *facts, struct error *err);
+
 /* ---- member_difference.c: what a difference means ---- */
 
 enum member_trait {

@@ -7,8 +7,9 @@
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/member.h"
 #include "orchestrator/audit/promise.h"
+#include "orchestrator/audit/wal_times.h"
 
-enum { FREE_PERCENT_MIN = 10 }; /* of a volume under test */
+enum { FREE_PERCENT_MIN = 10, FREE_PERCENT_LOW = 20 }; /* of a volume under test */
 
 #define MIB INT64_C(1048576)
 
@@ -206,18 +207,35 @@ static void no_statistics(const struct audit *audit)
                         names[i]);
 }
 
+static bool has_less_than(const struct preflight_volume *volume, int percent)
+{
+    return (double) volume->free_bytes * 100 < (double) volume->total_bytes * percent;
+}
+
 static bool is_nearly_full(const struct preflight_volume *volume)
 {
-    return (double) volume->free_bytes * 100 < (double) volume->total_bytes * FREE_PERCENT_MIN;
+    return has_less_than(volume, FREE_PERCENT_MIN);
+}
+
+static void report_space(const struct audit *audit, const struct preflight_volume *volume,
+                         int percent)
+{
+    if (has_less_than(volume, percent))
+        audit_found(audit, "%s has %" PRId64 " MiB free of %" PRId64 " MiB, less than %d %%",
+                    volume->path, volume->free_bytes / MIB, volume->total_bytes / MIB, percent);
 }
 
 static void full_volume(const struct audit *audit)
 {
     EACH (volume, audit->server->volumes)
-        if (is_nearly_full(volume))
-            audit_found(audit, "%s has %" PRId64 " MiB free of %" PRId64 " MiB, less than %d %%",
-                        volume->path, volume->free_bytes / MIB, volume->total_bytes / MIB,
-                        FREE_PERCENT_MIN);
+        report_space(audit, volume, FREE_PERCENT_MIN);
+}
+
+static void low_space(const struct audit *audit)
+{
+    EACH (volume, audit->server->volumes)
+        if (volume <= wal_volume_of(audit->server) && !is_nearly_full(volume))
+            report_space(audit, volume, FREE_PERCENT_LOW);
 }
 
 static void no_room_to_rebuild(const struct audit *audit)
@@ -422,6 +440,12 @@ const struct audit_rule server_rules[] = {
      .fix = "Allow ALTER SYSTEM on every database node.",
      .check = no_alter_system,
      .applies = ordeal_fails_over},
+    {.id = "low-space",
+     .source = FACT_SERVER,
+     .risk = RISK_OUTAGE,
+     .why = "A local drive cannot grow, and WAL piles up while the archive or a standby is away.",
+     .fix = "Free some space, or move to larger drives.",
+     .check = low_space},
     {.id = "unlimited-slots",
      .source = FACT_SERVER,
      .risk = RISK_OUTAGE,

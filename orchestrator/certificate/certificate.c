@@ -89,6 +89,8 @@ enum status certificate_create(const struct state *state, const struct profile *
     json_object_update_new(json, verdict_json(arena, entries));
     json_object_update_new(json, runs_json(state, entries));
     json_object_set_new(json, "members", member_rows_json(arena, entries, saved->cluster.nodes));
+    if (entries->wal_times != NULL)
+        json_object_set_new(json, "wal_times", JSON_FROM(wal_times, entries->wal_times));
     TRY(certificate_load(arena, json, ret_certificate, err));
     ret_certificate->nearly_idle = was_nearly_idle(ret_certificate);
     json_object_set_new(json, "nearly_idle", json_boolean(ret_certificate->nearly_idle));

@@ -2,6 +2,7 @@
 #include "orchestrator/certificate/certification.h"
 
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include "lib/base/owned.h"
@@ -24,9 +25,10 @@ struct certification {
     struct signer signer;
     struct sequence sequence;
     struct dry_runner runner;
-    struct entries entries;    /* one for each run of the sequence */
-    const struct facts *facts; /* of the latest examination */
-    bool not_recovered;        /* the last run */
+    struct entries entries;          /* one for each run of the sequence */
+    const struct facts *facts;       /* of the latest examination */
+    const struct facts *first_facts; /* before the runs wrote their WAL and the load's table */
+    bool not_recovered;              /* the last run */
 };
 
 static enum status resumable(enum status status, struct error *err)
@@ -371,11 +373,32 @@ static enum status write_reports(struct certification *self, const struct certif
     return junit_write(self->state.directory, "certificate", &verdict, 1, err);
 }
 
+/* The archiver's rate is that of the largest backlog. */
+static void find_wal_times(struct certification *self)
+{
+    struct wal_measurements measured = {0};
+    int64_t segments = 0;
+
+    EACH (entry, self->entries) {
+        const struct archiver_figures *rate = &entry->archiver_rate;
+
+        measured.load = MAX(measured.load, rate->load_bytes_per_second);
+        if (rate->segments <= segments)
+            continue;
+        segments = rate->segments;
+        measured.archiver = rate->bytes_per_second;
+        measured.archiver_text = rate->text;
+    }
+    self->entries.wal_times = wal_times_of(self->first_facts, measured);
+    self->entries.wal_shortfall = wal_times_shortfall(self->first_facts, self->entries.wal_times);
+}
+
 static enum status issue(struct certification *self, struct certificate *ret_certificate,
                          struct error *err)
 {
     const struct state *state = &self->state;
 
+    find_wal_times(self);
     TRY(certificate_create(state, self->options->profile, &self->entries, &self->signer,
                            ret_certificate, err));
     TRY(certificate_withdraw(state->directory, err));
@@ -404,6 +427,7 @@ static enum status conduct(struct certification *self, struct certificate *ret_c
     TRY(prepare_signer(self, err));
     TRY(take_earlier_runs(self, err));
     TRY(examine(self, err));
+    self->first_facts = self->facts;
     if (self->state.upgrading)
         TRY(set_aside_outdated(self, err));
     leave_out(self);

@@ -20,6 +20,7 @@
 #define DOCUMENT(name, ...) OBJECT(name, json_t *source; __VA_ARGS__)
 #define SCHEMA_FILE "orchestrator/certificate/documents.def"
 #include "lib/schema/schema_structs.def"
+#include "orchestrator/audit/wal_times.h"
 #undef DOCUMENT
 
 /* The error names the first member that is missing or mistyped. The arena keeps `json`. */

@@ -177,6 +177,10 @@ void entry_take(struct arena *arena, struct entry *entry, const struct result *r
                             JSON_FROM(service_figures, result->service));
     if (parts_imposed_outage(result, entry->tested))
         json_object_set_new(entry->measured, "imposed_outage", json_true());
+    entry->archiver_rate = result->figures.archiver;
+    entry->archiver_rate.node = NULL; /* it belongs to the result */
+    if (result->figures.archiver.text != NULL)
+        entry->archiver_rate.text = arena_strdup(arena, result->figures.archiver.text);
     entry->limitations = json_own(arena, texts_json(result->limitations));
     if (versions->archiver != NULL)
         entry->archiver =

@@ -35,7 +35,8 @@ struct entry {
     const char *archiver;           /* with its version, or NULL */
     json_t *measured, *limitations; /* NULL without a run */
     json_t *recorded;               /* the scenario, as its run recorded it */
-    bool old_page_check;            /* by a base backup, which accepts most garbage */
+    struct archiver_figures archiver_rate;
+    bool old_page_check; /* by a base backup, which accepts most garbage */
     struct {
         size_t count;
         const struct entry_member *items;

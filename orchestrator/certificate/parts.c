@@ -138,6 +138,7 @@ unsigned parts_aimed_at(const struct scenario *scenario)
 {
     const struct values checks = {scenario->checks};
     unsigned conditions = (values_has(checks, "archive") ? TESTS_ARCHIVE : 0) |
+                          (scenario_measures_archiver(scenario) ? TESTS_ARCHIVE : 0) |
                           (values_has(checks, "restore") ? TESTS_RESTORE : 0) |
                           (scenario_only_restores(scenario) ? TESTS_CLUSTER_BACKUP : 0);
 

@@ -114,6 +114,19 @@ static void put_conditions(const struct sheet *sheet)
                 conditions_main_text(sheet->arena, longest->conditions));
 }
 
+static void put_wal_times(const struct sheet *sheet)
+{
+    const struct wal_time_rows rows = wal_time_rows(sheet->arena, sheet->certificate->wal_times);
+
+    page_printf(sheet->out, "<h2>How long the drives last</h2>\n<dl class=\"facts\" id=\"wal\">\n");
+    EACH (row, rows)
+        page_printf(sheet->out, "<dt>%s<dd>%s\n", row->label, row->text);
+    if (sheet->certificate->promise.archive_outage_ms.known)
+        page_printf(sheet->out, "<dt>Promise<dd>the cluster survives %g min without its archive\n",
+                    (double) sheet->certificate->promise.archive_outage_ms.value / 60000);
+    page_printf(sheet->out, "</dl>\n");
+}
+
 /* ---- what was tested ---- */
 
 static void put_parts(const struct sheet *sheet)
@@ -385,6 +398,8 @@ void certificate_html(const struct certificate *certificate, struct buffer *out)
     put_figures(&sheet);
     put_conditions(&sheet);
     put_texts(&sheet, warnings_of(&sheet, true), "drives", "Warnings about the drives");
+    if (certificate->wal_times != NULL)
+        put_wal_times(&sheet);
     put_parts(&sheet);
     if (certificate->members.count > 0)
         put_member_rows(&sheet);

@@ -140,6 +140,10 @@ static void put_summary(const struct certificate *certificate, bool scenarios, s
                                       test_verdict_words[member->verdict],
                                       member_row_text(arena, member)));
     put_longest(arena, certificate, out);
+    const struct wal_time_rows rows = wal_time_rows(arena, certificate->wal_times);
+    EACH (row, rows)
+        certificate_line(out, row == rows.items ? "drives" : "",
+                         arena_printf(arena, "%s: %s", row->label, row->text));
     EACH (warning, certificate->warnings)
         if (is_drive_warning(*warning) || is_known_defect_warning(*warning))
             certificate_line(out, "warning", *warning);

@@ -222,6 +222,9 @@ json_t *verdict_json(struct arena *arena, const struct entries *entries)
     } else if (member_rows_error(arena, entries) != NULL) {
         verdict = CERTIFIED_FAIL;
         reason = member_rows_error(arena, entries);
+    } else if (entries->wal_shortfall != NULL) {
+        verdict = CERTIFIED_FAIL;
+        reason = entries->wal_shortfall;
     } else if (gaps.missing[0] != '\0') {
         reason = arena_printf(arena, "not tested: %s", gaps.missing);
     } else if (count_passed(entries) > 0) {

@@ -4,15 +4,18 @@
 #define ORDEAL_ORCHESTRATOR_CERTIFICATE_VERDICT_H
 
 #include "orchestrator/audit/audit.h"
+#include "orchestrator/audit/wal_times.h"
 #include "orchestrator/certificate/entry.h"
 
 struct entries {
     size_t count;
     struct entry *items;
-    unsigned without;               /* the conditions of the parts that --without names */
-    const char *asynchronous;       /* as facts_asynchronous() */
-    bool withholds_promotion;       /* Ordeal fails over itself, and only if nothing is lost */
-    struct audit_findings findings; /* of the latest examination */
+    unsigned without;                  /* the conditions of the parts that --without names */
+    const char *asynchronous;          /* as facts_asynchronous() */
+    bool withholds_promotion;          /* Ordeal fails over itself, and only if nothing is lost */
+    struct audit_findings findings;    /* of the latest examination */
+    const struct wal_times *wal_times; /* or NULL */
+    const char *wal_shortfall;         /* of wal_times_shortfall() */
 };
 
 /* The members verdict, reason, parts and not_tested of certificate.json; the caller owns them. */

@@ -427,7 +427,7 @@ static const char *verification_text(const struct record *record, const struct a
 /* Who should have archived the first missing file, and what is known against that member. */
 static const char *blame_text(const struct record *record, const struct archive *archive)
 {
-    if (archive->missing == NULL)
+    if (archive->missing == NULL || RECORD_LAST(record, archiver_blocked) != NULL)
         return "";
     const char *node = turn_on_timeline(
         record,

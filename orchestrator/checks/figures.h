@@ -75,6 +75,15 @@ struct restore_figures {
     const char *unarchived_cause; /* if `unarchived` is known: cause_of_unarchived() */
 };
 
+/* By the check archiver. */
+struct archiver_figures {
+    const char *node, *text; /* NULL: its rate was not measured */
+    int64_t segments;
+    double bytes_per_second;
+    double load_bytes_per_second; /* of the stated load; 0: none */
+    bool at_least;
+};
+
 /* By the checks change-stream and reads, for the timeline. */
 struct consumer_span {
     const char *lane, *label;
@@ -88,6 +97,7 @@ struct figures {
     const struct first_attempts *attempts; /* by the check failover-time, or NULL */
     struct commit_figures commits;
     struct restore_figures restore;
+    struct archiver_figures archiver;
     const struct server_limit *limit; /* by the check limit, or NULL */
 };
 

@@ -184,7 +184,8 @@ static void refuse_rebuilds(const struct record *record, struct reasons *failure
             continue;
         RECORD_EACH (record, member_rebuilt, why)
             if (strcmp(why->node, rejoin->node) == 0)
-                cause = arena_printf(failures->arena, "; %s: %s", why->file, why->text);
+                cause =
+                    arena_printf(failures->arena, "; %s", cause_of_rebuild(failures->arena, why));
         reasons_add(failures, "%s had to be rebuilt%s", rejoin->node, cause);
     }
 }

@@ -88,9 +88,10 @@ static const char *needs_text(struct arena *arena, const struct scenario *scenar
     const char *text = NULL;
 
     for (size_t i = 0; i < scenario->step_count; i++)
-        if (!scenario->steps[i].needs_manager && !scenario->steps[i].needs_recycled_wal)
+        if (scenario->steps[i].only_if == NULL)
             add_step(arena, needs, &scenario->steps[i]);
-    if (check_needing(scenario->checks, CHECK_NEEDS_ARCHIVE) != NULL)
+    if (check_needing(scenario->checks, CHECK_NEEDS_ARCHIVE) != NULL ||
+        scenario_measures_archiver(scenario))
         add_fault_needs(needs, NEEDS_ARCHIVE);
     if (values_has((struct values){scenario->checks}, "restore.rate"))
         add_fault_needs(needs, NEEDS_BUCKET);

@@ -2,6 +2,7 @@
 /* The result of an examination, and its JSON form. */
 #include "lib/base/version.h"
 #include "lib/data/json.h"
+#include "orchestrator/audit/wal_times.h"
 #include "orchestrator/doctor/doctor.h"
 
 struct diagnosis *diagnosis_new(const struct facts *facts)
@@ -110,6 +111,7 @@ static json_t *finding_json(const struct audit_finding *finding)
 
 json_t *diagnosis_json(const struct diagnosis *diagnosis)
 {
+    const struct wal_times *times = wal_times_of(diagnosis->facts, (struct wal_measurements){0});
     int64_t rpo_ms = facts_archive_rpo_ms(diagnosis->facts);
     json_t *findings = json_array(), *notes = json_array(), *not_checked = json_array();
 
@@ -118,10 +120,10 @@ json_t *diagnosis_json(const struct diagnosis *diagnosis)
                               : finding->rule->severity == AUDIT_NOTE ? notes
                                                                       : findings,
                               finding_json(finding));
-    return json_pack("{s:s, s:s, s:s, s:b, s:o, s:o, s:o, s:o, s:o}", "schema", "ordeal/doctor-1",
-                     "version", ordeal_version, "topology", diagnosis->facts->topology->name, "ok",
-                     diagnosis_count(diagnosis).errors == 0, "findings", findings, "notes", notes,
-                     "not_checked", not_checked, "archive_rpo_ms",
-                     rpo_ms > 0 ? json_integer(rpo_ms) : json_null(), "nodes",
-                     nodes_json(diagnosis));
+    return json_pack(
+        "{s:s, s:s, s:s, s:b, s:o, s:o, s:o, s:o, s:o?, s:o}", "schema", "ordeal/doctor-1",
+        "version", ordeal_version, "topology", diagnosis->facts->topology->name, "ok",
+        diagnosis_count(diagnosis).errors == 0, "findings", findings, "notes", notes, "not_checked",
+        not_checked, "archive_rpo_ms", rpo_ms > 0 ? json_integer(rpo_ms) : json_null(), "wal_times",
+        times != NULL ? JSON_FROM(wal_times, times) : NULL, "nodes", nodes_json(diagnosis));
 }

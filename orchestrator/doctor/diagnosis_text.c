@@ -6,6 +6,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
 #include "lib/data/wrap.h"
+#include "orchestrator/audit/wal_times.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/doctor/doctor.h"
 
@@ -335,6 +336,15 @@ static void put_archive(const struct page *page)
             units_duration_text(rpo_ms, time, sizeof time));
 }
 
+static void put_wal_times(const struct page *page)
+{
+    const struct wal_time_rows rows = wal_time_rows(
+        page->arena, wal_times_of(page->diagnosis->facts, (struct wal_measurements){0}));
+
+    EACH (row, rows)
+        put(page, arena_printf(page->arena, "%s: ", row->label), 2, row->text);
+}
+
 static void put_needs(const struct page *page)
 {
     struct groups line = {0};
@@ -406,6 +416,7 @@ void diagnosis_text(const struct diagnosis *diagnosis, bool verbose, struct buff
     put_findings(&page);
     (page.topology->url != NULL ? put_access : put_cluster)(&page);
     put_archive(&page);
+    put_wal_times(&page);
     put_needs(&page);
     if (verbose) {
         put_unchecked(&page);

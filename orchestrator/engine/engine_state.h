@@ -161,10 +161,7 @@ void recovery_power_on(struct engine *engine, const struct topology_node *node);
 void recovery_reach_nodes(struct engine *engine); /* powered on where they are silent */
 
 /* ---- collect.c ---- */
-/* Copies a file of a node's spool into an open file, which errors call `path`. */
-MUST_CHECK enum status collect_into(struct engine *engine, const char *node, const char *name,
-                                    int fd, const char *path, struct error *err);
-/* Copies it into a subdirectory of the run directory. */
+/* Copies a file of a node's spool into a subdirectory of the run directory. */
 MUST_CHECK enum status collect_file(struct engine *engine, const char *node, const char *name,
                                     const char *folder, struct error *err);
 /* The same for all files with this suffix. Each that fails gets an event of the kind `missing`. */

@@ -381,7 +381,9 @@ static enum status load_the_recovered(struct engine *engine, struct error *err)
     JOURNAL(engine->journal, calm_end);
     if (status == STATUS_OK)
         status = await_user_loads(engine, err);
-    return status == STATUS_OK ? service_await(engine, err) : status;
+    if (status == STATUS_OK)
+        status = service_await(engine, err);
+    return status == STATUS_OK ? archiver_watch(engine, err) : status;
 }
 
 /* Until then the manager may react to a fault or an action; 0: it will not. */

@@ -80,20 +80,26 @@ static json_t *service_json(const struct service_promise *service)
                    .within_ms = service->within_ms);
 }
 
+static json_t *stated_ms(int64_t ms)
+{
+    return ms > 0 ? json_integer(ms) : NULL;
+}
+
 /* A promise that says nothing about consumers is described as in earlier releases. */
 static json_t *promise_json(const struct topology *topology)
 {
     const struct consumer_promise *more = &topology->consumers;
 
-    return json_pack(
-        "{s:s, s:I, s:s*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*}", "durability",
-        topology->promise.durability, "failover_ms", (json_int_t) topology->promise.failover_ms,
-        "slots", more->slots, "allow_phantoms",
-        more->slots != NULL ? json_boolean(more->phantoms) : NULL, "stream_delay_ms",
-        more->stream_delay_ms > 0 ? json_integer(more->stream_delay_ms) : NULL, "staleness_ms",
-        more->has_staleness ? json_integer(more->staleness_ms) : NULL, "load", load_json(topology),
-        "service", service_json(&topology->service), "logins_per_second",
-        topology->service.logins > 0 ? json_real(topology->service.logins) : NULL);
+    return json_pack("{s:s, s:I, s:s*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*}", "durability",
+                     topology->promise.durability, "failover_ms",
+                     (json_int_t) topology->promise.failover_ms, "slots", more->slots,
+                     "allow_phantoms", more->slots != NULL ? json_boolean(more->phantoms) : NULL,
+                     "stream_delay_ms", stated_ms(more->stream_delay_ms), "staleness_ms",
+                     more->has_staleness ? json_integer(more->staleness_ms) : NULL, "load",
+                     load_json(topology), "service", service_json(&topology->service),
+                     "logins_per_second",
+                     topology->service.logins > 0 ? json_real(topology->service.logins) : NULL,
+                     "archive_outage_ms", stated_ms(topology->service.archive_outage_ms));
 }
 
 json_t *topology_json(const struct topology *topology, const struct ha_driver *driver)

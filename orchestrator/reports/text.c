@@ -420,6 +420,8 @@ void text_figures(const struct text *text)
         put_commits(text, &figures->commits);
     if (figures->commits.counted && result->run->topology.promise.durability == PROMISE_LOCAL)
         put_rpo(text, &figures->commits);
+    if (figures->archiver.text != NULL && !result_check(result, "archiver")->counts)
+        text_entry(text, "archive rate", "%s", figures->archiver.text);
     if (figures->restore.unarchived.known)
         text_entry(text, "archive RPO",
                    "%s: %" PRId64 " commits were not archived when the load ended%s",

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "orchestrator/analysis/causes.h"
 #include "orchestrator/analysis/outage/first_attempts.h"
 #include "orchestrator/analysis/samples/drive_health.h"
 #include "orchestrator/analysis/samples/samples.h"
@@ -143,6 +144,9 @@ void result_find_warnings(struct result *result)
 
     if (result->figures.attempts != NULL)
         add_first_attempts(result, result->figures.attempts);
+    RECORD_EACH (result->analysis->record, member_rebuilt, why)
+        texts_add(result->arena, &result->warnings, "%s had to be rebuilt; %s", why->node,
+                  cause_of_rebuild(result->arena, why));
     RECORD_EACH (result->analysis->record, warning, warning)
         texts_add(result->arena, &result->warnings, "%s", warning->text);
     add_preflight(result, result->analysis->record);

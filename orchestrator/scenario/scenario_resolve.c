@@ -25,13 +25,14 @@ static void *copy_of(struct arena *arena, const void *items, size_t count, size_
 enum { FEW_RECYCLED_BYTES = 64 << 20 }; /* a workload uses these up by itself */
 
 struct present {
-    bool manager, recycled_wal;
+    bool manager, recycled_wal, stated_load;
 };
 
 static bool is_left_out(const struct step *step, struct present present)
 {
-    return (step->needs_manager && !present.manager) ||
-           (step->needs_recycled_wal && !present.recycled_wal);
+    return (choice_is(step->only_if, "manager") && !present.manager) ||
+           (choice_is(step->only_if, "recycled-wal") && !present.recycled_wal) ||
+           (choice_is(step->only_if, "no-stated-load") && present.stated_load);
 }
 
 /* A step that waits for one that is left out counts from when that one would have begun. */
@@ -234,6 +235,7 @@ struct scenario *scenario_resolve_for(struct arena *arena, const struct scenario
     scenario->stops = copy_of(arena, written->stops, written->stop_count, sizeof *written->stops);
     const struct present present = {
         .manager = ha_of(topology, written->manager_must)->process != NULL,
+        .stated_load = topology->load.stated,
         .recycled_wal =
             capacity != NULL && capacity->of[SHARE_RECYCLED_WAL].value > FEW_RECYCLED_BYTES};
     leave_out(arena, written, present, scenario);

@@ -57,7 +57,8 @@ const struct yaml_field scenario_step_fields[] = {
     FIELD("or-at", YAML_CHOICE, or_at, .choices = "election|promotion"),
     FIELD("expect", YAML_NODE, expect, .fields = scenario_expect_fields),
     FIELD("optional", YAML_BOOLEAN, optional),
-    FIELD("only-if", YAML_CHOICE, only_if, .choices = "manager|recycled-wal|data-kept"),
+    FIELD("only-if", YAML_CHOICE, only_if,
+          .choices = "manager|recycled-wal|no-stated-load|data-kept"),
     {.type = YAML_END},
 };
 
@@ -621,9 +622,8 @@ static void read_step(struct scenario_reading *reading, struct step *step,
     if (fields->fault == NULL)
         refuse_extra(reading, step, "without-swap");
     step->optional = fields->optional;
-    step->needs_manager = choice_is(fields->only_if, "manager");
-    step->needs_recycled_wal = choice_is(fields->only_if, "recycled-wal");
     step->risks_all_data = choice_is(fields->only_if, "data-kept");
+    step->only_if = step->risks_all_data ? NULL : fields->only_if;
     if (step->risks_all_data && fields->fault == NULL)
         yaml_complain(reading->errors, step->at, "only-if: data-kept is only for a fault");
     step->expect = read_expectations(reading, fields);

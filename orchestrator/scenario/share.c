@@ -9,12 +9,13 @@
 #include "lib/base/owned.h"
 
 static const char *const base_names[SHARE_BASES] = {
-    "cores",  "client_cores",   "max_connections", "free_connections", "promised_logins",
-    "memory", "shared_buffers", "free_space",      "recycled_wal"};
+    "cores",           "client_cores",   "max_connections", "free_connections",
+    "promised_logins", "memory",         "shared_buffers",  "free_space",
+    "recycled_wal",    "free_wal_space", "wal_segment"};
 
-const struct capacity capacity_assumed = {.of = {KNOWN(2), KNOWN(2), KNOWN(100), KNOWN(60),
-                                                 KNOWN(100), KNOWN(0x1p30), KNOWN(0x1p27),
-                                                 KNOWN(0x1p32), KNOWN(0)}};
+const struct capacity capacity_assumed = {
+    .of = {KNOWN(2), KNOWN(2), KNOWN(100), KNOWN(60), KNOWN(100), KNOWN(0x1p30), KNOWN(0x1p27),
+           KNOWN(0x1p32), KNOWN(0), KNOWN(0x1p32), KNOWN(0x1p24)}};
 
 static const char times[] = " x ", percent_of[] = "% of ";
 static const char at_least[] = "at least ", at_most[] = "at most ";

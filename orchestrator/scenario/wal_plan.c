@@ -27,6 +27,11 @@ bool scenario_only_restores(const struct scenario *scenario)
     return from != NULL && strcmp(from, "earlier") == 0 && !values_has(checks, "archive");
 }
 
+bool scenario_measures_archiver(const struct scenario *scenario)
+{
+    return values_is_true((struct values){scenario->checks}, "archiver.rate");
+}
+
 bool scenario_has_load(const struct scenario *scenario, const struct topology *topology)
 {
     return scenario->needs_load || (topology->load.stated && !scenario_only_restores(scenario));

@@ -119,6 +119,11 @@ MUST_CHECK enum status cluster_call_typed(struct arena *arena, struct cluster *c
                                           json_t *params, int64_t timeout_ms, void *ret_reply,
                                           struct error *err);
 
+/* Copies a file of a node's spool into an open file, which errors call `path`. */
+MUST_CHECK enum status cluster_read_file(struct cluster *cluster, const char *node,
+                                         const char *name, int fd, const char *path,
+                                         struct error *err);
+
 struct cluster_request {
     const char *node, *method;
     json_t *params; /* taken */

@@ -19,6 +19,8 @@ struct ha_settings {
     int64_t rejoin_ms;   /* how long the manager may take to notice a member that has returned */
     int64_t reaction_ms; /* how long after a fault's end it may still demote the primary */
     int64_t watchdog_ms; /* a primary whose manager hangs for so long is reset; 0: no watchdog */
+    int64_t slot_ttl_ms; /* it drops the slot of a member that has been away for so long */
+    const char *slot_ttl_setting; /* that says so; NULL: it keeps the slot */
     bool watchdog_known;
     /* Sentences that name the setting to change, or NULL: */
     const char *durability_advice; /* commits can be acknowledged without a standby */

@@ -478,7 +478,8 @@ static enum status ensure_backup(struct engine *engine, struct error *err)
     archive_name_at(primary, primary->lsn, first);
     if (engine->options->backup != NULL)
         archive_of(engine)->shared = *engine->options->backup;
-    if (take_earlier(engine, earlier, first, err) != STATUS_OK ||
+    if (archiver_require_progress(engine, primary, err) != STATUS_OK ||
+        take_earlier(engine, earlier, first, err) != STATUS_OK ||
         back_up(engine, archiver, primary, earlier, first, err) != STATUS_OK)
         return error_context(err, "no fault was injected");
     return STATUS_OK;
@@ -734,12 +735,11 @@ static bool has_expired(struct engine *engine, const struct archiver *archiver)
     return true;
 }
 
-static void archive_collect(struct engine *engine)
+static void restore_and_read(struct engine *engine, const struct ha_member *primary)
 {
-    const struct ha_member *primary = members_compared_primary(engine);
     const char *first = archive_of(engine)->first;
 
-    if (primary == NULL || first[0] == '\0' || archive_reader(engine) == NULL)
+    if (first[0] == '\0')
         return;
     const struct archiver *archiver = archiver_find(engine->topology->archive.tool);
     if (has_expired(engine, archiver))
@@ -756,6 +756,16 @@ static void archive_collect(struct engine *engine)
     /* To a point: once all that was finished has had its time to come. */
     if (to_a_point)
         restore(engine, primary);
+}
+
+static void archive_collect(struct engine *engine)
+{
+    const struct ha_member *primary = members_compared_primary(engine);
+
+    if (primary == NULL || archive_reader(engine) == NULL)
+        return;
+    restore_and_read(engine, primary);
+    archiver_try(engine, primary); /* last, since its switch would shorten the archive's RPO */
 }
 
 const struct run_part part_archive = {

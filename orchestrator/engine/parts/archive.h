@@ -33,8 +33,11 @@ struct archive_run {
     char oldest[128];              /* of those from before the run that are wanted; "": none is */
     struct cluster_backup earlier; /* for `from: earlier`: only its name and time */
     struct shared_backup shared;   /* that this run took, or got from the one before it */
-    uint64_t stalled_lsn; /* of the segment at which a wait for the archiver gave up; 0: none */
-    uint64_t late_lsn;    /* from where the restore waited for WAL; 0: it did not */
+    uint64_t stalled_lsn;     /* of the segment at which a wait for the archiver gave up; 0: none */
+    const char *stalled_node; /* whose archiver that was; NULL once it has caught up */
+    char stalled[WAL_NAME_SIZE];
+    bool was_failing;  /* the archiver, at the preflight */
+    uint64_t late_lsn; /* from where the restore waited for WAL; 0: it did not */
     int64_t late_ms;
     uint64_t load_lsn;       /* of the primary before the load; 0: unknown */
     uint64_t unfinished_lsn; /* of the segment that was switched for the restore; 0: none */
@@ -83,6 +86,9 @@ MUST_CHECK enum status archive_check_restored(const struct archive_restore_reply
 /* Journals the node with the members of `result`, which it takes, or else with the error. */
 void archive_journal(struct engine *engine, enum event_kind event, const char *node,
                      enum status status, json_t *result, const struct error *error);
+/* How many segments through `last` are not archived after a wait of up to `wait_ms`. */
+MUST_CHECK enum status archive_backlog_after(struct engine *engine, const struct ha_member *primary,
+                                             const char *last, int64_t wait_ms, int64_t *ret_count);
 struct archive_wait {
     int64_t ms;
     int64_t patience_ns;   /* until then, a segment that has not come is not yet missing */
@@ -109,5 +115,15 @@ MUST_CHECK enum status archive_try_segment(struct engine *engine, const struct h
 /* Events archive and verify: what is in the repository, and what its archiver says of it. */
 void archive_read(struct engine *engine, const struct archiver *archiver,
                   const struct ha_member *primary);
+
+/* ---- archiver.c ---- */
+
+void archiver_check_topology(struct engine *engine);
+void archiver_journal_setup(struct engine *engine, const struct facts *facts);
+/* A base backup would wait for an archiver that stands still, for as long as it is allowed to. */
+MUST_CHECK enum status archiver_require_progress(struct engine *engine,
+                                                 const struct ha_member *primary,
+                                                 struct error *err);
+void archiver_try(struct engine *engine, const struct ha_member *primary);
 
 #endif

@@ -51,6 +51,7 @@ void archive_check_topology(struct engine *engine)
         return;
     check_archive(engine);
     check_restore(engine);
+    archiver_check_topology(engine);
 }
 
 static bool writes_to_archive(const struct scenario *scenario)
@@ -110,6 +111,7 @@ void archive_check(struct engine *engine, struct facts *facts)
     const struct values checks = {engine->scenario->checks};
 
     check_origin(engine, facts);
+    archiver_journal_setup(engine, facts);
     engine->ha.backup_damaged = values_is_true(
         (struct values){archiver_newest(facts->facts[FACT_BACKUPS].json, 1)}, "damaged");
     if (values_has(checks, "restore")) {

@@ -55,9 +55,8 @@ static int64_t patience_ns(const struct engine *engine)
     return deadline_in_ms(limit_ms > 0 ? MIN(limit_ms / 2, DRAIN_MS) : DRAIN_MS);
 }
 
-/* How many segments through `last` are not archived after a wait of up to `wait_ms`. */
-static enum status backlog_after(struct engine *engine, const struct ha_member *primary,
-                                 const char *last, int64_t wait_ms, int64_t *ret_count)
+enum status archive_backlog_after(struct engine *engine, const struct ha_member *primary,
+                                  const char *last, int64_t wait_ms, int64_t *ret_count)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct archive_backlog_reply *reply = NULL;
@@ -99,7 +98,7 @@ struct archive_wait archive_await(struct engine *engine, const struct ha_member 
     int64_t begun_ns = clock_boot_ns(), limit_ms = engine->topology->archive.restore_ms;
     int64_t left = INT64_MAX;
     struct archive_wait wait = {.patience_ns = patience_ns(engine)};
-    enum status status = backlog_after(engine, primary, last, 0, &left);
+    enum status status = archive_backlog_after(engine, primary, last, 0, &left);
 
     if (status == STATUS_OK && left > 0 &&
         backlog_lsn(primary, last, left) == archive_of(engine)->stalled_lsn)
@@ -110,8 +109,8 @@ struct archive_wait archive_await(struct engine *engine, const struct ha_member 
             show_backlog(engine, primary, left);
         else if (cluster_pause(engine->cluster, RETRY_MS, NULL) != STATUS_OK)
             break;
-        status = backlog_after(engine, primary, last,
-                               MIN(deadline_left_ms(wait.patience_ns), BACKLOG_POLL_MS), &left);
+        status = archive_backlog_after(
+            engine, primary, last, MIN(deadline_left_ms(wait.patience_ns), BACKLOG_POLL_MS), &left);
         wait.ms = (clock_boot_ns() - begun_ns) / NS_PER_MS;
         if (left == 0 || left >= fewest)
             continue;
@@ -123,8 +122,12 @@ struct archive_wait archive_await(struct engine *engine, const struct ha_member 
         }
     }
     wait.complete = left == 0;
+    if (wait.complete && archive_of(engine)->stalled_node == primary->node->name)
+        archive_of(engine)->stalled_node = NULL;
     if (status == STATUS_OK && left > 0) {
         archive_of(engine)->stalled_lsn = backlog_lsn(primary, last, left);
+        archive_of(engine)->stalled_node = primary->node->name;
+        archive_name_at(primary, archive_of(engine)->stalled_lsn, archive_of(engine)->stalled);
         journal_note(engine->journal, "the archiver of %s stands still; segments left: %lld",
                      primary->node->name, (long long) left);
     }
@@ -137,7 +140,7 @@ void archive_await_backlog(struct engine *engine, const struct ha_member *primar
     int64_t count = 0;
 
     archive_name_at(primary, primary->lsn - archive_segment_bytes(primary), last);
-    if (backlog_after(engine, primary, last, 0, &count) != STATUS_OK || count == 0)
+    if (archive_backlog_after(engine, primary, last, 0, &count) != STATUS_OK || count == 0)
         return;
     archive_of(engine)->late_lsn = backlog_lsn(primary, last, count);
     archive_of(engine)->late_ms = archive_await(engine, primary, last).ms;

@@ -103,7 +103,7 @@ static enum status collect_log(struct engine *engine, const char *node, const ch
 
     if (fd < 0)
         return error_system(err, "could not buffer %s", name);
-    TRY(collect_into(engine, node, name, fd, path, err));
+    TRY(cluster_read_file(engine->cluster, node, name, fd, path, err));
     off_t length = lseek(fd, 0, SEEK_CUR);
     char *text = arena_alloc(arena, (size_t) length + 1);
     if (length < 0 || pread(fd, text, (size_t) length, 0) != length)

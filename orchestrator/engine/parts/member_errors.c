@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Why a member has not recovered, in the words of its logs, and how to repair it. */
+/* Why a member has not recovered, was rebuilt or does not archive, in the words of its logs. */
 #include <stdio.h>
 #include <string.h>
 
@@ -7,8 +7,10 @@
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
 #include "lib/data/json.h"
-#include "orchestrator/engine/parts/log_cause.h"
+#include "orchestrator/analysis/logs/log_cause.h"
+#include "orchestrator/engine/parts/archive.h"
 #include "orchestrator/engine/parts/parts.h"
+#include "orchestrator/scenario/data_risk.h"
 #include "topologies/ha/role_text.h"
 
 struct missing_member {
@@ -146,21 +148,45 @@ static void journal_repair(struct engine *engine, const struct missing_member *m
             .repair = arena_printf(engine->arena, "%s%s", repair, of_data ? member->rebuild : ""));
 }
 
+static const char *unlogged_cause(const struct engine *engine, const char *node)
+{
+    EACH_INJECTION (injection, engine)
+        if (injection->result != NULL && strcmp(injection->node->name, node) == 0 &&
+            risk_takes_copy(injection->run->step))
+            return arena_printf(engine->arena, "that followed %s", injection->fault->name);
+    return "its logs show no error that explains it";
+}
+
+static void journal_rebuild(struct engine *engine, const char *node)
+{
+    const struct log_cause cause = cause_on(engine, node);
+
+    if (cause.rebuilt || values_has((struct values){state_of(engine)->rebuilt}, node))
+        JOURNAL(engine->journal, member_rebuilt, .node = node, .file = cause.file,
+                .text = cause.file != NULL ? cause.text : unlogged_cause(engine, node));
+}
+
+static void journal_archiver(struct engine *engine)
+{
+    const struct archive_run *archive = archive_of(engine);
+
+    if (archive->stalled_node == NULL)
+        return;
+    const struct log_cause cause = cause_on(engine, archive->stalled_node);
+    JOURNAL(engine->journal, archiver_blocked, .node = archive->stalled_node,
+            .segment = archive->stalled,
+            .text = cause.archiver_error[0] != '\0' ? cause.archiver_error : NULL);
+}
+
 /* After the logs were fetched. */
 static void journal_causes(struct engine *engine)
 {
-    const struct member_errors_run *self = state_of(engine);
-    const struct values rebuilt = {self->rebuilt};
-
-    EACH_KEY (node, rebuilt) {
-        struct log_cause cause = cause_on(engine, node);
-
-        if (cause.file != NULL)
-            JOURNAL(engine->journal, member_rebuilt, .node = node, .file = cause.file,
-                    .text = cause.text);
-    }
-    EACH (member, self->missing)
+    for (size_t i = 0; i < engine->topology->node_count; i++)
+        if ((engine->topology->nodes[i].roles & ROLE_DATABASE) != 0)
+            journal_rebuild(engine, engine->topology->nodes[i].name);
+    EACH (member, state_of(engine)->missing)
         journal_repair(engine, member);
+    journal_archiver(engine);
 }
 
 const struct run_part part_member_errors = {

@@ -49,6 +49,8 @@ extern const struct run_part part_archive;
 void archive_check_topology(struct engine *engine);
 /* At its undo: journals that a fault on the store had no effect, if the archiver never waited. */
 void archive_traffic_evaluate(struct injection *injection);
+/* After the recovery, under the load: lets the samplers see how fast a backlog is stored. */
+MUST_CHECK enum status archiver_watch(struct engine *engine, struct error *err);
 /* After the verdict: leaves the base backup to the next run, if this one found no gap after it. */
 void archive_share_backup(const struct engine *engine, bool passed);
 

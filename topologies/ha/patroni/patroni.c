@@ -3,12 +3,15 @@
  * `ha: { manager: patroni }` (docs/patroni.md). Patroni starts, stops and promotes PostgreSQL;
  * Ordeal reads its settings and its view of the members, asks it for switchovers, and watches.
  */
+#include <math.h>
 #include <stdlib.h>
 
 #include "faults/patroni/patroni_keys.h"
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
 #include "lib/data/json.h"
+#include "lib/pg/setting_value.h"
+#include "lib/pg/slot_name.h"
 #include "topologies/ha/patroni/patroni_calls.h"
 #include "topologies/ha/patroni/patroni_cluster.h"
 #include "topologies/ha/patroni/patroni_lock.h"
@@ -140,6 +143,34 @@ static void keep_settings(struct ha *ha, struct arena *arena, const struct patro
         json_object_set(ha->settings.values, "permanent_slots", names);
 }
 
+static bool has_permanent_member_slots(const struct topology *topology, const json_t *slots)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    for (size_t i = 0; i < topology->node_count; i++)
+        if ((topology->nodes[i].roles & ROLE_DATABASE) != 0 &&
+            json_object_get(slots, slot_name_of(arena, topology->nodes[i].application_name)) ==
+                NULL)
+            return false;
+    return true;
+}
+
+/* Before 4.0, Patroni drops a member's slot as soon as its key has left the DCS. */
+static void keep_slot_ttl(struct ha *ha, const json_t *config, const char *version)
+{
+    enum { DEFAULT_S = 1800 };
+    const char *text = json_text(config, "member_slots_ttl", NULL);
+    double us = 1e6 * (double) json_number(config, "member_slots_ttl", DEFAULT_S);
+
+    if (has_permanent_member_slots(ha->topology, json_object_get(config, "slots")))
+        return;
+    if (text != NULL && !setting_amount(text, "s", &us))
+        us = 1e6 * DEFAULT_S;
+    ha->settings.slot_ttl_setting = "member_slots_ttl";
+    ha->settings.slot_ttl_ms =
+        patroni_is_at_least(version, 4, 0) ? (int64_t) fmin(fmax(us / 1000, 0), 1e12) : 0;
+}
+
 /* The settings are kept as long as one member reports them, also when a run must be refused. */
 static enum status patroni_inspect(struct ha *ha, struct arena *arena, struct error *err)
 {
@@ -157,6 +188,7 @@ static enum status patroni_inspect(struct ha *ha, struct arena *arena, struct er
     if (version != NULL) {
         config = patroni_config_read(first_body(&configs), version);
         keep_settings(ha, arena, &config, json_object_get(first_body(&configs), "slots"), version);
+        keep_slot_ttl(ha, first_body(&configs), version);
     }
     TRY(refuse_silent(&configs, err));
     TRY(refuse_silent(&clusters, err));

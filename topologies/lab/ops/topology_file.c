@@ -45,6 +45,9 @@ static void put_service_promise(struct buffer *text, const struct service_promis
 
     if (promise->logins > 0)
         buffer_printf(text, ", logins: %g/s", promise->logins);
+    if (promise->archive_outage_ms > 0)
+        buffer_printf(text, ", archive-outage: %s",
+                      units_duration_text(promise->archive_outage_ms, duration, sizeof duration));
     if (promise->stated == NULL)
         return;
     buffer_printf(text, ", service: { rate: %g%%", promise->rate_percent);

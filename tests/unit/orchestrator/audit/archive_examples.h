@@ -29,6 +29,19 @@ static inline void foreign_archive(bool bad)
         LIST_ADD(arena, facts->archive.omissions, "WAL: no listing");
 }
 
+/* 1000 bytes are free. */
+static inline void short_archive_outage(bool bad)
+{
+    for (size_t i = 0; i < NODES; i++)
+        if (fact_applies(FACT_SERVER, facts->nodes[i].node))
+            answer(i, FACT_SERVER,
+                   "{'settings': {'archive_mode': 'on', 'archive_command': 'push'},"
+                   " 'volumes':"
+                   " [{'path': '/data', 'free_bytes': 1000, 'total_bytes': 1000}]}");
+    topology.load.wal_rate = 10;
+    topology.service.archive_outage_ms = 100000 + bad;
+}
+
 static inline void no_backup(bool bad)
 {
     with_archive();

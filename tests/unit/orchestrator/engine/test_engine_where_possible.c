@@ -58,9 +58,9 @@ START_TEST(they_stand_for_no_other_part)
         if (file.profile->scenarios[i]->where_possible)
             aims |= parts_aimed_at(file.profile->scenarios[i]);
     /* --without archive must leave out the restore, which alone does not test that part. The
-     * stresses add to parts that `standard` has. */
-    ck_assert_uint_eq(aims, TESTS_WHERE_POSSIBLE | TESTS_RESTORE | CAUSES_CONNECTION_STORM |
-                                CAUSES_MULTIXACT_CONTENTION);
+     * stresses and the archive's outage add to parts that `standard` has. */
+    ck_assert_uint_eq(aims, TESTS_WHERE_POSSIBLE | TESTS_RESTORE | TESTS_ARCHIVE |
+                                CAUSES_CONNECTION_STORM | CAUSES_MULTIXACT_CONTENTION);
 }
 END_TEST
 

@@ -4,7 +4,7 @@
 #include <check.h>
 
 #include "lib/base/owned.h"
-#include "orchestrator/engine/parts/log_cause.h"
+#include "orchestrator/analysis/logs/log_cause.h"
 #include "tests/support/runs/run_result.h"
 #include "tests/support/suite.h"
 

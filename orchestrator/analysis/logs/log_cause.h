@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The line in a member's logs that best explains why it does not follow the primary. */
-#ifndef ORDEAL_ORCHESTRATOR_ENGINE_LOG_CAUSE_H
-#define ORDEAL_ORCHESTRATOR_ENGINE_LOG_CAUSE_H
+#ifndef ORDEAL_ORCHESTRATOR_ANALYSIS_LOGS_LOG_CAUSE_H
+#define ORDEAL_ORCHESTRATOR_ANALYSIS_LOGS_LOG_CAUSE_H
 
 #include <stdbool.h>
 
@@ -10,6 +10,9 @@ struct log_cause {
     const char *repair;
     const char *file; /* NULL: no line has an error */
     char text[240];
+    char archiver_error[320]; /* of the last archive_command that failed; or "" */
+    char program_error[320];  /* the last one of a program since then; or "" */
+    bool rebuilt;             /* its HA manager has taken a new base backup */
 };
 
 /* For each line in turn, on a zeroed struct. `file` must outlive it. */

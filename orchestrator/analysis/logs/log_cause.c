@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/engine/parts/log_cause.h"
+#include "orchestrator/analysis/logs/log_cause.h"
 
 #include <stdbool.h>
 #include <stdio.h>
@@ -59,11 +59,33 @@ static bool matches(const struct log_sign *sign, const char *line, const char **
     return *ret_repair != NULL;
 }
 
+/* The archiver writes to the server's log, and the server then reports its exit code. */
+static void read_archiver(struct log_cause *cause, const char *line)
+{
+    const char *failed = strstr(line, "archive command failed"), *error = strstr(line, "ERROR: ");
+
+    if (failed == NULL)
+        failed = strstr(line, "archive command was terminated");
+    if (failed != NULL) {
+        const char *text = cause->program_error[0] != '\0' ? cause->program_error : failed;
+
+        utf8_print(cause->archiver_error, sizeof cause->archiver_error, "%.*s",
+                   (int) strcspn(text, "\r\n"), text);
+        cause->program_error[0] = '\0';
+    } else if (error != NULL &&
+               strstr(line, "ERROR:  ") == NULL) { /* PostgreSQL's has two spaces */
+        utf8_print(cause->program_error, sizeof cause->program_error, "%s", error);
+    }
+}
+
 void log_cause_read(struct log_cause *cause, const char *file, const char *line)
 {
     const struct log_sign *end =
         cause->sign != NULL ? cause->sign + 1 : signs + sizeof signs / sizeof signs[0];
 
+    read_archiver(cause, line);
+    EACH_MANAGER (manager)
+        cause->rebuilt |= manager->rebuilt != NULL && strstr(line, manager->rebuilt) != NULL;
     for (const struct log_sign *sign = signs; sign < end; sign++) {
         const char *quote = strstr(line, sign->quote), *repair;
 

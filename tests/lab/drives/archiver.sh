@@ -1,0 +1,130 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# tier: full
+# takes: 900 s
+# limit: 3000 s
+# An archiver that is too slow, blocked, or whose failures are hidden, against a healthy one.
+#
+# usage: tests/lab/drives/archiver.sh BUILD [CASE...]
+. tests/support/lab.sh "$1" "t-archiver-$$"
+. tests/support/drives.sh
+. tests/support/wal_g.sh
+
+slow_lab() { # SECONDS for each segment
+    archive_lab ''
+    state_load 4MB/s
+    set_everywhere archive_command "sleep $1; $own"
+}
+too_slow='the archiver of n. stores [1-3]\.[0-9] MiB/s .*stated load writes 4\.0 MiB/s, so the WAL'
+
+case_healthy() {
+    archive_lab ''
+    run 4 archive-rate
+    says 'no load is stated'
+    state_load 4MB/s
+    run 0 archive-rate
+    reported "$work/run" 'the archiver of n1 stores [0-9.]+ MiB/s \(2[0-9] segments'
+    echo "table: archive-rate: $(archiver_rate) MiB/s, in $(figure "$work/run/result.json" 'j["duration_ms"]') ms"
+    run 0 wal-burst
+    run 0 archive-outage
+    run 0 memory-to-swap
+    reported "$work/run" '^  archiver +pass'
+}
+
+case_certify() {
+    slow_lab 5
+    certify 1 --without node-kill,swap,oom,multixact,connection-storm
+    says "archive-rate: archiver: the archiver of n1 stores [23]\.[0-9] MiB/s"
+    states 'c["wal_times"]["catch_up"]["seconds"] is None'
+}
+
+case_failover() {
+    slow_lab 8
+    run 1 archive-and-primary-kill
+    says "^FAIL.*$too_slow"
+}
+
+case_burst() {
+    slow_lab 8
+    run 1 wal-burst
+    says "^FAIL.*$too_slow"
+    sed -i '/^load:/d' "$topology"
+    run 0 wal-burst
+    reported "$work/run" 'the archiver of n1 stores (1\.[6-9]|2\.[01]) MiB/s'
+}
+
+# The archive gets a cut copy of the segment that is being written.
+plant_cut_segment() {
+    sql n1 "SELECT pg_logical_emit_message(true, 'test', ''), pg_switch_wal(),
+        pg_logical_emit_message(true, 'test', '')" >/dev/null
+    cut=$(sql n1 'SELECT pg_walfile_name(pg_current_wal_lsn())')
+    on n1 sh -c "mkdir -pm 777 /tmp/cut && head -c 262144 '$(sql n1 'SHOW data_directory')/pg_wal/$cut' >/tmp/cut/$cut"
+    on n1 setpriv --reuid postgres --regid postgres --init-groups "$walg" --config "$config" wal-push "/tmp/cut/$cut" 2>/dev/null
+}
+
+case_blocked() {
+    archive_lab 's/^  settings:/&\n    archive_timeout: 0/'
+    on n1 sh -c "echo 'WALG_PREVENT_WAL_OVERWRITE: true' >>$config"
+    (until_ok 100 grep -qs '"phase":"baseline"' "$work/run/journal.ndjson" && plant_cut_segment && echo "$cut" >"$work/cut") &
+    run 1 archive-outage
+    wait $!
+    local blocked
+    blocked="the archiver of n1 is blocked by $(<"$work/cut"), .*already archived, contents differ"
+    says "^FAIL.*$blocked"
+    doctor 0
+    says "the archiver fails on $(<"$work/cut")"
+    run 3 archive-and-primary-kill
+    says "$blocked"
+}
+
+case_hidden() {
+    archive_lab ''
+    set_everywhere archive_command "$own >>/tmp/wal-g.log 2>&1"
+    doctor 0
+    set_everywhere archive_command "$own 2>&1 | tee -a /tmp/wal-g.log"
+    doctor 4
+    says '^error .archive-status. on n1, n2, n3: '
+    profile baseline
+    certify 1 --profile "$work/profile.yaml"
+    says 'archive_command reports success when the archiver fails'
+}
+
+# Each connection uploads 640 KiB/s.
+slow_storage() { # TOOL
+    archive_lab "s/tool: auto/tool: $1/; s/, link: 25MiB//" topologies/lab-archive-s3.yaml
+    state_load 6MiB/s
+    settings=$(sed -n 's/^archive:.*config: \([^ ,]*\).*/\1/p' "$topology")
+    local store node
+    store=$(on n1 grep -oE '([0-9]+\.){3}[0-9]+:[0-9]+' "$settings")
+    on a1 setsid -f python3 -c "$(<tests/support/slow_relay.py)" "${store%:*}" 9443 "${store#*:}" 655360 &>/dev/null
+    for node in $members; do on "$node" sed -i "s/$store/${store%:*}:9443/" "$settings"; done
+}
+
+configure_members() { # SED-SCRIPT
+    local node
+    for node in $members; do on "$node" sed -i "$1" "$settings"; done
+}
+
+case_concurrency() {
+    slow_storage wal-g
+    configure_members '1a WALG_UPLOAD_CONCURRENCY: 8'
+    run 0 archive-rate
+    local parallel
+    parallel=$(archiver_rate)
+    configure_members 's/CONCURRENCY: 8/CONCURRENCY: 1/'
+    run 1 archive-rate
+    says '^FAIL.*stated load writes 6\.0 MiB/s, so the WAL volume will fill up'
+    echo "table: WAL-G stores $parallel MiB/s with 8 uploads at once, and $(archiver_rate) MiB/s with one"
+}
+
+case_asynchronous() {
+    slow_storage pgbackrest
+    run 1 archive-rate
+    local single
+    single=$(archiver_rate)
+    configure_members 's#^\[global\]#&\narchive-async=y\nprocess-max=4\nspool-path=/tmp/spool#'
+    run 0 archive-rate
+    within 20 "four processes of pgBackRest, in MiB/s" "$(awk "BEGIN { print 4 * $single }")" "$(archiver_rate)"
+}
+
+run_cases healthy certify failover burst blocked hidden concurrency asynchronous -- "${@:2}"
