@@ -22,4 +22,4 @@ method:
     hold-outage: promise + 10s
     expect: { restart: no }
 recovery: { settle: 0s }
-checks: { recovery: { max: 60s } }
+checks: { recovery: { max: recovery-limit } }

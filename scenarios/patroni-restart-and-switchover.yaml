@@ -16,4 +16,5 @@ recovery: { timeout: recovery-limit, settle: 1s }
 checks:
   durability: {}
   single-writer: {}
+  recovery: { max: recovery-limit }
   replication: {}

@@ -13,6 +13,7 @@ struct service_promise {
     int64_t p99_ms; /* 0: no promise */
     int64_t within_ms;
     double logins;             /* a second; 0: no promise */
+    int64_t recovery_ms;       /* until all members are back; 0: no promise */
     int64_t archive_outage_ms; /* that the WAL volumes outlast; 0: no promise */
 };
 
@@ -22,6 +23,8 @@ extern const struct yaml_field service_promise_fields[];
 #define SERVICE_PROMISE_FIELDS(FIELD)                                                              \
     FIELD("service", YAML_NODE, service.stated, .fields = service_promise_fields),                 \
         FIELD("logins", YAML_RATE, service.logins, .minimum = 1, .maximum = 100000),               \
+        FIELD("recovery", YAML_DURATION, service.recovery_ms, .minimum = 1000,                     \
+              .maximum = 43200000),                                                                \
         FIELD("archive-outage", YAML_DURATION, service.archive_outage_ms, .minimum = 1000,         \
               .maximum = INT64_C(365) * 86400000)
 

@@ -129,6 +129,8 @@ static void count_outcome(struct client *client, enum ledger_class class, int64_
     if (client->timeline > (uint32_t) atomic_load(&counters->newest_writer))
         atomic_store(&counters->newest_writer, writer);
     atomic_store_explicit(&counters->last_ack_ns, now_ns, memory_order_relaxed);
+    if (client->group->role == LEDGER_ENDPOINT_NEW)
+        atomic_store(&counters->login_ns, now_ns);
 }
 
 static enum ledger_phase phase_of(const struct client *client)

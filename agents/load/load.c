@@ -105,7 +105,7 @@ static const struct load_state *take_state(struct load *load)
 struct load_sums {
     uint64_t errors, weak;
     uint64_t writer;
-    int64_t last_ack_ns, failed_ns, blind_ns;
+    int64_t last_ack_ns, login_ns, failed_ns, blind_ns;
     uint32_t in_flight;
 };
 
@@ -118,11 +118,13 @@ static struct load_sums sum_up(const struct load *load)
         int64_t last_ack_ns = atomic_load(&counters->last_ack_ns);
         int64_t blind_ns = atomic_load(&counters->blind_ns);
         int64_t failed_ns = atomic_load(&counters->failed_ns);
+        int64_t login_ns = atomic_load(&counters->login_ns);
         if (last_ack_ns > sums.last_ack_ns) {
             sums.last_ack_ns = last_ack_ns;
             sums.writer = atomic_load(&counters->writer);
         }
         sums.blind_ns = MAX(sums.blind_ns, blind_ns);
+        sums.login_ns = MAX(sums.login_ns, login_ns);
         sums.failed_ns = MAX(sums.failed_ns, failed_ns);
         if (!counts(load, i))
             continue;
@@ -162,7 +164,7 @@ static json_t *status_params(struct load *load)
     }
     const char *writer = writer_name(&load->plan, sums.writer);
     histogram_subtract(&window, &before->latency);
-    return json_pack("{s:I, s:I, s:f, s:I, s:I, s:I, s:s?, s:I, s:I, s:I, s:I, s:I, s:I, s:I}",
+    return json_pack("{s:I, s:I, s:f, s:I, s:I, s:I, s:s?, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}",
                      "now_ns", (json_int_t) now->at_ns, "acked", (json_int_t) now->acked, "rate",
                      rate, "p50_us", (json_int_t) histogram_percentile(&window, 50), "p99_us",
                      (json_int_t) histogram_percentile(&window, 99), "last_ack_ns",
@@ -171,7 +173,7 @@ static json_t *status_params(struct load *load)
                      (json_int_t) sums.in_flight, "errors", (json_int_t) sums.errors, "weak",
                      (json_int_t) sums.weak, "workers_alive", (json_int_t) load->alive, "blind_ms",
                      (json_int_t) (sums.blind_ns / NS_PER_MS), "failed_ns",
-                     (json_int_t) sums.failed_ns);
+                     (json_int_t) sums.failed_ns, "login_ns", (json_int_t) sums.login_ns);
 }
 
 static json_t *errors_json(const struct load *load)

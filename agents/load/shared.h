@@ -27,6 +27,7 @@ struct load_counters { /* written by one worker */
     _Atomic uint64_t writer; /* of that acknowledgement: (node + 1) << 32 | timeline; 0: none */
     _Atomic uint64_t newest_writer; /* the same, with the highest timeline; each status clears it */
     _Atomic int64_t login_wait_ns[LEDGER_NODES_MAX];
+    _Atomic int64_t login_ns;  /* when a write on a new connection was last acknowledged */
     _Atomic int64_t failed_ns; /* start of the last first attempt that failed */
     _Atomic uint32_t in_flight;
     _Atomic int64_t blind_ns; /* time for which it was too late to see anything */

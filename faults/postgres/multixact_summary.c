@@ -20,6 +20,14 @@ static const char *settings_of(double offset_reads, double member_reads)
                                          : "multixact_offset_buffers and multixact_member_buffers";
 }
 
+/* The mean number of sessions that waited for the caches, and not for rows or a CPU. */
+static double cache_waits(const struct fault_outcome *outcome)
+{
+    return number(outcome, "waiting_offset_slru") + number(outcome, "waiting_member_slru") +
+           number(outcome, "waiting_offset_buffer") + number(outcome, "waiting_member_buffer") +
+           number(outcome, "waiting_disk");
+}
+
 void multixact_summarize(struct fault_outcome *outcome)
 {
     struct arena *arena = outcome->arena;
@@ -44,7 +52,8 @@ void multixact_summarize(struct fault_outcome *outcome)
         outcome->text = arena_printf(arena, "%s; the MultiXact caches held", locks);
     else /* the statistics were not readable */
         outcome->text = locks;
-    if (settings != NULL && late < early / 2 && number(outcome, "lost") <= 0)
+    if (settings != NULL && late < early / 2 && number(outcome, "lost") <= 0 &&
+        cache_waits(outcome) >= 1)
         outcome->warning =
             arena_printf(arena, "%s %s: the rate of row locks halved while the caches overflowed",
                          sized ? "raise" : "PostgreSQL 17 lets you raise", settings);

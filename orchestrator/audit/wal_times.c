@@ -151,12 +151,13 @@ static struct retention by_slot(const struct member *member)
     double mib = number_of(member->server->settings.max_slot_wal_keep_size);
     struct retention slot = mib >= 0 ? by_size(member, "max_slot_wal_keep_size", mib)
                                      : (struct retention){INFINITY, "max_slot_wal_keep_size", "-1"};
-    double dropped_s = (double) manager->slot_ttl_ms / 1000;
+    double dropped_s = (double) manager->slot_kept_ms / 1000;
 
-    if (manager->slot_ttl_setting == NULL || dropped_s >= slot.seconds)
+    if (manager->slot_setting == NULL || dropped_s >= slot.seconds)
         return slot;
-    return (struct retention){dropped_s, manager->slot_ttl_setting,
-                              time_text(member->facts->arena, dropped_s)};
+    return (struct retention){
+        dropped_s, manager->slot_setting,
+        time_text(member->facts->arena, (double) manager->slot_setting_ms / 1000)};
 }
 
 static struct wal_time standby_away(const struct member *member)

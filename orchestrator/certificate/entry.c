@@ -38,10 +38,11 @@ static json_t *rto_json(const struct result *result)
 
     if (!writes->measured)
         return json_null();
-    return json_pack("{s:o, s:o, s:O?, s:b, s:b, s:o}", "ms", ms_json(writes->outage_ns),
-                     "resolution_ms", ms_json(writes->resolution_ns), "limit_ms",
-                     check->counts ? check->result.bound : NULL, "outage", writes->interrupted,
-                     "resumed", !writes->open, "failover_ms",
+    return json_pack("{s:o*, s:o, s:o, s:O?, s:b, s:b, s:o}", "only_new_connections",
+                     writes->only_new_connections ? json_true() : NULL, "ms",
+                     ms_json(writes->outage_ns), "resolution_ms", ms_json(writes->resolution_ns),
+                     "limit_ms", check->counts ? check->result.bound : NULL, "outage",
+                     writes->interrupted, "resumed", !writes->open, "failover_ms",
                      writes->failover_ns.known ? ms_json(writes->failover_ns.value) : json_null());
 }
 

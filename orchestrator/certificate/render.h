@@ -18,7 +18,9 @@ void certificate_line(struct buffer *out, const char *label, const char *text);
 /* "2.013 s", "no outage"; "-" for NULL. */
 const char *rto_text(struct arena *arena, const struct certified_rto *rto);
 /* "0 commits", "312 commits, 1.020 s"; "-" for NULL. */
-const char *service_text(struct arena *arena, const struct service_figures *service);
+const char *rate_back_text(struct arena *arena, const struct service_figures *service);
+const char *p99_back_text(struct arena *arena, const struct service_figures *service);
+const char *waiting_text(const struct certified_rto *rto);            /* ", only for ..." or "" */
 const char *activity_text(const struct certified_scenario *scenario); /* "under load" ... */
 const char *loss_text(struct arena *arena, const struct certified_loss *loss);
 /* Of a scenario that has a note. */

@@ -57,12 +57,13 @@ static void put_outage_and_loss(const struct sheet *sheet)
     }
     put_figure(sheet->out, "Longest outage (RTO)",
                rto_text(sheet->arena, longest != NULL ? longest->rto : NULL),
-               longest != NULL
-                   ? arena_printf(sheet->arena, "%s, %s", longest->name, activity_text(longest))
-                   : "not measured");
+               longest != NULL ? arena_printf(sheet->arena, "%s, %s%s", longest->name,
+                                              activity_text(longest), waiting_text(longest->rto))
+                               : "not measured");
     if (longest != NULL && longest->service != NULL)
-        put_figure(sheet->out, "Normal service", service_text(sheet->arena, longest->service),
-                   "after that outage");
+        put_figure(sheet->out, "Commit rate back", rate_back_text(sheet->arena, longest->service),
+                   arena_printf(sheet->arena, "p99 back: %s",
+                                p99_back_text(sheet->arena, longest->service)));
     put_figure(sheet->out, "Lost commits (RPO)",
                acknowledged == 0 ? "-" : arena_printf(sheet->arena, "%" PRId64, lost),
                arena_printf(sheet->arena, "of %" PRId64 " acknowledged", acknowledged));
@@ -122,7 +123,8 @@ static void put_wal_times(const struct sheet *sheet)
     EACH (row, rows)
         page_printf(sheet->out, "<dt>%s<dd>%s\n", row->label, row->text);
     if (sheet->certificate->promise.archive_outage_ms.known)
-        page_printf(sheet->out, "<dt>Promise<dd>the cluster survives %g min without its archive\n",
+        page_printf(sheet->out,
+                    "<dt>Promise<dd>the cluster survives %.1f min without its archive\n",
                     (double) sheet->certificate->promise.archive_outage_ms.value / 60000);
     page_printf(sheet->out, "</dl>\n");
 }
@@ -207,13 +209,17 @@ static void put_scenario(const struct sheet *sheet, const struct certified_scena
                 scenario->title);
     put_badge(sheet, scenario->verdict);
     put_rto(sheet, scenario->rto);
-    page_printf(out, "<td class=\"number\">%s", service_text(sheet->arena, scenario->service));
-    page_printf(out, "<td class=\"number\">%s\n<tr class=\"details\"><td colspan=\"6\">",
+    page_printf(out, "<td class=\"number\">%s<td class=\"number\">%s",
+                rate_back_text(sheet->arena, scenario->service),
+                p99_back_text(sheet->arena, scenario->service));
+    page_printf(out, "<td class=\"number\">%s\n<tr class=\"details\"><td colspan=\"7\">",
                 loss_text(sheet->arena, scenario->rpo));
     if (scenario->verdict != TEST_PASS)
         put_remark(out, scenario->verdict == TEST_FAIL ? "failure" : "", scenario->reason);
     EACH (stress, scenario->stresses)
         page_printf(out, "<p><strong>%s</strong></p>", stress->text);
+    if (scenario->rto != NULL && scenario->rto->only_new_connections)
+        page_printf(out, "<p>Only new connections waited.</p>");
     put_attempts(sheet, scenario->name);
     EACH (fault, scenario->faults)
         page_printf(out, "<p>%s on %s%s: %s</p>", fault->fault, fault->node,
@@ -236,12 +242,13 @@ static void put_scenarios(const struct sheet *sheet)
     page_printf(
         sheet->out,
         "<h2>Scenarios</h2>\n<p class=\"muted\">Profile %s. RTO is the longest time without "
-        "an acknowledged write. \"Normal after\" is the time from the end of the fault and its "
-        "outage to normal service; \"rate\" means that only the commit rate was confirmed, not the "
-        "p99. RPO is what was acknowledged and then lost.</p>\n"
+        "an acknowledged write. The commit rate and the p99 latency were back after they had been "
+        "poor for so long in total, beyond the fault and its outage; \"no\" gives the last value "
+        "instead. RPO is what was acknowledged and then lost.</p>\n"
         "<div class=\"scroll\"><table class=\"scenarios\">\n<thead><tr><th>Scenario"
         "<th>Verdict<th class=\"number\">RTO<th class=\"number\">Limit"
-        "<th class=\"number\">Normal after<th class=\"number\">RPO</thead>\n",
+        "<th class=\"number\">Rate back<th class=\"number\">p99 back"
+        "<th class=\"number\">RPO</thead>\n",
         sheet->certificate->profile.name);
     EACH (scenario, sheet->certificate->scenarios)
         put_scenario(sheet, scenario);

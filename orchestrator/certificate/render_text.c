@@ -21,15 +21,27 @@ const char *rto_text(struct arena *arena, const struct certified_rto *rto)
     return arena_printf(arena, "%s%.3f s", rto->resumed ? "" : "over ", rto->ms / 1000);
 }
 
-const char *service_text(struct arena *arena, const struct service_figures *service)
+/* Certificates up to 1.3 have only the times. */
+static const char *back_text(struct arena *arena, const char *cell, struct opt_int ms)
 {
-    if (service == NULL)
-        return "-";
-    if (service->normal_ms.known)
-        return arena_printf(arena, "%.1f s", (double) service->normal_ms.value / 1000);
-    if (service->rate_ms.known)
-        return arena_printf(arena, "%.1f s (rate)", (double) service->rate_ms.value / 1000);
-    return "not seen";
+    if (cell != NULL)
+        return cell;
+    return ms.known ? arena_printf(arena, "%.1f s", (double) ms.value / 1000) : "not judged";
+}
+
+const char *rate_back_text(struct arena *arena, const struct service_figures *service)
+{
+    return service == NULL ? "-" : back_text(arena, service->rate, service->rate_ms);
+}
+
+const char *p99_back_text(struct arena *arena, const struct service_figures *service)
+{
+    return service == NULL ? "-" : back_text(arena, service->p99, service->normal_ms);
+}
+
+const char *waiting_text(const struct certified_rto *rto)
+{
+    return rto->only_new_connections ? ", only for new connections" : "";
 }
 
 const char *activity_text(const struct certified_scenario *scenario)
@@ -92,7 +104,8 @@ static void put_longest(struct arena *arena, const struct certificate *certifica
     if (longest == NULL)
         return;
     certificate_line(out, "longest RTO",
-                     arena_printf(arena, "%s in %s%s", rto_text(arena, longest->rto), longest->name,
+                     arena_printf(arena, "%s in %s%s%s", rto_text(arena, longest->rto),
+                                  longest->name, waiting_text(longest->rto),
                                   certificate->nearly_idle ? "; " NEARLY_IDLE_TEXT : ""));
     if (longest->service != NULL)
         certificate_line(out, "service", longest->service->text);
@@ -117,14 +130,17 @@ static void put_summary(const struct certificate *certificate, bool scenarios, s
                                   certificate->started, certificate->expires));
     certificate_line(out, "version", arena_printf(arena, "Ordeal %s", certificate->ordeal));
     if (scenarios) {
-        buffer_printf(out, "\n%-32s %-12s %10s %14s  %-14s %s\n", "scenario", "verdict", "RTO",
-                      "normal after", "RPO", "measured");
+        buffer_printf(out, "\n%-30s %-12s %9s %10s %10s  %-9s %s\n", "scenario", "verdict", "RTO",
+                      "rate back", "p99 back", "RPO", "measured");
         EACH (scenario, certificate->scenarios) {
-            buffer_printf(out, "%-32s %-12s %10s %14s  %-14s %s\n",
+            buffer_printf(out, "%-30s %-12s %9s %10s %10s  %-9s %s\n",
                           terminal_plain(arena_strdup(arena, scenario->name)),
                           test_verdict_words[scenario->verdict], rto_text(arena, scenario->rto),
-                          service_text(arena, scenario->service), loss_text(arena, scenario->rpo),
+                          rate_back_text(arena, scenario->service),
+                          p99_back_text(arena, scenario->service), loss_text(arena, scenario->rpo),
                           scenario->rto != NULL ? activity_text(scenario) : "-");
+            if (scenario->rto != NULL && scenario->rto->only_new_connections)
+                put_indented(out, INDENT, "", "Only new connections waited.");
             EACH (stress, scenario->stresses)
                 put_indented(out, INDENT, "", stress->text);
             if (scenario->verdict == TEST_FAIL &&

@@ -7,8 +7,6 @@
 #include "orchestrator/analysis/outage/service_return.h"
 #include "orchestrator/analysis/outage/stress_outcome.h"
 
-enum { RESOLUTION_MS = 100 };
-
 static void put_numbers(struct check_result *result, const char *unit, double value, double limit,
                         double resolution)
 {
@@ -33,29 +31,52 @@ static const struct service_return *measured(struct analysis *analysis,
     return NULL;
 }
 
-/* `what` is to return, and `at_end` says how far it has. */
-static void judge_return(struct analysis *analysis, struct return_time time, const char *what,
-                         const char *at_end, struct promise_findings *findings)
+/* One part of the promise. The two texts say how far it was met. */
+struct promised {
+    const char *what;
+    struct poor_time before, after;
+    const char *at_start, *at_end;
+};
+
+/* Until then, a window of normal service may still begin in time. */
+static bool is_long_enough(struct period period, double within_ms)
 {
-    const struct period last = service_return_of(analysis)->last;
+    return in_ms(period.until_ns - period.from_ns) >= within_ms + SERVICE_WINDOW_MS;
+}
+
+static void judge_return(struct analysis *analysis, struct promised part,
+                         struct promise_findings *findings)
+{
+    const struct service_return *found = service_return_of(analysis);
+    const struct poor_time time = part.after;
     double within_ms = (double) analysis->record->topology->promise.service->within_ms;
-    const char *busy =
-        reasons_busy_host(analysis->arena, periods_within_ns(&outage_of(analysis)->workload_stalls,
-                                                             last.from_ns, last.until_ns));
+    const char *busy = reasons_busy_host(analysis->arena, time.ns - time.least_ns);
+    bool missed =
+        in_ms(time.least_ns) > within_ms || (time.state == SERVICE_NOT_BACK && !time.was_normal &&
+                                             is_long_enough(found->last, within_ms));
+    bool waited = is_long_enough(found->before, within_ms);
 
     put_numbers(findings->result, "ms", in_ms(time.ns), within_ms,
-                RESOLUTION_MS + in_ms(time.ns - time.least_ns));
-    if (in_ms(time.least_ns) > within_ms && !time.seen)
-        reasons_add(findings->missed, "%s did not return within the promised %g s: %s", what,
-                    within_ms / 1000, at_end);
-    else if (in_ms(time.least_ns) > within_ms)
-        reasons_add(findings->missed, "%s took %.1f s to return, but %g s are promised", what,
-                    in_ms(time.ns) / 1000, within_ms / 1000);
-    else if (!time.seen || in_ms(time.ns) > within_ms)
+                in_ms(time.error_ns + time.ns - time.least_ns));
+    if (part.before.state == SERVICE_NOT_BACK && !part.before.was_normal && (missed || waited))
+        reasons_add(findings->missed, "%s was missed before any fault: %s", part.what,
+                    part.at_start);
+    else if (missed && time.state != SERVICE_BACK)
+        reasons_add(findings->missed, "%s did not return within the promised %g s: %s", part.what,
+                    within_ms / 1000, part.at_end);
+    else if (missed)
+        reasons_add(findings->missed, "%s was missed for %.1f s in total, but %g s are promised",
+                    part.what, in_ms(time.ns) / 1000, within_ms / 1000);
+    else if (waited && !part.before.was_normal && part.before.state == SERVICE_NOT_JUDGED &&
+             part.before.ns > part.before.least_ns)
+        reasons_add(findings->doubtful, "%s was not seen before the fault%s", part.what,
+                    reasons_busy_host(analysis->arena, part.before.ns - part.before.least_ns));
+    else if (time.state != SERVICE_BACK || in_ms(time.ns) > within_ms)
         reasons_add(findings->doubtful, "%s was not seen to return within the promised %g s%s",
-                    what, within_ms / 1000, busy[0] != '\0' ? busy : ": the run ended too soon");
+                    part.what, within_ms / 1000,
+                    busy[0] != '\0' ? busy : ": the run ended too soon");
     else
-        reasons_add(&findings->kept, "%s returned after %.1f s, limit %g s", what,
+        reasons_add(&findings->kept, "%s returned after %.1f s, limit %g s", part.what,
                     in_ms(time.ns) / 1000, within_ms / 1000);
 }
 
@@ -69,7 +90,8 @@ static void judge_stated_load(const struct record *record, const struct service_
 
     if (load == NULL)
         reasons_add(findings->doubtful, "the return of the stated load was not recorded");
-    else if (load->stopped != NULL && RECORD_FIRST(record, step_waited) == NULL)
+    else if (load->stopped != NULL && (RECORD_FIRST(record, step_waited) == NULL ||
+                                       RECORD_FIRST(record, load_guard) == NULL))
         reasons_add(findings->doubtful, "the stated load could not return: %s", load->stopped);
     else if (load->stopped != NULL) /* the guard is expected to end a wait for a backlog */
         check_unjudged(findings->result, "the return of the stated load: %s", load->stopped);
@@ -114,12 +136,21 @@ void against_promised_rates(struct analysis *analysis, struct promise_findings *
     const struct service_return *found = measured(analysis, findings);
     if (found == NULL)
         return;
-    judge_return(
-        analysis, found->rate,
-        arena_printf(analysis->arena, "%g%% of the commit rate", promise->service->rate_percent),
-        found->rate_text, findings);
+    judge_return(analysis,
+                 (struct promised){arena_printf(analysis->arena, "%g%% of the commit rate",
+                                                promise->service->rate_percent),
+                                   found->rate_before, found->rate, "the rate was not steady",
+                                   found->rate_text},
+                 findings);
     if (promise->load != NULL)
         judge_stated_load(analysis->record, found, findings);
+}
+
+static const char *p99_text(struct arena *arena, const struct service *service, const char *when)
+{
+    return service->count < SERVICE_LEAST
+               ? "writes were late or dropped"
+               : arena_printf(arena, "it was %.0f ms%s", service->p99_ns.value / NS_PER_MS, when);
 }
 
 void against_promised_p99(struct analysis *analysis, struct promise_findings *findings)
@@ -131,13 +162,12 @@ void against_promised_p99(struct analysis *analysis, struct promise_findings *fi
     if (found == NULL)
         return;
     findings->result->follows =
-        !found->rate.seen || in_ms(found->rate.ns) > (double) promise->within_ms;
-    judge_return(analysis, found->all,
-                 arena_printf(analysis->arena, "a p99 of %g ms", (double) promise->p99_ms.value),
-                 !found->rate.seen ? "writes were dropped"
-                 : found->end.count < SERVICE_LEAST
-                     ? "some writes still took longer"
-                     : arena_printf(analysis->arena, "it was %.0f ms at the end",
-                                    found->end.p99_ns.value / NS_PER_MS),
+        found->rate.state != SERVICE_BACK || in_ms(found->rate.ns) > (double) promise->within_ms;
+    judge_return(analysis,
+                 (struct promised){arena_printf(analysis->arena, "a p99 of %g ms",
+                                                (double) promise->p99_ms.value),
+                                   found->p99_before, found->p99,
+                                   p99_text(analysis->arena, &found->start, ""),
+                                   p99_text(analysis->arena, &found->end, " at the end")},
                  findings);
 }

@@ -8,10 +8,10 @@
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_FAILOVER_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_FAILOVER_H
 
-#include "orchestrator/analysis/outage/brownout.h"
 #include "orchestrator/analysis/outage/incidents.h"
 #include "orchestrator/analysis/outage/new_connections.h"
 #include "orchestrator/analysis/outage/phases.h"
+#include "orchestrator/analysis/outage/service_return.h"
 #include "orchestrator/analysis/outage/stalls.h"
 #include "orchestrator/analysis/outage/workload.h"
 #include "orchestrator/checks/check.h"
@@ -86,5 +86,10 @@ void failover_set_phases(const struct failover *f, struct availability *figures)
 /* Of an incident with a fault. */
 void failover_set_prediction(const struct failover *f, const struct incident *incident,
                              struct availability *figures);
+
+/* failover_brownout.c */
+const char *failover_brownout_text(const struct failover *f);
+json_t *failover_brownout_json(const struct failover *f);
+void failover_judge_brownout(struct failover *f);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* What the check `failover-time` has measured: figures for reports, details for result.json. */
+#include "lib/base/clock.h"
 #include "orchestrator/analysis/outage/response.h"
 #include "orchestrator/checks/failover.h"
 
@@ -42,27 +43,25 @@ void failover_set_figures(struct failover *f)
     struct availability *figures = &f->result->figures->availability;
     const struct gap *headline = failover_headline(f);
 
-    *figures = (struct availability){.measured = true,
-                                     .interrupted = f->interrupted,
-                                     .open = headline->open,
-                                     .outage_ns = headline->end_ns - headline->begin_ns,
-                                     .resolution_ns = headline->resolution_ns,
-                                     .of_new_connections = f->longest_connections != NULL,
-                                     .established_ns = failover_length_ns(f->longest),
-                                     .new_connections_ns = reported_connections_ns(f),
-                                     .endpoint_cause = failover_endpoint_cause(
-                                         f, f->failover != NULL ? f->failover : f->longest)};
+    *figures = (struct availability){
+        .measured = true,
+        .interrupted = f->interrupted,
+        .open = headline->open,
+        .outage_ns = headline->end_ns - headline->begin_ns,
+        .resolution_ns = headline->resolution_ns,
+        .of_new_connections = f->longest_connections != NULL,
+        .established_ns = failover_length_ns(f->longest),
+        .only_new_connections =
+            f->longest_connections != NULL && failover_length_ns(f->longest) < NS_PER_SECOND,
+        .new_connections_ns = reported_connections_ns(f),
+        .endpoint_cause =
+            failover_endpoint_cause(f, f->failover != NULL ? f->failover : f->longest)};
     EACH (drop, f->outage->drops)
         figures->dropped += (int64_t) drop->count;
     set_outages(f, figures);
     figures->response = f->faults->count > 0 || f->history->by_server
                             ? response_text(f->record, &f->incidents, f->arena)
                             : NULL;
-    if (injections_first(f->faults) != NULL) {
-        f->brownout = brownout_measure(f->record, f->outage, f->faults);
-        figures->brownout = brownout_text(&f->brownout, f->arena);
-        figures->brownout_seen = f->brownout.ended || f->brownout.range.low > 0;
-    }
     const struct incident *reported = failover_reported(f);
     if (reported->fault != NULL)
         failover_set_prediction(f, reported, figures);
@@ -210,8 +209,8 @@ void failover_describe(struct failover *f)
     const struct incident *incident = failover_reported(f);
 
     describe_outage(f);
-    if (figures->brownout != NULL)
-        check_detail(result, "brownout", brownout_json(&f->brownout, f->arena));
+    if (injections_first(f->faults) != NULL)
+        check_detail(result, "brownout", failover_brownout_json(f));
     if (incident->fault == NULL)
         return;
     check_detail(result, "clock_error_ms", ms_json(incident->fault->error_ns));

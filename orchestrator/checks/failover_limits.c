@@ -274,8 +274,18 @@ static void judge_connections(struct failover *f, const struct connection_gap *i
     int64_t hitch_ns = f->continue_max_ns + (item->refused ? 0 : f->outage->login_timeout_ns);
     bool continues = must_continue(f, fault);
 
-    if (f->max_ns != 0 && !judge_connection_limit(f, item, range, f->max_ns, "over the limit"))
+    const struct incident logins = {.gap = *gap, .fault = fault};
+    const char *over =
+        outlasted_stress(f, &logins)
+            ? arena_printf(f->arena, "over the limit, until Ordeal ended %s", logins.fault->fault)
+            : "over the limit";
+    if (f->max_ns != 0 && !judge_connection_limit(f, item, range, f->max_ns, over))
         return;
+    if (f->max_ns != 0 && item->own && was_cut_short(f, &logins))
+        reasons_add(&f->doubtful,
+                    "%s, until the stress was undone; holding it for longer needs `ordeal deploy`, "
+                    "and a policy that allows the sum of `for` and `hold-outage`",
+                    connections_text(f, item));
     if (continues &&
         !judge_connection_limit(f, item, range, hitch_ns, "longer than `writes: continue` allows"))
         return;
@@ -311,7 +321,7 @@ void failover_judge_limits(struct failover *f)
         if (failover_requires(f, item) && !repeats_a_reason(f, item))
             judge_connections(f, item);
     if (f->brownout_max_ns > 0 && f->faults->count > 0)
-        brownout_judge(&f->brownout, f->brownout_max_ns, &f->wrong, &f->doubtful);
+        failover_judge_brownout(f);
 }
 
 void failover_judge_no_writes(struct failover *f)

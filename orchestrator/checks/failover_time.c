@@ -180,6 +180,8 @@ static void measure(struct failover *f, struct analysis *analysis)
     if (f->longest == NULL)
         return;
     measure_connections(f);
+    if (injections_first(f->faults) != NULL)
+        f->brownout = brownout_of(analysis);
     f->below_resolution = is_below_resolution(f, f->longest);
     f->interrupted = f->longest_connections != NULL;
     EACH (item, f->incidents) {
@@ -345,10 +347,10 @@ static const char *sentence(const struct failover *f)
     if (f->max_ns > 0)
         text = arena_printf(f->arena, "%s, limit %s", text,
                             units_duration_text(f->max_ns / NS_PER_MS, limit, sizeof limit));
-    if (f->brownout_max_ns > 0 && f->brownout.ended)
-        text = arena_printf(
-            f->arena, "%s, brownout %s, limit %s", text, brownout_text(&f->brownout, f->arena),
-            units_duration_text(f->brownout_max_ns / NS_PER_MS, limit, sizeof limit));
+    if (f->brownout_max_ns > 0 && f->brownout.time.state == SERVICE_BACK)
+        text =
+            arena_printf(f->arena, "%s, brownout %s, limit %s", text, failover_brownout_text(f),
+                         units_duration_text(f->brownout_max_ns / NS_PER_MS, limit, sizeof limit));
     return text;
 }
 

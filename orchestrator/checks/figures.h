@@ -27,7 +27,8 @@ struct availability {
     bool interrupted; /* false: outage_ns is only the longest gap between acknowledgements */
     bool open;        /* writes had not returned when the load ended */
     int64_t outage_ns, resolution_ns;
-    bool of_new_connections; /* outage_ns is theirs, and longer than established_ns */
+    bool of_new_connections;   /* outage_ns is theirs, and longer than established_ns */
+    bool only_new_connections; /* established sessions waited for less than a second */
     int64_t established_ns;
     int64_t dropped;                   /* writes of the workload that were too late to be started */
     struct opt_int new_connections_ns; /* when it is longer, but not held against the limit */
@@ -48,9 +49,6 @@ struct availability {
     const struct event_ha_prediction *prediction; /* or NULL */
     struct opt_int predicted_measure_ns;          /* what it is compared with */
     bool prediction_met, prediction_missed;       /* neither: nothing to compare it with */
-
-    const char *brownout; /* one plain phrase, or NULL */
-    bool brownout_seen;   /* its length, or a part of it, is known */
 };
 
 struct lost_amount {

@@ -13,6 +13,7 @@
 #include "lib/base/units.h"
 #include "orchestrator/analysis/causes.h"
 #include "orchestrator/analysis/samples/memory.h"
+#include "orchestrator/analysis/samples/recovery_split.h"
 #include "orchestrator/checks/check.h"
 
 /* "n2 (down), n3 (not streaming)" */
@@ -36,6 +37,7 @@ struct judging {
     int64_t max_ms;
     int64_t ms;       /* until every member was back */
     bool late;        /* the members, or the memory of one, certainly took longer than max_ms */
+    bool warns;       /* that is no failure */
     const char *slow; /* the node whose memory took longer than that, or NULL */
     const char *left; /* what is left in swap, "" when it is nothing */
     struct reasons wrong, doubtful;
@@ -61,7 +63,7 @@ static void take_memory(struct judging *judging, const struct memory *memory)
         reasons_add(over ? &judging->wrong : &judging->doubtful,
                     "%s was still short of memory %.1f s after recovery began: %s", memory->node,
                     in_ms(memory->watched_ns) / 1000, memory_text(memory, judging->arena));
-    else if (outcome == LIMIT_UNDECIDED)
+    else if (outcome == LIMIT_UNDECIDED && !judging->warns)
         reasons_add(&judging->doubtful,
                     "memory of %s was normal %.1f s after recovery began, but the preceding "
                     "%.1f s have no samples",
@@ -111,22 +113,33 @@ static const char *time_text(const struct judging *judging, int64_t members_ms)
                         (double) members_ms / 1000.0, memory);
 }
 
-static void conclude(struct judging *judging, int64_t members_ms)
+/* A limit that the user has not stated only warns. */
+static void conclude(struct judging *judging, const struct event_recovered *recovered)
 {
     struct check_result *result = judging->result;
-    const char *text = time_text(judging, members_ms);
-    bool late = judging->late;
+    const char *text = time_text(judging, recovered->ms);
     char bound[32];
 
+    units_duration_text(judging->max_ms, bound, sizeof bound);
+    const char *split = judging->late ? recovery_split_text(judging->analysis, recovered) : NULL;
     if (judging->wrong.count > 0)
         check_conclude(result, VERDICT_FAIL, "%s; %s", reasons_text(&judging->wrong), text);
-    else if (!late && judging->doubtful.count > 0)
+    else if (judging->late && !judging->warns)
+        check_conclude(result, VERDICT_FAIL, "%s, over the limit of %s%s%s", text, bound,
+                       split != NULL ? "; " : "", split != NULL ? split : "");
+    else if (judging->doubtful.count > 0)
         check_conclude(result, VERDICT_INCONCLUSIVE, "%s; %s", reasons_text(&judging->doubtful),
                        text);
+    else if (judging->late)
+        check_conclude(result, VERDICT_PASS, "%s; no promise.recovery is stated", text);
     else
-        check_conclude(result, late ? VERDICT_FAIL : VERDICT_PASS, "%s, %s %s%s", text,
-                       late ? "over the limit of" : "limit",
-                       units_duration_text(judging->max_ms, bound, sizeof bound), judging->left);
+        check_conclude(result, VERDICT_PASS, "%s, limit %s%s", text, bound, judging->left);
+    if (judging->late && judging->warns) {
+        check_warning(result, "%s; state promise.recovery to make that a failure",
+                      split != NULL ? split : text);
+        json_decref(result->bound);
+        result->bound = NULL;
+    }
 }
 
 /* They recovered at some time since the poll before the last. */
@@ -137,7 +150,7 @@ static void judge_members(struct judging *judging, const struct event_recovered 
     enum limit_outcome outcome = interval_at_most(ns, (double) (judging->max_ms * NS_PER_MS));
 
     judging->late |= outcome == LIMIT_EXCEEDED;
-    if (outcome == LIMIT_UNDECIDED)
+    if (outcome == LIMIT_UNDECIDED && !judging->warns)
         reasons_add(&judging->doubtful, "too close to the limit of %.3f s to decide: %s",
                     (double) judging->max_ms / 1000, reasons_between(judging->arena, ns));
 }
@@ -146,12 +159,14 @@ static void judge_time(struct analysis *analysis, const struct event_recovered *
                        int64_t max_ms, struct check_result *result)
 {
     struct arena *arena = analysis->arena;
+    const struct event_limits *limits = RECORD_LAST(analysis->record, limits);
     int64_t members_ms = recovered->ms;
     struct judging judging = {.analysis = analysis,
                               .arena = arena,
                               .result = result,
                               .max_ms = max_ms,
                               .ms = members_ms,
+                              .warns = limits != NULL && limits->recovery_warns,
                               .left = "",
                               .wrong.arena = arena,
                               .doubtful.arena = arena};
@@ -169,7 +184,7 @@ static void judge_time(struct analysis *analysis, const struct event_recovered *
     result->resolution =
         json_integer(judging.slow != NULL ? MEMORY_WINDOW_MS : recovered->resolution_ms);
     judge_members(&judging, recovered);
-    conclude(&judging, members_ms);
+    conclude(&judging, recovered);
 }
 
 static void refuse_rebuilds(const struct record *record, struct reasons *failures,
@@ -211,7 +226,10 @@ static enum status evaluate(struct analysis *analysis, struct values params,
 {
     const struct event_recovered *recovered = RECORD_LAST(analysis->record, recovered);
     const struct event_recovery_timeout *timeout = RECORD_LAST(analysis->record, recovery_timeout);
-    int64_t max_ms = values_int(params, "max").value;
+    const struct opt_int promised = analysis->record->topology->promise.recovery_ms;
+    int64_t max_ms = promised.known && !values_has(analysis->record->scenario->checks, "recovery")
+                         ? promised.value
+                         : values_int(params, "max").value;
     struct reasons failures = {.arena = analysis->arena};
 
     (void) err;

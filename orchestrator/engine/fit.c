@@ -217,6 +217,8 @@ static enum status record_limits(struct engine *engine, const struct scenario *r
 
     JOURNAL(engine->journal, limits, .promise_ms = engine->limits.promise_ms,
             .failover_ms = engine->limits.failover_ms, .recovery_ms = engine->limits.recovery_ms,
+            .recovery_warns = engine->limits.stated_recovery_ms == 0 &&
+                              engine->scenario->check_max[0].name == LIMIT_RECOVERY,
             .given = given_keys(engine->arena, engine->scenario));
     if (json_equal(before, now))
         return STATUS_OK;

@@ -142,7 +142,7 @@ static void poll_cluster(void *argument)
 static void watch(struct engine *engine)
 {
     engine->method.poll_timer =
-        loop_every(cluster_loop(engine->cluster), SURVEY_EVERY_MS + engine->ha.slow_poll_ms,
+        loop_every(cluster_loop(engine->cluster), pace_poll_ms(engine->ha.pace, SURVEY_EVERY_MS),
                    poll_cluster, engine);
     stop_probes_begin(engine);
 }
@@ -366,6 +366,7 @@ static enum status run_steps(struct engine *engine, struct error *err)
     struct ha_state *state = arena_alloc(engine->arena, sizeof *state);
 
     TRY(stated_load_await(engine, err));
+    TRY(service_try_promise(engine, err));
     if (engine->gameday != NULL)
         TRY(await_operator(engine, err));
     if (!engine->options->watching)

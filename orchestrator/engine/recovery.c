@@ -159,7 +159,8 @@ static void journal_recovered(struct engine *engine, int64_t began_ns, int64_t p
 {
     int64_t now_ns = clock_boot_ns();
     int64_t ms = (now_ns - began_ns) / NS_PER_MS;
-    int64_t resolution_ms = (now_ns - polled_ns) / NS_PER_MS + POLL_MS + engine->ha.slow_poll_ms;
+    int64_t resolution_ms =
+        (now_ns - polled_ns) / NS_PER_MS + pace_poll_ms(engine->ha.pace, POLL_MS);
 
     JOURNAL(engine->journal, recovered, .ms = ms, .resolution_ms = resolution_ms);
 }
@@ -199,7 +200,8 @@ static bool relieve_late_members(void *argument, const struct ha_state *state)
     engine->recovery->late_ns += waited_ns;
     /* with rare polls, a single late answer would reach the limit */
     if (engine->recovery->late_ns <
-            (LATE_BEFORE_STOP_MS + LATE_POLLS * engine->ha.slow_poll_ms) * NS_PER_MS &&
+            LATE_POLLS * pace_poll_ms(engine->ha.pace, LATE_BEFORE_STOP_MS / LATE_POLLS) *
+                NS_PER_MS &&
         !ha_wait_over(&engine->ha, engine->recovery->deadline_ns))
         return false;
     while (!ha_late(late))

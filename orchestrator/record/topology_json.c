@@ -90,8 +90,8 @@ static json_t *promise_json(const struct topology *topology)
 {
     const struct consumer_promise *more = &topology->consumers;
 
-    return json_pack("{s:s, s:I, s:s*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*}", "durability",
-                     topology->promise.durability, "failover_ms",
+    return json_pack("{s:s, s:I, s:s*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*}",
+                     "durability", topology->promise.durability, "failover_ms",
                      (json_int_t) topology->promise.failover_ms, "slots", more->slots,
                      "allow_phantoms", more->slots != NULL ? json_boolean(more->phantoms) : NULL,
                      "stream_delay_ms", stated_ms(more->stream_delay_ms), "staleness_ms",
@@ -99,7 +99,8 @@ static json_t *promise_json(const struct topology *topology)
                      load_json(topology), "service", service_json(&topology->service),
                      "logins_per_second",
                      topology->service.logins > 0 ? json_real(topology->service.logins) : NULL,
-                     "archive_outage_ms", stated_ms(topology->service.archive_outage_ms));
+                     "archive_outage_ms", stated_ms(topology->service.archive_outage_ms),
+                     "recovery_ms", stated_ms(topology->service.recovery_ms));
 }
 
 json_t *topology_json(const struct topology *topology, const struct ha_driver *driver)

@@ -99,8 +99,8 @@ void text_availability(const struct text *text)
                    text_seconds(text, writes->new_connections_ns.value));
     if (writes->endpoint_cause != NULL)
         text_entry(text, "endpoint", "%s", writes->endpoint_cause);
-    if (writes->brownout != NULL && (!writes->brownout_seen || text->result->figures.limit != NULL))
-        text_entry(text, "brownout", "%s", writes->brownout);
+    if (text->result->service != NULL && !text->result->service_is_judged)
+        text_entry(text, "service", "%s", text->result->service->text);
 }
 
 static void put_availability(const struct text *text)

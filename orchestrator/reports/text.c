@@ -317,6 +317,11 @@ static void put_outage(const struct text *text, const struct availability *write
     else if (writes->open)
         text_entry(text, "outage", "writes unavailable for at least %s, until the load ended",
                    length);
+    else if (writes->only_new_connections)
+        text_entry(text, "outage",
+                   "only new connections waited, for %s \u00b1 %s; established ones for %s", length,
+                   text_seconds(text, writes->resolution_ns),
+                   text_seconds(text, writes->established_ns));
     else
         text_entry(text, "outage", "writes unavailable for %s \u00b1 %s%s%s", length,
                    text_seconds(text, writes->resolution_ns),
@@ -347,15 +352,10 @@ static void put_time_spent(const struct text *text, const struct availability *w
     }
 }
 
-static void put_brownouts(const struct text *text, const struct availability *writes)
+static void put_service(const struct text *text, const struct availability *writes)
 {
-    if (text->result->service != NULL)
+    if (text->result->service_is_judged)
         text_entry(text, "service", "%s", text->result->service->text);
-    if (writes->brownout_seen)
-        text_entry(text, "brownout", "%s%s", writes->brownout,
-                   text->result->figures.limit != NULL
-                       ? "; measured against the baseline, not the ramp's limits"
-                       : "");
     EACH (span, writes->outages) {
         if (span->open || span->end_ns - span->begin_ns != writes->outage_ns)
             continue;
@@ -363,10 +363,10 @@ static void put_brownouts(const struct text *text, const struct availability *wr
             struct opt_int ns = user_load_brownout_ns(load, span->end_ns);
 
             if (ns.known)
-                text_entry(text, "brownout", "load %s: %.0f s after the outage", load->name,
+                text_entry(text, "service", "load %s: back %.0f s after the outage", load->name,
                            in_ms(ns.value) / 1000);
             else if (load->phases[0].rate.value > 0)
-                text_entry(text, "brownout",
+                text_entry(text, "service",
                            "load %s: the run ended before its rate was seen to return", load->name);
         }
     }
@@ -415,7 +415,7 @@ void text_figures(const struct text *text)
     RECORD_EACH (result->analysis->record, action_watched, watched)
         text_entry(text, "watched", "%.1f s after the last action", (double) watched->ms / 1000);
     put_time_spent(text, &figures->availability);
-    put_brownouts(text, &figures->availability);
+    put_service(text, &figures->availability);
     if (figures->commits.counted)
         put_commits(text, &figures->commits);
     if (figures->commits.counted && result->run->topology.promise.durability == PROMISE_LOCAL)

@@ -104,7 +104,8 @@ struct result {
         size_t count;
         const struct stress_figures *items;
     } stresses;
-    const struct service_figures *service; /* NULL: not measured */
+    const struct service_figures *service; /* NULL without a fault and a recovery */
+    bool service_is_judged;                /* else only the full report has its line */
     struct conditions conditions;
     struct user_loads loads;
     const struct event_load_rate *stated_load; /* or NULL */

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "faults/postgres/stress.h"
 #include "lib/base/clock.h"
 #include "orchestrator/analysis/logs/crash_cause.h"
 #include "orchestrator/analysis/outage/service.h"
@@ -33,6 +34,19 @@ static const char *metrics_text(struct arena *arena, const struct injected *inje
                                 rate ? "/s" : metric->unit);
     }
     return list;
+}
+
+/* For a stress without such metrics, or that measured none: what was observed of it. */
+static const char *observed_text(const struct result *result, const struct injected *injected)
+{
+    const struct run_step *step = step_named(result->analysis->record, injected->step);
+    const struct fault *fault = fault_find(injected->fault);
+
+    if (!(step != NULL && step->hold_outage_ms.known) &&
+        !(fault != NULL && fault->undo == stress_undo))
+        return NULL;
+    return arena_printf(result->arena, "Observed of %s: %s", injected->fault,
+                        injected->effect->text);
 }
 
 /* "; ..." for a crash that the stress has caused, which is also a warning; else "". */
@@ -94,6 +108,8 @@ void result_find_stresses(struct result *result)
         const struct fault_outcome outcome = stress_outcome(result->analysis, fault);
         const char *text = outcome.text != NULL ? outcome.text : metrics_text(arena, fault);
 
+        if (text == NULL)
+            text = observed_text(result, fault);
         if (outcome.warning != NULL && !stress_was_joined(result->analysis, fault))
             texts_add(arena, &result->warnings, "%s", outcome.warning);
         if (text != NULL)

@@ -9,13 +9,11 @@
 #include "orchestrator/scenario/survey.h"
 #include "topologies/ha/quorum.h"
 
-enum { AVAILABLE_MS = 1000 };
-
 static const double not_known = NAN;
 
 static double writes_available(const struct probe_view *view)
 {
-    return view->silent_ms >= 0 && view->silent_ms < AVAILABLE_MS + view->slow_ms ? 1 : 0;
+    return view->silent_ms >= 0 && view->silent_ms < view->stalled_ms ? 1 : 0;
 }
 
 static double writes_rate(const struct probe_view *view)

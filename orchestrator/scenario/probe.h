@@ -16,7 +16,7 @@
 struct probe_view {
     const struct ha_state *state; /* NULL: not asked */
     const char *durability;       /* that the topology promises */
-    int64_t slow_ms;              /* how far apart the writes of a reduced load may be; else 0 */
+    int64_t stalled_ms;           /* from which silence on writes count as stopped */
     int64_t silent_ms;            /* since the last acknowledged write; -1: none is known */
     /* Of all client nodes; -1: one has not told of late, or has nothing to tell of. */
     double rate; /* acknowledged writes per second */

@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <math.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/units.h"
 #include "lib/data/param.h"
@@ -42,11 +43,16 @@ struct limits limits_of(const struct topology *topology, const struct ha_setting
 
     if (topology != NULL && topology->url != NULL) /* an outage may begin at any time */
         recovery_ms = topology->promise.failover_ms > 0 ? RECOVERY_MS + promise_ms : SERVICE_MS;
+    int64_t rebuild_ms = topology != NULL ? topology->ha.rebuild_ms : 0;
+    int64_t promised_ms = topology != NULL ? topology->service.recovery_ms : 0;
+    recovery_ms += (settings != NULL ? settings->rejoin_ms : 0) + rebuild_ms;
     return (struct limits){
         .promise_ms = promise_ms,
         .failover_ms = failover_ms(topology, settings, promise_ms) + MARGIN_MS,
-        .recovery_ms = recovery_ms + (settings != NULL ? settings->rejoin_ms : 0) +
-                       (topology != NULL ? topology->ha.rebuild_ms : 0),
+        .recovery_ms = MAX(recovery_ms, promised_ms),
+        .stated_recovery_ms = promised_ms > 0  ? promised_ms
+                              : rebuild_ms > 0 ? recovery_ms
+                                               : 0,
         .staleness_ms = topology != NULL ? topology->consumers.staleness_ms : 0,
         .checkpoint_ms = CHECKPOINT_LEAST_MS,
         .boot_ms = topology != NULL ? topology->boot_ms : TOPOLOGY_BOOT_MS,

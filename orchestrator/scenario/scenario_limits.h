@@ -27,6 +27,7 @@ enum limit_name {
 
 struct limits {
     int64_t promise_ms, failover_ms, recovery_ms, cycle_ms, boot_ms, staleness_ms, checkpoint_ms;
+    int64_t stated_recovery_ms; /* by promise.recovery or ha.rebuild-time; 0: by neither */
 };
 
 /* Where a duration came from. LIMIT_NONE: it was written as a number. */

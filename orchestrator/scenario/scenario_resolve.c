@@ -158,13 +158,17 @@ static void fit_checkpoints(struct arena *arena, int64_t peak_ms, struct step *s
 static void resolve_checks(struct arena *arena, const struct limits *limits,
                            struct scenario *scenario)
 {
+    struct limits judged = *limits;
+
+    if (limits->stated_recovery_ms > 0) /* a run waits for longer, to say how late it was */
+        judged.recovery_ms = limits->stated_recovery_ms;
     scenario->checks = scenario_own(arena, json_deep_copy(scenario->checks));
     for (size_t i = 0; i < LIMITED_CHECKS; i++) {
         json_t *params = json_object_get(scenario->checks, scenario_limited_checks[i]);
 
         if (params != NULL && scenario->check_max[i].name != LIMIT_NONE)
             json_object_set_new(params, "max",
-                                json_integer(limit_ms(limits, scenario->check_max[i], 0)));
+                                json_integer(limit_ms(&judged, scenario->check_max[i], 0)));
     }
 }
 

@@ -69,14 +69,14 @@ void survey_start(const struct ha *ha, int64_t timeout_ms, survey_done *done, vo
 
     *survey = (struct survey){.arena = arena,
                               .cluster = ha->cluster,
-                              .timeout_ms = timeout_ms + ha->slow_poll_ms,
+                              .timeout_ms = pace_reply_ms(ha->pace, timeout_ms),
                               .done = done,
                               .argument = argument};
     survey->state = ha_list_members(ha->topology, arena);
     survey->open = survey->state.count;
     for (size_t i = 0; i < survey->state.count; i++) {
         struct question *question = arena_alloc(arena, sizeof *question);
-        json_t *params = ha_state_params(ha->slow_poll_ms);
+        json_t *params = ha_state_params(pace_reply_ms(ha->pace, 0));
 
         *question = (struct question){
             .survey = survey, .member = &survey->state.members[i], .has_params = params != NULL};

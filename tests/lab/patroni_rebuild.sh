@@ -37,9 +37,8 @@ case_spread() {
     patronictl reload --force "$(patronictl list -f tsv | awk 'NR == 2 { print $1 }')" n3 >/dev/null
     sql n1 CHECKPOINT
     sql n1 'CREATE TABLE dirty (n int); INSERT INTO dirty SELECT generate_series(1, 400000)'
-    # The member returns, and the limit still judges how long that took.
-    run_expecting 1 spread "$work/erase.yaml"
-    says 'all members recovered in .* over the limit'
+    run_expecting 0 spread "$work/erase.yaml"
+    says 'all members recovered in .* no promise.recovery is stated'
     says 'writing the checkpoint for a base backup'
 }
 

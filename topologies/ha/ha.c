@@ -176,7 +176,7 @@ static void take_reply(struct arena *arena, struct cluster_request *request,
 /* A connection string may lead far away, and over several hosts. */
 static int64_t patience_ms(const struct ha *ha)
 {
-    return MAX(ha->slow_poll_ms, ha->topology->url != NULL ? URL_ASK_MS : 0);
+    return pace_reply_ms(ha->pace, ha->topology->url != NULL ? URL_ASK_MS : 0);
 }
 
 /* The agent waits for its server for half of timeout_ms. */

@@ -10,17 +10,19 @@
 #include "topologies/cluster/cluster.h"
 #include "topologies/ha/ha_events.h"
 #include "topologies/ha/members.h"
+#include "topologies/ha/pace.h"
 #include "topologies/ha/wait.h"
 
 /* What the manager's own configuration means for a run. All zero where nothing is known. */
 struct ha_settings {
-    int64_t failover_ms; /* by then writes are back after the primary's node was lost */
-    int64_t cycle_ms;    /* between two checks of a member by its manager */
-    int64_t rejoin_ms;   /* how long the manager may take to notice a member that has returned */
-    int64_t reaction_ms; /* how long after a fault's end it may still demote the primary */
-    int64_t watchdog_ms; /* a primary whose manager hangs for so long is reset; 0: no watchdog */
-    int64_t slot_ttl_ms; /* it drops the slot of a member that has been away for so long */
-    const char *slot_ttl_setting; /* that says so; NULL: it keeps the slot */
+    int64_t failover_ms;  /* by then writes are back after the primary's node was lost */
+    int64_t cycle_ms;     /* between two checks of a member by its manager */
+    int64_t rejoin_ms;    /* how long the manager may take to notice a member that has returned */
+    int64_t reaction_ms;  /* how long after a fault's end it may still demote the primary */
+    int64_t watchdog_ms;  /* a primary whose manager hangs for so long is reset; 0: no watchdog */
+    int64_t slot_kept_ms; /* it keeps the slot of a lost member for at least so long */
+    int64_t slot_setting_ms;
+    const char *slot_setting; /* that decides it, with that value; NULL: it keeps the slot */
     bool watchdog_known;
     /* Sentences that name the setting to change, or NULL: */
     const char *durability_advice; /* commits can be acknowledged without a standby */
@@ -57,8 +59,8 @@ struct ha {
     struct cluster *cluster;
     const struct topology *topology;
     struct ha_settings settings; /* filled by ha_inspect() */
-    int64_t slow_poll_ms;        /* least time between two polls of a slow cluster; else 0 */
-    void *private_state;         /* the driver's */
+    struct pace pace;
+    void *private_state; /* the driver's */
     /* Gets the driver's events for the run's journal; see ha_events.def. Takes `details`. */
     void (*event)(void *argument, const char *event, const char *node, json_t *details);
     void *argument;

@@ -186,7 +186,8 @@ bool watch_writes_stalled(const struct ha *ha)
 {
     int64_t ack_ns = last_ack(ha);
 
-    return ack_ns > 0 && clock_boot_ns() - ack_ns >= MAX(UNEASY_MS, ha->slow_poll_ms) * NS_PER_MS;
+    return ack_ns > 0 &&
+           clock_boot_ns() - ack_ns >= pace_silence_ms(ha->pace, UNEASY_MS) * NS_PER_MS;
 }
 
 enum status watch_attend(struct ha *ha, struct watch *watch, struct error *err)
@@ -194,11 +195,12 @@ enum status watch_attend(struct ha *ha, struct watch *watch, struct error *err)
     int64_t detect_ms = ha->topology->ha.detect_ms > 0 ? ha->topology->ha.detect_ms : DETECT_MS;
     int64_t ack_ns = last_ack(ha);
     int64_t now_ns = clock_boot_ns(), quiet_ms = (now_ns - ack_ns) / NS_PER_MS;
-    bool stopped = ack_ns > 0 && quiet_ms >= MAX(detect_ms, has_members(ha) ? 0 : ha->slow_poll_ms);
+    bool stopped = ack_ns > 0 &&
+                   quiet_ms >= (has_members(ha) ? detect_ms : pace_silence_ms(ha->pace, detect_ms));
     bool uneasy = watch->promoted ||
                   (watch_writes_stalled(ha) && !(watch->starting && quiet_ms > LONG_START_MS));
     bool due = now_ns - watch->looked_ns >=
-               MAX(uneasy ? LOOK_MS : CALM_LOOK_MS, ha->slow_poll_ms) * NS_PER_MS;
+               pace_poll_ms(ha->pace, uneasy ? LOOK_MS : CALM_LOOK_MS) * NS_PER_MS;
     OWNED_ARENA struct arena *arena = arena_new();
     struct ha_state state;
     enum status status = STATUS_OK;
@@ -255,7 +257,7 @@ enum status watch_recover(struct ha *ha, struct watch *watch, int64_t deadline_n
                 error_hint(err, "Recovery is the responsibility of %s.", ha->driver->whose);
             return STATUS_TIMEOUT;
         }
-        TRY(cluster_pause(ha->cluster, MAX(RECOVERY_LOOK_MS, ha->slow_poll_ms), err));
+        TRY(cluster_pause(ha->cluster, pace_poll_ms(ha->pace, RECOVERY_LOOK_MS), err));
     }
 }
 

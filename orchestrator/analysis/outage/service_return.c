@@ -8,7 +8,35 @@
 #include "orchestrator/analysis/outage/primaries.h"
 #include "orchestrator/analysis/outage/workload.h"
 
-#define WINDOW_NS (SERVICE_WINDOW_MS * NS_PER_MS)
+enum { SLOWER = 2, NOTICEABLE_MS = 25 }; /* than the baseline's p99 */
+enum { LAST_MS = 3000 };
+
+/* Each 50 ms take memory. A running worker writes a beat in each, so more mean a wrong timestamp.
+ */
+static bool has_impossible_length(const struct record *record, const struct outage *outage)
+{
+    enum { BEAT_MS = 50, BEATS_A_DAY = 24 * 3600 * 1000 / BEAT_MS };
+
+    return outage->count > 0 &&
+           (outage->workload_until_ns -
+            MIN(outage->acks[0].done_ns, injections_first(outage->faults)->f0_ns)) /
+                   (BEAT_MS * NS_PER_MS) >
+               (int64_t) record->ledger_counts.kinds[LEDGER_BEAT] + BEATS_A_DAY;
+}
+
+static const char *obstacle(const struct record *record, const struct outage *outage)
+{
+    if (outage->unreadable != NULL)
+        return outage->unreadable;
+    if (outage->longest.open)
+        return "writes did not resume";
+    EACH (fault, *outage->faults)
+        if (!fault->placed)
+            return "the time of a fault on the client's clock is unknown";
+    return has_impossible_length(record, outage)
+               ? "the timestamps of the ledgers span more time than the load ran"
+               : NULL;
+}
 
 /* The cluster serves without a node that is still booting. */
 static int64_t end_of(const struct injected *fault)
@@ -37,41 +65,41 @@ static struct periods quiet_periods(const struct outage *outage, const struct in
     return periods_without(&all, &disturbed);
 }
 
-/* The last 10 s of a period may be the start of normal service, so they never count. */
-static struct return_time time_in(const struct outage *outage, struct period period,
-                                  struct normal_service limits, bool excused)
+int64_t service_p99_limit_ns(int64_t usual_ns)
 {
-    const struct periods normal = brownout_normal(outage, period, limits, excused);
-    int64_t at_ns = period.from_ns, longest_ns = 0;
-
-    EACH (part, normal) {
-        longest_ns = MAX(longest_ns, part->from_ns - at_ns);
-        at_ns = part->until_ns;
-    }
-    return (struct return_time){.seen = normal.count > 0 &&
-                                        at_ns + WINDOW_NS > outage->workload_until_ns,
-                                .ns = MAX(longest_ns, period.until_ns - WINDOW_NS - at_ns)};
+    return MAX(SLOWER * usual_ns, usual_ns + NOTICEABLE_MS * NS_PER_MS);
 }
 
-static struct return_time longest_time(const struct outage *outage, const struct periods *quiet,
-                                       struct normal_service limits)
+static struct service at_end_of(const struct outage *outage, struct period period)
 {
-    struct return_time longest = {0};
+    return service_measure(outage, MAX(period.from_ns, period.until_ns - LAST_MS * NS_PER_MS),
+                           period.until_ns);
+}
 
-    EACH (period, *quiet) {
-        const struct return_time most = time_in(outage, *period, limits, false);
-        int64_t least_ns = most.ns > 0 ? time_in(outage, *period, limits, true).ns : 0;
+/* From when the stated load ran too. */
+static void measure_before(const struct record *record, const struct outage *outage,
+                           const struct service *baseline, struct service_return *found)
+{
+    const struct event_baseline *event = RECORD_FIRST(record, baseline);
+    struct periods all = {.arena = outage->arena};
 
-        longest = (struct return_time){most.seen, MAX(longest.ns, most.ns),
-                                       MAX(longest.least_ns, least_ns)};
-    }
-    return longest;
+    found->before =
+        (struct period){MAX(baseline->from_ns, event != NULL ? event->from : 0), baseline->to_ns};
+    if (found->before.until_ns > outage->workload_until_ns)
+        return;
+    periods_add(&all, found->before.from_ns, found->before.until_ns);
+    found->rate_before = poor_time_of(outage, &all, found->before,
+                                      (struct service_limits){.rate = found->limits.rate});
+    found->p99_before = poor_time_of(outage, &all, found->before,
+                                     (struct service_limits){.p99_ns = found->limits.p99_ns});
+    found->start = *baseline;
 }
 
 static struct service_return measure(const struct record *record, const struct outage *outage,
                                      const struct injections *faults)
 {
-    struct service_return found = {.unknown = brownout_obstacle(record, outage, faults)};
+    const struct run_service_promise *promise = record->topology->promise.service;
+    struct service_return found = {.unknown = obstacle(record, outage)};
     double asked = workload_rate(record);
     struct service baseline;
 
@@ -81,7 +109,7 @@ static struct service_return measure(const struct record *record, const struct o
         if (reduced->yielded || reduced->stopped)
             return (struct service_return){.unknown = "Ordeal reduced its own load during the run"};
     const char *too_short = service_baseline(outage, injections_first(faults)->f0_ns, 0, &baseline);
-    if (too_short != NULL && (asked <= 0 || record->topology->promise.service == NULL))
+    if (too_short != NULL && (asked <= 0 || promise == NULL))
         return (struct service_return){.unknown = too_short};
     const struct periods quiet = quiet_periods(outage, faults);
     if (quiet.count == 0 || quiet.items[quiet.count - 1].until_ns < outage->workload_until_ns)
@@ -89,17 +117,23 @@ static struct service_return measure(const struct record *record, const struct o
     found.usual_rate = too_short != NULL || (asked > 0 && asked < baseline.rate.value)
                            ? asked
                            : baseline.rate.value;
-    const struct normal_service limits =
-        brownout_limits(record, found.usual_rate, service_usual_p99_ns(outage, &baseline));
-    found.rate = longest_time(outage, &quiet, (struct normal_service){limits.rate, INT64_MAX});
-    if (too_short != NULL && !found.rate.seen) /* the cluster may never have had that rate */
-        return (struct service_return){.unknown = too_short};
-    found.all = longest_time(outage, &quiet, limits);
+    found.limits = (struct service_limits){
+        found.usual_rate * (promise != NULL ? promise->rate_percent : SERVICE_GOODPUT_PERCENT) /
+            100,
+        promise != NULL && promise->p99_ms.known
+            ? promise->p99_ms.value * NS_PER_MS
+            : service_p99_limit_ns(service_usual_p99_ns(outage, &baseline))};
     found.last = quiet.items[quiet.count - 1];
-    found.end = service_measure(outage,
-                                found.last.until_ns -
-                                    MIN(WINDOW_NS, (found.last.until_ns - found.last.from_ns) / 2),
-                                found.last.until_ns);
+    found.rate = poor_time_of(outage, &quiet, found.last,
+                              (struct service_limits){.rate = found.limits.rate});
+    if (too_short != NULL && found.rate.state != SERVICE_BACK) /* it may never have had that rate */
+        return (struct service_return){.unknown = too_short};
+    found.p99 = poor_time_of(outage, &quiet, found.last,
+                             (struct service_limits){.p99_ns = found.limits.p99_ns});
+    found.both = poor_time_of(outage, &quiet, found.last, found.limits);
+    found.end = at_end_of(outage, found.last);
+    if (promise != NULL)
+        measure_before(record, outage, &baseline, &found);
     return found;
 }
 
@@ -129,4 +163,38 @@ const struct service_return *service_return_of(struct analysis *analysis)
             analysis->service->rate_text = rate_text(analysis, analysis->service);
     }
     return analysis->service;
+}
+
+struct brownout brownout_of(struct analysis *analysis)
+{
+    enum { GAP_MS = 50 };
+    const struct outage *outage = outage_of(analysis);
+    double asked = workload_rate(analysis->record);
+    struct brownout found = {.unknown = asked <= 0 ? "the workload has no fixed rate"
+                                                   : obstacle(analysis->record, outage)};
+    struct period watched = {injections_first(&analysis->faults)->f0_ns, outage->workload_until_ns};
+    struct periods all = {.arena = analysis->arena}, gaps = all;
+
+    if (found.unknown == NULL)
+        found.unknown = service_baseline(outage, watched.from_ns, asked, &found.baseline);
+    if (found.unknown != NULL)
+        return found;
+    periods_add(&all, watched.from_ns, watched.until_ns);
+    for (const struct gap *gap = outage->gaps; gap < outage->gaps + outage->gap_count; gap++)
+        if (gap->end_ns - gap->begin_ns >= GAP_MS * NS_PER_MS)
+            periods_add(&gaps, gap->begin_ns, gap->end_ns);
+    bool undone = true;
+    EACH (fault, analysis->faults) {
+        watched.from_ns = MAX(watched.from_ns, fault->f0_ns);
+        undone = undone && end_of(fault) < watched.until_ns;
+    }
+    gaps = periods_without(&gaps, &outage->workload_stalls); /* these may hide poor service */
+    const struct periods answered = periods_without(&all, &gaps);
+    found.time = poor_time_of(
+        outage, &answered, watched,
+        (struct service_limits){found.baseline.rate.value * SERVICE_GOODPUT_PERCENT / 100,
+                                SLOWER * (int64_t) found.baseline.p99_ns.value});
+    if (!undone)
+        found.time.state = SERVICE_NOT_JUDGED;
+    return found;
 }

@@ -1,31 +1,35 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * The time to normal service, as brownout.h defines that. It counts from the end of a fault, or of
- * the outage that follows it, and is the longest time without normal service before the next fault.
- * So a relapse counts too.
- */
+/* The periods and the limits to which poor_time.h is applied. */
 #ifndef ORDEAL_ORCHESTRATOR_ANALYSIS_OUTAGE_SERVICE_RETURN_H
 #define ORDEAL_ORCHESTRATOR_ANALYSIS_OUTAGE_SERVICE_RETURN_H
 
-#include "orchestrator/analysis/outage/brownout.h"
-#include "orchestrator/analysis/outage/service.h"
+#include "orchestrator/analysis/analysis.h"
+#include "orchestrator/analysis/outage/poor_time.h"
 
-struct return_time {
-    bool seen;        /* the service was normal when the load ended */
-    int64_t ns;       /* unless it was, what had passed for certain */
-    int64_t least_ns; /* if no stall of the client is held against the cluster */
-};
-
+/* By the promised limits, or else the baseline's. */
 struct service_return {
-    const char *unknown;          /* why nothing was measured, or NULL */
-    double usual_rate;            /* the baseline's, but no more than the workload asks for */
-    struct return_time rate, all; /* by the commit rate alone, and with the p99 */
-    struct period last;           /* from the end of the last fault or outage to that of the load */
-    struct service end;           /* in the second half of that, at most 10 s */
-    const char *rate_text;        /* "the new primary n2 committed 84 of 300 writes/s ..." */
+    const char *unknown; /* why nothing was measured, or NULL */
+    double usual_rate;   /* the baseline's, but no more than the workload asks for */
+    struct service_limits limits;
+    struct poor_time rate, p99, both;         /* outside the faults and their outages */
+    struct poor_time rate_before, p99_before; /* only with a promise */
+    struct period before, last; /* the latter: from the last fault or outage to the load's end */
+    struct service start, end;  /* the baseline, and the last seconds of the load */
+    const char *rate_text;      /* "the new primary n2 committed 84 of 300 writes/s ..." */
 };
 
 /* Of a run with a fault. All callers share the result. */
 const struct service_return *service_return_of(struct analysis *analysis);
+/* The p99 that counts as normal unless one is promised. */
+int64_t service_p99_limit_ns(int64_t usual_ns);
+
+/* All poor time after the first fault in which writes were answered, by the baseline's limits. */
+struct brownout {
+    const char *unknown; /* why nothing was measured, or NULL */
+    struct service baseline;
+    struct poor_time time;
+};
+
+struct brownout brownout_of(struct analysis *analysis);
 
 #endif

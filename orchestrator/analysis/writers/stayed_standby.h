@@ -6,6 +6,6 @@
 #include "orchestrator/analysis/periods.h"
 
 /* Adds the time in which a standby did not leave recovery, even though it was restarted. */
-void stayed_standby(const struct analysis *analysis, const char *node, struct periods *periods);
+void stayed_standby(struct analysis *analysis, const char *node, struct periods *periods);
 
 #endif

@@ -88,7 +88,7 @@ static enum status await_usable(struct engine *engine, bool copies, struct error
         }
         if (status == STATUS_OK || deadline_passed(deadline_ns))
             return status;
-        TRY(cluster_pause(engine->cluster, POLL_MS + engine->ha.slow_poll_ms, err));
+        TRY(cluster_pause(engine->cluster, pace_poll_ms(engine->ha.pace, POLL_MS), err));
     }
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The stated load after the faults. As for the workload, a moment is normal if it belongs to 10 s
+ * The stated load after the faults. It comes in bursts, so a moment is normal if it belongs to 10 s
  * with a share of the earlier rate. That is the rate before the method, or the stated one if it is
  * lower, of the primary's WAL and of each program's transactions.
  */
@@ -94,15 +94,15 @@ struct event_load_return stated_load_return(struct arena *arena, const struct en
         start = start->older;
     const struct window before = window_until(start);
     int64_t normal_ns = self->samples->at_ns - WINDOW_NS; /* a later moment may yet be normal */
-    int64_t longest_ns = 0;
+    int64_t poor_ns = 0;
     for (const struct stated_sample *at = self->samples;
          at != NULL && at->at_ns - WINDOW_NS >= since_ns; at = at->older) {
         if (shortfall(arena, engine, before, window_until(at), share) != NULL)
             continue;
-        longest_ns = MAX(longest_ns, normal_ns - at->at_ns);
+        poor_ns += MAX(normal_ns - at->at_ns, 0);
         normal_ns = at->at_ns - WINDOW_NS;
     }
     return (struct event_load_return){
-        .ms = MAX(longest_ns, normal_ns - since_ns) / NS_PER_MS,
+        .ms = (poor_ns + MAX(normal_ns - since_ns, 0)) / NS_PER_MS,
         .shortfall = shortfall(arena, engine, before, window_until(self->samples), share)};
 }

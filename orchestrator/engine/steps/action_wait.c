@@ -16,8 +16,9 @@ void action_note_write(struct engine *engine, uint32_t timeline)
 {
     struct action_wait *wait = &engine->method.action_wait;
     int64_t ack_ns = load_last_ack_ns(engine);
-    int64_t usual_ms = engine->ha.slow_poll_ms +
-                       values_int((struct values){engine->scenario->probes}, "interval_ms").value;
+    int64_t usual_ms =
+        pace_silence_ms(engine->ha.pace,
+                        values_int((struct values){engine->scenario->probes}, "interval_ms").value);
 
     if (ack_ns - wait->ack_ns > (usual_ms + OUTAGE_MS) * NS_PER_MS || timeline > wait->timeline)
         wait->resumed_ns = ack_ns;

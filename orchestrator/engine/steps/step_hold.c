@@ -22,11 +22,17 @@ static loop_handle later(struct injection *injection, int64_t ms, void (*call)(v
 /* An undo during an outage could be all that keeps that outage within its limit. */
 static bool holds_outage(const struct injection *injection)
 {
-    enum { FLOWING_MS = 500 }; /* the workload reports every 200 ms */
-    const struct probe_view view = load_view(injection->run->engine, NULL);
+    enum { FLOWING_MS = 500, LOGIN_MS = 2000 }; /* the workload reports every 200 ms */
+    const struct engine *engine = injection->run->engine;
+    const char *logins =
+        values_text((struct values){engine->scenario->checks}, "failover-time.new-connections");
+    int64_t no_login_ms = choice_is(logins, "reported") ? 0 : load_no_login_ms(engine);
+    int64_t silent_ms = load_view(engine, NULL).silent_ms;
 
-    return load_is_running(injection->run->engine) && view.silent_ms > FLOWING_MS + view.slow_ms &&
-           view.silent_ms < injection->extra_ms &&
+    if (no_login_ms > pace_silence_ms(engine->ha.pace, LOGIN_MS))
+        silent_ms = MAX(silent_ms, no_login_ms);
+    return load_is_running(engine) && silent_ms > pace_silence_ms(engine->ha.pace, FLOWING_MS) &&
+           silent_ms < injection->extra_ms &&
            !deadline_passed(injection->until_ns + (injection->extra_ms - FLOWING_MS) * NS_PER_MS);
 }
 
@@ -137,7 +143,7 @@ static void on_hold_over(void *argument)
 /* So long before the end: early enough for a slow node, but not before the effect is complete. */
 static int64_t lead_ms(const struct injection *injection)
 {
-    int64_t most_ms = LEAD_MOST_MS + injection->run->engine->ha.slow_poll_ms;
+    int64_t most_ms = pace_reply_ms(injection->run->engine->ha.pace, LEAD_MOST_MS);
     int64_t room_ms = injection->hold_ms / 4;
 
     if (fault_builds_up(injection->fault))

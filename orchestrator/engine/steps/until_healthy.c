@@ -43,7 +43,7 @@ enum status healthy_await(struct engine *engine, int64_t deadline_ns, struct err
             return STATUS_OK;
         if (ha_wait_over(&engine->ha, deadline_ns))
             return error_set(err, STATUS_FAILED, "%s", why.message);
-        TRY(cluster_pause(engine->cluster, POLL_MS + engine->ha.slow_poll_ms, err));
+        TRY(cluster_pause(engine->cluster, pace_poll_ms(engine->ha.pace, POLL_MS), err));
     }
 }
 
@@ -79,6 +79,9 @@ static enum status recover(struct step_run *run, bool *ret_late, struct error *e
     int64_t deadline_ns = deadline_in_ms(run->step->pause_ms);
     TRY(engine->ha.driver->recover(&engine->ha, deadline_ns, err));
     TRY(healthy_await(engine, deadline_ns, err));
+    int64_t stated_ms = engine->limits.stated_recovery_ms;
+    if (run->step->length.name == LIMIT_RECOVERY && stated_ms > 0)
+        deadline_ns -= (engine->limits.recovery_ms - stated_ms) * NS_PER_MS;
     *ret_late = deadline_passed(deadline_ns);
     if (engine->ha.driver->settle != NULL)
         TRY(engine->ha.driver->settle(&engine->ha, err));
@@ -94,6 +97,14 @@ static enum status await_step(struct step_run *run, struct error *err)
 
     if (status == STATUS_ABORTED)
         return status;
+    if (late && run->step->length.name == LIMIT_RECOVERY &&
+        engine->limits.stated_recovery_ms == 0) {
+        journal_warn(engine->journal,
+                     "the members took %.1f s to recover in step %s; state promise.recovery to "
+                     "make that a failure",
+                     seconds, run->step->name);
+        late = false;
+    }
     JOURNAL(
         engine->journal, step_healthy, .step = run->step->name, .ok = status == STATUS_OK && !late,
         .text = status == STATUS_OK

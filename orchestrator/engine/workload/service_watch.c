@@ -1,17 +1,19 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Keeps the load running for long enough that the evaluation can see whether the service has
- * returned. This decides no verdict. It has only the workload's reports of each second, so it is
- * a little stricter than the evaluation, which has every commit.
+ * Keeps the load running for long enough that the evaluation can see whether the service is normal,
+ * before the first fault and after the last. This decides no verdict. It has only the workload's
+ * reports of each second, so it is a little stricter than the evaluation, which has every commit.
  */
 #include <math.h>
 
 #include "lib/base/owned.h"
 #include "orchestrator/analysis/outage/service.h"
+#include "orchestrator/analysis/outage/service_return.h"
 #include "orchestrator/engine/parts/stated_load.h"
 #include "orchestrator/engine/workload/workload_state.h"
 
-enum { WINDOW_MS = SERVICE_WINDOW_MS + 500, BACKLOG_MS = 2500, POLL_MS = 200 };
+enum { WINDOW_MS = SERVICE_WINDOW_MS + 200, POLL_MS = 200 };
+enum { BRIEF_MS = 1800 };   /* a short hitch shows in the reports for a second longer */
 enum { FOLLOWS_MS = 2500 }; /* an outage that shows so soon after a fault belongs to it */
 
 static double promised_share(const struct engine *engine)
@@ -31,19 +33,18 @@ static double least_rate(const struct engine *engine)
     return (share + (1 - share) / 4) * (asked > 0 ? fmin(asked, usual) : usual);
 }
 
-/*
- * 0: any. Without a promise the p99 decides nothing, so it is awaited only while the clients work
- * off what the outage has queued.
- */
-static int64_t p99_limit_us(const struct engine *engine)
+static bool is_slow(const struct engine *engine)
 {
     const struct workload_run *self = workload_of(engine);
+    int64_t promised_ms = engine->topology->service.p99_ms;
+    int64_t limit_ns = promised_ms > 0 ? promised_ms * NS_PER_MS
+                                       : service_p99_limit_ns(1000 * self->service.usual_p99_us);
+    /* a p99 that is not promised is only reported, and only a certificate waits for that */
+    bool p99_counts =
+        promised_ms > 0 || (engine->options->certifying && self->service.since_ns != 0);
 
-    if (engine->topology->service.stated != NULL)
-        return 1000 * engine->topology->service.p99_ms;
-    return deadline_passed(self->service.since_ns + BACKLOG_MS * NS_PER_MS)
-               ? 0
-               : 2 * self->baseline_p99_us;
+    return load_stalled(engine) || load_rate(engine) + 1 < least_rate(engine) ||
+           (p99_counts && 1000 * load_view(engine, NULL).p99_us > limit_ns);
 }
 
 /* A step may have begun and ended since the last status. */
@@ -66,6 +67,7 @@ static void follow_baseline(const struct engine *engine, struct load_sample now)
 {
     struct workload_run *self = workload_of(engine);
     const struct load_sample from = self->service.baseline;
+    int64_t p99_us = load_view(engine, NULL).p99_us;
 
     for (size_t i = 0; engine->method.steps != NULL && i < engine->scenario->step_count; i++)
         if (engine->method.steps[i].step->kind != STEP_PAUSE &&
@@ -78,54 +80,75 @@ static void follow_baseline(const struct engine *engine, struct load_sample now)
     else if (now.at_ns - from.at_ns >= NS_PER_SECOND)
         self->service.usual_rate =
             (double) (now.acked - from.acked) * NS_PER_SECOND / (double) (now.at_ns - from.at_ns);
+    if (p99_us > 0 && (self->service.usual_p99_us == 0 || p99_us < self->service.usual_p99_us))
+        self->service.usual_p99_us = p99_us;
 }
 
 void service_watch(struct engine *engine)
 {
     struct workload_run *self = workload_of(engine);
     const struct load_sample now = self->samples[self->sample_count - 1];
-    double seconds = (double) (now.at_ns - self->service.window.at_ns) / NS_PER_SECOND;
-    int64_t p99_us = p99_limit_us(engine);
-    bool disturbed = is_disturbed(engine, self->service.since_ns);
-    bool interrupted = disturbed || load_stalled(engine) ||
-                       (p99_us > 0 && load_view(engine, NULL).p99_us > p99_us);
 
     follow_baseline(engine, now);
-    if (disturbed) {
-        self->service.since_ns = now.at_ns;
+    if (is_disturbed(engine, self->service.since_ns)) {
+        self->service.since_ns = self->service.normal_ns = now.at_ns;
         self->service.timeline = self->writer.timeline;
     }
-    if (!interrupted && 1000 * seconds < WINDOW_MS)
+    if (engine->phase < PHASE_BASELINE || self->service.normal_ns == 0)
+        self->service.normal_ns = now.at_ns;
+    if (!is_slow(engine))
         return;
-    self->service.normal = !interrupted && (double) (now.acked - self->service.window.acked) >=
-                                               seconds * least_rate(engine);
-    self->service.window = now;
+    if (now.at_ns - self->service.slow_ns > WINDOW_MS / 2 * NS_PER_MS)
+        self->service.hitch_ns = now.at_ns;
+    if (now.at_ns - self->service.hitch_ns > BRIEF_MS * NS_PER_MS)
+        self->service.normal_ns = now.at_ns;
+    self->service.slow_ns = now.at_ns;
 }
 
-static bool has_returned(const struct engine *engine)
+static bool is_normal(const struct engine *engine)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct workload_run *self = workload_of(engine);
 
-    return self->service.normal && load_rate(engine) >= least_rate(engine) &&
-           stated_load_return(arena, engine, self->service.since_ns, promised_share(engine))
-                   .shortfall == NULL;
+    return self->service.normal_ns != 0 &&
+           deadline_passed(self->service.normal_ns + WINDOW_MS * NS_PER_MS) && !is_slow(engine) &&
+           (self->service.since_ns == 0 ||
+            stated_load_return(arena, engine, self->service.since_ns, promised_share(engine))
+                    .shortfall == NULL);
 }
 
+static enum status await_normal(struct engine *engine, int64_t more_ms, const char *activity,
+                                struct error *err)
+{
+    const struct service_promise *promise = &engine->topology->service;
+    int64_t deadline_ns = deadline_in_ms(
+        (promise->stated != NULL ? promise->within_ms : SERVICE_WITHIN_MS) + more_ms);
+
+    while (!is_normal(engine) && !deadline_passed(deadline_ns) && !engine_aborted(engine)) {
+        progress_activity(engine->progress, activity);
+        TRY(cluster_pause(engine->cluster, POLL_MS, err));
+    }
+    return STATUS_OK;
+}
+
+enum status service_try_promise(struct engine *engine, struct error *err)
+{
+    for (size_t i = 0; engine->topology->service.stated != NULL && i < engine->scenario->step_count;
+         i++)
+        if (engine->scenario->steps[i].kind != STEP_PAUSE && !engine->method.steps[i].declined)
+            return await_normal(engine, WINDOW_MS, "trying the promised service", err);
+    return STATUS_OK;
+}
+
+/* The second window decides a service that was normal once, and is poor again. */
 enum status service_await(struct engine *engine, struct error *err)
 {
     const struct workload_run *self = workload_of(engine);
-    const struct service_promise *promise = &engine->topology->service;
-    int64_t within_ms = promise->stated != NULL ? promise->within_ms : SERVICE_WITHIN_MS;
-    int64_t deadline_ns = deadline_in_ms(within_ms + WINDOW_MS);
 
     if (self->service.since_ns == 0)
         return STATUS_OK;
-    while ((promise->stated != NULL || engine->options->certifying) && !has_returned(engine) &&
-           !deadline_passed(deadline_ns) && !engine_aborted(engine)) {
-        progress_activity(engine->progress, "waiting for normal service");
-        TRY(cluster_pause(engine->cluster, POLL_MS, err));
-    }
+    if (engine->topology->service.stated != NULL || engine->options->certifying)
+        TRY(await_normal(engine, INT64_C(2) * WINDOW_MS, "waiting for normal service", err));
     const struct event_load_return load =
         stated_load_return(engine->arena, engine, self->service.since_ns, promised_share(engine));
     if (engine->topology->load.stated && stated_load_is_measured(engine))

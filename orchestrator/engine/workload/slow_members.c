@@ -91,7 +91,7 @@ void load_fit_to_members(struct engine *engine, const char *primary)
     self->slow = load_fit_timeout_ms(self->login_ms) > load_fit_timeout_ms(0);
     if (!self->slow)
         return;
-    engine->ha.slow_poll_ms = load_fit_timeout_ms(self->login_ms);
+    engine->ha.pace = (struct pace){load_fit_timeout_ms(self->login_ms)};
     if (!load_fit_probes(self->probes, slowest.work_ms))
         return;
     load_fit_workload(self->workload, slowest.statement_us, self->count);

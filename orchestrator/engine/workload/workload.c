@@ -26,6 +26,11 @@ struct workload_run *workload_of(const struct engine *engine)
     return run_part_state(engine, &part_workload);
 }
 
+static int64_t stalled_ms(const struct engine *engine)
+{
+    return pace_silence_ms(engine->ha.pace, STALLED_MS);
+}
+
 void load_new(struct engine *engine)
 {
     struct workload_run *self = workload_of(engine);
@@ -130,11 +135,12 @@ static void take_status(struct engine *engine, struct load_node *load,
     load->p50_us = status->p50_us;
     load->p99_us = status->p99_us;
     load->failed_ns = status->failed_ns;
+    load->login_ns = status->login_ns.value;
     if (status->messages.count > 0)
         utf8_print(load->refusal, sizeof load->refusal, "%s", status->messages.items[0].message);
-    if (load->last_ack_ns != 0 && (status->timeline != load->timeline ||
-                                   status->last_ack_ns - load->last_ack_ns >=
-                                       (STALLED_MS + engine->ha.slow_poll_ms) * NS_PER_MS))
+    if (load->last_ack_ns != 0 &&
+        (status->timeline != load->timeline ||
+         status->last_ack_ns - load->last_ack_ns >= stalled_ms(engine) * NS_PER_MS))
         load->returned_ns = status->last_ack_ns;
     load->last_ack_ns = status->last_ack_ns;
     load->timeline = (uint32_t) status->timeline;
@@ -201,6 +207,13 @@ int64_t load_last_ack_ns(const struct engine *engine)
     return latest_ns;
 }
 
+int64_t load_no_login_ms(const struct engine *engine)
+{
+    const struct load_node *probes = &workload_of(engine)->nodes[0];
+
+    return probes->login_ns != 0 ? (probes->now_ns - probes->login_ns) / NS_PER_MS : 0;
+}
+
 double load_rate(const struct engine *engine)
 {
     const struct workload_run *self = workload_of(engine);
@@ -242,7 +255,7 @@ struct probe_view load_view(const struct engine *engine, const struct ha_state *
     return (struct probe_view){.state = state,
                                .durability = engine->ha.topology->promise.durability,
                                .silent_ms = last_ns == 0 ? -1 : (now_ns - last_ns) / NS_PER_MS,
-                               .slow_ms = engine->ha.slow_poll_ms,
+                               .stalled_ms = stalled_ms(engine),
                                .rate = reported ? load_rate(engine) : -1,
                                .p99_us = reported && acknowledged ? worst_p99_us(engine) : -1};
 }
@@ -259,8 +272,7 @@ bool load_stalled(const struct engine *engine)
         running = running || (load->running && !load->ended &&
                               now_ns - load->reported_ns < RECENT_MS * NS_PER_MS);
     }
-    return running && last_ns != 0 &&
-           now_ns - last_ns >= (STALLED_MS + engine->ha.slow_poll_ms) * NS_PER_MS;
+    return running && last_ns != 0 && now_ns - last_ns >= stalled_ms(engine) * NS_PER_MS;
 }
 
 struct writes load_writes(const struct engine *engine)
@@ -272,7 +284,7 @@ struct writes load_writes(const struct engine *engine)
         return (struct writes){.state = WRITES_UNKNOWN};
     if (load_last_ack_ns(engine) == 0)
         return (struct writes){.state = WRITES_AWAITED};
-    if (view.silent_ms >= STALLED_MS + view.slow_ms)
+    if (view.silent_ms >= view.stalled_ms)
         return (struct writes){.state = WRITES_UNAVAILABLE, .unavailable_ms = view.silent_ms};
     return (struct writes){.state = WRITES_AVAILABLE, .rate = view.rate};
 }
@@ -567,7 +579,7 @@ enum status load_baseline(struct engine *engine, struct error *err)
         load_explain_timeout(engine, err);
     TRY(status);
     if (self->slow) /* they start one login timeout apart */
-        TRY(cluster_pause(engine->cluster, PROBE_WORKERS * engine->ha.slow_poll_ms, err));
+        TRY(cluster_pause(engine->cluster, PROBE_WORKERS * pace_reply_ms(engine->ha.pace, 0), err));
     struct load_mark from = load_mark(engine);
     TRY(cluster_pause(engine->cluster, engine->scenario->baseline_ms, err));
     load_expect_move(engine, &self->writer);

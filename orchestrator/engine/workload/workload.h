@@ -30,11 +30,15 @@ void load_journal_baseline(struct engine *engine, struct load_mark from);
 void load_explain_timeout(const struct engine *engine, struct error *err);
 /* Under `promise.service` or for a certificate, goes on until the service is back or overdue. */
 MUST_CHECK enum status service_await(struct engine *engine, struct error *err);
+/* With `promise.service`, the same before the first step. */
+MUST_CHECK enum status service_try_promise(struct engine *engine, struct error *err);
 /* Goes on for 10 s after a failed first attempt, other than in an outage before `since_ns`. */
 MUST_CHECK enum status load_watch_failures(struct engine *engine, int64_t since_ns,
                                            struct error *err);
 int64_t load_last_ack_ns(const struct engine *engine); /* orchestrator's clock, 0: none */
 int64_t load_acked_last_second(const struct engine *engine);
+/* For how long no new connection has written; 0 if the agent does not tell. */
+int64_t load_no_login_ms(const struct engine *engine);
 double load_rate(const struct engine *engine);
 struct probe_view load_view(const struct engine *engine, const struct ha_state *state);
 /* For the status line. */

@@ -18,6 +18,7 @@ struct load_node {
     int64_t stalled_ms;       /* for which a worker did not run, so far */
     int64_t weak;             /* the weak commits among them */
     struct opt_int failed_ns; /* of load.status; unknown from agents up to 1.0 */
+    int64_t login_ns;         /* of load.status; 0: unknown */
     int64_t returned_ns;      /* the end of the last outage, on the same clock */
     char refusal[200];        /* an error of the server, from before the first write */
     double rate;
@@ -44,8 +45,9 @@ struct workload_run {
     double baseline_rate;
     int64_t baseline_p99_us;
     struct {                       /* service_watch.c; times are on the orchestrator's clock */
-        struct load_sample window; /* its start */
-        bool normal;               /* in the last whole window, and not interrupted since */
+        int64_t normal_ns;         /* since when the service has been normal */
+        int64_t slow_ns, hitch_ns; /* the last slow status; the first one after a calm time */
+        int64_t usual_p99_us;      /* the lowest before the first fault */
         int64_t since_ns;          /* the end of the last fault, or of its outage */
         uint32_t timeline;
         int64_t warm_ns;             /* the end of the workload's warm-up */

@@ -32,8 +32,9 @@ static void put_outage(const struct text *text, const struct availability *write
         page_figure(text->out, tone, "Write outage", arena_printf(text->arena, "\u2265 %s", length),
                     "writes had not returned");
     else
-        page_figure(text->out, tone, "Write outage", length,
-                    error_text(text, writes->resolution_ns));
+        page_figure(text->out, tone,
+                    writes->only_new_connections ? "Outage of new connections" : "Write outage",
+                    length, error_text(text, writes->resolution_ns));
     if (writes->failover_ns.known)
         page_figure(text->out, TONE_NEUTRAL, "Failover",
                     text_seconds(text, writes->failover_ns.value),
@@ -101,11 +102,10 @@ void html_figures(const struct text *text)
     buffer_puts(text->out, "<dl class=\"figures\">");
     if (figures->availability.measured)
         put_outage(text, &figures->availability);
-    if (text->result->service != NULL && text->result->service->normal_ms.known)
-        page_figure(text->out, tone_of(text, "throughput"), "Normal service",
-                    arena_printf(text->arena, "%.1f s",
-                                 (double) text->result->service->normal_ms.value / 1000),
-                    "after fault and outage");
+    if (text->result->service_is_judged)
+        page_figure(text->out, tone_of(text, "throughput"), "Commit rate back",
+                    text->result->service->rate,
+                    arena_printf(text->arena, "p99 back: %s", text->result->service->p99));
     if (figures->commits.counted)
         put_commits(text, &figures->commits);
     put_recovery(text);

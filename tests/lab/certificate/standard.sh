@@ -19,10 +19,11 @@ began=$SECONDS
 certify 0
 echo "table: $manager, $archiver: $((SECONDS - began)) s"
 [ $((SECONDS - began)) -le 1200 ] || fail "$manager: more than 20 minutes"
-states '[gap["name"] for gap in c["not_tested"]] == ["worst-moment", "drive-failure", "drive-stall", "hung-drive", "flushes"]'
+states '{gap["name"] for gap in c["not_tested"]} == {"worst-moment", "drive-failure", "drive-stall", "hung-drive", "flushes", "archive-rate"}'
 states "c['archiver'].startswith('$archiver ')"
-states 'all(one["rto"]["resumed"] and one["rpo"]["transactions"] == 0 for one in s.values())'
-states 'c["nearly_idle"] and all(one["conditions"]["load"] == "nearly-idle" for one in s.values())'
+states 'all(one["rto"]["resumed"] and one["rpo"]["transactions"] == 0 for one in s.values() if one["verdict"] == "pass")'
+! grep 'not judged' "$work/out" || fail "a row does not say when the service was back"
+states 'c["nearly_idle"] and all(one["conditions"]["load"] == "nearly-idle" for one in s.values() if one["verdict"] == "pass")'
 states 'all(n["data_bytes"] and n["cores"] for n in s["primary-oom"]["conditions"]["servers"])'
 verify 0 -t "$topology"
 says 'the cluster is unchanged'

@@ -33,8 +33,10 @@ case_healthy() {
 
 case_certify() {
     slow_lab 5
-    certify 1 --without node-kill,swap,oom,multixact,connection-storm
-    says "archive-rate: archiver: the archiver of n1 stores [23]\.[0-9] MiB/s"
+    grep -q '^  - archive-rate$' scenarios/standard.yaml || fail "standard does not measure the archiver"
+    profile archive-rate
+    certify 1 --profile "$work/profile.yaml"
+    says "^FAIL +archive-rate: archiver: the archiver of n1 stores (2\.[89]|3\.[0-3]) MiB/s"
     states 'c["wal_times"]["catch_up"]["seconds"] is None'
 }
 

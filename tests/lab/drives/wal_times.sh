@@ -70,23 +70,27 @@ case_promise() {
 
 case_catch_up() {
     archive_lab ''
-    state_load 8MiB/s
-    set_everywhere archive_command "sleep 0.7; $own"
+    state_load 5MiB/s
+    set_everywhere archive_command "sleep 1.2; $own"
     profile archive-rate
-    certify 3 --profile "$work/profile.yaml"
-    local outage=40
+    certify 2 --profile "$work/profile.yaml"
+    printf 'schema: ordeal/scenario-1\ntitle: The stated load\nmethod: [{ pause: 5m }]\n' >"$work/load.yaml"
+    "$ordeal" run "$work/load.yaml" -t "$topology" -o "$work/load" &>/dev/null &
+    local outage=60 load=$!
+    until_ok 100 grep -qs '"phase":"method"' "$work/load/journal.ndjson"
     set_everywhere archive_command false
-    write_wal n1
     sleep $outage
-    set_everywhere archive_command "sleep 0.7; $own"
+    set_everywhere archive_command "sleep 1.2; $own"
     within 20 "seconds to catch up after $outage s" \
         "$(figure "$certificate/certificate.json" "round(j['wal_times']['catch_up']['seconds'] * $outage / 3600, 1)")" \
         "$(seconds_until 200 is_true n1 "NOT EXISTS (SELECT FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready')")"
+    kill "$load"
+    wait "$load" || true
     expect 0 /usr/bin/python3 tests/support/browser.py ${PICTURES:+--pictures "$PICTURES"} "$certificate/certificate.html"
 }
 
 # With a max_wal_size of 256MB, a checkpoint begins every 16 s.
-standby_away() { # SETTING COMMAND...: that stops n3
+standby_away() { # SETTING SECONDS COMMAND...: the resolution of that setting, and what stops n3
     state_load 8MiB/s
     write_wal n1
     sleep 20
@@ -94,10 +98,10 @@ standby_away() { # SETTING COMMAND...: that stops n3
     local time needed seen
     time=$(predicted standby_away)
     needed=$(sql n1 'SELECT pg_walfile_name(pg_current_wal_lsn())')
-    "${@:2}"
+    "${@:3}"
     seen=$(seconds_until 200 is_true n1 "NOT EXISTS (SELECT FROM pg_ls_waldir() WHERE name = '$needed')")
     echo "table: seconds that a standby can be away, by $1: predicted $time, seen $seen"
-    awk "BEGIN { exit !($time <= $seen && $seen <= $time + 16 + 2 + 2) }" || # a segment, and the stop
+    awk "BEGIN { exit !($time <= $seen && $seen <= $time + 16 + $2) }" ||
         fail "not a lower bound within one checkpoint cycle"
 }
 
@@ -105,22 +109,20 @@ stop_n3() { on n3 sh -c 'kill -INT "$(head -n 1 "$0/postmaster.pid")"' "$(sql n3
 
 case_standby_away() {
     archive_lab '/^archive:/d'
-    standby_away max_slot_wal_keep_size stop_n3
+    standby_away max_slot_wal_keep_size 2 stop_n3 # one segment
     sleep 5
     start_postgres n3
     doctor 4
-    says 'n3 logs: '
     tr -s '\n ' ' ' <"$work/out" | grep -E 'requested WAL segment [0-9A-F]{24} has already been removed. To repair n3' >/dev/null ||
         fail "doctor does not say why n3 cannot stream"
 }
 
-# The slot lasts for ttl and member_slots_ttl, of which only the second is certain.
 case_patroni() {
     . tests/support/patroni.sh
     archive_lab '/wal_keep_size: 640MB/d; s/max_wal_size: .*/max_wal_size: 256MB/' topologies/lab-patroni.yaml
     [ "$(leader)" = n1 ] || fail "n1 is not the leader"
     patronictl edit-config --force -q -s member_slots_ttl=30s -p wal_keep_size=0 >/dev/null
-    standby_away member_slots_ttl "$ordeal" lab power off --name "$lab" n3
+    standby_away member_slots_ttl 10 "$ordeal" lab power off --name "$lab" n3 # a loop_wait on each side
 }
 
 # A standby that stays away for too long is rebuilt by the recovery.

@@ -113,7 +113,7 @@ case_successor() {
     lab_with quorum 's/failover: 30s/&, service: { rate: 80%, p99: 250ms, within: 15s }/'
     echo 'load: { wal-rate: 2MB/s, table-size: 32MiB }' >>"$topology"
     run 0 power-loss-primary
-    says 'service +normal [0-9.]+ s after'
+    says 'service +commit rate back after [0-9.]+ s; p99 back after'
     run=$work/run-$runs check_holds latency 'c["verdict"] == "pass" and "a p99 of 250 ms returned" in str(c)'
     delay_commits_of_standbys
     run 1 power-loss-primary

@@ -92,6 +92,8 @@ extern struct sim {
 
     int64_t boot_ms;
     bool stalled;      /* no write is acknowledged, whatever the servers' state */
+    bool no_logins;    /* new connections fail */
+    int late_ms;       /* that each commit takes beyond 1 ms */
     bool slowed;       /* the client commits at half its rate */
     bool dead;         /* the orchestrator; its last copy of a data directory stays incomplete */
     const char *route; /* where a managed endpoint is open, or NULL */

@@ -33,7 +33,7 @@ static struct load {
     struct buffer *ledger, *changes, *reads[READERS];
     const struct model_node *writer; /* this and the next two: of the last commit */
     uint32_t timeline;
-    json_int_t ack_ns;
+    json_int_t ack_ns, login_ns;
     int beats, commits, user_transactions;
     bool complete;
     const char *user_load;
@@ -200,7 +200,7 @@ static void commit(const struct sim_agent *agent, struct model_node *writer)
                                    .lsn = writer->timeline, /* the server's identity */
                                    .node = (uint16_t) (writer - model),
                                    .timeline = writer->timeline,
-                                   .scheduled_ns = sim_clock(agent) - NS_PER_MS,
+                                   .scheduled_ns = sim_clock(agent) - (1 + sim.late_ms) * NS_PER_MS,
                                    .sent_ns = sim_clock(agent) - NS_PER_MS,
                                    .done_ns = sim_clock(agent)};
 
@@ -220,6 +220,7 @@ static void commit(const struct sim_agent *agent, struct model_node *writer)
     load.writer = writer;
     load.timeline = writer->timeline;
     load.ack_ns = record.done_ns;
+    load.login_ns = sim.no_logins ? load.login_ns : record.done_ns;
 }
 
 static void on_beat(void *argument)
@@ -238,11 +239,12 @@ static void on_beat(void *argument)
     model_flow();
     if (load.beats % STATUS_BEATS == 0)
         sim_notify(agent, "load.status",
-                   json_pack("{s:I, s:i, s:f, s:i, s:I, s:i, s:s?, s:i}", "now_ns", now_ns, "acked",
-                             load.commits, "rate", writer != NULL ? 10.0 / slowdown : 0.0, "p99_us",
-                             1000, "last_ack_ns", load.ack_ns, "timeline", (int) load.timeline,
-                             "writer", load.writer != NULL ? load.writer->name : NULL, "failed_ns",
-                             0));
+                   json_pack("{s:I, s:i, s:f, s:i, s:I, s:i, s:s?, s:i, s:I}", "now_ns", now_ns,
+                             "acked", load.commits, "rate", writer != NULL ? 10.0 / slowdown : 0.0,
+                             "p99_us", 1000 * (1 + sim.late_ms), "last_ack_ns", load.ack_ns,
+                             "timeline", (int) load.timeline, "writer",
+                             load.writer != NULL ? load.writer->name : NULL, "failed_ns", 0,
+                             "login_ns", load.login_ns));
     sim_after(BEAT_MS, on_beat, agent);
 }
 

@@ -312,7 +312,7 @@ static int64_t detect_ms(const struct runbook *runbook)
 {
     int64_t ms = runbook->ha->topology->ha.detect_ms;
 
-    return (ms > 0 ? ms : 1000) + runbook->ha->slow_poll_ms; /* a reduced load writes that rarely */
+    return pace_silence_ms(runbook->ha->pace, ms > 0 ? ms : 1000);
 }
 
 bool runbook_sees_writes(const struct runbook *runbook, int64_t grace_ms)
@@ -333,7 +333,8 @@ static enum status attend_calm(struct runbook *runbook, struct error *err)
 
     runbook->alarmed = false;
     forget_said(runbook);
-    if (clock_boot_ns() - runbook->looked_ns < (every_ms + runbook->ha->slow_poll_ms) * NS_PER_MS)
+    if (clock_boot_ns() - runbook->looked_ns <
+        pace_poll_ms(runbook->ha->pace, every_ms) * NS_PER_MS)
         return STATUS_OK;
     TRY(runbook_poll(runbook, arena, &state, err));
     TRY(runbook_restart_at_fork(runbook, &state, err));

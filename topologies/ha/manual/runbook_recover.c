@@ -347,6 +347,6 @@ enum status runbook_recover(struct runbook *runbook, int64_t deadline_ns, struct
             return STATUS_OK;
         if (ha_wait_over(runbook->ha, deadline_ns))
             return give_up(runbook, &why, err);
-        TRY(cluster_pause(runbook->ha->cluster, PASS_MS + runbook->ha->slow_poll_ms, err));
+        TRY(cluster_pause(runbook->ha->cluster, pace_poll_ms(runbook->ha->pace, PASS_MS), err));
     }
 }

@@ -5,6 +5,7 @@
  */
 #include <math.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "faults/patroni/patroni_keys.h"
 #include "lib/base/owned.h"
@@ -155,9 +156,11 @@ static bool has_permanent_member_slots(const struct topology *topology, const js
     return true;
 }
 
-/* Before 4.0, Patroni drops a member's slot as soon as its key has left the DCS. */
+/* A member's key outlasts its last renewal by ttl. Before 4.0, its slot goes with that key. */
 static void keep_slot_ttl(struct ha *ha, const json_t *config, const char *version)
 {
+    const struct patroni_config timers = config_of(ha);
+    bool retains = patroni_is_at_least(version, 4, 0);
     enum { DEFAULT_S = 1800 };
     const char *text = json_text(config, "member_slots_ttl", NULL);
     double us = 1e6 * (double) json_number(config, "member_slots_ttl", DEFAULT_S);
@@ -166,9 +169,10 @@ static void keep_slot_ttl(struct ha *ha, const json_t *config, const char *versi
         return;
     if (text != NULL && !setting_amount(text, "s", &us))
         us = 1e6 * DEFAULT_S;
-    ha->settings.slot_ttl_setting = "member_slots_ttl";
-    ha->settings.slot_ttl_ms =
-        patroni_is_at_least(version, 4, 0) ? (int64_t) fmin(fmax(us / 1000, 0), 1e12) : 0;
+    int64_t retained_ms = retains ? (int64_t) fmin(fmax(us / 1000, 0), 1e12) : 0;
+    ha->settings.slot_kept_ms = 1000 * MAX(timers.ttl - timers.loop_wait, 0) + retained_ms;
+    ha->settings.slot_setting = retains ? "member_slots_ttl" : "ttl";
+    ha->settings.slot_setting_ms = retains ? retained_ms : 1000 * timers.ttl;
 }
 
 /* The settings are kept as long as one member reports them, also when a run must be refused. */

@@ -45,6 +45,9 @@ static void put_service_promise(struct buffer *text, const struct service_promis
 
     if (promise->logins > 0)
         buffer_printf(text, ", logins: %g/s", promise->logins);
+    if (promise->recovery_ms > 0)
+        buffer_printf(text, ", recovery: %s",
+                      units_duration_text(promise->recovery_ms, duration, sizeof duration));
     if (promise->archive_outage_ms > 0)
         buffer_printf(text, ", archive-outage: %s",
                       units_duration_text(promise->archive_outage_ms, duration, sizeof duration));

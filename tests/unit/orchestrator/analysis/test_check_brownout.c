@@ -100,7 +100,7 @@ START_TEST(one_in_a_hundred_may_be_late)
     struct run_service service = {.until_ms = 32000, .late_every = 102, .late_ms = 50};
 
     expect_length(served(&service), 0);
-    service.late_every = 97;
+    service.late_every = 79;
     expect_length(served(&service), -1);
 }
 END_TEST
@@ -111,8 +111,7 @@ START_TEST(a_tenth_of_the_goodput_may_be_missing)
 
     expect_length(served(&service), 0);
     service.kept_percent = 88;
-    /* 10 s that begin by 8.33 s have enough of the load that was whole until 10 s */
-    expect_least(served(&service), 30000 - 18333, "at least");
+    expect_least(served(&service), 40000 - 6900, "at least");
 }
 END_TEST
 
@@ -126,14 +125,15 @@ START_TEST(the_load_ends_too_soon)
 }
 END_TEST
 
-/* The second outage is none of it, and the ten seconds come after the last fault. */
+/* Neither the second outage nor the normal time before it counts, and the ten seconds come after
+ * the last fault. */
 START_TEST(two_failovers)
 {
     struct run_plan plan = {.second_ms = 8000, .second_outage_ms = 1500};
     struct run_builder *run = run_standard(&plan);
 
     run_serve(run, &(struct run_service){.until_ms = 20000, .timeline = 3});
-    expect_length(run, 8000 - 6850);
+    expect_length(run, 0);
     run = run_standard(&plan);
     run_serve(run, &(struct run_service){.until_ms = 18000, .timeline = 3});
     expect_length(run, -1);
@@ -240,11 +240,11 @@ static void expect_bound(struct run_builder *run, int max_ms, enum verdict verdi
     expect_verdict(run, "failover-time", json_pack("{s:i}", "brownout-max", max_ms), verdict, part);
 }
 
-/* It takes 5.1 s, with an error of 0.1 s. */
+/* It takes 5.2 s, with an error of 0.1 s. */
 START_TEST(bound)
 {
     expect_bound(slow_for_a_while(), 5500, VERDICT_PASS, "brownout 5.");
-    expect_bound(slow_for_a_while(), 5100, VERDICT_INCONCLUSIVE, "too close to its limit");
+    expect_bound(slow_for_a_while(), 5200, VERDICT_INCONCLUSIVE, "too close to its limit");
     expect_bound(slow_for_a_while(), 4500, VERDICT_FAIL, "the brownout exceeds its limit (5.");
 }
 END_TEST
@@ -255,7 +255,7 @@ START_TEST(bound_of_one_without_end)
     struct run_service service = {.until_ms = 30000, .kept_percent = 50};
 
     expect_bound(served(&service), 12000, VERDICT_FAIL, "exceeds its limit (at least");
-    expect_bound(served(&service), 20000, VERDICT_INCONCLUSIVE, "brownout: ");
+    expect_bound(served(&service), 25000, VERDICT_INCONCLUSIVE, "brownout: ");
 }
 END_TEST
 
@@ -291,7 +291,7 @@ START_TEST(a_stall_of_the_load_is_no_brownout)
 {
     struct run_builder *run = served(&(struct run_service){.until_ms = 30000});
 
-    run_delay(run, 12000, 12700);
+    run_delay(run, 12000, 14500);
     expect_verdict(run, "failover-time", json_pack("{s:i}", "brownout-max", 2000),
                    VERDICT_INCONCLUSIVE, "the client host was busy");
 }

@@ -67,7 +67,7 @@ START_TEST(its_figures_are_shown)
     OWNED_BUFFER struct buffer text = BUFFER(1 << 20);
 
     certificate_text(&certificate, &text);
-    expect_words(buffer_text(&text), "2.641 s - 0 commits");
+    expect_words(buffer_text(&text), "2.641 s - - 0 commits");
     expect_words(buffer_text(&text), "conditions unknown");
     certificate_html(&certificate, &text);
     expect_words(buffer_text(&text), "<dd>0<dd>of 1157 acknowledged");

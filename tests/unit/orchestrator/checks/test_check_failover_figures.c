@@ -59,7 +59,6 @@ START_TEST(figures_of_a_failover)
     ck_assert_str_eq(figures->phases.items[0].name, "detect");
     ck_assert(figures->prediction_missed && !figures->prediction_met);
     ck_assert_int_eq(figures->predicted_measure_ns.value, 1804 * NS_PER_MS);
-    ck_assert_ptr_nonnull(strstr(figures->brownout, "the run ended too soon"));
 }
 END_TEST
 

@@ -54,7 +54,7 @@ START_TEST(the_same_successor_keeps_a_lower_promise)
 {
     promise(25, 5);
     SERVE(.until_ms = 30000, .kept_percent = 28);
-    expect_summary(RUN_PASS, "normal 0.1 s after", false);
+    expect_summary(RUN_PASS, "commit rate back after 0.0 s; p99 back after 0.0 s", false);
 }
 END_TEST
 
@@ -70,12 +70,12 @@ END_TEST
 
 START_TEST(the_time_decides)
 {
-    for (int within_s = 10; within_s <= 11; within_s++) {
+    for (int within_s = 13; within_s <= 14; within_s++) {
         promise(80, within_s);
         SERVE(.until_ms = 20000, .kept_percent = 28);
         SERVE(.from_ms = 20000, .until_ms = 32000);
-        expect_verdict(run, "throughput", NULL, within_s == 10 ? VERDICT_FAIL : VERDICT_PASS,
-                       " 10.");
+        expect_verdict(run, "throughput", NULL, within_s == 13 ? VERDICT_FAIL : VERDICT_PASS,
+                       " 13.2 s");
         setup();
     }
     run_free(run);
@@ -91,6 +91,125 @@ START_TEST(a_relapse_counts)
 }
 END_TEST
 
+START_TEST(the_limit_applies_to_the_total)
+{
+    promise(80, 60);
+    for (int64_t at_ms = 10000; at_ms < 200000; at_ms += 64000) {
+        SERVE(.from_ms = at_ms, .until_ms = at_ms + 55000, .kept_percent = 5);
+        SERVE(.from_ms = at_ms + 55000, .until_ms = at_ms + 64000);
+    }
+    SERVE(.from_ms = 202000, .until_ms = 215000);
+    expect_verdict(run, "throughput", NULL, VERDICT_FAIL, "missed for 186.2 s in total");
+}
+END_TEST
+
+START_TEST(a_single_slow_second_is_no_relapse)
+{
+    for (int seconds = 1; seconds <= 2; seconds++) {
+        promise(80, 1);
+        SERVE(.until_ms = 20000);
+        SERVE(.from_ms = 20000, .until_ms = 20000 + 1000 * seconds, .kept_percent = 5,
+              .late_every = 1, .late_ms = 90);
+        SERVE(.from_ms = 20000 + 1000 * seconds, .until_ms = 26000);
+        expect_summary(seconds == 1 ? RUN_PASS : RUN_FAIL,
+                       seconds == 1 ? "back after 0.0 s; p99 back after 0.0 s" : "in total", false);
+        setup();
+    }
+    promise(80, 5);
+    for (int64_t at_ms = 10000; at_ms < 40000; at_ms += 2000) {
+        SERVE(.from_ms = at_ms, .until_ms = at_ms + 1000, .kept_percent = 5);
+        SERVE(.from_ms = at_ms + 1000, .until_ms = at_ms + 2000);
+    }
+    expect_verdict(run, "throughput", NULL, VERDICT_FAIL, "did not return");
+}
+END_TEST
+
+static void promise_only_a_rate(double percent, int within_s)
+{
+    promise(percent, within_s);
+    json_object_del(
+        json_object_get(
+            json_object_get(json_object_get(run_find(run, "run.start"), "topology"), "promise"),
+            "service"),
+        "p99_ms");
+}
+
+START_TEST(a_promise_does_not_relax_the_brownout)
+{
+    promise_only_a_rate(80, 60);
+    SERVE(.until_ms = 40000, .late_every = 1, .late_ms = 900);
+    SERVE(.from_ms = 40000, .until_ms = 55000);
+    expect_verdict(run, "failover-time", json_pack("{s:i}", "brownout-max", 5000), VERDICT_FAIL,
+                   "the brownout exceeds its limit");
+}
+END_TEST
+
+START_TEST(a_p99_that_stays_high_reads_as_not_back)
+{
+    for (int promised = 0; promised < 2; promised++) {
+        if (promised)
+            promise_only_a_rate(80, 60);
+        SERVE(.until_ms = 40000, .late_every = 2, .late_ms = 900);
+        expect_summary(RUN_PASS, "; p99 not back after 33 s (900 ms at the end)", false);
+        setup();
+    }
+    run_free(run);
+}
+END_TEST
+
+START_TEST(normal_service_begins_with_a_normal_second)
+{
+    static const struct {
+        int promised, kept_percent, seconds;
+        const char *words;
+    } cases[] = {{80, 70, 6, "missed for 9.1 s"}, {50, 5, 5, "missed for 8.1 s"}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        promise(cases[i].promised, 2);
+        SERVE(.until_ms = 10000 + 1000 * cases[i].seconds, .kept_percent = cases[i].kept_percent);
+        SERVE(.from_ms = 10000 + 1000 * cases[i].seconds, .until_ms = 30000);
+        expect_verdict(run, "throughput", NULL, VERDICT_FAIL, cases[i].words);
+        setup();
+    }
+    run_free(run);
+}
+END_TEST
+
+START_TEST(one_normal_window_leaves_nothing_undecided)
+{
+    promise(80, 60);
+    SERVE(.until_ms = 40000, .kept_percent = 28);
+    SERVE(.from_ms = 40000, .until_ms = 51000);
+    SERVE(.from_ms = 51000, .until_ms = 83000, .kept_percent = 28);
+    expect_verdict(run, "throughput", NULL, VERDICT_FAIL, "did not return");
+}
+END_TEST
+
+START_TEST(a_stated_load_that_was_stopped_is_not_judged)
+{
+    SERVE(.until_ms = 30000);
+    run_event_in_time(
+        run, 13000, "load.return",
+        json_pack("{s:i, s:n, s:s}", "ms", 0, "shortfall", "stopped", "the guard stopped it"));
+    expect_summary(RUN_PASS, "not judged (the stated load did not run to the end", false);
+}
+END_TEST
+
+/* The built baseline has a p99 of 2 ms. */
+START_TEST(a_promise_can_be_missed_before_any_fault)
+{
+    promise(80, 5);
+    json_object_set_new(
+        json_object_get(
+            json_object_get(json_object_get(run_find(run, "run.start"), "topology"), "promise"),
+            "service"),
+        "p99_ms", json_integer(1));
+    SERVE(.until_ms = 30000, .late_every = 1, .late_ms = 2);
+    expect_verdict(run, "latency", NULL, VERDICT_FAIL,
+                   "a p99 of 1 ms was missed before any fault: it was 2 ms");
+}
+END_TEST
+
 START_TEST(a_short_run_proves_nothing)
 {
     promise(80, 5);
@@ -103,7 +222,7 @@ START_TEST(the_promised_p99_replaces_the_baselines)
 {
     promise(80, 5);
     SERVE(.until_ms = 30000, .late_every = 10, .late_ms = 40);
-    expect_summary(RUN_PASS, "normal 0.1 s after", false);
+    expect_summary(RUN_PASS, "commit rate back after 0.0 s; p99 back after 0.0 s", false);
     setup();
     promise(80, 5);
     SERVE(.until_ms = 30000, .late_every = 10, .late_ms = 60);
@@ -140,5 +259,9 @@ END_TEST
 
 TEST_MAIN("promised service", 60, setup, NULL, a_slow_successor_fails_the_promise,
           the_same_successor_keeps_a_lower_promise, without_a_promise_it_warns, the_time_decides,
-          a_relapse_counts, a_short_run_proves_nothing, the_promised_p99_replaces_the_baselines,
+          a_relapse_counts, the_limit_applies_to_the_total, a_single_slow_second_is_no_relapse,
+          a_promise_does_not_relax_the_brownout, a_p99_that_stays_high_reads_as_not_back,
+          normal_service_begins_with_a_normal_second, one_normal_window_leaves_nothing_undecided,
+          a_stated_load_that_was_stopped_is_not_judged, a_promise_can_be_missed_before_any_fault,
+          a_short_run_proves_nothing, the_promised_p99_replaces_the_baselines,
           a_stalled_client_blames_no_server, a_restart_fails_only_where_it_is_forbidden)

@@ -4,6 +4,7 @@
 
 #include "lib/data/json.h"
 #include "tests/support/runs/run_judge.h"
+#include "tests/support/runs/run_more.h"
 #include "tests/support/suite.h"
 
 static void expect(struct run_builder *run, int max_ms, enum verdict verdict, const char *part)
@@ -31,6 +32,35 @@ START_TEST(too_late)
     expect(polled_before, 3000, VERDICT_INCONCLUSIVE, "between 3.000 s and 3.200 s");
     json_object_set_new(run_find(polled_after, "recovered"), "resolution_ms", json_integer(200));
     expect(polled_after, 2999, VERDICT_FAIL, "over the limit");
+}
+END_TEST
+
+#define SERVER "\"pg\":{\"postmaster\":[1]},"
+#define PRIMARY "\"pg\":{\"postmaster\":[1],\"walwriter\":[1]},\"startup\":\"other\""
+
+static const struct {
+    const char *first, *then, *text;
+} slow_members[] = {{SERVER "\"startup\":\"syncing\"", SERVER "\"startup\":\"redo\"",
+                     "n3 needed 2 s of crash recovery, 0 s of rewind or copy and 1 s of replay"},
+                    {"\"startup\":\"redo\"", "\"startup\":\"down\"",
+                     "n3 needed 2 s of crash recovery, 1 s of rewind or copy and 0 s of replay"},
+                    {SERVER "\"startup\":\"restoring\"", SERVER "\"startup\":\"waiting\"",
+                     "and 2 s of replay, governed by restore_command"}};
+
+START_TEST(the_time_of_the_slowest_member_is_split)
+{
+    for (size_t i = 0; i < sizeof slow_members / sizeof *slow_members; i++) {
+        struct run_builder *run = standard();
+
+        run_memory(run, &(struct run_memory){.node = "n2", .end_ms = 4900});
+        run_memory(run, &(struct run_memory){.node = "n3", .end_ms = 4900});
+        for (int ms = 0; ms < 3200; ms += 100) {
+            run_sample(run, "n2", "kernel", 7800 + ms, PRIMARY);
+            run_sample(run, "n3", "kernel", 7800 + ms,
+                       ms < 2000 ? slow_members[i].first : slow_members[i].then);
+        }
+        expect(run, 1000, VERDICT_FAIL, slow_members[i].text);
+    }
 }
 END_TEST
 
@@ -86,4 +116,5 @@ START_TEST(time_not_recorded)
 END_TEST
 
 TEST_MAIN("check recovery", 30, NULL, NULL, in_time, too_late, a_member_does_not_come_back,
-          whose_work_it_was, a_unit_that_ordeal_had_to_start, not_recorded, time_not_recorded)
+          whose_work_it_was, a_unit_that_ordeal_had_to_start, not_recorded, time_not_recorded,
+          the_time_of_the_slowest_member_is_split)

@@ -775,6 +775,25 @@ START_TEST(a_rebooted_standby_has_not_left_recovery)
 }
 END_TEST
 
+/* It was started without standby.signal, which begins no timeline. */
+START_TEST(a_standby_that_was_seen_as_a_primary_is_not_excused)
+{
+    static const char gap[] = "n3 was not probed for";
+    struct run_builder *run = rebooted(1, true, STREAMS);
+
+    run_event_in_time(run, 6000, "member",
+                      json_pack("{s:s, s:s, s:i, s:b}", "node", "n3", "role", "primary", "timeline",
+                                1, "streaming", false));
+    undecided(run, gap);
+    undecided(rebooted(1, true, "LOG:  database system is ready to accept connections\n" STREAMS),
+              gap);
+    run = rebooted(1, true, STREAMS);
+    run_memory(run, &(struct run_memory){.node = "n3", .end_ms = 5000});
+    run_sample(run, "n3", "kernel", 6000, "\"pg\":{\"postmaster\":[1],\"walwriter\":[1]}");
+    undecided(run, gap);
+}
+END_TEST
+
 TEST_MAIN("gaps of single-writer", 60, NULL, NULL, the_message_says_what_would_decide,
           one_possible_writer_is_no_overlap, the_probes_of_the_others_rule_them_out,
           a_writer_may_begin_and_end_between_its_probes, rare_probes_of_a_slow_server_leave_gaps,
@@ -788,4 +807,5 @@ TEST_MAIN("gaps of single-writer", 60, NULL, NULL, the_message_says_what_would_d
           a_node_that_answers_is_not_off, a_frozen_server, a_node_that_is_fenced,
           a_node_may_be_switched_on_again, a_primary_without_its_standbys,
           views_with_a_gap_or_without_sessions, promoted_and_killed, promoted_and_rewound,
-          thawed_without_its_quorum_rule_and_killed, a_rebooted_standby_has_not_left_recovery)
+          thawed_without_its_quorum_rule_and_killed, a_rebooted_standby_has_not_left_recovery,
+          a_standby_that_was_seen_as_a_primary_is_not_excused)

@@ -32,6 +32,8 @@ static const struct subject {
      "method: [" KILL_PRIMARY "]\n"
      "checks: { durability: {}, recovery: {}, replication: {}, integrity: {} }\n",
      "*", NULL},
+    {"slow", "", "method: [" KILL_PRIMARY "]\n",
+     "@(method|recovery) @(fault.*|postgres.state|load.status)", NULL},
     {"overlap", "",
      "method:\n"
      "  - { name: cut, fault: network.partition, target: n3, with: { peers: database }, for: 1s }\n"
@@ -290,6 +292,8 @@ static void prepare(const struct subject *subject)
     sim_run.options.settings = subject->settings;
     model[0].log = "LOG:  checkpoint starting\n";
     SIM_RULE(.method = "action.start", .then = model_fail_over, .after_ms = 1);
+    if (strcmp(subject->name, "slow") == 0)
+        SIM_RULE(.method = "load.measure", .reply = "{'login_ms':900, 'statement_us':50}");
 }
 
 static _Noreturn void run_disturbed(const char *name)

@@ -76,7 +76,7 @@ START_TEST(only_a_promise_prolongs_the_load)
     ASSERT_ABOUT(ms_between("calm.end", "load.end"), 0);
     sim_prepare(SERVICE, SHORT_FAULT);
     ASSERT_RUN(EXIT_PASS, "80% of the commit rate returned after 0.");
-    ASSERT_ABOUT(ms_between("fault.undone", "load.end"), 10500);
+    ASSERT_ABOUT(ms_between("fault.undone", "load.end"), 10400);
 }
 END_TEST
 
@@ -84,6 +84,12 @@ static void change_pace(void *unused)
 {
     (void) unused;
     sim.slowed = !sim.slowed;
+}
+
+static void answer_at_once(void *unused)
+{
+    (void) unused;
+    sim.late_ms = 0;
 }
 
 /* The evaluation compares with all the time before the fault, and so must the wait. */
@@ -95,6 +101,39 @@ START_TEST(a_slow_start_does_not_end_the_wait_early)
     SIM_RULE(.method = "fault.inject", .then = change_pace, .after_ms = 100);
     SIM_RULE(.method = "fault.undo", .then = change_pace, .after_ms = 14000);
     ASSERT_RUN(EXIT_PASS, "80% of the commit rate returned after");
+}
+END_TEST
+
+START_TEST(a_promise_is_tried_before_the_fault)
+{
+    sim_prepare(SERVICE, SHORT_FAULT);
+    ASSERT_PASSES();
+    ASSERT_ABOUT(ms_between("load.start", "fault.inject"), 10400);
+    sim_prepare(PROMISE("service: { p99: 1ms, within: 5s }"), SHORT_FAULT);
+    sim.late_ms = 2;
+    SIM_RULE(.method = "fault.inject", .then = answer_at_once, .after_ms = 1);
+    ASSERT_RUN(EXIT_FAIL, "a p99 of 1 ms was missed before any fault");
+    ASSERT_EVENTS(1, "fault.injected", "{}");
+}
+END_TEST
+
+static void stop_logins(void *unused)
+{
+    (void) unused;
+    sim.no_logins = true;
+}
+
+START_TEST(logins_that_fail_prolong_a_stress)
+{
+    static const char *const scenarios[] = {
+        HELD, HELD "checks: { failover-time: { new-connections: reported } }\n"};
+
+    for (size_t reported = 0; reported < 2; reported++) {
+        sim_prepare("promise: { durability: quorum, failover: 10s }\n", scenarios[reported]);
+        SIM_RULE(.method = "fault.inject", .then = stop_logins, .after_ms = 100);
+        ASSERT_PASSES(); /* the model has no such probe in its ledger */
+        ASSERT_ABOUT(ms_between("fault.injected", "fault.undo"), reported ? 3900 : 15100);
+    }
 }
 END_TEST
 
@@ -137,4 +176,5 @@ END_TEST
 TEST_MAIN("service", 60, NULL, sim_remove, the_undo_does_not_save_the_promise,
           a_tight_policy_matters_only_if_commits_stop, a_stress_ends_when_commits_flow,
           only_a_promise_prolongs_the_load, a_slow_start_does_not_end_the_wait_early,
+          a_promise_is_tried_before_the_fault, logins_that_fail_prolong_a_stress,
           the_stated_load_must_return_too, only_a_promised_login_rate_can_fail)

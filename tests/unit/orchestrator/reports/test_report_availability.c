@@ -247,7 +247,7 @@ START_TEST(warnings_of_checks_are_shown)
     run_fail(run, &(struct run_failure){
                       .from_ms = 5100, .until_ms = 6600, .only_new = true, .took_ms = 1000});
     expect(run, RUN_PASS, "\n  failover-time: new connections were unavailable for 1.5");
-    ck_assert_ptr_nonnull(strstr(summary, "on established connections"));
+    ck_assert_ptr_nonnull(strstr(summary, "only new connections waited"));
     ck_assert_uint_eq(json_array_size(json_object_get(result, "weaknesses")), 1);
 }
 END_TEST
