@@ -82,8 +82,9 @@ static bool is_normal_second(const struct steps *steps, size_t at)
 
 static void add_poor(const struct steps *steps, size_t from, size_t to, struct periods *poor)
 {
-    if (to - from > BRIEF || !meet_limits(steps, from - MIN(from, WINDOW / 2), from, to,
-                                          MIN(to + WINDOW / 2, steps->count)))
+    if (to - from > BRIEF ||
+        !(steps->limits.ignores_hitches || meet_limits(steps, from - MIN(from, WINDOW / 2), from,
+                                                       to, MIN(to + WINDOW / 2, steps->count))))
         periods_add(poor, steps->from_ns + (int64_t) from * STEP_NS,
                     steps->from_ns + (int64_t) to * STEP_NS);
 }

@@ -12,8 +12,9 @@
 #include "orchestrator/analysis/outage/service.h"
 
 struct service_limits {
-    double rate;    /* writes a second, at least; 0: any */
-    int64_t p99_ns; /* at most; 0: any */
+    double rate;          /* writes a second, at least; 0: any */
+    int64_t p99_ns;       /* at most; 0: any */
+    bool ignores_hitches; /* also those that recur; for a limit that comes from a median second */
 };
 
 enum service_state { SERVICE_NOT_JUDGED, SERVICE_NOT_BACK, SERVICE_BACK };

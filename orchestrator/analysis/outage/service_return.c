@@ -117,19 +117,20 @@ static struct service_return measure(const struct record *record, const struct o
     found.usual_rate = too_short != NULL || (asked > 0 && asked < baseline.rate.value)
                            ? asked
                            : baseline.rate.value;
+    bool p99_is_promised = promise != NULL && promise->p99_ms.known;
     found.limits = (struct service_limits){
         found.usual_rate * (promise != NULL ? promise->rate_percent : SERVICE_GOODPUT_PERCENT) /
             100,
-        promise != NULL && promise->p99_ms.known
-            ? promise->p99_ms.value * NS_PER_MS
-            : service_p99_limit_ns(service_usual_p99_ns(outage, &baseline))};
+        p99_is_promised ? promise->p99_ms.value * NS_PER_MS
+                        : service_p99_limit_ns(service_usual_p99_ns(outage, &baseline)),
+        !p99_is_promised};
     found.last = quiet.items[quiet.count - 1];
     found.rate = poor_time_of(outage, &quiet, found.last,
                               (struct service_limits){.rate = found.limits.rate});
     if (too_short != NULL && found.rate.state != SERVICE_BACK) /* it may never have had that rate */
         return (struct service_return){.unknown = too_short};
     found.p99 = poor_time_of(outage, &quiet, found.last,
-                             (struct service_limits){.p99_ns = found.limits.p99_ns});
+                             (struct service_limits){0, found.limits.p99_ns, !p99_is_promised});
     found.both = poor_time_of(outage, &quiet, found.last, found.limits);
     found.end = at_end_of(outage, found.last);
     if (promise != NULL)
@@ -193,7 +194,7 @@ struct brownout brownout_of(struct analysis *analysis)
     found.time = poor_time_of(
         outage, &answered, watched,
         (struct service_limits){found.baseline.rate.value * SERVICE_GOODPUT_PERCENT / 100,
-                                SLOWER * (int64_t) found.baseline.p99_ns.value});
+                                SLOWER * (int64_t) found.baseline.p99_ns.value, false});
     if (!undone)
         found.time.state = SERVICE_NOT_JUDGED;
     return found;

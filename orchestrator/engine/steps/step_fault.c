@@ -323,7 +323,9 @@ static void on_changed(struct injection *injection, enum injection_event event)
             hold_begin(injection);
         call_witnesses(injection);
         break;
-    case ON_BOOT_REPORT:
+    case ON_BOOT_REPORT: /* the reboot has taken the reply with it */
+        if (run->effective_ns == 0 && injection->result != NULL)
+            run->effective_ns = run->started_ns;
         call_witnesses(injection);
         break;
     case ON_INJECT_ERROR:

@@ -5,6 +5,7 @@
  * reports of each second, so it is a little stricter than the evaluation, which has every commit.
  */
 #include <math.h>
+#include <sys/param.h>
 
 #include "lib/base/owned.h"
 #include "orchestrator/analysis/outage/service.h"
@@ -14,6 +15,8 @@
 
 enum { WINDOW_MS = SERVICE_WINDOW_MS + 200, POLL_MS = 200 };
 enum { BRIEF_MS = 1800 };   /* a short hitch shows in the reports for a second longer */
+enum { LINGERS_MS = 600 };  /* a slow commit shows in the reported p99 for longer than that */
+enum { P99_MS = 30000 };    /* the wait for a p99 that is only reported */
 enum { FOLLOWS_MS = 2500 }; /* an outage that shows so soon after a fault belongs to it */
 
 static double promised_share(const struct engine *engine)
@@ -33,7 +36,12 @@ static double least_rate(const struct engine *engine)
     return (share + (1 - share) / 4) * (asked > 0 ? fmin(asked, usual) : usual);
 }
 
-static bool is_slow(const struct engine *engine)
+static bool rate_is_low(const struct engine *engine)
+{
+    return load_stalled(engine) || load_rate(engine) + 1 < least_rate(engine);
+}
+
+static bool p99_is_high(const struct engine *engine)
 {
     const struct workload_run *self = workload_of(engine);
     int64_t promised_ms = engine->topology->service.p99_ms;
@@ -41,10 +49,10 @@ static bool is_slow(const struct engine *engine)
                                        : service_p99_limit_ns(1000 * self->service.usual_p99_us);
     /* a p99 that is not promised is only reported, and only a certificate waits for that */
     bool p99_counts =
-        promised_ms > 0 || (engine->options->certifying && self->service.since_ns != 0);
+        promised_ms > 0 || (engine->options->certifying && self->service.since_ns != 0 &&
+                            !deadline_passed(self->service.since_ns + P99_MS * NS_PER_MS));
 
-    return load_stalled(engine) || load_rate(engine) + 1 < least_rate(engine) ||
-           (p99_counts && 1000 * load_view(engine, NULL).p99_us > limit_ns);
+    return p99_counts && 1000 * load_view(engine, NULL).p99_us > limit_ns;
 }
 
 /* A step may have begun and ended since the last status. */
@@ -84,6 +92,15 @@ static void follow_baseline(const struct engine *engine, struct load_sample now)
         self->service.usual_p99_us = p99_us;
 }
 
+/* For a slow status. Whether it is more than a hitch after `calm_ms` without any. */
+static bool is_relapse(struct slow_statuses *slow, int64_t now_ns, int64_t calm_ms)
+{
+    if (now_ns - slow->last_ns > calm_ms * NS_PER_MS)
+        slow->first_ns = now_ns;
+    slow->last_ns = now_ns;
+    return now_ns - slow->first_ns > BRIEF_MS * NS_PER_MS;
+}
+
 void service_watch(struct engine *engine)
 {
     struct workload_run *self = workload_of(engine);
@@ -93,16 +110,17 @@ void service_watch(struct engine *engine)
     if (is_disturbed(engine, self->service.since_ns)) {
         self->service.since_ns = self->service.normal_ns = now.at_ns;
         self->service.timeline = self->writer.timeline;
+        /* what the outage has queued is no hitch */
+        self->service.of_rate = self->service.of_p99 = (struct slow_statuses){0, now.at_ns};
     }
     if (engine->phase < PHASE_BASELINE || self->service.normal_ns == 0)
         self->service.normal_ns = now.at_ns;
-    if (!is_slow(engine))
-        return;
-    if (now.at_ns - self->service.slow_ns > WINDOW_MS / 2 * NS_PER_MS)
-        self->service.hitch_ns = now.at_ns;
-    if (now.at_ns - self->service.hitch_ns > BRIEF_MS * NS_PER_MS)
+    if (rate_is_low(engine) && is_relapse(&self->service.of_rate, now.at_ns, WINDOW_MS / 2))
         self->service.normal_ns = now.at_ns;
-    self->service.slow_ns = now.at_ns;
+    if (p99_is_high(engine) &&
+        is_relapse(&self->service.of_p99, now.at_ns,
+                   engine->topology->service.p99_ms > 0 ? WINDOW_MS / 2 : 3 * POLL_MS))
+        self->service.normal_ns = MAX(self->service.normal_ns, now.at_ns - LINGERS_MS * NS_PER_MS);
 }
 
 static bool is_normal(const struct engine *engine)
@@ -111,7 +129,8 @@ static bool is_normal(const struct engine *engine)
     const struct workload_run *self = workload_of(engine);
 
     return self->service.normal_ns != 0 &&
-           deadline_passed(self->service.normal_ns + WINDOW_MS * NS_PER_MS) && !is_slow(engine) &&
+           deadline_passed(self->service.normal_ns + WINDOW_MS * NS_PER_MS) &&
+           !rate_is_low(engine) && !p99_is_high(engine) &&
            (self->service.since_ns == 0 ||
             stated_load_return(arena, engine, self->service.since_ns, promised_share(engine))
                     .shortfall == NULL);

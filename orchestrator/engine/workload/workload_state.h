@@ -44,11 +44,13 @@ struct workload_run {
     size_t sample_count;
     double baseline_rate;
     int64_t baseline_p99_us;
-    struct {                       /* service_watch.c; times are on the orchestrator's clock */
-        int64_t normal_ns;         /* since when the service has been normal */
-        int64_t slow_ns, hitch_ns; /* the last slow status; the first one after a calm time */
-        int64_t usual_p99_us;      /* the lowest before the first fault */
-        int64_t since_ns;          /* the end of the last fault, or of its outage */
+    struct {               /* service_watch.c; times are on the orchestrator's clock */
+        int64_t normal_ns; /* since when the service has been normal */
+        struct slow_statuses {
+            int64_t first_ns, last_ns; /* since the last calm time */
+        } of_rate, of_p99;
+        int64_t usual_p99_us; /* the lowest before the first fault */
+        int64_t since_ns;     /* the end of the last fault, or of its outage */
         uint32_t timeline;
         int64_t warm_ns;             /* the end of the workload's warm-up */
         struct load_sample baseline; /* the last one before that */

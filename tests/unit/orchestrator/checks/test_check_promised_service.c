@@ -157,6 +157,24 @@ START_TEST(a_p99_that_stays_high_reads_as_not_back)
 }
 END_TEST
 
+START_TEST(recurring_spikes_count_only_against_a_promised_p99)
+{
+    for (int promised = 0; promised <= 1; promised++) {
+        for (int64_t at_ms = 10000; at_ms < 40000; at_ms += 3000) {
+            SERVE(.from_ms = at_ms, .until_ms = at_ms + 200, .late_every = 1, .late_ms = 90);
+            SERVE(.from_ms = at_ms + 200, .until_ms = at_ms + 3000);
+        }
+        if (promised) {
+            promise(80, 5);
+            expect_verdict(run, "latency", NULL, VERDICT_FAIL, "a p99 of 50 ms");
+        } else {
+            expect_summary(RUN_PASS, "p99 back after 0.0 s", false);
+            setup();
+        }
+    }
+}
+END_TEST
+
 START_TEST(normal_service_begins_with_a_normal_second)
 {
     static const struct {
@@ -261,6 +279,7 @@ TEST_MAIN("promised service", 60, setup, NULL, a_slow_successor_fails_the_promis
           the_same_successor_keeps_a_lower_promise, without_a_promise_it_warns, the_time_decides,
           a_relapse_counts, the_limit_applies_to_the_total, a_single_slow_second_is_no_relapse,
           a_promise_does_not_relax_the_brownout, a_p99_that_stays_high_reads_as_not_back,
+          recurring_spikes_count_only_against_a_promised_p99,
           normal_service_begins_with_a_normal_second, one_normal_window_leaves_nothing_undecided,
           a_stated_load_that_was_stopped_is_not_judged, a_promise_can_be_missed_before_any_fault,
           a_short_run_proves_nothing, the_promised_p99_replaces_the_baselines,
