@@ -56,6 +56,7 @@ PACKAGES_DOCS := mkdocs python3-pymdownx libjs-lunr
 PACKAGES_TEST := chromium chromium-driver cmark-gfm curl debootstrap iptables keepalived lz4 prometheus python3 \
 	python3-jsonschema python3-junitparser python3-selenium python3-yaml openssh-server sudo systemd xz-utils \
 	$(PACKAGES_DOCS)
+PACKAGES_ALERTS := faketime prometheus prometheus-node-exporter prometheus-postgres-exporter
 PACKAGES_PATRONI := etcd-server haproxy python3-venv
 PACKAGES_MANAGERS = $(addprefix postgresql-$(shell . tests/support/postgres.sh && echo $$pg_version)-,repmgr auto-failover) \
 	pg-auto-failover-cli
@@ -396,7 +397,7 @@ actionlint:
 
 # The parts of release-check and soak run side by side, so none of them may have to install or link.
 .PHONY: suite-setup
-suite-setup: patroni managers pgpool lint-tools s3 $(addprefix postgresql-,$(POSTGRES_VERSIONS) 17.9 17.10)
+suite-setup: patroni managers pgpool exporters lint-tools s3 $(addprefix postgresql-,$(POSTGRES_VERSIONS) 17.9 17.10)
 	@PACKAGES="$(PACKAGES_TEST) $(PACKAGES_BENCH) $(PACKAGES_VM) $(PACKAGES_DEB) $(PACKAGES_LINTIAN) $(PACKAGES_ARM64) \
 		$(PACKAGES_FUZZ)" tests/install-packages
 	@tests/support/prebuild $(BUILD) roots
@@ -436,6 +437,11 @@ defects: patroni
 .PHONY: managers
 managers: deps
 	@PACKAGES="$(PACKAGES_MANAGERS)" tests/install-packages
+
+# For the test of the alerting rules.
+.PHONY: exporters
+exporters:
+	@PACKAGES="$(PACKAGES_ALERTS)" tests/install-packages
 
 .PHONY: pgpool
 pgpool: deps

@@ -43,7 +43,7 @@ docs:
 
 screenshots:
 	@tests/check-host "make $@"
-	@PACKAGES="$(PACKAGES_RUN) $(PACKAGES_BUILD) chromium chromium-driver python3-selenium" tests/install-packages
+	@PACKAGES="$(PACKAGES_RUN) $(PACKAGES_BUILD) $(PACKAGES_ALERTS) chromium chromium-driver python3-selenium" tests/install-packages
 	@$(MAKE) $(JOBS) --no-print-directory all
 	@rm -rf $(BUILD)/screenshots
 	@packaging/site/screenshots $(BUILD)/ordeal $(BUILD)/screenshots

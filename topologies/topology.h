@@ -13,6 +13,7 @@
 #include "lib/base/error.h"
 #include "lib/data/yaml.h"
 #include "topologies/consumer_promise.h"
+#include "topologies/prometheus_server.h"
 #include "topologies/service_promise.h"
 #include "topologies/topology_local.h"
 
@@ -131,6 +132,7 @@ struct topology {
         const char *via;                    /* auto | direct | ssh */
     } control;
     struct topology_ssh ssh;
+    const struct topology_prometheus *prometheus; /* or NULL */
     struct { /* power driver: argv arrays in which "{node}" is replaced; NULL: none */
         const char *const *off, *const *cut, *const *on;
     } power;

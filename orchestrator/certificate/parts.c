@@ -201,8 +201,9 @@ static unsigned tested_stall(const struct result *result, const struct injected 
     if (step == NULL || (step->until_failover && passed_by_undo(result, fault)))
         return 0;
     return stall_of(conditions, step->until_failover,
-                    step->until != NULL ? (fault->held_ns - fault->f0_ns) / NS_PER_MS
-                                        : fault->hold_ms);
+                    step->until != NULL || step->until_alert
+                        ? (fault->held_ns - fault->f0_ns) / NS_PER_MS
+                        : fault->hold_ms);
 }
 
 static unsigned tested_by_fault(const struct result *result, const struct injected *injected)

@@ -80,6 +80,14 @@ static void judge_return(struct analysis *analysis, struct promised part,
                     in_ms(time.ns) / 1000, within_ms / 1000);
 }
 
+static bool waits_for_condition(const struct record *record)
+{
+    EACH (step, record->scenario->method)
+        if (step->until_alert)
+            return true;
+    return RECORD_FIRST(record, step_waited) != NULL;
+}
+
 static void judge_stated_load(const struct record *record, const struct service_return *found,
                               struct promise_findings *findings)
 {
@@ -90,10 +98,10 @@ static void judge_stated_load(const struct record *record, const struct service_
 
     if (load == NULL)
         reasons_add(findings->doubtful, "the return of the stated load was not recorded");
-    else if (load->stopped != NULL && (RECORD_FIRST(record, step_waited) == NULL ||
-                                       RECORD_FIRST(record, load_guard) == NULL))
+    else if (load->stopped != NULL &&
+             (!waits_for_condition(record) || RECORD_FIRST(record, load_guard) == NULL))
         reasons_add(findings->doubtful, "the stated load could not return: %s", load->stopped);
-    else if (load->stopped != NULL) /* the guard is expected to end a wait for a backlog */
+    else if (load->stopped != NULL) /* the guard is expected to act during such a wait */
         check_unjudged(findings->result, "the return of the stated load: %s", load->stopped);
     else if (load->shortfall != NULL)
         reasons_add(load->ms > within_ms && !client_stalled ? findings->missed : findings->doubtful,

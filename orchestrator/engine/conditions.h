@@ -20,6 +20,10 @@ MUST_CHECK enum status steady_state(struct engine *engine, enum steady_when when
 void stop_probes_begin(struct engine *engine);
 void stop_probes_end(struct engine *engine);
 /* Part of the preflight: refuses the run if a query cannot be evaluated, or fires already. */
+struct prometheus_request;
+/* Blocks. Fails only when the run is aborted; what Prometheus said is in the request. */
+MUST_CHECK enum status ask_prometheus(struct engine *engine, const struct prometheus_query *query,
+                                      struct prometheus_request *request, struct error *err);
 MUST_CHECK enum status stop_queries_check(struct engine *engine, struct error *err);
 void stop_queries_begin(struct engine *engine);
 void stop_queries_end(struct engine *engine);

@@ -261,6 +261,14 @@ static enum status await_failover(struct engine *engine, struct error *err)
     return turn_until(engine, failover_wait_over, INT64_MAX, err);
 }
 
+static bool no_alert_awaited(const struct engine *engine)
+{
+    for (size_t i = 0; i < engine->scenario->step_count; i++)
+        if (alerts_are_awaited(&engine->method.steps[i]))
+            return false;
+    return true;
+}
+
 static enum status attend_steps(struct engine *engine, struct error *err)
 {
     TRY(turn_until(engine, all_ended, INT64_MAX, err));
@@ -268,6 +276,9 @@ static enum status attend_steps(struct engine *engine, struct error *err)
     if (failover_pending(engine) && !action_explain_no_failover(engine))
         journal_note(engine->journal, "the expected failover was not seen within %" PRId64 " ms",
                      engine->limits.failover_ms);
+    if (!no_alert_awaited(engine))
+        progress_activity(engine->progress, "waiting for an alert");
+    TRY(turn_until(engine, no_alert_awaited, INT64_MAX, err));
     progress_activity(engine->progress, "settling");
     return turn_until(engine, never, deadline_in_ms(engine->scenario->settle_ms), err);
 }
@@ -321,10 +332,15 @@ int64_t method_longest_ms(const struct engine *engine)
             preparation_ms = MAX(preparation_ms, outlook_on(&scenario->steps[i], engine->topology,
                                                             &engine->topology->nodes[j])
                                                      ->preparation_ms);
+        const struct run_expect *expect = &scenario->steps[i].expect;
+        if (expect->alert != NULL && !scenario->steps[i].until_alert)
+            longest += expect->alert_within_ms.known ? expect->alert_within_ms.value
+                                                     : engine->limits.alert_ms;
         longest += preparation_ms;
     }
     return scenario->baseline_ms + engine->options->delay_ms + longest + scenario->settle_ms +
-           stated_load_build_ms(engine) + SPARE_MS;
+           stated_load_build_ms(engine) + alerts_end_limit_ms(engine) +
+           2 * engine->topology->service.within_ms + SPARE_MS;
 }
 
 /* The preflight found the cluster healthy; no fault of this run has been injected since. */

@@ -384,8 +384,11 @@ static enum status load_the_recovered(struct engine *engine, struct error *err)
     if (status == STATUS_OK)
         status = await_user_loads(engine, err);
     if (status == STATUS_OK)
-        status = service_await(engine, err);
-    return status == STATUS_OK ? archiver_watch(engine, err) : status;
+        status = archiver_watch(engine, err);
+    if (status == STATUS_OK)
+        status = alerts_await_end(engine, recovered_ns, err);
+    return status == STATUS_OK ? service_await(engine, err)
+                               : status; /* it judges the last seconds */
 }
 
 /* Until then the manager may react to a fault or an action; 0: it will not. */
@@ -473,5 +476,6 @@ enum status recovery_run(struct engine *engine, struct error *err)
     run_part_end(engine, &part_workload);
     run_part_end(engine, &part_stated_load);
     run_part_end(engine, &part_consumers);
+    run_part_end(engine, &part_alerts);
     return status == STATUS_OK ? await_reaction_after_abort(engine, err) : status;
 }

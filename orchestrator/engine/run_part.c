@@ -9,6 +9,7 @@ struct part_run {
 };
 
 static const struct run_part *const agent_parts[] = {
+    &part_alerts,
     &part_units,
     &part_logs,
     &part_samples,
@@ -37,8 +38,8 @@ static const struct run_access through_agents = {
     .fit_load = load_fit_to_topology,
 };
 
-static const struct run_part *const url_parts[] = {&part_samples, &part_manager, &part_url,
-                                                   &part_workload, NULL};
+static const struct run_part *const url_parts[] = {&part_alerts, &part_samples,  &part_manager,
+                                                   &part_url,    &part_workload, NULL};
 
 static const struct run_access through_url = {
     .parts = url_parts,

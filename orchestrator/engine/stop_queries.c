@@ -31,9 +31,8 @@ static bool is_answered(void *request)
     return !((struct prometheus_request *) request)->pending;
 }
 
-/* Fails only when the run is aborted; what Prometheus said is in the request. */
-static enum status ask_and_wait(struct engine *engine, const struct prometheus_query *query,
-                                struct prometheus_request *request, struct error *err)
+enum status ask_prometheus(struct engine *engine, const struct prometheus_query *query,
+                           struct prometheus_request *request, struct error *err)
 {
     prometheus_ask(request, cluster_loop(engine->cluster), query);
     enum status status = cluster_wait(engine->cluster, is_answered, request,
@@ -63,13 +62,13 @@ static enum status check_metrics(struct engine *engine, const struct prometheus_
         if (strcmp(name, "ALERTS") == 0 || strcmp(name, "ALERTS_FOR_STATE") == 0)
             continue;
         count.query = arena_printf(arena, "count(%s)", name);
-        status = ask_and_wait(engine, &count, &request, err);
+        status = ask_prometheus(engine, &count, &request, err);
         if (status == STATUS_OK && request.error.code == STATUS_OK && !request.answer.firing)
             preflight_warn(engine, "prometheus", NULL,
                            arena_printf(arena,
                                         "a stop condition may never fire: Prometheus at %s has "
                                         "no series of the metric %s",
-                                        query->url, name),
+                                        query->server.url, name),
                            "Check the metric's name, and that its target is scraped.");
     }
     return status;
@@ -84,7 +83,7 @@ static enum status check_query(struct engine *engine, const struct prometheus_qu
                                struct error *err)
 {
     struct prometheus_request request = {0};
-    enum status status = ask_and_wait(engine, query, &request, err);
+    enum status status = ask_prometheus(engine, query, &request, err);
 
     if (status != STATUS_OK)
         return status;
@@ -92,7 +91,7 @@ static enum status check_query(struct engine *engine, const struct prometheus_qu
         preflight_refuse(engine, "prometheus", NULL,
                          request.error.hint[0] != '\0' ? request.error.hint : NULL,
                          "could not evaluate the stop condition %s with Prometheus at %s: %s",
-                         query_text(engine, query), query->url, request.error.message);
+                         query_text(engine, query), query->server.url, request.error.message);
     else if (request.answer.firing)
         preflight_refuse(engine, "prometheus", NULL,
                          "Resolve the alert first, or exclude it from the query. A query fires "
@@ -122,7 +121,7 @@ static void take_failure(struct query_watch *watch)
     if (watch->failure.code == STATUS_OK)
         journal_note(watch->engine->journal,
                      "no answer from Prometheus at %s, which stops the run after %s: %s",
-                     watch->query->url,
+                     watch->query->server.url,
                      units_duration_text(watch->query->no_answer_for_ms, words, sizeof words),
                      watch->request.error.message);
     watch->failure = watch->request.error;
@@ -133,7 +132,8 @@ static void take_answer(struct query_watch *watch, const struct prometheus_answe
     struct error reason = {0};
 
     if (watch->failure.code != STATUS_OK)
-        journal_note(watch->engine->journal, "Prometheus at %s answers again", watch->query->url);
+        journal_note(watch->engine->journal, "Prometheus at %s answers again",
+                     watch->query->server.url);
     error_clear(&watch->failure);
     watch->answered_ns = clock_boot_ns();
     if (!answer->firing || watch->firing_since_ns == 0)
@@ -162,7 +162,7 @@ static void stop_for_silence(struct query_watch *watch)
     char words[32];
 
     error_set(&reason, STATUS_ABORTED, "stop condition: no answer from Prometheus at %s for %s: %s",
-              watch->query->url,
+              watch->query->server.url,
               units_duration_text(watch->query->no_answer_for_ms, words, sizeof words),
               watch->failure.code == STATUS_OK ? "the request timed out" : watch->failure.message);
     stop_run(watch->engine, PROMETHEUS_KEY, (double) NAN, &reason);

@@ -6,6 +6,7 @@
 #include "orchestrator/base/directories.h"
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/profile/small_timeline.h"
+#include "orchestrator/reports/alerts_report.h"
 #include "orchestrator/reports/conditions_report.h"
 #include "orchestrator/reports/text.h"
 
@@ -148,6 +149,9 @@ static void take_context(struct arena *arena, struct part *part, const struct re
     part->outcomes = (struct texts){0};
     EACH (stress, result->stresses)
         LIST_ADD(arena, part->outcomes, arena_strdup(arena, stress->text));
+    const struct texts alerts = alert_lines(arena, result);
+    EACH (line, alerts)
+        LIST_ADD(arena, part->outcomes, *line);
     if (result->copy != NULL)
         LIST_ADD(arena, part->outcomes, arena_strdup(arena, result->copy->text));
     if (result->verdict == RUN_REFUSED)

@@ -117,22 +117,40 @@ static enum status not_prometheus(long http_status, struct error *err)
     return STATUS_PROTOCOL;
 }
 
-enum status prometheus_answer_read(long http_status, const char *body, size_t length,
-                                   struct prometheus_answer *ret_answer, struct error *err)
+static enum status check_success(long http_status, const json_t *json, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *json = json_loadb(body, length, 0, NULL);
     const char *outcome = json_text(json, "status", "");
     const char *type = json_text(json, "errorType", NULL);
 
-    *ret_answer = (struct prometheus_answer){0};
     if (strcmp(outcome, "error") == 0 && type != NULL)
         return error_set(err, strcmp(type, "bad_data") == 0 ? STATUS_INVALID : STATUS_FAILED,
                          "%.40s: %s", type, redact_text(arena, json_text(json, "error", ""), NULL));
     if (http_status != HTTP_OK || strcmp(outcome, "success") != 0)
         return not_prometheus(http_status, err);
+    return STATUS_OK;
+}
+
+enum status prometheus_answer_read(long http_status, const char *body, size_t length,
+                                   struct prometheus_answer *ret_answer, struct error *err)
+{
+    OWNED_JSON json_t *json = json_loadb(body, length, 0, NULL);
+
+    *ret_answer = (struct prometheus_answer){0};
+    TRY(check_success(http_status, json, err));
     enum status status = read_data(json_object_get(json, "data"), ret_answer, err);
     if (status != STATUS_OK || ret_answer->firing)
         return status;
     return check_complete(json_object_get(json, "warnings"), err);
+}
+
+enum status prometheus_data_read(long http_status, const char *body, size_t length,
+                                 json_t **ret_data, struct error *err)
+{
+    OWNED_JSON json_t *json = json_loadb(body, length, 0, NULL);
+
+    TRY(check_success(http_status, json, err));
+    TRY(check_complete(json_object_get(json, "warnings"), err));
+    *ret_data = json_incref(json_object_get(json, "data"));
+    return STATUS_OK;
 }

@@ -3,6 +3,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_PROMETHEUS_ANSWER_H
 #define ORDEAL_ORCHESTRATOR_PROMETHEUS_ANSWER_H
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -17,5 +18,8 @@ struct prometheus_answer {
 MUST_CHECK enum status prometheus_answer_read(long http_status, const char *body, size_t length,
                                               struct prometheus_answer *ret_answer,
                                               struct error *err);
+/* The member `data` of any complete response, as a new reference. */
+MUST_CHECK enum status prometheus_data_read(long http_status, const char *body, size_t length,
+                                            json_t **ret_data, struct error *err);
 
 #endif

@@ -4,15 +4,15 @@
 #define ORDEAL_ORCHESTRATOR_PROMETHEUS_QUERY_H
 
 #include "lib/base/buffer.h"
-#include "lib/data/yaml.h"
+#include "topologies/prometheus_server.h"
 
 /* Of such a stop condition in a scenario; in the journal it is also the name of its probe. */
 #define PROMETHEUS_KEY "prometheus"
 
 struct prometheus_query {
-    const char *url; /* without a trailing slash */
+    struct prometheus_server server;
     const char *query;
-    const char *token_file, *user, *password_file, *ca; /* or NULL; the paths are absolute */
+    const char *rule; /* instead: the name of an alerting rule to look up */
     int64_t interval_ms;
     int64_t for_ms;           /* it stops the run once it has fired for so long */
     int64_t no_answer_for_ms; /* and so does a Prometheus that gives no valid answer */

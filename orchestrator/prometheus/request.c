@@ -19,15 +19,19 @@ static json_t *request_json(const struct prometheus_query *query)
 {
     OWNED_BUFFER struct buffer url = BUFFER(65536);
     int64_t timeout_ms = query->no_answer_for_ms / 2;
+    const char *text = query->rule != NULL ? query->rule : query->query;
 
-    buffer_printf(&url, "%s/api/v1/query?query=", query->url);
-    for (const unsigned char *at = (const unsigned char *) query->query; *at != '\0'; at++)
+    /* Prometheus before 2.45 ignores both filters, and lists all rules. */
+    buffer_printf(&url, "%s/api/v1/%s=", query->server.url,
+                  query->rule != NULL ? "rules?type=alert&exclude_alerts=true&rule_name%5B%5D"
+                                      : "query?query");
+    for (const unsigned char *at = (const unsigned char *) text; *at != '\0'; at++)
         buffer_printf(&url, isalnum(*at) ? "%c" : "%%%02X", *at);
     return json_pack("{s:s, s:s, s:i, s:s*, s:s*, s:s*, s:s*}", "method", "GET", "url",
                      buffer_text(&url), "timeout_ms",
-                     timeout_ms < TIMEOUT_MS ? (int) timeout_ms : TIMEOUT_MS, "ca", query->ca,
-                     "user", query->user, "password_file", query->password_file, "token_file",
-                     query->token_file);
+                     timeout_ms < TIMEOUT_MS ? (int) timeout_ms : TIMEOUT_MS, "ca",
+                     query->server.ca, "user", query->server.user, "password_file",
+                     query->server.password_file, "token_file", query->server.token_file);
 }
 
 /* Files in memory instead of pipes: neither side ever waits for the other. */
@@ -85,8 +89,13 @@ static enum status read_output(struct prometheus_request *request, struct error 
         return error_set(err, STATUS_PROTOCOL, "ordeal-http returned no result: %s", text);
     if (json_object_get(head, "failure") != NULL)
         return read_failure(head, err);
-    return prometheus_answer_read((long) json_number(head, "status", 0), body,
-                                  length - (size_t) (body - text), &request->answer, err);
+    long http_status = (long) json_number(head, "status", 0);
+    length -= (size_t) (body - text);
+    if (request->take == NULL)
+        return prometheus_answer_read(http_status, body, length, &request->answer, err);
+    OWNED_JSON json_t *data = NULL;
+    TRY(prometheus_data_read(http_status, body, length, &data, err));
+    return request->take(request->argument, data, err);
 }
 
 static void finish(struct prometheus_request *request, enum status status)

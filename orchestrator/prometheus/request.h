@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* One instant query, sent by the program ordeal-http while the loop goes on. */
+/* One request to Prometheus, sent by the program ordeal-http while the loop goes on. */
 #ifndef ORDEAL_ORCHESTRATOR_PROMETHEUS_REQUEST_H
 #define ORDEAL_ORCHESTRATOR_PROMETHEUS_REQUEST_H
 
@@ -14,6 +14,8 @@ struct prometheus_request {
     struct error error; /* STATUS_OK: `answer` is valid */
     struct prometheus_answer answer;
     void (*done)(void *argument); /* called when it is no longer pending; may be NULL */
+    /* Unless NULL, it gets the response's `data`, and `answer` stays empty. */
+    enum status (*take)(void *argument, const json_t *data, struct error *err);
     void *argument;
 
     struct loop *loop;

@@ -46,4 +46,6 @@ extern const struct event_type event_types[EVENT_KINDS];
 /* EVENT_KINDS for an unknown name. */
 enum event_kind event_kind_of(const char *name);
 
+#define ANY_ALERT "any" /* in `expect` */
+
 #endif

@@ -344,8 +344,8 @@ static json_t *action_file(const struct replay *replay, const struct run_step *s
     json_t *target = names_now(replay, values_in(event->head.source, "targets"));
     if (step->fault == NULL)
         return json_pack("{s:o, s:s*}", "target", target, "power", step->power);
-    if (step->until_failover)
-        duration = json_string("until-failover");
+    if (step->until_failover || step->until_alert)
+        duration = json_string(step->until_alert ? "until-alert" : "until-failover");
     else if (step->for_ms.known)
         duration = scenario_duration(step->for_ms.value);
     return json_pack("{s:o, s:s, s:o, s:o*, s:s*, s:o*, s:s*}", "target", target, "fault",
@@ -358,8 +358,9 @@ static json_t *step_file(const struct replay *replay, const struct run_step *ste
 {
     const struct event_step_start *event = begun(replay, step->name);
     const char *other = step->at != NULL ? step->at : step->after;
-    json_t *file = json_pack("{s:s, s:o, s:b}", "name", step->name, "expect",
-                             JSON_FROM(run_expect, &step->expect), "optional", step->optional);
+    json_t *expect = JSON_FROM(run_expect, &step->expect);
+    json_t *file = json_pack("{s:s, s:o, s:b}", "name", step->name, "expect", expect, "optional",
+                             step->optional);
 
     assert(event != NULL); /* replay_check() has refused such a run */
     if (!event->relative)
@@ -367,6 +368,9 @@ static json_t *step_file(const struct replay *replay, const struct run_step *ste
     else if (other != NULL)
         json_object_set_new(file, step->at != NULL ? "at" : "after",
                             json_sprintf("%s + %lldms", other, (long long) step->offset.value));
+    if (step->expect.alert_within_ms.known)
+        json_object_set_new(expect, "alert-within",
+                            scenario_duration(step->expect.alert_within_ms.value));
     if (step->hold_outage_ms.known)
         json_object_set_new(file, "hold-outage", scenario_duration(step->hold_outage_ms.value));
     json_object_update_new(file, action_file(replay, step, event));

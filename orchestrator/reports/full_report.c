@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "orchestrator/reports/alerts_report.h"
 #include "orchestrator/reports/baseline_report.h"
 #include "orchestrator/reports/conditions_report.h"
 #include "orchestrator/reports/text.h"
@@ -160,6 +161,7 @@ static void put_body(const struct text *text)
     text_figures(text);
     put_availability(text);
     text_conditions(text, TEXT_UNLIMITED);
+    text_alerts(text, TEXT_UNLIMITED);
     text_responses(text, TEXT_UNLIMITED);
     text_gameday_log(text);
     text_stated_load(text, result);

@@ -8,6 +8,9 @@ static const char *response_text(const struct text *text, const struct gameday_r
 
     if (text->result->gameday.responses.count > 1)
         step = arena_printf(text->arena, "step %s: ", response->fault->step);
+    if (response->alert != NULL)
+        step = arena_printf(text->arena, "%stime to alert: %s; ", step,
+                            gameday_alert_text(text->arena, response));
     return arena_printf(text->arena, "%stime to detect: %s; time to recover: %s%s", step,
                         gameday_detect_text(text->arena, response),
                         gameday_recover_text(text->arena, response),
@@ -24,7 +27,9 @@ void text_responses(const struct text *text, size_t most)
 
     EACH (response, gameday->responses)
         lines[count++] = response_text(text, response);
-    text_list(text, "game day", (struct texts){count, lines}, most);
+    struct text whole = *text;
+    whole.lines += text->lines == 1 && text->result->alerts.watch != NULL; /* for all three times */
+    text_list(&whole, "game day", (struct texts){count, lines}, most);
 }
 
 static void put_decision(const struct text *text, const struct gameday_decision *made)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* report.md of a run, for a job's summary or a comment on a merge request. */
 #include "lib/base/owned.h"
+#include "orchestrator/reports/alerts_report.h"
 #include "orchestrator/reports/baseline_report.h"
 #include "orchestrator/reports/conditions_report.h"
 #include "orchestrator/reports/markdown.h"
@@ -18,6 +19,7 @@ static void put_outcome(const struct text *text)
     text_list(text, "skipped", result->skipped_steps, MOST_ITEMS);
     text_figures(text);
     text_conditions(text, MOST_ITEMS);
+    text_alerts(text, MOST_ITEMS);
     text_responses(text, MOST_ITEMS);
     text_gameday_log(text);
     text_stated_load(text, result);

@@ -6,6 +6,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/analysis/ledger/token_counts.h"
+#include "orchestrator/reports/alerts_report.h"
 #include "orchestrator/reports/baseline_report.h"
 #include "orchestrator/reports/conditions_report.h"
 #include "orchestrator/reports/report.h"
@@ -204,13 +205,14 @@ static json_t *response_json(const struct result *result, const struct gameday_r
                                              [RECOVERY_PENDING] = "not-recovered"};
     const struct injected *fault = response->fault;
 
-    return json_pack("{s:s, s:s, s:o, s:o, s:s?, s:o, s:s, s:o}", "step", fault->step, "fault",
+    return json_pack("{s:s, s:s, s:o, s:o, s:s?, s:o, s:s, s:o, s:o}", "step", fault->step, "fault",
                      fault->fault, "at", time_json(result, fault->placed ? fault->f0_ns : 0),
                      "time_to_detect_ms", span_json(response->detect_ns), "first_note",
                      response->detection == NULL ? NULL : response->detection->text,
                      "time_to_recover_ms", span_json(response->recover_ns), "writes",
                      recoveries[response->recovery], "time_to_healthy_ms",
-                     span_json(response->healthy_ns));
+                     span_json(response->healthy_ns), "time_to_alert_ms",
+                     time_to_alert_json(response->alert));
 }
 
 static json_t *gameday_json(const struct result *result)
@@ -398,6 +400,7 @@ json_t *result_json(const struct result *result)
         {"ledger", ledger_json(result)},
         {"loads", loads_json(result)},
         {"gameday", gameday_json(result)},
+        {"alerts", alerts_json(result)},
         {"failover", failover_json(result)},
         {"failover_advice", text_json(result->advice)},
         {"kept_copy", kept_copy_json(result->copy)},

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "orchestrator/reports/alerts_report.h"
 #include "orchestrator/reports/baseline_report.h"
 #include "orchestrator/reports/conditions_report.h"
 #include "orchestrator/reports/limit_report.h"
@@ -77,6 +78,8 @@ static void put_body(const struct text *text, const struct brevity *brevity)
     text_list(text, "skipped", result->skipped_steps, brevity->items);
     text_figures(text);
     text_conditions(text, 0);
+    text_alerts(text,
+                result->gameday.played ? 0 : brevity->items); /* its own lines have the times */
     text_responses(text, brevity->items);
     text_stated_load(text, result);
     EACH (load, result->loads)

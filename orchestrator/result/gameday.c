@@ -138,6 +138,9 @@ static struct gameday_response response_to(const struct result *result,
         return response;
     struct window window = window_of(record, fault);
     find_detection(result, window, &response);
+    EACH (alert, result->alerts.responses)
+        if (strcmp(alert->fault->step, fault->step) == 0)
+            response.alert = alert;
     find_recovery(result, window, &response);
     if (recovered != NULL)
         response.healthy_ns = time_in(record, &recovered->head, window);
@@ -181,6 +184,14 @@ const char *gameday_detect_text(struct arena *arena, const struct gameday_respon
     if (!response->fault->placed)
         return "not measured";
     return response->detect_ns.known ? seconds_text(arena, response->detect_ns.value) : "no note";
+}
+
+const char *gameday_alert_text(struct arena *arena, const struct gameday_response *response)
+{
+    if (response->alert == NULL)
+        return "not measured";
+    return response->alert->outcome == ALERT_FIRED ? seconds_text(arena, response->alert->ns)
+                                                   : response->alert->text;
 }
 
 const char *gameday_recover_text(struct arena *arena, const struct gameday_response *response)

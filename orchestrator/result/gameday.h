@@ -7,7 +7,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_RESULT_GAMEDAY_H
 #define ORDEAL_ORCHESTRATOR_RESULT_GAMEDAY_H
 
-#include "orchestrator/analysis/injections.h"
+#include "orchestrator/analysis/alerts.h"
 
 struct gameday_note {
     int64_t since_start_ns;
@@ -33,6 +33,7 @@ struct gameday_response {
     const struct injected *fault;         /* the first one of its step */
     const struct gameday_note *detection; /* the first note after it and before the next go */
     struct opt_int detect_ns;             /* known with a detection */
+    const struct alert_response *alert;   /* NULL without Prometheus */
     enum gameday_recovery recovery;
     struct opt_int recover_ns; /* until writes were available again; 0 without an outage */
     struct opt_int healthy_ns; /* until every member had recovered, if no go came in between */
@@ -56,6 +57,7 @@ struct gameday {
 
 /* For every format: "12.3 s" or "no note"; "2.0 s", "no outage", "not recovered" ... */
 const char *gameday_detect_text(struct arena *arena, const struct gameday_response *response);
+const char *gameday_alert_text(struct arena *arena, const struct gameday_response *response);
 const char *gameday_recover_text(struct arena *arena, const struct gameday_response *response);
 
 #endif

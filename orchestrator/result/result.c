@@ -213,7 +213,7 @@ static void list_omissions(struct result *result)
                       fault->limitation);
     }
     EACH (slot, result->checks)
-        if (slot->counts)
+        if (slot->counts || (result->alerts.watch != NULL && slot->check == check_find("alerts")))
             texts_add(result->arena, &result->limitations, "%s: %s", slot->check->name,
                       slot->check->limitation);
 }
@@ -304,6 +304,7 @@ enum status result_so_far(struct arena *arena, const char *folder, struct result
     list_omissions(result);
     result_list_events(result);
     result_fill_so_far(result);
+    result->alerts = alerts_find(record, &result->faults, true);
     result_find_gameday(result);
     return STATUS_OK;
 }
@@ -352,6 +353,7 @@ enum status result_evaluate(struct arena *arena, const char *folder, struct resu
     result_find_ending(result);
     result_find_service(result);
     result_find_stresses(result);
+    result->alerts = alerts_find(record, &result->faults, false);
     result_find_warnings(result);
     list_omissions(result);
     result_list_events(result);

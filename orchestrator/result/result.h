@@ -9,6 +9,7 @@
 #define ORDEAL_ORCHESTRATOR_RESULT_RESULT_H
 
 #include "faults/fault.h"
+#include "orchestrator/analysis/alerts.h"
 #include "orchestrator/analysis/logs/log_lines.h"
 #include "orchestrator/analysis/outage/primaries.h"
 #include "orchestrator/analysis/samples/conditions.h"
@@ -111,6 +112,7 @@ struct result {
     const struct event_load_rate *stated_load; /* or NULL */
     struct texts waits;                        /* the outcome of each `wait-for` */
     struct gameday gameday;
+    struct alerts_seen alerts;
     struct {
         size_t count;
         struct result_node *items;

@@ -45,7 +45,7 @@ static const char *observed_text(const struct result *result, const struct injec
     if (!(step != NULL && step->hold_outage_ms.known) &&
         !(fault != NULL && fault->undo == stress_undo))
         return NULL;
-    return arena_printf(result->arena, "Observed of %s: %s", injected->fault,
+    return arena_printf(result->arena, "The effect of %s: %s", injected->fault,
                         injected->effect->text);
 }
 

@@ -51,6 +51,10 @@ static const char *text_of(const struct result *result, const struct event *even
         return member_text(arena, any);
     case EVENT_operator_decision:
         return decision_text(arena, any);
+    case EVENT_alert:
+        return arena_printf(arena, "%s{%s} %s", EVENT_AS(event, alert)->name,
+                            EVENT_AS(event, alert)->labels,
+                            alert_state_words[EVENT_AS(event, alert)->state]);
     case EVENT_recovered:
         return result->run->topology.connection != NULL ? "the endpoint accepts writes"
                                                         : "all members have recovered";

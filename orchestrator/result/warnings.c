@@ -147,6 +147,9 @@ void result_find_warnings(struct result *result)
     RECORD_EACH (result->analysis->record, member_rebuilt, why)
         texts_add(result->arena, &result->warnings, "%s had to be rebuilt; %s", why->node,
                   cause_of_rebuild(result->arena, why));
+    RECORD_EACH (result->analysis->record, alerts_silence, silence)
+        if (!silence->over)
+            texts_add(result->arena, &result->warnings, "alerts may be missing: %s", silence->text);
     RECORD_EACH (result->analysis->record, warning, warning)
         texts_add(result->arena, &result->warnings, "%s", warning->text);
     add_preflight(result, result->analysis->record);

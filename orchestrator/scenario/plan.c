@@ -330,6 +330,7 @@ static void write_fault(struct writing *writing, const struct step *step,
     if (step->hold_ms > 0)
         buffer_printf(text, " %s %s",
                       step->until_failover ? "until a failover, at most"
+                      : step->until_alert  ? "until an alert fires, at most"
                       : step->until != NULL
                           ? arena_printf(writing->arena, "until step %s ends, at most", step->until)
                           : "for",

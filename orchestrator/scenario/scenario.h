@@ -63,18 +63,18 @@ struct step {
     struct limit_use length; /* of either */
     int64_t outage_ms;       /* hold-outage: at most so much longer, while commits have stopped */
     struct limit_use outage;
-    bool outage_refused;   /* by a policy, which allows only `for` */
-    bool until_failover;   /* hold_ms is the longest hold */
-    bool until_healthy;    /* pause_ms is the longest pause */
-    struct probe_use wait; /* with a probe: likewise */
-    int64_t expected_ms;   /* of a wait for the WAL to replay; 0: unknown */
-    bool rolling;          /* scenario_resolve() makes it one step for each standby */
-    const char *until;     /* the step with whose end the hold ends early, or NULL */
-    int64_t settle_ms;     /* that its fault needs to take effect */
-    const char *only_if;   /* what scenario_resolve() decides: manager, recycled-wal ...; or NULL */
-    bool risks_all_data;   /* only-if: data-kept */
-    enum fault_cost cost;  /* at worst, on this topology; set by scenario_resolve() */
-    bool of_trial;         /* scenario_resolve() has added it, before all members lose power */
+    bool outage_refused;              /* by a policy, which allows only `for` */
+    bool until_failover, until_alert; /* hold_ms is the longest hold */
+    bool until_healthy;               /* pause_ms is the longest pause */
+    struct probe_use wait;            /* with a probe: likewise */
+    int64_t expected_ms;              /* of a wait for the WAL to replay; 0: unknown */
+    bool rolling;                     /* scenario_resolve() makes it one step for each standby */
+    const char *until;                /* the step with whose end the hold ends early, or NULL */
+    int64_t settle_ms;                /* that its fault needs to take effect */
+    const char *only_if;  /* what scenario_resolve() decides: manager, recycled-wal ...; or NULL */
+    bool risks_all_data;  /* only-if: data-kept */
+    enum fault_cost cost; /* at worst, on this topology; set by scenario_resolve() */
+    bool of_trial;        /* scenario_resolve() has added it, before all members lose power */
     enum step_timing timing;
     size_t reference; /* index of the other step */
     int64_t offset_ms;

@@ -75,6 +75,8 @@ static void add_fault(json_t *json, const struct step *step)
         json_object_set_new(json, "hold-outage", json_integer(step->outage_ms));
     if (step->until_failover)
         json_object_set_new(json, "until-failover", json_true());
+    if (step->until_alert)
+        json_object_set_new(json, "until-alert", json_true());
     if (step->risks_all_data)
         json_object_set_new(json, "only-if", json_string("data-kept"));
 }

@@ -20,9 +20,9 @@ enum {
 enum { MINUTE_MS = 60000, CHECKPOINT_LEAST_MS = 30 * MINUTE_MS };
 enum { LEAST_WAL_RATE = 1 << 20, USUAL_WAL_RATE = 16 << 20 }; /* where none is stated */
 
-static const char *const names[] = {"promise",          "failover-limit", "recovery-limit",
-                                    "manager-cycle",    "boot-time",      "staleness",
-                                    "checkpoint-limit", "build-up",       NULL};
+static const char *const names[] = {
+    "promise",   "failover-limit",   "recovery-limit", "manager-cycle", "boot-time",
+    "staleness", "checkpoint-limit", "alert-limit",    "build-up",      NULL};
 
 static int64_t failover_ms(const struct topology *topology, const struct ha_settings *settings,
                            int64_t promise_ms)
@@ -55,6 +55,9 @@ struct limits limits_of(const struct topology *topology, const struct ha_setting
                                                : 0,
         .staleness_ms = topology != NULL ? topology->consumers.staleness_ms : 0,
         .checkpoint_ms = CHECKPOINT_LEAST_MS,
+        .alert_ms = topology != NULL && topology->prometheus != NULL
+                        ? topology->prometheus->alert_within_ms
+                        : ALERT_WITHIN_MS,
         .boot_ms = topology != NULL ? topology->boot_ms : TOPOLOGY_BOOT_MS,
         .cycle_ms = settings != NULL && settings->cycle_ms > 0 ? settings->cycle_ms : CYCLE_MS};
 }
@@ -93,6 +96,7 @@ int64_t limit_ms(const struct limits *limits, struct limit_use use, int64_t writ
                               [LIMIT_BOOT] = limits->boot_ms,
                               [LIMIT_STALENESS] = limits->staleness_ms,
                               [LIMIT_CHECKPOINT] = limits->checkpoint_ms,
+                              [LIMIT_ALERT] = limits->alert_ms,
                               [LIMIT_BUILD_UP] = 0};
 
     return use.name == LIMIT_NONE ? written_ms : values[use.name] + use.plus_ms;
@@ -112,7 +116,7 @@ static enum status parse_named(struct arena *arena, const char *text, struct lim
         return error_set(err, STATUS_INVALID,
                          "%s is neither a duration such as 30s nor one of promise, "
                          "failover-limit, recovery-limit, manager-cycle, boot-time, staleness, "
-                         "checkpoint-limit and build-up",
+                         "checkpoint-limit, alert-limit and build-up",
                          name);
     rest += strspn(rest, " ");
     if (*rest == '\0')

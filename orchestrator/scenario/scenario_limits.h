@@ -22,11 +22,13 @@ enum limit_name {
     LIMIT_BOOT,
     LIMIT_STALENESS,
     LIMIT_CHECKPOINT,
+    LIMIT_ALERT,
     LIMIT_BUILD_UP /* scenario_hold_ms() adds the fault's own time */
 };
 
 struct limits {
     int64_t promise_ms, failover_ms, recovery_ms, cycle_ms, boot_ms, staleness_ms, checkpoint_ms;
+    int64_t alert_ms;
     int64_t stated_recovery_ms; /* by promise.recovery or ha.rebuild-time; 0: by neither */
 };
 

@@ -42,7 +42,7 @@ static enum status check_ramp(const struct scenario *scenario, struct step *step
         return error_set(err, STATUS_INVALID, "of: %s needs kind: %s", param, kind);
     if (!values_has((struct values){step->params}, param))
         return error_set(err, STATUS_INVALID, "`with` must give the first level of %s", param);
-    if (step->hold_ms < LEVEL_MIN_MS || step->until_failover)
+    if (step->hold_ms < LEVEL_MIN_MS || step->until_failover || step->until_alert)
         return error_set(err, STATUS_INVALID, "`for` must be a duration of at least 3s");
     for (const struct step *other = scenario->steps; other < step; other++)
         if (other->ramp.of != NULL)

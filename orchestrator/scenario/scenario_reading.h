@@ -14,6 +14,7 @@ struct scenario_reading {
     const struct topology *topology;
     struct scenario *scenario;
 };
+void scenario_read_expect(struct scenario_reading *reading, struct step *step);
 void scenario_read_steps(struct scenario_reading *reading, const struct yaml_node *method);
 void scenario_read_ramp(struct scenario_reading *reading, const struct yaml_node *node,
                         struct step *step);

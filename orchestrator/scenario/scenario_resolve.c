@@ -137,7 +137,7 @@ int64_t scenario_hold_ms(const struct step *step, const struct limits *limits)
 
     if (step->length.name == LIMIT_BUILD_UP)
         return step->settle_ms + MAX(hold_ms, SETTLED_MS);
-    if (step->until_failover && hold_ms < step->settle_ms + SETTLED_MS)
+    if ((step->until_failover || step->until_alert) && hold_ms < step->settle_ms + SETTLED_MS)
         return step->settle_ms + SETTLED_MS;
     return hold_ms;
 }

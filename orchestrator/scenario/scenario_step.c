@@ -62,53 +62,6 @@ const struct yaml_field scenario_step_fields[] = {
     {.type = YAML_END},
 };
 
-/* ---- expectations ---- */
-
-struct expect_words {
-    const char *failover, *writes, *restart;
-};
-
-const struct yaml_field scenario_expect_fields[] = {
-    {.name = "failover",
-     .type = YAML_CHOICE,
-     .offset = offsetof(struct expect_words, failover),
-     .choices = "yes|no|any"},
-    {.name = "writes",
-     .type = YAML_CHOICE,
-     .offset = offsetof(struct expect_words, writes),
-     .choices = "continue|stall|may-stall|return|auto|any"},
-    {.name = "restart",
-     .type = YAML_CHOICE,
-     .offset = offsetof(struct expect_words, restart),
-     .choices = "no|any"},
-    {.type = YAML_END},
-};
-
-static int value_of(const char *const *words, const char *word)
-{
-    int value = 1;
-
-    while (strcmp(words[value], word) != 0)
-        value++;
-    return value;
-}
-
-static struct run_expect read_expectations(struct scenario_reading *reading,
-                                           const struct step_fields *fields)
-{
-    const char *action = fields->action != NULL ? fields->action : "";
-    bool moves = fields->switchover != NULL || strcmp(action, "failover") == 0 ||
-                 strcmp(action, "switchover") == 0;
-    struct expect_words words = {moves ? "yes" : "any", "any", "any"};
-
-    if (fields->expect != NULL)
-        yaml_read(fields->expect, scenario_expect_fields, &words, reading->errors);
-    return (struct run_expect){value_of(expect_failover_words, words.failover),
-                               value_of(expect_writes_words, words.writes),
-                               choice_is(words.restart, "no") ? RESTART_NO
-                                                              : expect_restart_is_absent};
-}
-
 /* ---- faults ---- */
 
 static const struct fault *find_fault(struct scenario_reading *reading, const struct yaml_node *at,
@@ -296,6 +249,12 @@ static void read_hold(struct scenario_reading *reading, struct step *step,
     step->until_failover = node->kind == YAML_SCALAR && strcmp(node->text, "until-failover") == 0;
     if (step->until_failover)
         node = scalar_at(reading->arena, node, "failover-limit");
+    if (step->until_alert)
+        node = scalar_at(
+            reading->arena, node,
+            step->expect.alert_within_ms.known
+                ? arena_printf(reading->arena, "%" PRId64 "ms", step->expect.alert_within_ms.value)
+                : "alert-limit");
     step->hold_ms = limit_read(node, &field, reading->topology, reading->errors, &step->length);
 }
 
@@ -529,7 +488,7 @@ static void read_until(struct scenario_reading *reading, struct step *step, cons
     refer(reading, step, "until", name);
     step->reference = start;
     step->until = name;
-    if (step->hold_ms == 0 || step->until_failover)
+    if (step->hold_ms == 0 || step->until_failover || step->until_alert)
         yaml_complain(reading->errors, step->at, "until needs a fault with a duration in `for`");
 }
 
@@ -626,7 +585,7 @@ static void read_step(struct scenario_reading *reading, struct step *step,
     step->only_if = step->risks_all_data ? NULL : fields->only_if;
     if (step->risks_all_data && fields->fault == NULL)
         yaml_complain(reading->errors, step->at, "only-if: data-kept is only for a fault");
-    step->expect = read_expectations(reading, fields);
+    scenario_read_expect(reading, step);
     read_timing(reading, step, fields);
     if (fields->fault != NULL) {
         step->kind = STEP_FAULT;

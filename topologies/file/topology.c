@@ -22,7 +22,7 @@ struct sections {
     const char *schema, *name, *kind;
     int64_t boot_ms;
     const struct yaml_node *promise, *ha, *control, *database, *endpoint, *power, *archive, *logs,
-        *ssh, *nodes, *connection, *actions, *read_endpoint, *load;
+        *ssh, *nodes, *connection, *actions, *read_endpoint, *load, *prometheus;
 };
 
 #define SECTION(key, kind, ...)                                                                    \
@@ -514,6 +514,7 @@ const struct yaml_field topology_file_fields[] = {
      .fields = read_endpoint_fields},
     SECTION(power, YAML_NODE, .fields = power_fields),
     SECTION(archive, YAML_NODE, .fields = archive_fields),
+    SECTION(prometheus, YAML_NODE, .fields = topology_prometheus_fields),
     SECTION(logs, YAML_NODE, .fields = log_fields),
     SECTION(nodes, YAML_NODE, .fields = topology_node_fields, .list = true),
     SECTION(connection, YAML_NODE, .fields = topology_connection_fields),
@@ -537,6 +538,8 @@ static void read_root(struct loading *loading, const struct yaml_node *root)
     loading->topology->boot_ms = sections.boot_ms != 0 ? sections.boot_ms : TOPOLOGY_BOOT_MS;
     read_promise(loading, sections.promise);
     read_load(loading, &sections);
+    loading->topology->prometheus =
+        topology_prometheus_read(sections.prometheus, loading->topology->file, loading->errors);
     if (sections.connection != NULL)
         return;
     yaml_require(root, "control", loading->errors);

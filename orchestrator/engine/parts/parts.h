@@ -10,6 +10,14 @@
 
 extern const struct run_part part_integrity, part_settings;
 
+extern const struct run_part part_alerts;
+/* The step expects an alert, which has not fired yet, and still can in time. */
+bool alerts_are_awaited(const struct step_run *run);
+int64_t alerts_end_limit_ms(const struct engine *engine); /* of the next one */
+/* In a run that judges alerts: waits until those of its faults have ended. */
+MUST_CHECK enum status alerts_await_end(struct engine *engine, int64_t recovered_ns,
+                                        struct error *err);
+
 extern const struct run_part part_leftovers;
 /* Instead of its end(), if the run ends before any change: the agents drop the saved state. */
 void leftovers_discard(struct engine *engine);

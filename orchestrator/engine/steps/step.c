@@ -48,9 +48,9 @@ static bool is_relative(const struct step_run *run)
     if (other == NULL)
         return false;
     bool open_ended = other->step->ramp.of != NULL || other->step->until_failover ||
-                      other->step->until_healthy || other->step->wait.probe != NULL ||
-                      other->step->until != NULL || other->step->kind == STEP_SWITCHOVER ||
-                      other->step->kind == STEP_ACTION;
+                      other->step->until_alert || other->step->until_healthy ||
+                      other->step->wait.probe != NULL || other->step->until != NULL ||
+                      other->step->kind == STEP_SWITCHOVER || other->step->kind == STEP_ACTION;
     return (open_ended && run->step->timing != STEP_AT_STEP) || is_relative(other);
 }
 

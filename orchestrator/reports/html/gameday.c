@@ -1,21 +1,39 @@
 /* SPDX-License-Identifier: MIT */
-/* A game day: time to detect beside time to recover, and the operator's decisions and notes. */
+/* Who noticed each fault and when: the alerts, and a game day's times, decisions and notes. */
 #include <inttypes.h>
 
 #include "lib/base/clock.h"
+#include "orchestrator/reports/alerts_report.h"
 #include "orchestrator/reports/html/sections.h"
 
 static void put_responses(const struct text *text)
 {
-    buffer_puts(text->out, "<div class=\"scroll\"><table>\n<thead><tr><th>Step<th>Time to detect"
-                           "<th>Time to recover<th>First note</thead>\n");
-    EACH (response, text->result->gameday.responses)
-        page_printf(
-            text->out, "<tr><td>%s <span class=\"muted\">%s on %s</span><td>%s<td>%s<td>%s\n",
-            response->fault->step, response->fault->fault, response->fault->node,
-            gameday_detect_text(text->arena, response), gameday_recover_text(text->arena, response),
-            response->detection == NULL ? NULL : response->detection->text);
+    bool alerts = text->result->alerts.watch != NULL;
+
+    buffer_printf(text->out,
+                  "<div class=\"scroll\"><table>\n<thead><tr><th>Step%s<th>Time to detect"
+                  "<th>Time to recover<th>First note</thead>\n",
+                  alerts ? "<th>Time to alert" : "");
+    EACH (response, text->result->gameday.responses) {
+        page_printf(text->out, "<tr><td>%s <span class=\"muted\">%s on %s</span>",
+                    response->fault->step, response->fault->fault, response->fault->node);
+        if (alerts)
+            page_printf(text->out, "<td>%s", gameday_alert_text(text->arena, response));
+        page_printf(text->out, "<td>%s<td>%s<td>%s\n", gameday_detect_text(text->arena, response),
+                    gameday_recover_text(text->arena, response),
+                    response->detection == NULL ? NULL : response->detection->text);
+    }
     buffer_puts(text->out, "</table></div>\n");
+}
+
+void html_alerts(const struct text *text)
+{
+    if (text->result->alerts.watch == NULL)
+        return;
+    page_heading(text->out, "alerts", "Alerts");
+    buffer_puts(text->out, "<dl class=\"facts\">\n");
+    text_alerts(text, HTML_MOST_FAULTS);
+    buffer_puts(text->out, "</dl>\n");
 }
 
 void html_gameday(const struct text *text)

@@ -5,7 +5,7 @@
 class Lanes {
   static TITLES = {
     fault: "faults", outage: "outage", phase: "phases", errors: "errors", lost: "lost", stream: "stream",
-    reads: "reads", primary: "primary", note: "notes",
+    reads: "reads", primary: "primary", earlier: "earlier", pending: "pending", alert: "firing", note: "notes",
   };
   static MOST_ROWS = 5;
   static ROW_HEIGHT = 20;

@@ -137,6 +137,7 @@ static void put_sections(const struct text *text)
     html_figures(text);
     html_gameday(text);
     html_timeline(text);
+    html_alerts(text);
     html_gameday_log(text);
     if (text->result->figures.limit != NULL)
         html_limits((struct server_limits){1, text->result->figures.limit}, text->out);

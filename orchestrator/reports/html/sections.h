@@ -14,6 +14,7 @@
 enum { HTML_MOST_FAULTS = 200, HTML_MOST_EVENTS = 1500, HTML_MOST_ITEMS = 50 };
 
 void html_figures(const struct text *text);
+void html_alerts(const struct text *text);
 void html_gameday(const struct text *text);
 void html_gameday_log(const struct text *text);
 void html_stale_warning(const struct text *text); /* of a running game day; live.js fills it */

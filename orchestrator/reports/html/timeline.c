@@ -156,6 +156,28 @@ static void add_consumers(const struct text *text, json_t *list)
     }
 }
 
+static void add_alerts(const struct text *text, json_t *list)
+{
+    const struct result *result = text->result;
+
+    for (size_t i = 0; i < result->alerts.list.count && i < MOST_TERMS; i++) {
+        const struct alert *alert = &result->alerts.list.items[i];
+        int64_t end_ns =
+            alert->ended_ns != 0 ? alert->ended_ns : result->start_ns.value + result->duration_ns;
+        const char *lane = alert->before ? "earlier" : "alert";
+
+        if (alert->fired_ns != alert->begun_ns)
+            add_span(text, list,
+                     (struct span){alert->before ? lane : "pending", "warn", alert->name,
+                                   alert->begun_ns,
+                                   alert->fired_ns != 0 ? alert->fired_ns : end_ns});
+        if (alert->fired_ns != 0)
+            add_span(text, list,
+                     (struct span){lane, alert->before ? "unattributed" : "fail", alert->name,
+                                   alert->fired_ns, end_ns});
+    }
+}
+
 static void add_notes(const struct text *text, json_t *list)
 {
     const struct gameday *gameday = &text->result->gameday;
@@ -181,6 +203,7 @@ static json_t *spans_json(const struct text *text)
     add_losses(text, list);
     add_consumers(text, list);
     add_primaries(text, list);
+    add_alerts(text, list);
     add_notes(text, list);
     return list;
 }

@@ -70,22 +70,23 @@ case_promise() {
 
 case_catch_up() {
     archive_lab ''
-    state_load 5MiB/s
-    set_everywhere archive_command "sleep 1.2; $own"
+    state_load 4MiB/s
+    set_everywhere archive_command "sleep 1; $own"
     profile archive-rate
     certify 2 --profile "$work/profile.yaml"
+    grep -A 6 '^drives' "$work/out"
     printf 'schema: ordeal/scenario-1\ntitle: The stated load\nmethod: [{ pause: 5m }]\n' >"$work/load.yaml"
     "$ordeal" run "$work/load.yaml" -t "$topology" -o "$work/load" &>/dev/null &
-    local outage=60 load=$!
+    local outage=90 load=$! seen
     until_ok 100 grep -qs '"phase":"method"' "$work/load/journal.ndjson"
     set_everywhere archive_command false
     sleep $outage
-    set_everywhere archive_command "sleep 1.2; $own"
-    within 20 "seconds to catch up after $outage s" \
-        "$(figure "$certificate/certificate.json" "round(j['wal_times']['catch_up']['seconds'] * $outage / 3600, 1)")" \
-        "$(seconds_until 200 is_true n1 "NOT EXISTS (SELECT FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready')")"
+    set_everywhere archive_command "sleep 1; $own"
+    seen=$(seconds_until 200 is_true n1 "NOT EXISTS (SELECT FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready')")
     kill "$load"
     wait "$load" || true
+    within 20 "seconds to catch up after $outage s" \
+        "$(figure "$certificate/certificate.json" "round(j['wal_times']['catch_up']['seconds'] * $outage / 3600, 1)")" "$seen"
     expect 0 /usr/bin/python3 tests/support/browser.py ${PICTURES:+--pictures "$PICTURES"} "$certificate/certificate.html"
 }
 

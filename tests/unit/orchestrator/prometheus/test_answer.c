@@ -2,11 +2,16 @@
 /* tier: unit */
 /* Responses of the query API, and the metrics of a query. tests/lab/gameday has a real server. */
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/prometheus/active_alerts.h"
 #include "orchestrator/prometheus/answer.h"
 #include "orchestrator/prometheus/metrics.h"
 #include "tests/support/suite.h"
+#include "topologies/prometheus_server.h"
 
 #define DATA(type, result)                                                                         \
     "{\"status\":\"success\",\"data\":{\"resultType\":\"" type "\",\"result\":" result "}}"
@@ -77,4 +82,45 @@ START_TEST(metrics_of_a_query)
 }
 END_TEST
 
-TEST_MAIN("prometheus", 20, NULL, NULL, responses, metrics_of_a_query)
+START_TEST(too_many_alerts_are_refused)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *data = json_pack("{s:[]}", "result");
+    struct active_alerts alerts;
+    struct error err = {0};
+
+    for (int i = 0; i <= ACTIVE_ALERTS_MAX; i++) {
+        ck_assert_int_eq(active_alerts_read(arena, data, &alerts, &err), STATUS_OK);
+        json_array_append_new(json_object_get(data, "result"),
+                              json_pack("{s:{s:s, s:s, s:s, s:s}, s:[i, s]}", "metric", "z", "1",
+                                        "alertname", "A", "alertstate", "firing", "a", "2", "value",
+                                        1, "0.25"));
+    }
+    ck_assert_str_eq(alerts.items[0].labels, "a=\"2\", z=\"1\"");
+    ck_assert(alerts.items[0].firing && alerts.items[0].age_ms == 250);
+    ck_assert_int_eq(active_alerts_read(arena, data, &alerts, &err), STATUS_PROTOCOL);
+    ck_assert_ptr_nonnull(strstr(err.message, "501 active alerts"));
+}
+END_TEST
+
+START_TEST(labels_stay_text_in_the_query)
+{
+    static const char section[] =
+        "{ url: 'http://p', labels: { a: 'x.\"} or up{\\', b: [1, two] } }";
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct yaml_errors errors = {.arena = arena};
+    struct yaml_node *root = NULL;
+
+    OWNED_FD int file = memfd_create("section", 0);
+    ck_assert_int_gt(write(file, section, strlen(section)), 0);
+    ck_assert_int_eq(
+        yaml_load(arena, arena_printf(arena, "/proc/self/fd/%d", file), &root, &errors, NULL),
+        STATUS_OK);
+    ck_assert_str_eq(topology_prometheus_read(root, "t.yaml", &errors)->selector,
+                     "{a=~\"x\\\\.\\\"\\\\} or up\\\\{\\\\\\\\\", b=~\"1|two\"}");
+    ck_assert_uint_eq(errors.count, 0);
+}
+END_TEST
+
+TEST_MAIN("prometheus", 20, NULL, NULL, responses, metrics_of_a_query, too_many_alerts_are_refused,
+          labels_stay_text_in_the_query)
