@@ -12,8 +12,8 @@
 #include "lib/base/clock.h"
 #include "lib/base/units.h"
 #include "orchestrator/analysis/causes.h"
+#include "orchestrator/analysis/outage/recovery_split.h"
 #include "orchestrator/analysis/samples/memory.h"
-#include "orchestrator/analysis/samples/recovery_split.h"
 #include "orchestrator/checks/check.h"
 
 /* "n2 (down), n3 (not streaming)" */

@@ -737,10 +737,10 @@ END_TEST
 
 #define STREAMS "LOG:  started streaming WAL from primary at 0/3000000 on timeline 1\n"
 
-static void see_n3(struct run_builder *run, int64_t at_ms, int timeline, bool streaming)
+static void see_n3(struct run_builder *run, int ms, const char *role, int timeline, bool streaming)
 {
-    run_event_in_time(run, at_ms, "member",
-                      json_pack("{s:s, s:s, s:i, s:b}", "node", "n3", "role", "standby", "timeline",
+    run_event_in_time(run, ms, "member",
+                      json_pack("{s:s, s:s, s:i, s:b}", "node", "n3", "role", role, "timeline",
                                 timeline, "streaming", streaming));
 }
 
@@ -752,8 +752,8 @@ static struct run_builder *rebooted(int timeline, bool streaming, const char *lo
 
     identify(run, N3, 0, "");
     skip(run, N3, 5000, 6700);
-    see_n3(run, 100, 1, true);
-    see_n3(run, 9000, timeline, streaming);
+    see_n3(run, 100, "standby", 1, true);
+    see_n3(run, 9000, "standby", timeline, streaming);
     ck_assert_int_eq(mkdir(arena_printf(arena, "%s/logs", run->folder), 0700), 0);
     OWNED_FILE FILE *file =
         fopen(arena_printf(arena, "%s/logs/n3-postgresql.log", run->folder), "we");
@@ -772,25 +772,15 @@ START_TEST(a_rebooted_standby_has_not_left_recovery)
     undecided(rebooted(1, true, ""), gap);
     undecided(rebooted(1, true, "LOG:  selected new timeline ID: 2\n" STREAMS), gap);
     undecided(rebooted(1, true, "pg_rewind: Done!\n" STREAMS), gap);
-}
-END_TEST
-
-/* It was started without standby.signal, which begins no timeline. */
-START_TEST(a_standby_that_was_seen_as_a_primary_is_not_excused)
-{
-    static const char gap[] = "n3 was not probed for";
-    struct run_builder *run = rebooted(1, true, STREAMS);
-
-    run_event_in_time(run, 6000, "member",
-                      json_pack("{s:s, s:s, s:i, s:b}", "node", "n3", "role", "primary", "timeline",
-                                1, "streaming", false));
-    undecided(run, gap);
+    /* started without standby.signal, which begins no timeline */
     undecided(rebooted(1, true, "LOG:  database system is ready to accept connections\n" STREAMS),
               gap);
-    run = rebooted(1, true, STREAMS);
-    run_memory(run, &(struct run_memory){.node = "n3", .end_ms = 5000});
-    run_sample(run, "n3", "kernel", 6000, "\"pg\":{\"postmaster\":[1],\"walwriter\":[1]}");
-    undecided(run, gap);
+    struct run_builder *seen = rebooted(1, true, STREAMS), *sampled = rebooted(1, true, STREAMS);
+    see_n3(seen, 6000, "primary", 1, false);
+    undecided(seen, gap);
+    run_memory(sampled, &(struct run_memory){.node = "n3", .end_ms = 5000});
+    run_sample(sampled, "n3", "kernel", 6000, "\"pg\":{\"postmaster\":[1],\"walwriter\":[1]}");
+    undecided(sampled, gap);
 }
 END_TEST
 
@@ -807,5 +797,4 @@ TEST_MAIN("gaps of single-writer", 60, NULL, NULL, the_message_says_what_would_d
           a_node_that_answers_is_not_off, a_frozen_server, a_node_that_is_fenced,
           a_node_may_be_switched_on_again, a_primary_without_its_standbys,
           views_with_a_gap_or_without_sessions, promoted_and_killed, promoted_and_rewound,
-          thawed_without_its_quorum_rule_and_killed, a_rebooted_standby_has_not_left_recovery,
-          a_standby_that_was_seen_as_a_primary_is_not_excused)
+          thawed_without_its_quorum_rule_and_killed, a_rebooted_standby_has_not_left_recovery)

@@ -3,7 +3,7 @@
  * By the kernel samples. Before a rewind, crash recovery runs in single-user mode, without a
  * postmaster. A member without any process is being rewound or copied, or waits for that.
  */
-#include "orchestrator/analysis/samples/recovery_split.h"
+#include "orchestrator/analysis/outage/recovery_split.h"
 
 #include <string.h>
 #include <sys/param.h>
