@@ -378,6 +378,9 @@ check-versions: deps
 	@PACKAGES_NEWER="$(PACKAGES_NEWER)" tests/versions/run $(BUILD) $(POSTGRES_FOLDER) \
 		$(or $(subst $(comma), ,$(VERSIONS)),$(POSTGRES_VERSIONS))
 
+# Lint looks for renames among more files than git's default allows, and takes its warning for a finding.
+check check-full lint lint-advance: export GIT_CONFIG_PARAMETERS := 'diff.renameLimit=0'
+
 .PHONY: lint-tools lint-advance
 lint-tools:
 	@PACKAGES="$(PACKAGES_LINT) $(PACKAGES_BUILD)" tests/install-packages
