@@ -324,7 +324,7 @@ static void on_changed(struct injection *injection, enum injection_event event)
         call_witnesses(injection);
         break;
     case ON_BOOT_REPORT: /* the reboot has taken the reply with it */
-        if (run->effective_ns == 0 && injection->result != NULL)
+        if (run->effective_ns == 0)
             run->effective_ns = run->started_ns;
         call_witnesses(injection);
         break;

@@ -74,7 +74,7 @@ case_catch_up() {
     set_everywhere archive_command "sleep 1; $own"
     profile archive-rate
     certify 2 --profile "$work/profile.yaml"
-    grep -A 6 '^drives' "$work/out"
+    grep -A 5 '^drives' "$work/out"
     printf 'schema: ordeal/scenario-1\ntitle: The stated load\nmethod: [{ pause: 5m }]\n' >"$work/load.yaml"
     "$ordeal" run "$work/load.yaml" -t "$topology" -o "$work/load" &>/dev/null &
     local outage=90 load=$! seen
