@@ -37,7 +37,11 @@ CHANGED = {
     "stalled.outages": [],
     "stalled.*.outage_union_ms": 486.21,
     "stalled.*.new_connections.outage_ms": 744.908,
-    "stalled.*.brownout.resolution_ms": 833.16,
+    # Normal service that relapses within 10 s counts as poor time.
+    "oom.*.brownout.at_least_ms": 1725.431,
+    "patroni.*.brownout.at_least_ms": 6243.527,
+    "too-slow.*.brownout.at_least_ms": 86.669,
+    "*.brownout.resolution_ms": 300.0,
     # The killed standby streamed again on its timeline, so the gap in the probes hides no writer.
     "stalled.checks.single-writer.verdict": "pass",
     "stalled.verdict": "pass",
