@@ -8,16 +8,9 @@ steady-state:
   - probe: writes.available
   - probe: replication.as-promised
 method:
-  - name: freeze-managers
-    fault: process.freeze
-    target: { role: database, process: manager, mode: all }
-    only-if: manager
-    for: alert-limit + 30s
-    until: no-primary
   - name: no-primary
     fault: process.freeze
     target: { role: database, process: everything, mode: all }
-    at: freeze-managers + 10ms
     for: until-alert
     expect: { writes: may-stall }
 recovery: { timeout: recovery-limit, settle: 1s }
