@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-# Installation, tarball, site and Debian packages. The Makefile includes this file and has the lists of packages.
+# Installation, tarball, site and Debian packages. The lists of packages are in dependencies.mk.
 
 PREFIX ?= /usr/local
 # What runs the programs of a cross build, which print their own manual pages.
@@ -23,7 +23,7 @@ libraries:
 install:
 	@$(FILES) check
 	@$(if $(DESTDIR),,$(if $(CAN_INSTALL_PACKAGES), \
-		PACKAGES="$(PACKAGES_RUN) $(PACKAGES_BUILD)" tests/install-packages))
+		PACKAGES="$(PACKAGES_RUN) $(PACKAGES_BUILD)" scripts/install-packages))
 	@$(MAKE) --no-print-directory libraries
 	@$(MAKE) $(JOBS) --no-print-directory all
 	@$(FILES) install
@@ -32,28 +32,28 @@ uninstall:
 	@$(FILES) uninstall
 
 dist:
-	@PACKAGES="$(PACKAGES_BUILD) $(PACKAGES_AGENT)" tests/install-packages
+	@PACKAGES="$(PACKAGES_BUILD) $(PACKAGES_AGENT)" scripts/install-packages
 	@$(MAKE) $(JOBS) --no-print-directory all
 	@$(FOR_FILES) $(call pass,DEBIAN_RELEASE DYGRAPHS OLDEST_GLIBC PORTABLE_RELEASE) packaging/build-dist
 
 docs:
-	@PACKAGES="$(PACKAGES_BUILD) $(PACKAGES_DOCS)" tests/install-packages
+	@PACKAGES="$(PACKAGES_BUILD) $(PACKAGES_DOCS)" scripts/install-packages
 	@$(MAKE) $(JOBS) --no-print-directory $(BUILD)/ordeal
 	@packaging/site/build $(BUILD)/ordeal $(BUILD)/site
 
 screenshots:
-	@tests/check-host "make $@"
-	@PACKAGES="$(PACKAGES_RUN) $(PACKAGES_BUILD) $(PACKAGES_ALERTS) chromium chromium-driver python3-selenium" tests/install-packages
+	@scripts/check-host "make $@"
+	@PACKAGES="$(PACKAGES_RUN) $(PACKAGES_BUILD) $(PACKAGES_ALERTS) chromium chromium-driver python3-selenium" scripts/install-packages
 	@$(MAKE) $(JOBS) --no-print-directory all
 	@rm -rf $(BUILD)/screenshots
 	@packaging/site/screenshots $(BUILD)/ordeal $(BUILD)/screenshots
 
 deb:
-	@PACKAGES="$(PACKAGES_BUILD) $(PACKAGES_DEB)" tests/install-packages
+	@PACKAGES="$(PACKAGES_BUILD) $(PACKAGES_DEB)" scripts/install-packages
 	@$(MAKE) $(JOBS) --no-print-directory all
 	@$(call pass,BUILD PACKAGES_BUILD PACKAGES_AGENT PACKAGES_AGENT_OPTIONAL PACKAGES_ORCHESTRATOR PACKAGES_LAB \
 		PACKAGES_PATRONI) packaging/build-deb
 
 lintian: deb
-	@PACKAGES="$(PACKAGES_LINTIAN)" tests/install-packages
+	@PACKAGES="$(PACKAGES_LINTIAN)" scripts/install-packages
 	lintian --fail-on error,warning --tag-display-limit 0 $(BUILD)/*.deb

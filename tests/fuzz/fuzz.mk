@@ -14,7 +14,7 @@ FUZZ_SETTINGS := BUILD=build-fuzz CC=$(FUZZ_CLANG) SAN=fuzzer-no-link,address,un
 
 fuzz-build:
 	$(if $(FUZZ_SELECTED),,$(error T=$(T) matches none of the fuzz targets: $(FUZZ_TARGETS)))
-	@PACKAGES="$(PACKAGES_BUILD) $(PACKAGES_FUZZ)" tests/install-packages
+	@PACKAGES="$(PACKAGES_BUILD) $(PACKAGES_FUZZ)" scripts/install-packages
 	@$(MAKE) $(JOBS) --no-print-directory fuzz-programs $(FUZZ_SETTINGS)
 
 fuzz: fuzz-build

@@ -8,8 +8,8 @@
 # A tree without sources, in a directory that only root can enter. Its tests print who ran them.
 tree=$work/tree
 mkdir -p "$tree"/{agents,docs,faults,lib,orchestrator,scenarios,topologies,.github,tests/{unit,lab,unprivileged}}
-cp --parents Makefile LICENSE .ci/run packaging/*.mk tests/*/*.mk \
-    tests/{check-host,as-user,run,install-packages} "$tree"
+cp --parents Makefile LICENSE .ci/run packaging/*.mk tests/*.mk tests/*/*.mk tests/run \
+    scripts/{check-host,as-user,install-packages} "$tree"
 install -D -t "$tree/build/tests/support/tools" "$1/tests/support/tools/reaper"
 add_script() { # PATH TIER COMMAND
     printf '%s\n' '#!/bin/sh' "# tier: $2" "$3" | install /dev/stdin "$tree/tests/$1"
@@ -19,7 +19,7 @@ add_script() { # PATH TIER COMMAND
     add_script unit/one.sh unit 'echo "table: unit as $(id -un)"'
     add_script unprivileged/one.sh fast 'echo "table: loopback as $(id -un)"'
     add_script lab/one.sh fast 'echo "table: lab as $(id -un)"'
-    add_script demo full 'echo "demo on $2 as $(id -un)"; mkdir -p runs && touch "runs/$2"'
+    add_script ../scripts/demo full 'echo "demo on $2 as $(id -un)"; mkdir -p runs && touch "runs/$2"'
 }
 chmod -R a+rwX "$tree"
 cd "$tree"

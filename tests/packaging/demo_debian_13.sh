@@ -12,7 +12,7 @@
 DEBIAN_RELEASE=trixie host_up
 expect 0 in_host apt-get install -y --no-install-recommends make git
 clone
-expect 0 in_clone demo CI=true
+expect 0 in_clone demo WERROR=1
 sed -n '/^scenario /,/^$/s/^./table: &/p' "$work/out"
 grep -q '"17\.[0-9]* (Debian' "$host"/root/clone/runs/demo-*/*-primary-kill/journal.ndjson ||
     fail "the lab did not run Debian's PostgreSQL 17"

@@ -2,13 +2,13 @@
 # SPDX-License-Identifier: MIT
 # tier: full
 # takes: 90 s
-# In a minimal Debian root, tests/install-packages starts and enables no service, not even that of a
+# In a minimal Debian root, scripts/install-packages starts and enables no service, not even that of a
 # dependency, and leaves the host's own services and policy as they are.
 . tests/support/lab.sh "$1" unused
 . tests/support/bare_host.sh
 
 host_up
-cp tests/install-packages "$host/root"
+cp scripts/install-packages "$host/root"
 policy=$host/usr/sbin/policy-rc.d
 enabled() { in_host find /etc -type l \( -path '/etc/systemd/*' -o -path '/etc/rc?.d/S*' \) | sort; }
 

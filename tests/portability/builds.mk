@@ -15,7 +15,7 @@ pkg_config_in = env PKG_CONFIG_PATH= PKG_CONFIG_SYSROOT_DIR=$(1) \
 	PKG_CONFIG_LIBDIR=$(1)/usr/lib/$(2)/pkgconfig:$(1)/usr/share/pkgconfig $(PKG_CONFIG)
 
 arm64:
-	@PACKAGES="$(PACKAGES_BUILD) $(PACKAGES_ARM64)" tests/install-packages
+	@PACKAGES="$(PACKAGES_BUILD) $(PACKAGES_ARM64)" scripts/install-packages
 	@tests/portability/unpack-packages $(ARM64_FOLDER) $(DEBIAN_RELEASE) arm64 libc6-dev $(TARGET_LIBRARIES)
 	@$(MAKE) $(JOBS) --no-print-directory $(GOALS) SAN= BUILD=build-arm64 AR=aarch64-linux-gnu-ar \
 		CC='aarch64-linux-gnu-gcc --sysroot=$(ARM64_FOLDER)' \
@@ -28,7 +28,7 @@ OLDEST_PATH := $(OLDEST_LIBC) $(OLDEST_FOLDER)/usr/lib/x86_64-linux-gnu $(OLDEST
 	$(OLDEST_TOOLS_FOLDER)/lib
 
 oldest:
-	@PACKAGES="$(PACKAGES_BUILD)" tests/install-packages
+	@PACKAGES="$(PACKAGES_BUILD)" scripts/install-packages
 	@tests/portability/install-tools $(OLDEST_TOOLS_FOLDER) $(OLDEST_TOOLS)
 	@EXCLUDE='libc6 libc6-dev linux-libc-dev libssl-dev' \
 		tests/portability/unpack-packages $(OLDEST_FOLDER) $(OLDEST_RELEASE) amd64 $(TARGET_LIBRARIES)

@@ -3,7 +3,7 @@
 # For the scripts in tests/unprivileged, sourced:  . tests/support/ordinary_user.sh "$1"
 # If root started the script, it starts again as an ordinary user.
 set -euo pipefail
-[ $EUID -ne 0 ] || exec tests/as-user "$1" env -u HEALTHY_RUNS -u RESULTS "$0" "$1"
+[ $EUID -ne 0 ] || exec scripts/as-user "$1" env -u HEALTHY_RUNS -u RESULTS "$0" "$1"
 . tests/support/assertions.sh
 work=$(mktemp -d)
 trap 'exit 1' INT TERM

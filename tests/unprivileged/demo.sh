@@ -20,7 +20,7 @@ find_cluster() {
 
 start_demo() { # in its own process group, as a terminal does
     rm -rf "$work/runs"
-    STARTED_BY=$work setsid env --default-signal=INT -C "$work" tests/demo "$build" loopback >"$work/out" 2>"$work/err" &
+    STARTED_BY=$work setsid env --default-signal=INT -C "$work" scripts/demo "$build" loopback >"$work/out" 2>"$work/err" &
     demo=$!
     until_ok 20 find_cluster
 }

@@ -6,8 +6,8 @@
 # `ordeal` are killed, fails over, restores its archive, and leaves nothing behind.
 . tests/support/ordinary_user.sh "$1"
 ordeal=$1/ordeal topology=
-trap 'jobs -p | xargs -r kill -KILL; [ ! -e "$topology" ] || tests/loopback down "$topology"; rm -rf "$work" "${stray-}"' EXIT
-topology=$(STARTED_BY=$work tests/loopback up "$1")
+trap 'jobs -p | xargs -r kill -KILL; [ ! -e "$topology" ] || scripts/loopback down "$topology"; rm -rf "$work" "${stray-}"' EXIT
+topology=$(STARTED_BY=$work scripts/loopback up "$1")
 cluster=${topology%/*}
 
 needs_root() { # FAULT OPTION...
@@ -53,5 +53,5 @@ kill -KILL $!
 wait $! || true
 until_ok 20 thawed
 
-expect 0 tests/loopback down "$topology"
+expect 0 scripts/loopback down "$topology"
 until_ok 5 nothing_left "$cluster"

@@ -332,7 +332,7 @@ static const char *repeated(const struct excess *excess)
     return arena_printf(arena, "%s%s", buffer_text(&text), excess->tail);
 }
 
-/* The work of a load. The Makefile routes the product's calls of strcmp() and calloc() here. */
+/* The work of a load. The linker routes the product's calls of strcmp() and calloc() here. */
 static size_t comparisons, zeroed_bytes;
 
 int __real_strcmp(const char *a, const char *b);

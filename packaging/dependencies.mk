@@ -1,0 +1,107 @@
+# SPDX-License-Identifier: MIT
+#
+# make deps           install the packages of the build and a lab and, if Go is installed, the S3 server
+# make patroni        install Patroni, etcd and HAProxy for the Patroni lab
+# make patroni-N      the same with Patroni N, such as 4.0.5, for `ordeal lab up --patroni N`
+# make postgresql-N   download PostgreSQL N, such as 18 or 17.9, for `ordeal lab up --postgres N`
+# make s3             build the S3 server for topologies/lab-archive-s3.yaml; requires Go
+
+# Everything that comes from outside, in one place: packages of Debian 12 and later, by name.
+# No name has a version, so each host gets those of its own release.
+DEBIAN_RELEASE := $(shell sed -n 's/^VERSION_CODENAME=//p' /etc/os-release 2>/dev/null)
+PACKAGES_LIBRARIES := libpq5 libjansson4 libyaml-0-2 libcurl4 liblz4-1 libzstd1 libbrotli1 zlib1g libssh2-1 \
+	libnetfilter-queue1 libmnl0
+PACKAGES_AGENT := iproute2 nftables
+PACKAGES_AGENT_OPTIONAL := ca-certificates e2fsprogs xfsprogs
+PACKAGES_ORCHESTRATOR := openssh-client
+PACKAGES_LAB := postgresql xfsprogs kmod openssl procps pgbouncer pgbackrest
+PACKAGES_RUN := $(sort $(PACKAGES_LIBRARIES) $(PACKAGES_AGENT) $(PACKAGES_AGENT_OPTIONAL) $(PACKAGES_ORCHESTRATOR) \
+	$(PACKAGES_LAB) util-linux)
+PACKAGES_LOOPBACK := postgresql pgbackrest procps util-linux
+PACKAGES_BUILD := build-essential pkg-config libpq-dev libjansson-dev libyaml-dev libssl-dev \
+	libcurl4-openssl-dev liblz4-dev libzstd-dev libbrotli-dev zlib1g-dev libssh2-1-dev libjs-dygraphs check \
+	libnetfilter-queue-dev libmnl-dev
+PACKAGES_DOCS := mkdocs python3-pymdownx libjs-lunr
+PACKAGES_TEST := chromium chromium-driver cmark-gfm curl debootstrap iptables keepalived lz4 prometheus python3 \
+	python3-jsonschema python3-junitparser python3-selenium python3-yaml openssh-server sudo systemd xz-utils \
+	$(PACKAGES_DOCS)
+PACKAGES_ALERTS := faketime prometheus prometheus-node-exporter prometheus-postgres-exporter
+PACKAGES_PATRONI := etcd-server haproxy python3-venv
+PACKAGES_MANAGERS = $(addprefix postgresql-$(shell . tests/support/postgres.sh && echo $$pg_version)-,repmgr auto-failover) \
+	pg-auto-failover-cli
+PACKAGES_PGPOOL := pgpool2
+PACKAGES_BENCH := valgrind
+PACKAGES_VM := qemu-system-x86 dmsetup
+PACKAGES_NEWER := debootstrap patchelf
+PACKAGES_DEB := debhelper
+PACKAGES_LINTIAN := lintian
+PACKAGES_ARM64 := gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user
+PACKAGES_LINT := git python3-venv clang-tidy cppcheck universal-ctags python3-clang shellcheck pyflakes3
+FUZZ_CLANG := clang
+PACKAGES_FUZZ := $(FUZZ_CLANG) libclang-rt-dev llvm python3 brotli lz4 xz-utils zstd
+
+# Other versions of PostgreSQL, from conda-forge or Debian 13, in a directory that outlives the tree.
+POSTGRES_VERSIONS := 13 14 15 16 17 18
+POSTGRES_FOLDER := /var/cache/ordeal/postgresql
+
+# The chart library of the HTML report, which is built into the program: dygraphs 2.
+DYGRAPHS ?= /usr/share/javascript/dygraphs/dygraph.min.js
+
+# The lab's server for S3, from the proxy for Go's modules.
+STORE := github.com/versity/versitygw/cmd/versitygw@v1.8.0
+STORE_FOLDER := /var/cache/ordeal/bin
+
+# Patroni, from PyPI, in a virtual environment that outlives the tree.
+PATRONI_PACKAGE := patroni[etcd3,psycopg3]
+PATRONI := $(PATRONI_PACKAGE)==4.1.5
+PATRONI_FOLDER := /var/cache/ordeal/patroni
+
+# No newer than in Ubuntu 22.04 and RHEL 9: the compiler, the C library with the kernel's headers, and
+# OpenSSL from conda-forge; the other libraries from Debian 11.
+OLDEST_GLIBC := 2.34
+OLDEST_TOOLS := gcc_impl_linux-64=11 sysroot_linux-64=$(OLDEST_GLIBC) openssl=3.0.0
+OLDEST_RELEASE := bullseye
+# A tarball that is built on this release runs with OLDEST_GLIBC.
+PORTABLE_RELEASE := bookworm
+
+# Each major version of clang-format lays code out differently, so all hosts take this one from PyPI.
+CLANG_FORMAT := clang-format==14.0.6
+CLANG_FORMAT_FOLDER := /var/cache/ordeal/clang-format
+
+# The linter of .github/workflows, from conda-forge.
+ACTIONLINT := actionlint
+ACTIONLINT_FOLDER := /var/cache/ordeal/actionlint
+
+.PHONY: deps patroni managers exporters pgpool s3
+
+deps:
+	@PACKAGES="$(PACKAGES_RUN) $(PACKAGES_BUILD)" scripts/install-packages
+	@[ "$(MAKECMDGOALS)" != deps ] || ! command -v go >/dev/null || $(MAKE) --no-print-directory s3
+
+patroni: deps
+	@PACKAGES="$(PACKAGES_PATRONI)" scripts/install-packages
+	@scripts/install-venv $(PATRONI_FOLDER) '$(PATRONI)'
+
+patroni-%: deps
+	@PACKAGES="$(PACKAGES_PATRONI)" scripts/install-packages
+	@scripts/install-venv $(PATRONI_FOLDER)-$* '$(PATRONI_PACKAGE)==$*'
+
+# For the test of HA managers that Ordeal does not know.
+managers: deps
+	@PACKAGES="$(PACKAGES_MANAGERS)" scripts/install-packages
+
+# For the test of the alerting rules.
+exporters:
+	@PACKAGES="$(PACKAGES_ALERTS)" scripts/install-packages
+
+pgpool: deps
+	@PACKAGES="$(PACKAGES_PGPOOL)" scripts/install-packages
+
+postgresql-%:
+	@PACKAGES_NEWER="$(PACKAGES_NEWER)" topologies/lab/install-postgres $(POSTGRES_FOLDER) $*
+
+# On Debian 12, this version comes with the packages.
+postgresql-15: deps
+
+s3:
+	@[ -x $(STORE_FOLDER)/versitygw ] || GOBIN=$(STORE_FOLDER) go install $(STORE)
