@@ -14,13 +14,13 @@ static size_t named_peers(const struct session *session)
 enum status consumer_file_create(struct consumer *consumer, struct error *err)
 {
     const struct session *session = consumer->session;
-    struct ledger_header header = {.magic = "ordeal-ledger-1\n",
-                                   .version = LEDGER_VERSION,
+    struct ledger_header header = {.version = LEDGER_VERSION,
                                    .record_size = sizeof(struct ledger_record),
                                    .node_count = (uint32_t) named_peers(session) + 1,
                                    .nodes = {LEDGER_UNKNOWN_NODE}};
     char page[LEDGER_HEADER_SIZE] = "";
 
+    memcpy(header.magic, LEDGER_MAGIC, sizeof header.magic);
     snprintf(header.run, sizeof header.run, "%s", session->run);
     snprintf(header.client_node, sizeof header.client_node, "%s", session->node);
     for (size_t i = 0; i < named_peers(session); i++)

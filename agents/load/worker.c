@@ -267,7 +267,7 @@ static enum status open_ledger(struct worker *worker, struct error *err)
                                    .worker = worker->own->number,
                                    .node_count = (uint32_t) plan->node_count};
 
-    memcpy(header.magic, "ordeal-ledger-1\n", sizeof(header.magic));
+    memcpy(header.magic, LEDGER_MAGIC, sizeof(header.magic));
     snprintf(header.run, sizeof(header.run), "%s", plan->run);
     snprintf(header.client_node, sizeof(header.client_node), "%s", plan->client_node);
     for (size_t i = 0; i < plan->node_count; i++)

@@ -10,8 +10,6 @@
 #include "lib/base/owned.h"
 #include "lib/data/ledger_prefetch.h"
 
-static const char magic[16] = "ordeal-ledger-1\n";
-
 uint32_t ledger_crc(const struct ledger_record *record)
 {
     return crc32c(record, offsetof(struct ledger_record, crc));
@@ -136,7 +134,7 @@ static bool terminated(const char *text, size_t size)
 static enum status check_header(const char *path, const struct ledger_header *header,
                                 struct error *err)
 {
-    if (memcmp(header->magic, magic, sizeof(magic)) != 0)
+    if (memcmp(header->magic, LEDGER_MAGIC, sizeof header->magic) != 0)
         return error_set(err, STATUS_INVALID, "%s is not a ledger", path);
     if (header->version != LEDGER_VERSION || header->record_size != sizeof(struct ledger_record))
         return error_set(err, STATUS_INVALID,

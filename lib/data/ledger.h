@@ -10,7 +10,6 @@
  * records; what a client is stands in its session records.
  *
  * The present set: which tokens one node really holds, read from its table after the run.
- *
  * All instants are CLOCK_BOOTTIME nanoseconds of the client node.
  */
 #ifndef ORDEAL_LIB_LEDGER_H
@@ -99,8 +98,9 @@ struct ledger_record {
 };
 _Static_assert(sizeof(struct ledger_record) == 72, "a ledger record is 72 bytes on disk");
 
+#define LEDGER_MAGIC "ordeal-ledger-1\n"
 struct ledger_header {
-    char magic[16]; /* "ordeal-ledger-1\n" */
+    char magic[16]; /* LEDGER_MAGIC, without its NUL */
     uint32_t version, record_size;
     char run[64], client_node[64];
     uint32_t worker, node_count;

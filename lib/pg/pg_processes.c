@@ -34,7 +34,7 @@ static const char *const class_names[] = {
 
 enum { CLASS_COUNT = sizeof class_names / sizeof class_names[0] };
 
-/* First words of the titles that PostgreSQL 13 to 18 give their auxiliary processes. */
+/* First words of the titles that PostgreSQL 13 to 19 give their auxiliary processes. */
 static const struct {
     const char *words;
     enum pg_class class;
@@ -47,6 +47,7 @@ static const struct {
     {"startup", PG_STARTUP},
     {"archiver", PG_ARCHIVER},
     {"logger", PG_LOGGER},
+    {"syslogger", PG_LOGGER},
     {"autovacuum launcher", PG_AUTOVACUUM},
     {"autovacuum worker", PG_AUTOVACUUM},
     {"logical replication", PG_OTHER},

@@ -228,8 +228,8 @@ bool unflushed_at(const struct unflushed *unflushed, uint64_t server, uint64_t l
 {
     if (unflushed->ranges.count == 0 || lsn == 0 || later_lsn <= lsn)
         return false;
+    const struct range wanted = {server, lsn - 1, lsn};
     const struct range *range =
-        bsearch(&(struct range){server, lsn - 1, lsn}, unflushed->ranges.items,
-                unflushed->ranges.count, sizeof *range, compare);
+        bsearch(&wanted, unflushed->ranges.items, unflushed->ranges.count, sizeof *range, compare);
     return range != NULL && later_lsn <= range->to_lsn;
 }

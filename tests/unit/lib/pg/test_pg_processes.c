@@ -44,6 +44,7 @@ static const struct {
     {"15/main: startup waiting for 000000010000000000000003", PG_STARTUP},
     {"archiver last was 000000010000000000000003", PG_ARCHIVER},
     {"logger ", PG_LOGGER},
+    {"syslogger ", PG_LOGGER},
     {"autovacuum launcher ", PG_AUTOVACUUM},
     {"autovacuum worker postgres", PG_AUTOVACUUM},
     {"logical replication launcher ", PG_OTHER},
