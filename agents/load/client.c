@@ -54,6 +54,7 @@ struct statement_style client_style(const struct client *client)
     return (struct statement_style){
         .rollback_first = PQtransactionStatus(client->connection) != PQTRANS_IDLE,
         .pooled = client_may_be_proxied(client),
+        .count_configured = server_needs_count(client),
         .mark = backlog_limit(client) > 0 ? client->worker->plan->mark + owner : 0};
 }
 
@@ -499,6 +500,12 @@ static void begun(struct client *client, bool lost)
     if (client->worker->plan->by_url && client->in_recovery) { /* it forwards writes */
         client->reply = (struct client_reply){.severity = "ERROR", .sqlstate = LEDGER_READ_ONLY};
         conclude(client, false);
+        return;
+    }
+    if (client->reply.needs_recheck) {
+        if (!client_send(client,
+                         statement_recheck(&client->worker->statement, client_style(client))))
+            conclude(client, true);
         return;
     }
     if (!worker_record(client->worker, intent)) {

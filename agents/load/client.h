@@ -50,6 +50,7 @@ enum client_state {
 
 struct client_reply { /* to what was sent last */
     bool sync_wait_notice;
+    bool needs_recheck; /* synchronous_standby_names has become empty; see server_needs_count() */
     char tag[24], severity[8], sqlstate[6];
 };
 
@@ -172,6 +173,7 @@ void session_close(struct client *client);
  */
 bool server_take_row(struct client *client, const PGresult *result);
 void server_take_in_force(struct client *client, const PGresult *result);
+bool server_needs_count(const struct client *client); /* of STATEMENT_CONFIGURED */
 void server_record_session(struct client *client);
 /* The login has taken too long and goes on: a start that is due has failed. */
 void client_kept_waiting(struct client *client);

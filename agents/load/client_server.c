@@ -130,24 +130,41 @@ static bool hides_warnings(const char *client_min_messages)
  * back to the defaults, but its commits still wait: the checkpointer's reload decides that. One
  * setting less proves nothing, since the nodes may differ in it.
  */
-static enum ledger_sync_set sync_set_in_force(struct statement *statement, const PGresult *row)
+static enum ledger_sync_set sync_set_in_force(const struct client *client, const PGresult *row)
 {
+    struct statement *statement = &client->worker->statement;
     enum ledger_sync_set sync_set = sync_set_of(PQgetvalue(row, 0, IN_FORCE_SYNC_SET));
-    long configured = strtol(PQgetvalue(row, 0, IN_FORCE_CONFIGURED), NULL, 10);
 
+    if (PQnfields(row) < IN_FORCE_FIELDS)
+        return sync_set;
+    long configured = strtol(PQgetvalue(row, 0, IN_FORCE_CONFIGURED), NULL, 10);
+    statement->counted_server = client->server;
     if (configured > statement->most_configured)
         statement->most_configured = configured;
     bool file_lost = configured < statement->most_configured - 1;
     return sync_set == LEDGER_SYNC_EMPTY && file_lost ? LEDGER_SYNC_FILE_LOST : sync_set;
 }
 
+/* The count explains an empty list of standbys, and for that it must be known from before. */
+bool server_needs_count(const struct client *client)
+{
+    return client->sync_set != LEDGER_SYNC_NAMED ||
+           client->server != client->worker->statement.counted_server;
+}
+
 /* Where warnings are hidden nobody knows what an acknowledgement is worth. */
 void server_take_in_force(struct client *client, const PGresult *result)
 {
-    if (PQntuples(result) != 1 || PQnfields(result) != IN_FORCE_FIELDS)
+    bool counted = PQnfields(result) == IN_FORCE_FIELDS;
+
+    if (PQntuples(result) != 1 || (!counted && PQnfields(result) != IN_FORCE_CONFIGURED))
         return;
     enum ledger_level level = ledger_level_from_name(PQgetvalue(result, 0, IN_FORCE_LEVEL));
-    enum ledger_sync_set sync_set = sync_set_in_force(&client->worker->statement, result);
+    enum ledger_sync_set sync_set = sync_set_in_force(client, result);
+
+    client->reply.needs_recheck = !counted && sync_set == LEDGER_SYNC_EMPTY;
+    if (client->reply.needs_recheck)
+        return;
     uint32_t timeline = client->worker->plan->by_url
                             ? client->timeline
                             : statement_timeline(PQgetvalue(result, 0, IN_FORCE_WAL_FILE));

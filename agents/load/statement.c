@@ -146,6 +146,17 @@ const char *statement_insert(struct statement *statement, struct statement_style
     for (unsigned row = 1; row <= rows; row++)
         put_row(statement, client, seq, row, rows, payload);
     put(statement, statement->in_force);
+    if (style.count_configured)
+        put(statement, STATEMENT_CONFIGURED);
+    return statement->text;
+}
+
+const char *statement_recheck(struct statement *statement, struct statement_style style)
+{
+    statement->length = 0;
+    put_mark(statement, style.mark);
+    put(statement, statement->in_force);
+    put(statement, STATEMENT_CONFIGURED);
     return statement->text;
 }
 

@@ -26,6 +26,7 @@ struct statement {
     bool may_lock;
     const char *server, *in_force; /* STATEMENT_SERVER and STATEMENT_IN_FORCE */
     long most_configured;          /* the highest IN_FORCE_CONFIGURED so far */
+    uint64_t counted_server;       /* the last one that has sent that column */
 };
 
 #define STATEMENT_ADDRESS "pg_catalog.inet_server_addr(),pg_catalog.inet_server_port()"
@@ -50,15 +51,20 @@ enum {
 /*
  * What is in force for the COMMIT that follows. Triggers may set it for their transaction alone, at
  * the end of their statement or, when deferred, at the commit itself: those are made to run first.
- * The last column counts how many of three settings that initdb writes are not at their built-in
- * defaults. pg_settings has their source, but it is slow, and a role may be denied it.
  */
 #define STATEMENT_IN_FORCE(lsn, wal_file)                                                          \
     ";SET CONSTRAINTS ALL IMMEDIATE;SELECT " lsn "," wal_file ","                                  \
     "pg_catalog.current_setting('synchronous_commit'),"                                            \
     "pg_catalog.current_setting('client_min_messages'),"                                           \
-    "pg_catalog.current_setting('synchronous_standby_names'),"                                     \
-    "(pg_catalog.current_setting('log_timezone')<>'GMT')::int+"                                    \
+    "pg_catalog.current_setting('synchronous_standby_names')"
+/*
+ * A further column, which counts how many of three settings that initdb writes are not at their
+ * built-in defaults. pg_settings has their source, but it is slow, and a role may be denied it.
+ * Parsing this costs the server almost half as much as the rest of a transaction, so a CASE around
+ * it would save nothing: it is sent only where it is needed.
+ */
+#define STATEMENT_CONFIGURED                                                                       \
+    ",(pg_catalog.current_setting('log_timezone')<>'GMT')::int+"                                   \
     "(pg_catalog.current_setting('lc_messages')<>'')::int+"                                        \
     "(pg_catalog.current_setting('default_text_search_config')<>'pg_catalog.simple')::int"
 enum {
@@ -78,6 +84,7 @@ struct statement_style {
      * own settings and starts with STATEMENT_SERVER.
      */
     bool pooled;
+    bool count_configured; /* add STATEMENT_CONFIGURED */
     uint32_t mark; /* a leading comment by which statement_backlog() finds a write; 0: none */
 };
 
@@ -89,6 +96,8 @@ void statement_use_url(struct statement *statement, const char *schema);
 /* Rows are numbered from 1; their payload follows from client, token and row alone. */
 const char *statement_insert(struct statement *statement, struct statement_style style,
                              uint64_t client, uint64_t seq, unsigned rows, unsigned payload);
+/* Asks again what is in force, with STATEMENT_CONFIGURED. */
+const char *statement_recheck(struct statement *statement, struct statement_style style);
 const char *statement_commit(struct statement *statement, struct statement_style style);
 /* Counts the writes with the style's mark that the server is still executing. */
 const char *statement_backlog(struct statement *statement, struct statement_style style);

@@ -20,6 +20,7 @@
 #include <sys/mman.h>
 #include <sys/resource.h>
 
+#include "agents/load/statement.h"
 #include "agents/load/worker.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -243,24 +244,27 @@ static double ledger_rate(int round)
     return run_ledger(round, 0, pause_until, NULL);
 }
 
+/* The workload's own text. pgbench sends the statements that end with "\;" in one message. */
 static void write_script(const char *path, int round)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct statement statement = {0};
     FILE *file = fopen(path, "we");
-    char payload[PAYLOAD + 1];
 
-    memset(payload, 'p', PAYLOAD);
-    payload[PAYLOAD] = '\0';
     ck_assert_ptr_nonnull(file);
-    fprintf(file,
-            "\\set token random(1, 1000000000)\n"
-            "BEGIN\\;INSERT INTO ordeal.journal(client,seq,row,rows,digest,payload)VALUES"
-            "(%d+:client_id,:token,1,1,-7046029254386353131,'%s')\\;"
-            "SET CONSTRAINTS ALL IMMEDIATE\\;SELECT pg_catalog.pg_current_wal_insert_lsn(),"
-            "pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()),"
-            "pg_catalog.current_setting('synchronous_commit'),"
-            "pg_catalog.current_setting('client_min_messages');\n"
-            "COMMIT;\n",
-            500 + 1000 * round, payload);
+    statement_init(&statement, arena, 1, PAYLOAD);
+    const char *text = statement_insert(&statement, (struct statement_style){0}, 1, 1, 1, PAYLOAD);
+    const char *key = strstr(text, "(1,1,");
+
+    fputs("\\set token random(1, 1000000000000)\n", file);
+    for (; *text != '\0'; text++) {
+        if (text == key) {
+            fprintf(file, "(%d:client_id,:token", 500 + round);
+            text += strlen("(1,1");
+        }
+        fprintf(file, "%s%c", *text == ';' ? "\\" : "", *text);
+    }
+    fputs(";\nCOMMIT;\n", file);
     fclose(file);
 }
 
