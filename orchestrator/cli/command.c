@@ -16,7 +16,7 @@
 #include "orchestrator/cli/manual.h"
 #include "orchestrator/cli/next.h"
 
-#define TASK(heading)
+#define TASK(...)
 #define COMMAND(descriptor) extern const struct command descriptor;
 #include "orchestrator/cli/commands.def"
 #undef COMMAND

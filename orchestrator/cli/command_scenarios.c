@@ -38,6 +38,13 @@ static const struct {
 
 #define LEVEL_COUNT (sizeof levels / sizeof levels[0])
 
+/* These demonstrate Ordeal rather than test a cluster, so only -v and a search list them. */
+static bool is_demonstration(const char *name)
+{
+    return strcmp(name, "demo") == 0 || strcmp(name, "demo-loopback") == 0 ||
+           strcmp(name, "memory-ramp-short") == 0 || strcmp(name, "archive-lies") == 0;
+}
+
 /* ---- needs ---- */
 
 static bool needs_agents(const struct step *step)
@@ -167,14 +174,15 @@ struct catalog {
     struct {
         size_t count;
         const struct profile **items;
-    } profiles, topics;
+    } topics;
     struct {
         size_t count;
         struct scenario **items;
     } scenarios;
 };
 
-static enum status read_catalog(struct arena *arena, struct catalog *catalog, struct error *err)
+static enum status read_catalog(struct arena *arena, bool whole, struct catalog *catalog,
+                                struct error *err)
 {
     const char *const *names = shipped_list(arena, SHIPPED_SCENARIOS);
     size_t count = 0;
@@ -185,12 +193,13 @@ static enum status read_catalog(struct arena *arena, struct catalog *catalog, st
         return error_set(err, STATUS_NOT_FOUND, "no scenarios are installed with %s/ordeal",
                          program_folder());
     catalog->scenarios.items = arena_array(arena, count, sizeof(void *));
-    catalog->profiles.items = arena_array(arena, count, sizeof(void *));
     catalog->topics.items = arena_array(arena, count, sizeof(void *));
     for (; *names != NULL; names++) {
         struct scenario_file file = {0};
         size_t level = 0;
 
+        if (!whole && is_demonstration(*names))
+            continue;
         TRY(files_scenario(arena, shipped_file(arena, SHIPPED_SCENARIOS, *names), NULL, &file,
                            err));
         while (level < LEVEL_COUNT && strcmp(levels[level].name, *names) != 0)
@@ -199,7 +208,6 @@ static enum status read_catalog(struct arena *arena, struct catalog *catalog, st
             catalog->scenarios.items[catalog->scenarios.count++] = file.scenario;
             continue;
         }
-        catalog->profiles.items[catalog->profiles.count++] = file.profile;
         if (level < LEVEL_COUNT)
             catalog->levels[level] = file.profile;
         else
@@ -215,13 +223,17 @@ static void print_scenarios(struct arena *arena, struct scenario *const *scenari
         print_scenario(arena, scenarios[i]);
 }
 
-/* Scripts read this, so its order and headings stay. */
+/* Scripts read this, so its columns and headings stay. */
 static void print_long(struct arena *arena, const struct catalog *catalog)
 {
+    printf("%-34s %8s\n", "PROFILE", "DURATION");
+    for (size_t i = 0; i < LEVEL_COUNT; i++)
+        if (catalog->levels[i] != NULL)
+            print_profile(arena, catalog->levels[i]);
+    for (size_t i = 0; i < catalog->topics.count; i++)
+        print_profile(arena, catalog->topics.items[i]);
+    printf("\n");
     print_scenarios(arena, catalog->scenarios.items, catalog->scenarios.count);
-    printf("\n%-34s %8s\n", "PROFILE", "DURATION");
-    for (size_t i = 0; i < catalog->profiles.count; i++)
-        print_profile(arena, catalog->profiles.items[i]);
 }
 
 /* In columns, as ls does. */
@@ -256,12 +268,12 @@ static void print_brief(struct arena *arena, const struct catalog *catalog)
            "`ordeal run NAME` runs it. Start with `ordeal run smoke`.\n");
 }
 
-static enum status list_all(struct arena *arena, bool brief, struct error *err)
+static enum status list_all(struct arena *arena, bool verbose, struct error *err)
 {
     struct catalog catalog = {0};
 
-    TRY(read_catalog(arena, &catalog, err));
-    (brief ? print_brief : print_long)(arena, &catalog);
+    TRY(read_catalog(arena, verbose, &catalog, err));
+    (isatty(STDOUT_FILENO) && !verbose ? print_brief : print_long)(arena, &catalog);
     return STATUS_OK;
 }
 
@@ -301,7 +313,7 @@ static enum status list_named(struct arena *arena, const char *name, struct erro
     if (name[0] == '\0' || strpbrk(name, "./") != NULL ||
         is_readable_file(scenario_find(arena, name)))
         return list_file(arena, name, err);
-    TRY(read_catalog(arena, &catalog, err));
+    TRY(read_catalog(arena, true, &catalog, err));
     for (size_t i = 0; i < catalog.scenarios.count; i++) {
         struct scenario *scenario = catalog.scenarios.items[i];
 
@@ -319,16 +331,18 @@ static int run(const struct invocation *invocation)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *name = invocation_argument(invocation, 0);
-    bool brief = isatty(STDOUT_FILENO) && !invocation_flag(invocation, "verbose");
+    bool verbose = invocation_flag(invocation, "verbose");
     struct error err = {0};
     enum status status =
-        name != NULL ? list_named(arena, name, &err) : list_all(arena, brief, &err);
+        name != NULL ? list_named(arena, name, &err) : list_all(arena, verbose, &err);
 
     return status == STATUS_OK ? EXIT_PASS : command_fail(&err);
 }
 
 static const struct command_option options[] = {
-    {.name = "verbose", .letter = 'v', .help = "describe every scenario, also on a terminal"},
+    {.name = "verbose",
+     .letter = 'v',
+     .help = "describe all, also the demos, and also on a terminal"},
     {.name = NULL},
 };
 
@@ -341,7 +355,7 @@ const struct command command_scenarios = {
     .text =
         "A profile is a list of scenarios. The profiles smoke, standard and full are three levels "
         "of testing; each other one covers a topic. A terminal shows the profiles and the names of "
-        "the scenarios. A pipe gets each scenario's duration, needs and title first.\n\n"
+        "the scenarios. A pipe also gets each scenario's duration, needs and title.\n\n"
         "With PROFILE, only its scenarios are described. It is a shipped name or a file, and may "
         "also be a single scenario. The command does not connect to a cluster.\n\n"
         "Any other WORD, such as swap or oom, lists the shipped scenarios with a word that begins "

@@ -14,7 +14,7 @@
 enum { HELP_WIDTH_MAX = 100, COMMAND_COLUMN = 19, OPTION_COLUMN = 25, CODE_COLUMN = 6 };
 enum { UNGROUPED_OPTIONS_MAX = 7 };
 
-#define TASK(heading)
+#define TASK(...)
 #define COMMAND(descriptor) extern const struct command descriptor;
 #include "orchestrator/cli/commands.def"
 #undef COMMAND
@@ -23,9 +23,10 @@ enum { UNGROUPED_OPTIONS_MAX = 7 };
 /* An entry is either the heading of a task or one of its commands. */
 static const struct entry {
     const char *task;
+    bool names_only; /* the overview has one line for all commands of this task */
     const struct command *command;
 } contents[] = {
-#define TASK(heading) {.task = (heading)},
+#define TASK(...) {.task = __VA_ARGS__},
 #define COMMAND(descriptor) {.command = &(descriptor)},
 #include "orchestrator/cli/commands.def"
 #undef COMMAND
@@ -82,15 +83,24 @@ static void put_row(struct buffer *text, const char *name, size_t column, const 
     wrap_text(text, description, column, help_width());
 }
 
+static void put_task(struct buffer *text, const struct entry *task)
+{
+    buffer_printf(text, "\n%s\n", task->task);
+    for (const struct entry *at = task + 1; at < CONTENTS_END && at->command != NULL; at++)
+        if (task->names_only)
+            buffer_printf(text, "%s%s", at == task + 1 ? "  " : ", ", at->command->name);
+        else
+            put_row(text, at->command->name, COMMAND_COLUMN, at->command->summary);
+    buffer_puts(text, task->names_only ? "\n" : "");
+}
+
 void manual_overview(struct buffer *text)
 {
     wrap_text(text, purpose, 0, help_width());
     buffer_puts(text, "\nusage: ordeal COMMAND [OPTION]... [ARGUMENT]...\n");
     for (const struct entry *entry = contents; entry < CONTENTS_END; entry++)
         if (entry->command == NULL)
-            buffer_printf(text, "\n%s\n", entry->task);
-        else
-            put_row(text, entry->command->name, COMMAND_COLUMN, entry->command->summary);
+            put_task(text, entry);
     buffer_puts(text, "\nget help\n");
     put_row(text, "help COMMAND", COMMAND_COLUMN,
             "describe a command and its options, as does COMMAND --help");

@@ -27,7 +27,10 @@ def flags(program, *words):
 
 
 def commands(program):
-    listed = re.findall(r"^  ([a-z-]+(?: [a-z]+)?)  ", output(program, "--help"), re.M)
+    overview = output(program, "--help")
+    listed = re.findall(r"^  ([a-z-]+(?: [a-z]+)?)  ", overview, re.M)
+    for line in re.findall(r"^  (schema, .*)", overview, re.M):
+        listed += line.split(", ")
     return {name for name in listed if not name.startswith("-")}
 
 

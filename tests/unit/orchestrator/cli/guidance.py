@@ -48,6 +48,8 @@ def groups(text, row):
 
 def test_help():
     tasks = groups(piped("--help"), r"^  ([a-z][a-z-]*(?: [a-z]+)?)  ")
+    (task, names), = find(r"^([a-z].*)\n  (schema, .*)", piped("--help"))
+    tasks[task] = names.split(", ")
     commands = sum(tasks.values(), [])
     assert commands[:8] == ["lab up", "init", "deploy", "doctor", "scenarios", "plan", "run", "certify"]
     assert all(len(names) <= 7 and not task.startswith((" ", "usage")) for task, names in tasks.items())
@@ -71,15 +73,24 @@ def test_help():
 
 def test_scenarios():
     files = {path.stem: "ordeal/profile-1" in path.read_text() for path in Path("scenarios").glob("*.yaml")}
+    verbose = piped("scenarios -v")
+    assert on_terminal("scenarios -v", 80) == verbose
+    assert sorted(find(r"^[a-z][a-z0-9-]*", verbose)) == sorted(files)
+    for name in "demo", "demo-loopback", "memory-ramp-short", "archive-lies":
+        del files[name]
     long = piped("scenarios")
     names = find(r"^[a-z][a-z0-9-]*", long)
-    assert sorted(names) == sorted(files) and find(r"^[A-Z]+ ", long) == ["SCENARIO ", "PROFILE "]
-    assert [files[name] for name in names] == sorted(files.values())
-    assert on_terminal("scenarios -v", 80) == long
+    assert sorted(names) == sorted(files) and find(r"^[A-Z]+ ", long) == ["PROFILE ", "SCENARIO "]
+    assert names[:3] == LEVELS and [files[name] for name in names] == sorted(files.values(), reverse=True)
     for columns in 40, 80, 100:
         levels, topics, scenarios, _ = on_terminal("scenarios", columns).split("\n\n")
         assert find(r"^  (\S+)", levels) == LEVELS
         assert sorted(LEVELS + find(r"^  (\S+)", topics) + scenarios.split()[2:]) == sorted(files)
+
+
+def test_full_contains_the_other_levels():
+    smoke, standard, full = (set(find(r"^[a-z][a-z0-9-]*", piped(f"scenarios {level}"))) - {level} for level in LEVELS)
+    assert smoke and standard and smoke | standard <= full, (smoke | standard) - full
 
 
 def test_widths():
@@ -123,6 +134,7 @@ nodes:
 
 test_help()
 test_scenarios()
+test_full_contains_the_other_levels()
 test_widths()
 with tempfile.TemporaryDirectory() as work, socket.socket() as n1, socket.socket() as c1:
     n1.bind(("127.0.0.1", 0))

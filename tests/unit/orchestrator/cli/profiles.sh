@@ -90,7 +90,7 @@ listed '^storm +12 min ' storm
 listed '^memory-ramp-short ' demo
 listed '^game-day +1[0-9] min +agents \|' game-day
 for file in "$OLDPWD"/scenarios/*.yaml; do basename "$file" .yaml; done | sort >shipped
-"$ordeal" scenarios | grep -oE '^[a-z-]+' | sort | comm -13 - shipped | grep . && failed=1
+"$ordeal" scenarios -v | grep -oE '^[a-z-]+' | sort | comm -13 - shipped | grep . && failed=1
 mkdir 'tools [new]' && cp -r "$ordeal" "$OLDPWD/scenarios" 'tools [new]'
 ordeal='tools [new]/ordeal' listed '^smoke +[0-9]+ min'
 
