@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: MIT
-# The profile `standard`, failures at the worst moment under load and during a stress, a primary
-# without free connection slots, failures of the drives, Patroni and the DCS, a switchover, an
-# outage of the archive, and a restore of the cluster's own backup. Certify with it before a cluster
-# goes into production.
+# The profiles `smoke` and `standard`, failures at the worst moment under load and during a stress,
+# a primary without free connection slots, failures of the drives, Patroni and the DCS, a
+# switchover, an outage of the archive, and a restore of the cluster's own backup. Certify with it
+# before a cluster goes into production.
 schema: ordeal/profile-1
 title: Full certification
 scenarios:
   - restore-cluster-backup # first, so that it does not replay the WAL of the others
+  - baseline
   - each-member
   - archive-rate
   - archive-outage
@@ -14,6 +15,14 @@ scenarios:
   - patroni-kill
   - dcs-member-loss
   - primary-dcs-cut
+  - backend-kill
+  - standby-loss
+  - primary-kill
+  - primary-kill-postmaster-only
+  - primary-crash
+  - primary-freeze
+  - primary-partition
+  - lagging-standby-and-primary-kill
   - standbys-cut-and-primary-kill
   - archive-and-primary-kill
   - power-loss-primary
@@ -39,11 +48,11 @@ scenarios:
 optional: [standbys-cut-and-primary-kill, archive-and-primary-kill, power-loss-primary,
            primary-isolated, both-standbys-loss, memory-to-swap, primary-oom, multixact-sessions,
            connect-storm-fixed-rate, backend-oom-before-checkpoint, replay-behind-and-primary-loss,
-           backup-and-primary-loss, disk-stall, disk-hung, disk-vanished, flushes]
+           backup-and-primary-loss, disk-stall, disk-hung, disk-vanished, flushes, primary-crash]
 # These do not apply to every cluster. Where one cannot run, it is listed as not tested.
 where-possible: [restore-cluster-backup, each-member, switchover, patroni-kill, dcs-member-loss,
                  primary-dcs-cut, connection-slots, storm-and-primary-kill,
                  multixact-and-primary-kill, disk-vanished-wal, archive-rate, archive-outage]
 checks:
   backup: { max-age: 192h } # allows weekly base backups
-  integrity: {} # every page of every member: in primary-oom and flushes
+  integrity: {} # every page of every member: in baseline, primary-kill, primary-oom and flushes
