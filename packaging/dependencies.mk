@@ -53,7 +53,7 @@ STORE_FOLDER := /var/cache/ordeal/bin
 
 # Patroni, from PyPI, in a virtual environment that outlives the tree.
 PATRONI_PACKAGE := patroni[etcd3,psycopg3]
-PATRONI := $(PATRONI_PACKAGE)==4.1.5
+PATRONI := $(PATRONI_PACKAGE)==4.1.6
 PATRONI_FOLDER := /var/cache/ordeal/patroni
 
 # No newer than in Ubuntu 22.04 and RHEL 9: the compiler, the C library with the kernel's headers, and

@@ -50,12 +50,12 @@ static inline void set(size_t node, const char *name, const char *value)
 
 static inline void patroni(const char *changes)
 {
-    json_t *values = parse("{'ttl': 20, 'loop_wait': 5, 'retry_timeout': 5, 'version': '4.1.6',"
+    json_t *values = parse("{'ttl': 20, 'loop_wait': 5, 'retry_timeout': 5, 'version': '4.99.0',"
                            "'primary_start_timeout': 0, 'synchronous_mode': 'quorum',"
                            "'synchronous_mode_strict': true}");
 
     json_object_update(values, parse(changes));
-    const struct patroni_config config = patroni_config_read(values, "4.1.6");
+    const struct patroni_config config = patroni_config_read(values, "4.99.0");
     ha.settings = patroni_settings(arena, &config, &topology);
     ha.settings.values = values;
     ha.settings.watchdog_known = true;
