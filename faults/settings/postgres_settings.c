@@ -5,7 +5,7 @@
  * The record has the value that is set, and what postgresql.auto.conf had before: a value, or no
  * line. Undo touches a line only while it has the fault's value: whatever somebody else wrote there
  * since is theirs. A server that runs is asked to do it; of one that is down the file is changed on
- * the disk, so that it starts without the fault, and starts at all (docs/decisions/0017).
+ * the disk, so that it starts without the fault, and starts at all (docs/decisions).
  *
  * A setting that the HA manager owns ("dcs": true) goes through the manager's configuration
  * instead.

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Rounds on two servers, A and B, compared measure by measure; docs/compare.md.
+ * Rounds on two servers, A and B, compared measure by measure;
+ * docs/how-to/compare-configurations.md.
  *
  *     comparison.rounds[i] = ...                            two runs each
  *     comparison_judge(arena, &comparison, 1);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The figures of a run by which servers are compared (docs/compare.md): how its workload was served
- * before the method and in its pauses, how long a failover took, and what stresses of connections
- * measured.
+ * The figures of a run by which servers are compared (docs/how-to/compare-configurations.md): how
+ * its workload was served before the method and in its pauses, how long a failover took, and what
+ * stresses of connections measured.
  */
 #ifndef ORDEAL_ORCHESTRATOR_MEASURES_H
 #define ORDEAL_ORCHESTRATOR_MEASURES_H

@@ -3,7 +3,7 @@
 # tier: soak
 # takes: 420 s
 # limit: 1800 s
-# The scenarios of docs/experiments.md print the published effects.
+# The scenarios of scenarios/README.md print the published effects.
 #
 # usage: tests/lab/experiments.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-experiments-$$"
