@@ -177,6 +177,9 @@ MUST_CHECK enum status preflight_run(struct engine *engine, struct error *err);
 /* Findings for the journal. `node` and `hint` may be NULL. */
 void preflight_warn(struct engine *engine, const char *finding, const char *node, const char *text,
                     const char *hint);
+/* A profile also prints this one before its first scenario. */
+void preflight_warn_of_limit(struct engine *engine, const char *id, const char *text,
+                             const char *fix);
 void preflight_refuse(struct engine *engine, const char *finding, const char *node,
                       const char *hint, const char *format, ...) PRINTF_LIKE(5, 6);
 /* STATUS_REFUSED with the first refusal, if there has been one. */

@@ -28,6 +28,10 @@ static void refuse_lacks(struct engine *engine)
         const struct step *step = &scenario->steps[i];
         const char *lack = outlook_lack(step, engine->topology, engine->ha.driver);
 
+        if (step->lacks_memory)
+            preflight_warn_of_limit(engine, "connection-memory", step->lack,
+                                    "Lower max_connections, or add memory; a pool that leaks "
+                                    "connections could cause an OOM kill.");
         if (lack != NULL && !(step->optional && rest))
             preflight_refuse(engine, step->kind == STEP_SWITCHOVER ? "no-switchover" : "no-role",
                              NULL, step->action != NULL ? NULL : engine->access->lack_hint,

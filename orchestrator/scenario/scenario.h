@@ -80,7 +80,7 @@ struct step {
     int64_t offset_ms;
     const char *or_at; /* it starts earlier if the "election" or "promotion" does; or NULL */
     struct run_expect expect;
-    bool optional;
+    bool optional, lacks_memory; /* the latter: `lack` is a finding about max_connections */
 };
 
 /* The checks whose `max` may be a named duration. */

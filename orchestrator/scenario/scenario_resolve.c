@@ -215,7 +215,10 @@ static const char *memory_lack(struct arena *arena, const struct capacity *capac
     if (!values_has((struct values){step->shares}, "clients") ||
         !capacity->of[SHARE_MEMORY].known || clients * SESSION_MIB * 0x1p20 <= room)
         return NULL;
-    return arena_printf(arena, "%.0f sessions could exhaust the primary's memory", clients);
+    return arena_printf(arena,
+                        "max_connections does not fit the primary's memory: %.0f sessions need "
+                        "about %.0f MiB, and %.0f MiB are left beside shared_buffers",
+                        clients, clients * SESSION_MIB, room / 0x1p20);
 }
 
 /* ---- all of it ---- */
@@ -258,8 +261,10 @@ struct scenario *scenario_resolve_for(struct arena *arena, const struct scenario
         if (capacity != NULL && (step->shares != NULL || step->ramp.of != NULL) &&
             scenario_resolve_sizes(arena, &limits, capacity, step, &why) != STATUS_OK)
             step->lack = error_with_hint(arena, &why);
-        if (capacity != NULL && scenario->where_possible && step->lack == NULL)
+        if (capacity != NULL && scenario->where_possible && step->lack == NULL) {
             step->lack = memory_lack(arena, capacity, step);
+            step->lacks_memory = step->lack != NULL;
+        }
     }
     for (size_t i = 0; i < scenario->stop_count; i++) {
         struct probe_use *use = &scenario->stops[i];

@@ -66,8 +66,9 @@ START_TEST(filling_the_slots_takes_its_time_and_spares_the_memory)
         scenario.where_possible = true;
         sim_run.options.scenario = &scenario;
         ASSERT_RUN(small ? EXIT_REFUSED : EXIT_PASS,
-                   small ? "500 sessions could exhaust" : "passed");
+                   small ? "500 sessions need about 1000 MiB" : "passed");
         ASSERT_EVENTS(!small, "fault.inject", "{'hold_ms':27000}");
+        ASSERT_EVENTS(small, "preflight", "{'level':'warn', 'finding':'connection-memory'}");
     }
 }
 END_TEST
