@@ -59,6 +59,13 @@ static const char *summary_of(const struct engine *engine, const char *node, con
                         hint_with_topology(arena, hint, engine->topology->file));
 }
 
+void preflight_warn_of_limit(struct engine *engine, const char *id, const char *text,
+                             const char *fix)
+{
+    preflight_warn(engine, id, NULL, text, fix);
+    LIST_ADD(engine->arena, engine->preflight.limits, summary_of(engine, NULL, text, fix));
+}
+
 void preflight_refuse(struct engine *engine, const char *finding, const char *node,
                       const char *hint, const char *format, ...)
 {
@@ -140,13 +147,10 @@ static void check_needs(const struct inspection *inspection)
 
         if (text == NULL || !found->checked || (compared && found->rule->source == FACT_SCRATCH))
             continue;
-        if (found->stops) {
+        if (found->stops)
             preflight_refuse(engine, found->rule->id, NULL, found->fix, "%s", text);
-        } else {
-            preflight_warn(engine, found->rule->id, NULL, text, found->fix);
-            LIST_ADD(engine->arena, engine->preflight.limits,
-                     summary_of(engine, NULL, text, found->fix));
-        }
+        else
+            preflight_warn_of_limit(engine, found->rule->id, text, found->fix);
     }
 }
 
@@ -413,10 +417,11 @@ static void check_scopes(struct engine *engine)
         const char *node = engine->topology->nodes[i].name;
 
         if (cluster_connected(engine->cluster, node) &&
-            !cluster_reports_progress(engine->cluster, node))
-            preflight_refuse(
-                engine, "old-agent", node, "Run `ordeal deploy` to upgrade the agents.",
-                "the scope of the check restore or integrity needs an agent after 1.0");
+            !cluster_agent_has(engine->cluster, node, AGENT_CHECK_SCOPE))
+            preflight_refuse(engine, "old-agent", node,
+                             "Run `ordeal deploy` to upgrade the agents.",
+                             "the scope of the check restore or integrity needs %s",
+                             capability_requirement(AGENT_CHECK_SCOPE));
     }
 }
 

@@ -34,11 +34,6 @@ bool risk_erases(const struct step *step)
     return step->kind == STEP_FAULT && step->fault->destroys == DESTROYS_DATA;
 }
 
-bool risk_agent_guards_erase(const struct ha_member *member)
-{
-    return member->server.kept_timeline.known;
-}
-
 bool risk_takes_copy(const struct step *step)
 {
     return own_cost(step) == COST_MEMBER_COPY;

@@ -14,8 +14,6 @@
 
 /* Does the step replace a volume with an empty one? */
 bool risk_erases(const struct step *step);
-/* Agents up to 1.2 erase an archive, cannot keep a copy, and miss files that a restore lacks. */
-bool risk_agent_guards_erase(const struct ha_member *member);
 /* Can it cost the data on its targets, whatever they hold? */
 bool risk_takes_copy(const struct step *step);
 /* Must this node consent to the step, even if it is no target? */

@@ -20,7 +20,6 @@ struct survey {
 struct question {
     struct survey *survey;
     struct ha_member *member;
-    bool has_params;
 };
 
 static void conclude(struct survey *survey)
@@ -47,12 +46,6 @@ static void on_state(void *argument, enum status status, const json_t *result,
     struct ha_member *member = question->member;
     struct error invalid = {0};
 
-    if (status == STATUS_INVALID && question->has_params) { /* an older agent takes none */
-        question->has_params = false;
-        cluster_post(survey->cluster, member->node->name, "postgres.state", NULL,
-                     survey->timeout_ms, on_state, question);
-        return;
-    }
     member->late = status == STATUS_TIMEOUT;
     if (status != STATUS_OK)
         member->problem = arena_strdup(survey->arena, error->message);
@@ -76,12 +69,12 @@ void survey_start(const struct ha *ha, int64_t timeout_ms, survey_done *done, vo
     survey->open = survey->state.count;
     for (size_t i = 0; i < survey->state.count; i++) {
         struct question *question = arena_alloc(arena, sizeof *question);
-        json_t *params = ha_state_params(pace_reply_ms(ha->pace, 0));
+        const char *node = survey->state.members[i].node->name;
 
-        *question = (struct question){
-            .survey = survey, .member = &survey->state.members[i], .has_params = params != NULL};
-        cluster_post(ha->cluster, question->member->node->name, "postgres.state", params,
-                     survey->timeout_ms, on_state, question);
+        *question = (struct question){.survey = survey, .member = &survey->state.members[i]};
+        cluster_post(ha->cluster, node, "postgres.state",
+                     ha_state_params(ha, node, pace_reply_ms(ha->pace, 0)), survey->timeout_ms,
+                     on_state, question);
     }
 }
 

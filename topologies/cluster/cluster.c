@@ -252,7 +252,6 @@ static enum status check_hello(struct link *link, const json_t *result, struct e
     const char *boot_id = hello->boot_id;
 
     snprintf(link->version, sizeof link->version, "%s", hello->version);
-    link->reports_progress = hello->reports_progress;
     if (strcmp(hello->node, link->node->name) != 0)
         return error_set(err, STATUS_PROTOCOL,
                          "the agent at this address identifies itself as \"%s\"", hello->node);

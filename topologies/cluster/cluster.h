@@ -20,6 +20,7 @@
 
 #include "lib/base/error.h"
 #include "lib/os/loop.h"
+#include "lib/protocol/capability.h"
 #include "lib/protocol/protocol.h"
 #include "topologies/topology.h"
 
@@ -86,8 +87,9 @@ MUST_CHECK enum status cluster_wait_connected(struct cluster *cluster, const cha
 bool cluster_connected(const struct cluster *cluster, const char *node);
 /* If the node's agent has another version: adds both versions to `err`, and how to upgrade. */
 void cluster_explain_version(const struct cluster *cluster, const char *node, struct error *err);
-/* False for agents up to 1.0, which also refuse the other request members that were added since. */
-bool cluster_reports_progress(const struct cluster *cluster, const char *node);
+/* By the version of the agent that was last connected; false if none has been. */
+bool cluster_agent_has(const struct cluster *cluster, const char *node,
+                       enum agent_capability capability);
 /* Has the control connection to this node gone through SSH, or can it go no other way? */
 bool cluster_uses_ssh(const struct cluster *cluster, const char *node);
 /* Why a node is not connected although SSH was tried; NULL if it is connected or SSH was not. */

@@ -84,8 +84,8 @@ void link_request(struct link *link, const char *method, json_t *params, int64_t
     pending->argument = argument;
     if (params == NULL)
         params = json_object();
-    if (!link->reports_progress) /* then timeout_ms limits the whole job */
-        json_object_del(params, "stall_ms");
+    if (!capability_in_version(AGENT_JOB_PROGRESS, link->version))
+        json_object_del(params, "stall_ms"); /* then timeout_ms limits the whole job */
     if (link->rpc == NULL) {
         json_decref(params);
         pending->unsent = true;
@@ -191,9 +191,10 @@ static void answer(struct pending *pending, const json_t *outcome)
     }
 }
 
-bool cluster_reports_progress(const struct cluster *cluster, const char *node)
+bool cluster_agent_has(const struct cluster *cluster, const char *node,
+                       enum agent_capability capability)
 {
-    return cluster_link(cluster, node)->reports_progress;
+    return capability_in_version(capability, cluster_link(cluster, node)->version);
 }
 
 static void restart_deadline(struct pending *pending)

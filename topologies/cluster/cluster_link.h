@@ -63,7 +63,6 @@ struct link {
     int quick_beats;         /* left to send at once, for a first estimate of the clock */
     char boot_id[BOOT_ID_SIZE];
     char version[64]; /* of the agent; empty before its first hello */
-    bool reports_progress;
     bool clock_known;
     int64_t offset_ns, error_ns, estimated_ns;
     int64_t wall_ahead_ms; /* of its wall clock, at the last heartbeat */

@@ -351,7 +351,8 @@ static enum status take_backup(struct engine *engine, const struct archiver *arc
     enum status status =
         CLUSTER_CALL(engine->arena, engine->cluster, node, archive_backup, limits.call_ms, &reply,
                      err, .run = engine->run, .argv = argv, .busy = KNOWN(archiver->busy),
-                     .full = archive_needs_trial(engine) && risk_agent_guards_erase(primary),
+                     .full = archive_needs_trial(engine) &&
+                             cluster_agent_has(engine->cluster, node, AGENT_GUARDED_ERASE),
                      .timeout_ms = limits.timeout_ms, .stall_ms = limits.stall_ms);
     if (status == STATUS_FAILED && archiver->advise != NULL)
         archiver->advise(err);
@@ -629,7 +630,8 @@ static enum status ask_restore(struct engine *engine, const struct ha_member *pr
         engine_job_limits(engine, RESTORE_STALL_MS, engine->topology->archive.restore_ms).stall_ms;
     request.within_ms = archive_restore_ms(engine);
     request.target = target->at != NULL ? target : NULL;
-    request.last_segment = cluster_reports_progress(engine->cluster, node) ? last : NULL;
+    request.last_segment =
+        cluster_agent_has(engine->cluster, node, AGENT_RESTORE_SPACE) ? last : NULL;
     request.examine = values_is_true(check, "examine");
     request.scope = values_text(check, "scope");
     request.rate = values_int(check, "rate");

@@ -241,8 +241,9 @@ static struct reading scan(struct engine *engine, const char *node, const struct
     request.stall_ms = limits.stall_ms;
     request.segment_bytes = range->segment_bytes;
     request.first = range->first;
-    request.names = names_of(engine->arena, range, cluster_reports_progress(engine->cluster, node),
-                             &reading.files);
+    request.names =
+        names_of(engine->arena, range,
+                 cluster_agent_has(engine->cluster, node, AGENT_SEGMENT_RANGES), &reading.files);
     request.wait_ms = MAX(left_ms, SETTLE_MS);
     request.sums = range->sums;
     reading.status = cluster_call(engine->cluster, node, "archive.scan",

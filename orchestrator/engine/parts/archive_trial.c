@@ -90,13 +90,17 @@ static enum status require_position(const struct archive_trial_reply *reply,
         reply->archiver_error != NULL ? reply->archiver_error : "");
 }
 
-static enum status require_new_agents(const struct ha_state *state, struct error *err)
+static enum status require_new_agents(const struct engine *engine, const struct ha_state *state,
+                                      struct error *err)
 {
     for (size_t i = 0; i < state->count; i++) {
-        if (!state->members[i].reachable || risk_agent_guards_erase(&state->members[i]))
+        const char *node = state->members[i].node->name;
+
+        if (!state->members[i].reachable ||
+            cluster_agent_has(engine->cluster, node, AGENT_GUARDED_ERASE))
             continue;
-        error_set(err, STATUS_UNSUPPORTED, "%s needs an agent newer than 1.2",
-                  state->members[i].node->name);
+        error_set(err, STATUS_UNSUPPORTED, "%s needs %s", node,
+                  capability_requirement(AGENT_GUARDED_ERASE));
         error_hint(err, "Run `ordeal deploy` to upgrade the agents.");
         return STATUS_UNSUPPORTED;
     }
@@ -143,7 +147,7 @@ static enum status try_restore(struct engine *engine, struct error *err)
     const struct ha_member *primary = ha_primary(&state);
     if (primary == NULL)
         return error_set(err, STATUS_FAILED, "there is no single primary");
-    TRY(require_new_agents(&state, err));
+    TRY(require_new_agents(engine, &state, err));
     TRY(verify_members(engine, &state, err));
     archive_announce(engine, "restoring the archive as a trial on", primary->node->name,
                      engine->topology->archive.restore_ms);

@@ -37,7 +37,7 @@ static struct finding begin(const struct examination *all, const char *node,
                             .began_ns = clock_boot_ns()};
 
     found.event.budget_ms = all->limits.timeout_ms.value;
-    if (cluster_reports_progress(all->engine->cluster, node))
+    if (cluster_agent_has(all->engine->cluster, node, AGENT_JOB_PROGRESS))
         found.event.stall_ms = all->limits.stall_ms;
     return found;
 }
@@ -53,7 +53,6 @@ static void journal_finding(const struct examination *all, struct finding *found
                   schema_with(JSON_FROM(event_integrity, &found->event), "error", error));
 }
 
-/* Agents up to 1.0 refuse `all_databases`, and check a whole database instead of `own_tables`. */
 static void amcheck(const struct examination *all, const char *node)
 {
     struct engine *engine = all->engine;
@@ -66,7 +65,8 @@ static void amcheck(const struct examination *all, const char *node)
     struct finding found = begin(all, node, INTEGRITY_AMCHECK, everywhere ? scope : database);
     const struct postgres_amcheck_reply *reply = NULL;
 
-    found.event.own_tables = all->own_tables && cluster_reports_progress(engine->cluster, node);
+    found.event.own_tables =
+        all->own_tables && cluster_agent_has(engine->cluster, node, AGENT_CHECK_SCOPE);
     found.status =
         CLUSTER_CALL(engine->arena, engine->cluster, node, postgres_amcheck, all->limits.call_ms,
                      &reply, &found.error, .run = engine->run, .timeout_ms = all->limits.timeout_ms,
@@ -123,7 +123,7 @@ static enum status replay_checkpoint(const struct examination *all, const char *
     struct engine *engine = all->engine;
     const struct postgres_checkpoint_reply *reply = NULL;
 
-    if (!cluster_reports_progress(engine->cluster, primary))
+    if (!cluster_agent_has(engine->cluster, primary, AGENT_CHECKPOINT))
         return STATUS_OK;
     TRY(CLUSTER_CALL(engine->arena, engine->cluster, primary, postgres_checkpoint,
                      all->limits.call_ms, &reply, err, .run = engine->run,
@@ -155,7 +155,7 @@ static void check_standbys(const struct examination *all, const char *primary)
         else if (!member->running)
             journal_note(engine->journal, "could not verify the pages of %s: it does not answer",
                          node);
-        else if (!cluster_reports_progress(engine->cluster, primary)) /* so no checkpoint */
+        else if (!cluster_agent_has(engine->cluster, primary, AGENT_CHECKPOINT))
             skip_pages(all, node, NEEDS_UPGRADE);
         else
             check_pages(all, node);

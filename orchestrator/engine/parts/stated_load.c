@@ -131,9 +131,9 @@ static void stated_load_check(struct engine *engine, struct facts *facts)
         const struct topology_node *node = &topology->nodes[i];
 
         if ((node->roles & (ROLE_DATABASE | ROLE_CLIENT)) != 0 &&
-            !cluster_reports_progress(engine->cluster, node->name))
+            !cluster_agent_has(engine->cluster, node->name, AGENT_WAL_RATE))
             preflight_refuse(engine, "load", node->name, "Run `ordeal deploy`.",
-                             "measuring the WAL needs an agent newer than 1.0");
+                             "measuring the WAL needs %s", capability_requirement(AGENT_WAL_RATE));
     }
     if (engine->preflight.refusals == 0 && client != NULL &&
         scenario_generates_wal(scenario, topology))

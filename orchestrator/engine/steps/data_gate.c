@@ -233,7 +233,7 @@ static void warn_of_old_agents(const struct step_run *run, const struct target_n
         const struct ha_member *member = &state->members[i];
 
         if (member->reachable && target_includes(targets, member->node) &&
-            !risk_agent_guards_erase(member))
+            !cluster_agent_has(run->engine->cluster, member->node->name, AGENT_GUARDED_ERASE))
             JOURNAL(run->engine->journal, warning,
                     .text =
                         arena_printf(run->engine->arena,

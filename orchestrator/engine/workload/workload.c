@@ -134,7 +134,7 @@ static void take_status(struct engine *engine, struct load_node *load,
     load->rate = status->rate;
     load->p50_us = status->p50_us;
     load->p99_us = status->p99_us;
-    load->failed_ns = status->failed_ns;
+    load->failed_ns = status->failed_ns.value;
     load->login_ns = status->login_ns.value;
     if (status->messages.count > 0)
         utf8_print(load->refusal, sizeof load->refusal, "%s", status->messages.items[0].message);
@@ -594,7 +594,7 @@ static bool has_old_agent(const struct engine *engine)
     const struct workload_run *self = workload_of(engine);
 
     for (size_t i = 0; i < self->count; i++)
-        if (self->nodes[i].reported_ns != 0 && !self->nodes[i].failed_ns.known)
+        if (!cluster_agent_has(engine->cluster, self->nodes[i].node->name, AGENT_FIRST_ATTEMPTS))
             return true;
     return false;
 }
@@ -609,8 +609,7 @@ static int64_t failures_expire_ns(const struct engine *engine, int64_t since_ns)
         return INT64_MAX;
     for (size_t i = 0; i < self->count; i++) {
         const struct load_node *load = &self->nodes[i];
-        int64_t failed_ns = load->failed_ns.value,
-                own_ns = failed_ns + load->reported_ns - load->now_ns;
+        int64_t failed_ns = load->failed_ns, own_ns = failed_ns + load->reported_ns - load->now_ns;
 
         if (failed_ns != 0 &&
             (own_ns > since_ns || failed_ns > load->returned_ns + ATTEMPTS_MARGIN_MS * NS_PER_MS))

@@ -14,13 +14,13 @@ struct load_node {
     int64_t workers;
     int64_t reported_ns; /* of its last status, on the orchestrator's clock */
     int64_t now_ns, acked, p50_us, p99_us, last_ack_ns; /* of load.status */
-    int64_t errors;           /* transactions that ended without counting as acknowledged */
-    int64_t stalled_ms;       /* for which a worker did not run, so far */
-    int64_t weak;             /* the weak commits among them */
-    struct opt_int failed_ns; /* of load.status; unknown from agents up to 1.0 */
-    int64_t login_ns;         /* of load.status; 0: unknown */
-    int64_t returned_ns;      /* the end of the last outage, on the same clock */
-    char refusal[200];        /* an error of the server, from before the first write */
+    int64_t errors;      /* transactions that ended without counting as acknowledged */
+    int64_t stalled_ms;  /* for which a worker did not run, so far */
+    int64_t weak;        /* the weak commits among them */
+    int64_t failed_ns;   /* of load.status; 0: none */
+    int64_t login_ns;    /* of load.status; 0: unknown */
+    int64_t returned_ns; /* the end of the last outage, on the same clock */
+    char refusal[200];   /* an error of the server, from before the first write */
     double rate;
     uint32_t timeline;
     char writer[TOPOLOGY_NAME_MAX + 1];

@@ -23,9 +23,8 @@ static void hello(struct sim_message *request)
 {
     identify(request);
     json_object_update_new(request->reply,
-                           json_pack("{s:s, s:s, s:i, s:b}", "node", request->agent->name,
-                                     "version", ordeal_version, "protocol", RPC_PROTOCOL,
-                                     "reports_progress", true));
+                           json_pack("{s:s, s:s, s:i}", "node", request->agent->name, "version",
+                                     ordeal_version, "protocol", RPC_PROTOCOL));
 }
 
 static void open_session(struct sim_message *request)

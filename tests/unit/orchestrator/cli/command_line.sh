@@ -20,7 +20,7 @@ expect() { # CODE TEXT ARGUMENT...: exit code and a text in the output
 
 expect 64 'usage: ordeal COMMAND'
 expect 0 'not recovered' --help
-expect 0 'ordeal 1.3.0+' --version
+expect 0 'ordeal 1.4.0+' --version
 expect 64 'Did you mean "ordeal run"' rnu
 expect 64 'lists the commands' qqqqqqqq
 expect 0 'usage: ordeal COMMAND' help
@@ -73,5 +73,5 @@ while read -r name; do
     expect 0 "usage: ordeal $name" "${words[@]}" --help
     "$ordeal" "${words[@]}" --help | grep -E '.{101}' && { echo "help of $name is too wide"; failed=1; }
     grep -q "^.SS ordeal $name" <<<"$manual" || { echo "$name is not in the manual page"; failed=1; }
-done < <("$ordeal" --help | sed -n 's/^  \([a-z][a-z-]*\( [a-z]\+\)\?\)  .*/\1/p')
+done < <("$ordeal" --help | sed -n 's/^  \([a-z][a-z-]*\( [a-z]\+\)\?\)  .*/\1/p; /^  schema, /s/, /\n/gp' | sed 's/^ *//')
 exit $failed

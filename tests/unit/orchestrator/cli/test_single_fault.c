@@ -216,6 +216,13 @@ void cluster_explain_version(const struct cluster *cluster, const char *node, st
     (void) cluster, (void) node, (void) err;
 }
 
+bool cluster_agent_has(const struct cluster *cluster, const char *node,
+                       enum agent_capability capability)
+{
+    (void) cluster, (void) node, (void) capability;
+    return true;
+}
+
 bool cluster_connected(const struct cluster *cluster, const char *node)
 {
     (void) cluster;

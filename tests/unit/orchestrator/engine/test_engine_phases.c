@@ -9,7 +9,7 @@
 
 #define PAUSE "method: [{ pause: 1s }]\n"
 #define NO_POWER OBSERVED "power:\n" SIM_NODES("")
-#define OLD_AGENT "{'version':'1', 'reports_progress':false}"
+#define OLD_AGENT "{'version':'1'}"
 #define LATE "{'accepting':false, 'error':'could not connect: timed out'}"
 #define DOWN "{'accepting':false, 'running':false}"
 
@@ -37,9 +37,9 @@ static const struct refusal {
      PAUSE "checks: { change-stream: {} }\n", "fault.supported", "{'supported':false}"},
     {"needs the fault postgres.write-load", false, WITH_LOAD, PAUSE, "fault.supported",
      "{'supported':false}"},
-    {"measuring the WAL needs an agent newer", false, WITH_LOAD, PAUSE, "hello", OLD_AGENT},
-    {"needs an agent after 1.0", false, "", PAUSE "checks: { integrity: { scope: all } }\n",
-     "hello", OLD_AGENT},
+    {"measuring the WAL needs an agent of 1.1", false, WITH_LOAD, PAUSE, "hello", OLD_AGENT},
+    {"needs an agent of 1.1", false, "", PAUSE "checks: { integrity: { scope: all } }\n", "hello",
+     OLD_AGENT},
     {"identifies itself as", false, "", PAUSE, "hello", "{'node':'other'}"},
     {"PostgreSQL is down", false, "", PAUSE, "postgres.state", DOWN},
     {"`loads` need agents", true, BY_URL, PAUSE USER_LOAD, NULL, NULL},

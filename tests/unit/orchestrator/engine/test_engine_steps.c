@@ -452,9 +452,11 @@ START_TEST(a_step_finds_a_primary_that_was_measured_as_slow)
         prepare("method: [{ fault: cpu.burn, target: { role: primary }, for: 5s }]\n");
         SIM_RULE(.method = "load.measure", .reply = "{'login_ms':800}");
         SIM_RULE(.method = "postgres.state", .phase = "method", .node = "n1", .delay_ms = 4500);
-        if (old_agent)
+        if (old_agent) {
+            SIM_RULE(.method = "hello", .reply = "{'version':'1.2.0'}");
             SIM_RULE(.method = "postgres.state", .params = "{'timeout_ms':8000}",
                      .status = STATUS_INVALID);
+        }
         ASSERT_PASSES();
         ASSERT_SENT(1, "fault.inject", NULL);
         ASSERT_EVENTS(0, "member", "{'role':'unknown'}");

@@ -265,8 +265,7 @@ START_TEST(nothing_is_erased_unless_every_member_can_take_part)
          "holds an archive"},
         {{.method = "archive.trial", .reply = "{'unchecked':['no list of files']}"},
          "no list of files"},
-        {{.method = "postgres.state", .node = "n3", .reply = "{'kept_timeline':null}"},
-         "ordeal deploy"}};
+        {{.method = "hello", .node = "n3", .reply = "{'version':'1.2.0'}"}, "ordeal deploy"}};
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL));
@@ -289,7 +288,7 @@ END_TEST
 START_TEST(an_old_agent_still_erases_one_member)
 {
     sim_prepare("", "method: [" ERASE("n3") "]\n");
-    SIM_RULE(.method = "postgres.state", .reply = "{'kept_timeline':null}");
+    SIM_RULE(.method = "hello", .reply = "{'version':'1.2.0'}");
     ASSERT_RUN(EXIT_PASS, "does not look for an archive");
 }
 END_TEST
