@@ -37,9 +37,12 @@ PKG_CONFIG ?= pkg-config
 OPTIMISE := $(if $(COVERAGE),-O0 --coverage,$(if $(SAN),-O1,-O2))
 # the sanitizers' own checks for NULL make these see paths that are not there
 NOISE := -Wno-format-truncation -Wno-format-overflow -Wno-maybe-uninitialized -Wno-nonnull
+# clang also applies these to OpenSSL's macros, to NAN, and to members that an initializer leaves zero.
+OF_COMPILER := $(if $(findstring clang,$(shell $(CC) --version 2>/dev/null)),-Wno-missing-field-initializers, \
+	-Wcast-qual -Wdouble-promotion)
 WARNINGS := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wold-style-definition \
-	-Wpointer-arith -Wcast-qual -Wwrite-strings -Wformat=2 -Wundef -Wvla -Wimplicit-fallthrough \
-	-Wdouble-promotion $(if $(SAN),$(NOISE),-Wnull-dereference)
+	-Wpointer-arith -Wwrite-strings -Wformat=2 -Wundef -Wvla -Wimplicit-fallthrough $(strip $(OF_COMPILER)) \
+	$(if $(SAN),$(NOISE),-Wnull-dereference)
 # What dpkg-buildflags of Debian 13 gives for hardening=+all, except that no warning is an error.
 # The linker's part is in LDFLAGS.
 BRANCH_PROTECTION_x86_64 := -fcf-protection

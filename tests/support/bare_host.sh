@@ -25,6 +25,7 @@ host_up() {
     bare=$(tests/support/external/bare-root)
     cp -a "$bare/." "$host"
     cp /etc/resolv.conf /etc/hosts "$host/etc"
+    apt-config dump Acquire::Check-Valid-Until >"$host/etc/apt/apt.conf.d/validity"
     echo force-unsafe-io >"$host/etc/dpkg/dpkg.cfg.d/no-sync"
     printf '#!/bin/sh\nexit 101\n' >"$host/usr/sbin/policy-rc.d" # no service on the shared network
     chmod 755 "$host/usr/sbin/policy-rc.d"

@@ -59,9 +59,12 @@ START_TEST(all_ways_agree)
                " ${w}0007.lz4.ordeal-1 ${w}0008-0a1b.gz.pgbackrest.tmp archive.info",
                directory);
     ck_assert_str_eq(summary("folder", json_string(directory)), expected);
-    ck_assert_str_eq(
-        summary_by("pgbackrest --no-config --repo1-path=$0 --output=json --recurse repo-ls"),
-        expected);
+    ck_assert_str_eq(/* newer versions refuse root */
+                     summary_by(
+                         "chmod -R a+rX $0; [ $(id -u) != 0 ] || as='setpriv --reuid nobody';"
+                         " $as pgbackrest --no-config --repo1-path=$0 --output=json --recurse "
+                         "repo-ls"),
+                     expected);
     if (*summary_by("command -v wal-g") == '\0')
         ck_assert_str_eq(summary_by("TZ=Asia/Kolkata WALG_FILE_PREFIX=$0 wal-g st ls wal/"),
                          expected);
