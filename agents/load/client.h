@@ -85,6 +85,7 @@ struct client {
     uint16_t node;   /* and what it has reached: the same, except through an endpoint address */
     uint64_t server; /* identity (lib/data/ledger_server.h), 0 unknown */
     enum ledger_sync_set sync_set;
+    bool really_empty; /* STATEMENT_CONFIGURED has shown that no lost file explains sync_set */
     uint32_t timeline;
     enum ledger_level level;
 

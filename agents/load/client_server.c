@@ -112,6 +112,7 @@ bool server_take_row(struct client *client, const PGresult *result)
     client->timeline = timeline;
     client->level = ledger_level_from_name(PQgetvalue(result, 0, SERVER_LEVEL));
     client->sync_set = sync_set_of(PQgetvalue(result, 0, SERVER_SYNC_SET));
+    client->really_empty = false;
     if (client->in_session)
         server_record_session(client);
     return true;
@@ -148,7 +149,7 @@ static enum ledger_sync_set sync_set_in_force(const struct client *client, const
 /* The count explains an empty list of standbys, and for that it must be known from before. */
 bool server_needs_count(const struct client *client)
 {
-    return client->sync_set != LEDGER_SYNC_NAMED ||
+    return (client->sync_set != LEDGER_SYNC_NAMED && !client->really_empty) ||
            client->server != client->worker->statement.counted_server;
 }
 
@@ -162,9 +163,11 @@ void server_take_in_force(struct client *client, const PGresult *result)
     enum ledger_level level = ledger_level_from_name(PQgetvalue(result, 0, IN_FORCE_LEVEL));
     enum ledger_sync_set sync_set = sync_set_in_force(client, result);
 
-    client->reply.needs_recheck = !counted && sync_set == LEDGER_SYNC_EMPTY;
+    client->reply.needs_recheck =
+        !counted && sync_set == LEDGER_SYNC_EMPTY && !client->really_empty;
     if (client->reply.needs_recheck)
         return;
+    client->really_empty = sync_set == LEDGER_SYNC_EMPTY;
     uint32_t timeline = client->worker->plan->by_url
                             ? client->timeline
                             : statement_timeline(PQgetvalue(result, 0, IN_FORCE_WAL_FILE));

@@ -37,13 +37,13 @@ for commit in ${2-${releases[*]}}; do
             fail "no warning of unfiltered logs"
         expect 2 run disaster
         says 'last usable copy of the data, and the trial restore failed'
-        says 'needs an agent newer than 1.2.*ordeal deploy'
+        says 'needs an agent of 1.3 or later.*ordeal deploy'
     fi
     if [ "$commit" = 85985b58 ]; then
         expect 0 run memory-to-swap
         says 'uses .swap-in: 10MiB/s., because an agent is too old'
         expect 2 run disaster
-        says 'needs an agent newer than 1.2.*ordeal deploy'
+        says 'needs an agent of 1.3 or later.*ordeal deploy'
     fi
     if [ "$commit" = 66b9e31f ]; then
         expect 0 run disaster

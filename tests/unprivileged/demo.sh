@@ -7,7 +7,7 @@
 # the cluster starts or while a fault is active.
 . tests/support/ordinary_user.sh "$1"
 trap '[ -z "$(jobs -rp)" ] || kill -INT -- "-$demo"; wait; rm -rf "$work"' EXIT
-ln -s "$PWD"/{tests,scenarios} "$work"
+ln -s "$PWD"/{tests,scenarios,scripts} "$work"
 build=$(realpath "$1")
 
 find_cluster() {

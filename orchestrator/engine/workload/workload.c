@@ -594,7 +594,8 @@ static bool has_old_agent(const struct engine *engine)
     const struct workload_run *self = workload_of(engine);
 
     for (size_t i = 0; i < self->count; i++)
-        if (!cluster_agent_has(engine->cluster, self->nodes[i].node->name, AGENT_FIRST_ATTEMPTS))
+        if (self->nodes[i].reported_ns != 0 &&
+            !cluster_agent_has(engine->cluster, self->nodes[i].node->name, AGENT_FIRST_ATTEMPTS))
             return true;
     return false;
 }

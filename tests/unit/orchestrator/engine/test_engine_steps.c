@@ -453,7 +453,7 @@ START_TEST(a_step_finds_a_primary_that_was_measured_as_slow)
         SIM_RULE(.method = "load.measure", .reply = "{'login_ms':800}");
         SIM_RULE(.method = "postgres.state", .phase = "method", .node = "n1", .delay_ms = 4500);
         if (old_agent) {
-            SIM_RULE(.method = "hello", .reply = "{'version':'1.2.0'}");
+            SIM_RULE(.method = "hello", .reply = "{'version':'0.1'}");
             SIM_RULE(.method = "postgres.state", .params = "{'timeout_ms':8000}",
                      .status = STATUS_INVALID);
         }
