@@ -148,7 +148,7 @@ REAPER := $(BUILD)/tests/support/tools/reaper
 
 demo:
 	@PACKAGES="$(if $(NO_LAB),$(PACKAGES_LOOPBACK),$(PACKAGES_RUN)) $(PACKAGES_BUILD)" scripts/install-packages
-	@echo "building" >&2
+	@echo "building, which takes a few minutes the first time" >&2
 	@$(MAKE) $(JOBS) --silent --no-print-directory all $(REAPER)
 	@$(if $(NO_LAB),scripts/as-user $(BUILD) scripts/demo $(BUILD) loopback,scripts/demo $(BUILD) lab)
 

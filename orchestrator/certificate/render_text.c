@@ -130,10 +130,10 @@ static void put_summary(const struct certificate *certificate, bool scenarios, s
                                   certificate->started, certificate->expires));
     certificate_line(out, "version", arena_printf(arena, "Ordeal %s", certificate->ordeal));
     if (scenarios) {
-        buffer_printf(out, "\n%-30s %-12s %9s %10s %10s  %-9s %s\n", "scenario", "verdict", "RTO",
+        buffer_printf(out, "\n%-32s %-12s %9s %10s %10s  %-9s %s\n", "scenario", "verdict", "RTO",
                       "rate back", "p99 back", "RPO", "measured");
         EACH (scenario, certificate->scenarios) {
-            buffer_printf(out, "%-30s %-12s %9s %10s %10s  %-9s %s\n",
+            buffer_printf(out, "%-32s %-12s %9s %10s %10s  %-9s %s\n",
                           terminal_plain(arena_strdup(arena, scenario->name)),
                           test_verdict_words[scenario->verdict], rto_text(arena, scenario->rto),
                           rate_back_text(arena, scenario->service),

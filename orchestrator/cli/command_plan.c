@@ -8,6 +8,7 @@
 #include "orchestrator/audit/cluster_backup.h"
 #include "orchestrator/audit/costs.h"
 #include "orchestrator/audit/risk_gate.h"
+#include "orchestrator/base/terminal.h"
 #include "orchestrator/cli/access.h"
 #include "orchestrator/engine/parts/load_table.h"
 #include "orchestrator/scenario/plan.h"
@@ -130,6 +131,9 @@ static enum status plan(struct arena *arena, const struct invocation *invocation
         const struct scenario *scenario =
             file.profile != NULL ? file.profile->scenarios[i] : file.scenario;
 
+        if (file.profile != NULL)
+            printf("\n== %zu/%zu %s\n", i + 1, count,
+                   terminal_plain(arena_strdup(arena, scenario->name)));
         status = files_seed(invocation, scenario, &seed, err);
         if (status == STATUS_OK)
             status = print_plan(arena, scenario, facts, seed, err);

@@ -336,9 +336,11 @@ static void write_fault(struct writing *writing, const struct step *step,
                           : "for",
                       units_duration_text(step->hold_ms, hold, sizeof hold));
     buffer_puts(text, step->optional ? " (optional)\n  with     " : "\n  with     ");
+    size_t before = text->length;
     write_params(writing, step);
     if (step->ramp.of != NULL)
         write_ramp(text, step);
+    buffer_puts(text, text->length == before ? "no parameters" : "");
     buffer_puts(text, "\n  target   ");
     write_target(writing, step, nodes);
     buffer_printf(
