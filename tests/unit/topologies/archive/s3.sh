@@ -123,7 +123,8 @@ says 'does not set WALG_S3_PREFIX'
 kill "$server"
 wait "$server" 2>/dev/null || true
 read_s3 1 wal-g.yaml
-says "to 127.0.0.1( port |:)$port"
+says "127.0.0.1:$port/"
+says 'connect to 127.0.0.1'
 
 PATH=$PATH:/var/cache/ordeal/bin
 command -v versitygw >/dev/null || {
