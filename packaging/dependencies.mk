@@ -22,7 +22,7 @@ PACKAGES_BUILD := build-essential pkg-config libpq-dev libjansson-dev libyaml-de
 	libcurl4-openssl-dev liblz4-dev libzstd-dev libbrotli-dev zlib1g-dev libssh2-1-dev libjs-dygraphs check \
 	libnetfilter-queue-dev libmnl-dev
 PACKAGES_DOCS := mkdocs python3-pymdownx libjs-lunr
-PACKAGES_TEST := chromium chromium-driver cmark-gfm curl debootstrap iptables keepalived lz4 prometheus python3 \
+PACKAGES_TEST := chromium chromium-driver cmark-gfm curl debootstrap gnupg iptables keepalived lz4 prometheus python3 \
 	python3-jsonschema python3-junitparser python3-selenium python3-yaml openssh-server sudo systemd util-linux-extra \
 	xz-utils $(PACKAGES_DOCS)
 PACKAGES_ALERTS := faketime prometheus prometheus-node-exporter prometheus-postgres-exporter
