@@ -7,7 +7,7 @@
 
 sed 's/^database:/archive: { tool: auto }\n&/' topologies/lab-patroni.yaml >"$work/lab.yaml"
 lab_up -t "$work/lab.yaml"
-grep -vE -e '- (archive-.*[^l]|archive-behind.*|backup-killed)$' scenarios/archive.yaml >"$work/part.yaml"
+grep -vE -e '- (archive-(behind.*|point-in-time|outage|hang)|backup-killed)$' scenarios/archive.yaml >"$work/part.yaml"
 expect 0 "$ordeal" run --strict "$work/part.yaml" -t "$labs/$lab/topology.yaml" -o "$work/run"
 says '^archive-and-primary-kill +pass'
 says '^disaster +skipped.* with HA manager patroni Ordeal cannot restore it'
