@@ -3,6 +3,7 @@
 # tier: full
 # takes: 300 s
 # limit: 2400 s
+# alone: it swaps, which other labs would take for their own lack of memory
 # Today's orchestrator with the agents of each release, which are built from the history.
 . tests/support/lab.sh "$1" "t-released-$$"
 . tests/support/releases.sh

@@ -3,6 +3,7 @@
 # tier: full
 # takes: 270 s
 # limit: 3000 s
+# alone: it swaps, which other labs would take for their own lack of memory
 # The profile `standard` gives a complete certificate on lab-archive, in at most 20 minutes.
 # The archiver is WAL-G if it is installed, and otherwise pgBackRest.
 #
