@@ -10,4 +10,4 @@ scenarios:
   - connection-slots
   - storm-and-primary-kill
 optional: [memory-to-swap] # needs a memory cgroup
-where-possible: [connection-slots] # needs agents newer than 1.2
+where-possible: [connection-slots] # needs memory for all sessions

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: MIT
 # tier: full
 # takes: 240 s
+# alone: it swaps, which other labs would take for their own lack of memory
 # connections-to-crash on a primary that refuses memory, and on the same one without that limit.
 # Both pass, but only the second one crashes and is warned about. overcommit.sh has the real setting.
 . tests/support/lab.sh "$1" "t-exhaustion-$$"

@@ -57,6 +57,16 @@ case_slots() {
     does_not_say superuser_reserved_connections
 }
 
+# With the lab's own max_connections, case_slots and the profile stresses run the scenario.
+case_slots_beyond_memory() {
+    lab_with quorum 's/^    max_connections: .*/    max_connections: 1000/'
+    printf '%s\n' 'schema: ordeal/profile-1' 'title: Slots' 'scenarios: [baseline, connection-slots]' \
+        'where-possible: [connection-slots]' >"$work/slots.yaml"
+    run 0 "$work/slots.yaml"
+    says "^warning: max_connections does not fit the primary's memory: 1000 sessions"
+    says '^connection-slots +skipped'
+}
+
 promise_logins() { # RATE: writes the topologies 5432.yaml, direct, and 6432.yaml, through the pooler
     local port
     for port in 5432 6432; do
@@ -133,4 +143,4 @@ case_buffers() { # MB; 8192 needs 10 GiB of memory and disk
     says 'result .* into swap'
 }
 
-run_cases crash stall slots pooler caches successor buffers:128 "buffers:${BUFFERS_MB-2048}" -- "${@:2}"
+run_cases crash stall slots slots-beyond-memory pooler caches successor buffers:128 "buffers:${BUFFERS_MB-2048}" -- "${@:2}"
