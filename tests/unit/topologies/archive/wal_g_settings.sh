@@ -17,7 +17,10 @@ finds() { # FILE PLACE; the file's content is on stdin
     cat >"$work/$1"
     "$build/ordeal-s3" get wal-g "$work/$1" object "$work/got" || fail "$1 was not understood"
     [ "$(cat "$work/got")" = "$2" ] || fail "$1 led to $(cat "$work/got"), not to $2"
-    [ -z "$walg" ] || [ "$("$walg" --config "$work/$1" st cat object)" = "$2" ] || fail "WAL-G reads $1 differently"
+    [ -n "$walg" ] && [ "$("$walg" --config "$work/$1" st cat object 2>"$work/err")" != "$2" ] || return 0
+    [[ $1 == *.hcl || $1 == *.properties ]] && grep -q 'decoder not found' "$work/err" ||
+        fail "WAL-G reads $1 differently: $(<"$work/err")"
+    echo "not run: against WAL-G: this version has dropped the format ${1#*.}"
 }
 refuses() { # FILE COMMAND TEXT; the file's content is on stdin
     local code=0
