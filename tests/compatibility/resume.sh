@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 420 s
+# takes: 950 s
 # limit: 1800 s
 # alone: it swaps, which other labs would take for their own lack of memory
 # A certification that an earlier release left unfinished resumes, with the agents of that release.
@@ -56,4 +56,4 @@ case_from() { # RELEASE CHANGED-SCENARIO...
     expect 0 "$ordeal" lab down --name "$lab"
 }
 
-run_cases from:66b9e31f:memory-to-swap + from:85985b58:memory-to-swap:multixact-sessions:connect-storm-fixed-rate -- "${@:2}"
+run_cases from:66b9e31f:memory-to-swap from:85985b58:memory-to-swap:multixact-sessions:connect-storm-fixed-rate -- "${@:2}"
