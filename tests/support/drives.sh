@@ -41,4 +41,7 @@ within() { # PERCENT WHAT PREDICTED SEEN
 
 waiting() { sql "$1" "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'"; }
 
-after_case() { expect 0 "$ordeal" lab down --name "$lab"; }
+after_case() {
+    expect 0 "$ordeal" lab down --name "$lab"
+    rm -rf "$certificate" # the next case would try to resume it
+}
