@@ -43,5 +43,5 @@ waiting() { sql "$1" "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name 
 
 after_case() {
     expect 0 "$ordeal" lab down --name "$lab"
-    rm -rf "$certificate" # the next case would try to resume it
+    rm -rf "$certificate" "$work/run" # the next case would resume the one, and read the journal of the other
 }
