@@ -24,7 +24,7 @@ enum { RELOAD_MS = 3000, TURN_MS = 10 };
 
 static const char look[] = PG_AS_CONFIGURED(
     "SELECT json_build_object('started', (extract(epoch FROM pg_postmaster_start_time()) * 1000)"
-    "::bigint, 'waiting', (SELECT min(name) FROM pg_settings WHERE pending_restart),"
+    "::bigint, 'waiting', (SELECT min(name) FROM " PG_PENDING_SETTINGS " AS pending),"
     " 'settings', json_agg(json_build_object('context', context, 'source', source,"
     " 'value', reset_val, 'shown', current_setting(wanted, true), 'pending', pending_restart)"
     " ORDER BY place))"

@@ -37,6 +37,14 @@ enum { PG_SESSION_TEXT_MAX = 2048 }; /* of what each function appends */
     " WHERE source = 'session' AND name <> 'client_encoding'"                                      \
     " AND (name <> 'transaction_timeout' OR " all ")) AS undone WHERE undone.count >= 0"
 
+/*
+ * The rows of pg_settings that a restart changes. PostgreSQL keeps pending_restart set after the
+ * line that caused it has been removed again.
+ */
+#define PG_PENDING_SETTINGS                                                                        \
+    "(SELECT * FROM pg_settings WHERE pending_restart AND (source = 'configuration file'"          \
+    " OR lower(name) IN (SELECT lower(name) FROM pg_file_settings)))"
+
 /* " -c name=value" for each, for the connection parameter `options` or PGOPTIONS. */
 void pg_session_options(struct buffer *text, enum pg_session_kind kind, int version);
 /* "SET name=value;" for each. Unlike options, these leave pg_settings.reset_val as configured. */

@@ -32,7 +32,8 @@ static const char settings_query[] =
     " AND (key IS NULL OR source IN ('client', 'session') AND file.setting <> boot_val)"
     " UNION ALL SELECT 'pending', coalesce(file.name, key, 'file'), coalesce(file.setting, error,"
     " 'its default'), coalesce(vartype = 'string', file.name IS NOT NULL)"
-    " FROM file FULL JOIN server ON key = file.name WHERE pending_restart OR error IS NOT NULL";
+    " FROM file FULL JOIN server ON key = file.name WHERE error IS NOT NULL"
+    " OR server.name IN (SELECT name FROM " PG_PENDING_SETTINGS " AS pending)";
 
 /* The rows are a rule and its options. An error may quote a part of a password. */
 static const char hba_query[] =

@@ -123,6 +123,7 @@ case_other_defects() {
     set_on "$node" "shared_preload_libraries = 'no_such_module'"
     finds "warning member-difference $node: shared_preload_libraries after a restart is no_such_module"
     for setting in search_path TimeZone idle_in_transaction_session_timeout shared_preload_libraries; do reset_on "$node" "$setting"; done
+    finds_nothing # although PostgreSQL still reports shared_preload_libraries as pending
     on "$node" chmod 0 "$config"
     finds "error member-unsafe $node: the archiver's program is wal-g, which cannot"
     on "$node" chmod 600 "$config"

@@ -344,6 +344,25 @@ START_TEST(what_waits_for_a_restart_is_left_waiting)
 }
 END_TEST
 
+/* PostgreSQL still reports it as pending. */
+START_TEST(a_reverted_change_waits_for_no_restart)
+{
+    int restarts = 0;
+
+    context.restart = restart_server;
+    context.restart_argument = &restarts;
+    run("ALTER SYSTEM SET max_files_per_process = 900");
+    run("ALTER SYSTEM SET work_mem = '5MB'");
+    reload_until("work_mem", "5MB");
+    run("ALTER SYSTEM RESET max_files_per_process");
+    run("ALTER SYSTEM SET work_mem = '6MB'");
+    reload_until("work_mem", "6MB");
+    OWNED_JSON json_t *record = inject("{'settings': 'max_connections=15', 'restart': true}");
+    drive_undo(fault, &context, record);
+    ck_assert_int_eq(restarts, 2);
+}
+END_TEST
+
 /* A copy from another node puts the files back that it found: undone before, it would return. */
 START_TEST(the_end_of_a_copy_is_waited_for)
 {
@@ -427,6 +446,7 @@ static void add_alone(TCase *cases)
     tcase_add_test(cases, a_restart_keeps_it_until_its_undo);
     tcase_add_test(cases, a_setting_of_the_start_takes_a_restart);
     tcase_add_test(cases, what_waits_for_a_restart_is_left_waiting);
+    tcase_add_test(cases, a_reverted_change_waits_for_no_restart);
     tcase_add_test(cases, the_end_of_a_copy_is_waited_for);
     tcase_add_test(cases, without_its_data_nothing_is_called_undone);
     tcase_add_test(cases, a_file_that_cannot_be_loaded_is_named);
