@@ -21,6 +21,9 @@ sql "ALTER SYSTEM SET archive_command = '${pgbackrest[*]} archive-push %p'" 'CRE
 echo 'local all all trust' >>volume/db1/data/pg_hba.conf
 on_node db1 "${as_postgres[@]}" "$bin/pg_ctl" -sw -D "$work/node/data" -l "$work/node/log" restart \
     -o "-c listen_addresses=127.0.0.11 -k $work/volume/lock -c archive_mode=on"
+grep archive_command volume/db1/data/postgresql.auto.conf >>volume/db2/data/postgresql.auto.conf
+on_node db2 "${as_postgres[@]}" "$bin/pg_ctl" -sw -D "$work/node/data" -l "$work/node/log" restart \
+    -o "-c listen_addresses=127.0.0.12 -c unix_socket_directories= -c archive_mode=on"
 on_node db1 "${as_postgres[@]}" "${pgbackrest[@]}" stanza-create
 sql 'CREATE TABLE wait_for_the_standby ()'
 sed -i "/^  workload:/a\\  replication: { user: copier, password-file: $work/password }" topology.yaml
