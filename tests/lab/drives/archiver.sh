@@ -10,10 +10,12 @@
 . tests/support/drives.sh
 . tests/support/wal_g.sh
 
+# The upload overlaps with the pause, so that its own time does not change the rate. With a backlog,
+# WAL-G's first call uploads up to 32 segments.
 slow_lab() { # SECONDS for each segment
     archive_lab ''
     state_load 4MB/s
-    set_everywhere archive_command "sleep $1; $own"
+    set_everywhere archive_command "sleep $1 & $own && wait"
 }
 too_slow='the archiver of n. stores [1-3]\.[0-9] MiB/s .*stated load writes 4\.0 MiB/s, so the WAL'
 
@@ -129,4 +131,4 @@ case_asynchronous() {
     within 20 "four processes of pgBackRest, in MiB/s" "$(awk "BEGIN { print 4 * $single }")" "$(archiver_rate)"
 }
 
-run_cases healthy certify failover burst blocked hidden concurrency asynchronous -- "${@:2}"
+run_cases hidden blocked concurrency asynchronous healthy certify failover burst -- "${@:2}"
