@@ -29,18 +29,22 @@ static const struct log_sign {
     {"has already been removed", "requested WAL segment ", "give it that WAL from the archive",
      true},
     {"", "FATAL:  could not locate ", correct, true},
+    {"", "FATAL:  could not access status ", correct, true},
     {"", "FATAL:  could not ", correct, false},
     {"authentication failed", "FATAL: ", NULL, false},
     {"pg_hba.conf", "FATAL: ", NULL, false},
     {"", "FATAL: ", correct, false},
 };
 
-/* Every restart of a healthy member logs these. */
+/*
+ * Every restart of a healthy member logs these, except the last: pg_rewind reports that for a
+ * server whose recovery fails, and the server has logged why.
+ */
 static bool is_routine(const char *line)
 {
-    static const char *const routine[] = {"the database system is ", "terminating ",
+    static const char *const routine[] = {"the database system is ",   "terminating ",
                                           "connection to client lost", "postmaster exited",
-                                          "too many clients"};
+                                          "too many clients",          "single-user mode"};
 
     for (size_t i = 0; i < sizeof routine / sizeof routine[0]; i++)
         if (strstr(line, routine[i]) != NULL)

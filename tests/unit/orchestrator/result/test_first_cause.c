@@ -106,6 +106,25 @@ START_TEST(the_refused_login_outranks_what_follows_it)
 }
 END_TEST
 
+START_TEST(a_failed_replay_outranks_the_rewind_that_repeats_it)
+{
+    static const char *const errors[] = {"FATAL:  could not access status of transaction 4096",
+                                         "PANIC:  WAL contains references to invalid pages"};
+
+    for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++) {
+        struct log_cause cause = {0};
+
+        log_cause_read(&cause, "a", errors[i]);
+        log_cause_read(&cause, "a", "FATAL:  could not connect to the primary server\n");
+        log_cause_read(&cause, "b",
+                       "pg_rewind: error: postgres single-user mode in target cluster failed\n");
+        ck_assert_str_eq(cause.text, errors[i]);
+        ck_assert(log_cause_is_of_data(&cause));
+    }
+}
+END_TEST
+
 TEST_MAIN("first cause", 60, NULL, NULL, a_member_that_cannot_rejoin_leads,
           damage_elsewhere_is_not_its_consequence, two_writers_lead_the_commits_that_they_lose,
-          a_restart_in_place_is_named, the_refused_login_outranks_what_follows_it)
+          a_restart_in_place_is_named, the_refused_login_outranks_what_follows_it,
+          a_failed_replay_outranks_the_rewind_that_repeats_it)
