@@ -3,7 +3,8 @@
 # tier: full
 # takes: 600 s
 # limit: 2400 s
-# The three times of `doctor` and the certificate, against what happens on a lab. Needs an idle host.
+# alone: it compares the archiver's rate in one run with that in a later one
+# The three times of `doctor` and the certificate, against what happens on a lab.
 #
 # usage: tests/lab/drives/wal_times.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-wal-times-$$"
