@@ -17,7 +17,7 @@ workload: { clients: 2, rate: 50/s }
 baseline: { for: 3s }
 method: [{ fault: node.erase, target: n3 }]
 recovery: { timeout: recovery-limit, settle: 1s }
-checks: { durability: {} }
+checks: { durability: {}, recovery: { max: recovery-limit } }
 END
 
 case_layout() {
