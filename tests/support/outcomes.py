@@ -21,6 +21,8 @@ WITHIN = {
     "tests/defects/run": ["consumer-primary-isolated", "consumer-all-standbys-loss",
                           "consumer-freeze-and-patroni-kill"],
     "tests/lab/consumers/rolling.sh": ["rolling-upgrade"],
+    "tests/lab/drives/archiver.sh": ["archive-rate"],
+    "tests/lab/gameday/alerts.sh": ["alerts"],
     "tests/soak/busy.sh": ["smoke"],
     "tests/soak/full.sh": ["restore-cluster-backup", "standbys-cut-and-primary-kill", "disk-stall",
                            "disk-vanished-wal", "flushes", "backend-oom-before-checkpoint",
