@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 1500 s
+# takes: 2100 s
 # limit: 3000 s
 # An archiver that is too slow, blocked, or whose failures are hidden, against a healthy one.
 #
