@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "agents/fingerprint/fingerprint.h"
 #include "faults/disk/disk_device.h"
@@ -175,7 +176,6 @@ static void walk_hierarchy(const struct walk *walk, const char *root, const char
         const char *slash = strrchr(group, '/');
         int parent = slash == NULL ? (int) strlen(group) : (int) (slash - group);
         walk_groups(walk, arena_printf(walk->arena, "%s/%.*s", root, parent, group), 1);
-        add_limits(walk, arena_printf(walk->arena, "%s/%s", root, group));
         return;
     }
     if (walk->shared)
@@ -203,12 +203,24 @@ static const char *group_of_server(struct arena *arena, const struct session *se
     return group[0] == '\0' || strcmp(group, "/") == 0 ? NULL : group;
 }
 
+/* The agent's group on a lab's node that has no server, and so none in the topology; else NULL. */
+static const char *group_in_lab(struct arena *arena, const struct session *session)
+{
+    const char *group = NULL;
+
+    if (session == NULL || session->is_database ||
+        cgroup_of(arena, getpid(), &group, NULL) != STATUS_OK)
+        return NULL;
+    return strncmp(group, own_prefix, sizeof own_prefix - 1) == 0 ? group : NULL;
+}
+
 enum status fingerprint_cgroups(const struct method_call *call, json_t *fingerprint,
                                 struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct session *session = call->session;
     const char *group = session != NULL ? session->database.cgroup : NULL;
+    const char *of_node = group != NULL ? group : group_in_lab(arena, session);
     const char *other = group_of_server(arena, session);
     struct walk walk = {.arena = arena,
                         .shared = session != NULL && session->power_on != NULL,
@@ -220,7 +232,9 @@ enum status fingerprint_cgroups(const struct method_call *call, json_t *fingerpr
     (void) err;
     find_roots(&walk);
     for (size_t i = 0; i < walk.count; i++) {
-        walk_hierarchy(&walk, walk.roots[i], group);
+        walk_hierarchy(&walk, walk.roots[i], of_node);
+        if (group != NULL)
+            add_limits(&walk, arena_printf(arena, "%s/%s", walk.roots[i], group));
         if (other != NULL && (group == NULL || strcmp(other, group) != 0))
             add_limits(&walk, arena_printf(arena, "%s/%s", walk.roots[i],
                                            other[0] == '/' ? other + 1 : other));

@@ -46,8 +46,19 @@ quiet() { # NODE: a process in its background, prints its pid
     on "$1" sh -c 'sleep 300 >/dev/null 2>&1 & echo $!'
 }
 
+# The freezer's hierarchy with cgroup v1, and the only one with v2.
+cgroups=/sys/fs/cgroup
+[ ! -d $cgroups/freezer ] || cgroups+=/freezer
+
 lab_up
 topology=$labs/$lab/topology.yaml
+
+# ---- the cgroup of a fault elsewhere on the lab's host is no node's leftover ----
+begin neighbor
+mkdir -p "$cgroups/$lab.slice/ordeal-other"
+wait "$pid" && status=0 || status=$?
+rmdir "$cgroups/$lab.slice"{/ordeal-other,}
+[ "$status" -eq 0 ] || { cat "$work/neighbor.out"; fail "exit $status beside another cgroup"; }
 
 # ---- a run that goes to its end ----
 begin whole
@@ -58,6 +69,7 @@ on n1 nft add chain inet ordeal_left c '{ type filter hook input priority 0; }'
 on n3 iptables-nft -A INPUT -s 192.0.2.1 -m comment --comment 'two words' -j DROP
 on n3 tc qdisc add dev lo root pfifo limit 7
 on c1 mount -t tmpfs none /mnt
+mkdir "$cgroups/ordeal-$lab/c1/ordeal-left"
 on n2 sysctl -qw net.ipv4.tcp_retries2=3
 on n1 touch /var/lib/postgresql/$pg_version/ordeal-left.fill
 sql n1 "SELECT pg_create_physical_replication_slot('ordeal_left', true)" >/dev/null
@@ -73,13 +85,14 @@ told n1 'nft table inet ordeal_left: left by Ordeal' 'nft delete table inet orde
 told n3 'iptables-nft filter rule INPUT .*origin unknown' 'iptables-nft -t filter -D INPUT -s 192.0.2.1/32 '
 told n3 'queueing discipline pfifo at root of lo' 'tc qdisc del dev lo root'
 told c1 'mount /mnt .*origin unknown' 'umount /mnt'
+told c1 'cgroup .*/c1/ordeal-left: left by Ordeal' 'rmdir .*/c1/ordeal-left'
 told n2 'sysctl net/ipv4/tcp_retries2: changed from 15 to 3' 'sysctl -w net/ipv4/tcp_retries2=15'
 told n1 'file .*ordeal-left.fill: left by Ordeal' "rm -r -- /var/lib/postgresql/$pg_version/ordeal-left.fill"
 psql='PGPASSWORD="\$\(head -n 1 [^ ]+/admin.pass\)" psql' # the password's file, never the password
 told n1 'replication slot ordeal_left \(physical, inactive, retains WAL from ' "$psql .*pg_drop_replication_slot"
 told n1 'lock_timeout of ROLE ordeal_load' "$psql .*ALTER ROLE ordeal_load RESET lock_timeout"
 told n3 'setting work_mem in .*postgresql.auto.conf' "$psql .*ALTER SYSTEM RESET work_mem"
-[ "$(grep -cE '^ +on ' "$work/out")" -eq 10 ] || { cat "$work/out"; fail "something else is told, or not everything"; }
+[ "$(grep -cE '^ +on ' "$work/out")" -eq 11 ] || { cat "$work/out"; fail "something else is told, or not everything"; }
 cp "$work/out" "$work/report"
 
 # nobody has removed it: recover says so, too, and compares with what was before the run
