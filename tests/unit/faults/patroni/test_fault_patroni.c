@@ -243,7 +243,9 @@ static void expect_rewind_login(const char *entry, const char *outcome)
 
 START_TEST(the_rewind_login_is_tried_as_patroni_would)
 {
-    expect_rewind_login("", "[{\"member\": \"n1\", \"error\": null, \"denied\": null}]");
+    expect_rewind_login("", "[{\"member\": \"n1\", \"error\": null, \"denied\": null, "
+                            "\"replication\": {\"node\": \"n1\", \"error\": null, "
+                            "\"refused\": false}}]");
     expect_rewind_login("rewind: {username: admin, password: wrong-secret}",
                         "\"error\": \"password authentication failed for user");
     expect_rewind_login("rewind: {username: admin, password: null}", "no password supplied");
