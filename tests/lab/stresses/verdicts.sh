@@ -37,13 +37,18 @@ case_crash() {
 
 # The workload's table is locked for as long as the contention lasts.
 case_stall() {
+    local stopped
     lab_with quorum
-    (await_event fault.injected && { echo 'BEGIN; LOCK ordeal.journal;' && await_event fault.undo; } |
-        on n1 psql -Xq -U ordeal_admin -d ordeal) &
+    (await_event fault.injected && {
+        echo 'BEGIN; LOCK ordeal.journal;' && await_event fault.undo &&
+            echo 'SELECT extract(epoch FROM clock_timestamp() - now());'
+    } | on n1 psql -XqAt -U ordeal_admin -d ordeal >"$work/locked") &
     run 1 multixact-sessions
     wait $!
     says 'nothing was committed until Ordeal ended postgres.multixact'
-    says 'commits stopped for 4[0-9]\.'
+    stopped=$(unwrapped "$work/out" | grep -om1 -P 'commits stopped for \K[0-9.]+') || fail "no stop of commits"
+    awk -v stopped="$stopped" '{ off = $1 - stopped } END { exit NR != 1 || off < -0.5 || off > 0.5 }' "$work/locked" ||
+        fail "commits stopped for $stopped s, but the table was locked for $(<"$work/locked") s"
 }
 
 case_slots() {
