@@ -19,8 +19,12 @@ export_metrics() { # NODE PROGRAM OPTION...: prints its address
     echo "'$address'"
 }
 
-use_rules() { # SED-SCRIPT, for the shortened rules
-    sed 's/for: 1m/for: 4s/; s/\[2m\]/[15s]/g; s/\[1m\]/[8s]/' docs/alert-rules.yaml | sed "$1" >"$work/rules.yml"
+# The nodes report the swapping of this host, and a host with proactive reclaim swaps at any time.
+# So the rule HostSwaps is left out unless the caller asks for it.
+use_rules() { # SED-SCRIPT, for the shortened rules, [with-swap]
+    local omit='/alert: HostSwaps/,/^$/d'
+    [ "${2-}" != with-swap ] || omit=
+    sed -e "$omit" -e 's/for: 1m/for: 4s/; s/\[2m\]/[15s]/g; s/\[1m\]/[8s]/' docs/alert-rules.yaml | sed "$1" >"$work/rules.yml"
     [ -z "${prometheus-}" ] || { kill -HUP "$prometheus" && sleep 2; }
 }
 

@@ -45,7 +45,9 @@ case_healthy() {
 }
 
 case_profile() {
+    use_rules '' with-swap
     run 0 alerts
+    use_rules ''
     cat "$work/out"
     local pair
     for pair in standby-gone:PostgresStandbyGone commits-wait:PostgresStandbyGone archiver-fails:PostgresArchiverFails \
