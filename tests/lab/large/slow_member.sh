@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 700 s
+# takes: 1700 s
 # alone: it keeps the host busy
 # limit: 5400 s
 # A member that returns slowly fails only a limit that the user has stated.
