@@ -314,7 +314,7 @@ static struct side run_side(double (*run)(int round), int round)
 static double median(double *values)
 {
     qsort(values, (size_t) rounds, sizeof *values, compare);
-    return values[rounds / 2];
+    return (values[(rounds - 1) / 2] + values[rounds / 2]) / 2;
 }
 
 static void bench_open_loop(double saturation)
