@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 # All data volumes are lost at once, so there is no standby to promote. The cluster must be restored
-# from the archive alone, and may lose only the commits that were not yet archived.
+# from the archive alone, and may lose only the commits that were not yet archived. Except on a
+# lab, it needs --risk-all-data.
 schema: ordeal/scenario-1
 title: Erase all data volumes; the cluster must be restored from its archive
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }

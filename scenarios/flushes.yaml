@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # Standbys hide a drive that drops flushed writes, so all nodes lose power at once. THIS CAN DESTROY
-# EVERY COPY OF THE DATA: stopping a cloud instance erases its local drives. It therefore needs
-# --risk-all-data, and one standby must first keep its data through the same power driver.
+# EVERY COPY OF THE DATA: stopping a cloud instance erases its local drives. Except on a lab, it
+# needs --risk-all-data. One standby must first keep its data through the same power driver.
 schema: ordeal/scenario-1
 title: Cut power to one standby, then to all; no commit may be lost
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }

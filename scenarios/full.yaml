@@ -42,7 +42,7 @@ scenarios:
   - disk-hung
   - disk-vanished-wal # before a rebuild can move pg_wal to the data volume
   - disk-vanished
-  - flushes # only with --risk-all-data
+  - flushes # only with --risk-all-data, or on a lab
 # A cluster may lack what any of them needs. A certificate is incomplete if that leaves a part
 # untested; without a power driver, primary-isolated still loses a node.
 optional: [standbys-cut-and-primary-kill, archive-and-primary-kill, power-loss-primary,

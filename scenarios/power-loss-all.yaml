@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 # All database nodes lose power at the same time, under load, so there is no standby to promote.
-# Every acknowledged commit must be on disk, and the cluster must recover from its disks.
+# Every acknowledged commit must be on disk, and the cluster must recover from its disks. Except on
+# a lab, it needs --risk-all-data.
 schema: ordeal/scenario-1
 title: Cut power to all database nodes; no commit may be lost
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }

@@ -72,7 +72,8 @@ static enum status check_copies(struct facts *facts, struct step step,
                                 const struct target_nodes *targets, struct buffer *text,
                                 struct error *err)
 {
-    if (risk_takes_last_copy(&step, targets, &facts->state, NULL))
+    if (risk_takes_last_copy(&step, targets, &facts->state, NULL) &&
+        risk_needs_option(COST_EVERY_COPY, facts->topology))
         return error_set(err, STATUS_REFUSED,
                          "%s could destroy the data on all nodes: no %s would be left", step.name,
                          plan_needs_power(&step) ? "member" : "healthy member");
@@ -96,6 +97,6 @@ enum status risk_gate_single(struct facts *facts, struct step step,
     TRY(ask_consent(facts, step, err));
     if (risk_all_data || check_copies(facts, step, targets, text, err) == STATUS_OK)
         return STATUS_OK;
-    error_hint(err, "Give --risk-all-data only if you can rebuild the whole cluster.");
+    error_hint(err, RISK_OPTION_HINT);
     return STATUS_REFUSED;
 }

@@ -15,6 +15,7 @@
 #include "orchestrator/certificate/render.h"
 #include "orchestrator/certificate/upgrade.h"
 #include "orchestrator/engine/parts/load_table.h"
+#include "orchestrator/scenario/data_risk.h"
 
 enum { SECONDS_PER_DAY = 86400 };
 
@@ -160,6 +161,16 @@ static enum status dry_run(struct certification *self, size_t index, struct dry_
     return engine_dry_run(self->arena, &self->runner, options, self->facts, ret_run, err);
 }
 
+static const char *refused_risk(const struct certification *self, size_t index)
+{
+    const struct topology *topology = self->options->topology;
+
+    return risk_refusal(
+        self->arena,
+        scenario_resolve(self->arena, self->sequence.planned[index].scenario, topology, NULL),
+        topology, self->options->risk_all_data);
+}
+
 static bool agents_are_upgraded(const struct facts *facts)
 {
     for (size_t i = 0; i < facts->topology->node_count; i++) {
@@ -189,6 +200,8 @@ static enum status set_aside_outdated(struct certification *self, struct error *
             continue;
         if (entry->old_page_check && !agents_are_upgraded(self->facts))
             now.obstacle = "the new check of the pages needs `ordeal deploy`";
+        if (now.obstacle == NULL)
+            now.obstacle = refused_risk(self, i);
         if (now.obstacle != NULL) {
             fprintf(stderr, "warning: keeping the earlier run of %s: %s\n", entry->name,
                     now.obstacle);
@@ -226,9 +239,7 @@ static const char *why_left_out(const struct certification *self, size_t index)
 {
     if ((self->entries.items[index].aims & self->options->without) != 0)
         return "left out with --without";
-    return self->options->risk_all_data
-               ? NULL
-               : scenario_data_risk(self->sequence.planned[index].scenario);
+    return refused_risk(self, index);
 }
 
 static void leave_out(struct certification *self)

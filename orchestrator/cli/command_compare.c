@@ -62,7 +62,8 @@ static enum status load_server(struct comparing *comparing, int server,
             (struct engine_options){.topology = topology,
                                     .scenario = file.scenario,
                                     .verbose = invocation_flag(invocation, "verbose"),
-                                    .production = invocation_flag(invocation, "production")};
+                                    .production = invocation_flag(invocation, "production"),
+                                    .risk_all_data = invocation_flag(invocation, "risk-all-data")};
     return status;
 }
 
@@ -356,6 +357,7 @@ static const struct command_option options[] = {
     OPTION_SEED,
     CONNECTION_OPTIONS,
     OPTION_PRODUCTION,
+    OPTION_RISK_ALL_DATA,
     {.name = "json", .group = FOR_OUTPUT, .help = "print one JSON object instead of the table"},
     OPTION_VERBOSE,
     {.name = NULL},

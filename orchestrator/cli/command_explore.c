@@ -117,6 +117,7 @@ static int run_explore(const struct invocation *invocation)
     struct exploration_options options = {
         .arena = arena,
         .run = {.production = invocation_flag(invocation, "production"),
+                .risk_all_data = invocation_flag(invocation, "risk-all-data"),
                 .verbose = invocation_flag(invocation, "verbose")},
         .duration_ms = DEFAULT_MS,
         .repeats = DEFAULT_REPEATS,
@@ -159,6 +160,7 @@ static const struct command_option options[] = {
      .value = "N",
      .help = "run the minimal scenario N times to see how often it fails (default: 3)"},
     OPTION_PRODUCTION,
+    OPTION_RISK_ALL_DATA,
     {.name = "json", .group = FOR_OUTPUT, .help = "print one JSON object instead of the summary"},
     OPTION_VERBOSE,
     {.name = NULL},

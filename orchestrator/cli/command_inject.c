@@ -280,7 +280,7 @@ static const struct command_option options[] = {
      .value = "DURATION",
      .help = "duration of the fault; required except for one-shot faults"},
     OPTION_PRODUCTION,
-    {.name = "risk-all-data", .help = "allow a fault that can destroy every copy of the data"},
+    OPTION_RISK_ALL_DATA,
     {.name = "with", .value = "KEY=VALUE", .help = "a parameter of the fault; may be repeated"},
     {.name = NULL},
 };

@@ -579,7 +579,7 @@ static enum status run_blocked(const struct engine_options *options,
     *ret_result = (struct engine_result){.exit_code = exit_code,
                                          .interrupted = engine->signals > 0,
                                          .unsupported = engine_unsupported(engine, exit_code),
-                                         .unrecoverable = engine->preflight.unrecoverable};
+                                         .too_risky = engine->preflight.too_risky};
     engine_free(engine);
     return STATUS_OK;
 }

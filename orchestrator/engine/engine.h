@@ -33,7 +33,7 @@ struct engine_options {
     bool watching;          /* the first signal ends the method, and is no abort */
     bool strict;            /* optional steps count */
     bool production;        /* production nodes may be used */
-    bool risk_all_data;     /* steps with `only-if: data-kept` may run */
+    bool risk_all_data;     /* steps that put all data at risk may run */
     bool certifying;        /* asynchronous replication is tested, and may lose nothing */
     const json_t *replays;  /* of event run.start: the run that is replayed; NULL: none */
     bool json;              /* the report goes to stdout as one object */
@@ -51,9 +51,9 @@ struct engine_options {
 /* How a run ended. */
 struct engine_result {
     int exit_code;
-    bool interrupted;   /* a signal asked for an end, be it during the report: no further run */
-    bool unsupported;   /* nothing was done, only because this cluster cannot do it */
-    bool unrecoverable; /* nor could it recover: a profile skips it, optional or not */
+    bool interrupted; /* a signal asked for an end, be it during the report: no further run */
+    bool unsupported; /* nothing was done, only because this cluster cannot do it */
+    bool too_risky;   /* it may not risk all data: a profile skips it, optional or not */
 };
 
 /*

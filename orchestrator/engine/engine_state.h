@@ -33,10 +33,10 @@ struct preflight {
     size_t refusals_of_scenario; /* those that would not hold for other scenarios */
     size_t lacks;                /* those for what the topology or its HA driver lacks */
     struct capacity capacity;
-    int64_t data_mib;   /* of the largest member */
-    bool refused_lack;  /* the run is refused for no other reason than such a lack */
-    bool unrecoverable; /* refused because the cluster could not recover from the scenario */
-    bool asynchronous;  /* a certifying run has found the replication asynchronous */
+    int64_t data_mib;  /* of the largest member */
+    bool refused_lack; /* the run is refused for no other reason than such a lack */
+    bool too_risky;    /* refused for lack of --risk-all-data, or of a way to recover */
+    bool asynchronous; /* a certifying run has found the replication asynchronous */
     char primary[TOPOLOGY_NAME_MAX + 1];
 };
 

@@ -51,24 +51,32 @@ static void refuse_erases(struct engine *engine)
                              engine->options->damage);
 }
 
+/* It is asked again after the preflight, whose findings can add steps and change their times. */
+static void refuse_risk(struct engine *engine)
+{
+    const char *risk = risk_refusal(engine->arena, engine->scenario, engine->topology,
+                                    engine->options->risk_all_data);
+
+    if (risk != NULL)
+        preflight_refuse(engine, "data-risk", NULL, RISK_OPTION_HINT, "%s", risk);
+    engine->preflight.too_risky = risk != NULL;
+}
+
 enum status fit_topology(struct engine *engine, struct error *err)
 {
     const char *loss =
         risk_unrecoverable(engine->arena, engine->scenario, engine->topology, engine->ha.driver);
-    const char *risk = engine->options->risk_all_data ? NULL : scenario_data_risk(engine->scenario);
 
-    if (risk != NULL)
-        preflight_refuse(engine, "data-risk", NULL,
-                         "Give that option only if you can rebuild the whole cluster.", "%s", risk);
     if (loss != NULL)
         preflight_refuse(
             engine, "no-restore", NULL,
             "This scenario needs an archive, and an HA driver that lets Ordeal restore from it.",
             "%s", loss);
+    refuse_risk(engine);
     refuse_lacks(engine);
     EACH_PART_WITH (part, engine, fit)
         part->fit(engine);
-    engine->preflight.unrecoverable = loss != NULL;
+    engine->preflight.too_risky |= loss != NULL;
     engine->preflight.refused_lack = engine->preflight.refusals > 0;
     refuse_erases(engine);
     return preflight_outcome(engine, err);
@@ -245,6 +253,7 @@ enum status fit_settings(struct engine *engine, struct error *err)
         preflight_warn(engine, "manager-stays-down", NULL, stays_down, NULL);
     engine->scenario = scenario;
     TRY(record_limits(engine, before, err));
+    refuse_risk(engine);
     refuse_lacks(engine);
     engine->preflight.refused_lack = engine->preflight.refusals > 0;
     ask_additions(engine, before);

@@ -9,6 +9,8 @@
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/explore/health.h"
 
+enum { RISKY_IN_A_ROW_MAX = 20 };
+
 /* ---- its verdict ---- */
 
 static const struct part_check *check_of(const struct part *run, const char *name)
@@ -91,6 +93,7 @@ static enum status run_once(struct exploration *self, const struct schedule *sch
                       exploration_path(self, arena_printf(self->arena, "runs/%s", name)), ret_run,
                       &result, err);
     self->runs++;
+    self->risky_in_a_row = result.too_risky ? self->risky_in_a_row + 1 : 0;
     if (self->damage == NULL)
         self->damage = part_damage(self->arena, ret_run, 1);
     if (status == STATUS_OK)
@@ -98,7 +101,10 @@ static enum status run_once(struct exploration *self, const struct schedule *sch
     return status;
 }
 
-/* The preflight asks more than health_await(), and may refuse for a while after a failover. */
+/*
+ * The preflight asks more than health_await(), and may refuse for a while after a failover. Waiting
+ * does not help a schedule that lacks --risk-all-data, so the exploration goes on without it.
+ */
 static bool run_when_ready(struct exploration *self, const struct schedule *schedule,
                            const char *purpose, struct part *ret_run)
 {
@@ -106,9 +112,12 @@ static bool run_when_ready(struct exploration *self, const struct schedule *sche
     struct error error = {0};
 
     while (run_once(self, schedule, purpose, ret_run, &error) == STATUS_OK) {
-        if (ret_run->exit_code != EXIT_REFUSED)
+        bool risky = self->risky_in_a_row > 0;
+
+        if (ret_run->exit_code != EXIT_REFUSED ||
+            (risky && self->risky_in_a_row < RISKY_IN_A_ROW_MAX))
             return true;
-        if (deadline_passed(deadline_ns)) {
+        if (risky || deadline_passed(deadline_ns)) {
             error_set(&self->ending, STATUS_REFUSED, "%s", ret_run->reason);
             return false;
         }

@@ -80,7 +80,7 @@ enum status sequence_run_next(struct sequence *sequence, const struct sequence_o
         status = part_run(sequence->arena, &own, sequence_run_folder(sequence, sequence->count),
                           part, &result, err);
     if (status == STATUS_OK && result.unsupported &&
-        (planned->scenario->optional || result.unrecoverable))
+        (planned->scenario->optional || (result.too_risky && !sequence->repeats)))
         status =
             skip_part(sequence->arena, own.strict && !planned->scenario->where_possible, part, err);
     sequence->count += status == STATUS_OK;

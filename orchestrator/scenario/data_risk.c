@@ -14,6 +14,7 @@
 #include "lib/base/owned.h"
 #include "orchestrator/scenario/plan.h"
 #include "topologies/archive/requests.h"
+#include "topologies/lab/lab.h"
 
 enum { TRIAL_HOLD_MS = 3000 };
 
@@ -172,9 +173,28 @@ static void set_costs(const struct topology *topology, struct scenario *scenario
         for (size_t j = 0; risk_takes_copy(step) && j < topology->node_count; j++)
             if (target_may_be(&step->target, &topology->nodes[j]))
                 step->cost = MAX(step->cost, risk_cost_on(step, &topology->nodes[j]));
-        if (reaches[i].most > 0 && copies_at_risk(scenario, spans, reaches, i) == members)
+        /* The one node of a connection string is no member, and no such fault can run there. */
+        if (topology->url == NULL && reaches[i].most > 0 &&
+            copies_at_risk(scenario, spans, reaches, i) == members)
             step->cost = COST_EVERY_COPY;
     }
+}
+
+/* ---- the option --risk-all-data ---- */
+
+bool risk_needs_option(enum fault_cost cost, const struct topology *topology)
+{
+    return cost == COST_EVERY_COPY && !lab_owns(topology);
+}
+
+const char *risk_refusal(struct arena *arena, const struct scenario *scenario,
+                         const struct topology *topology, bool risk_all_data)
+{
+    for (size_t i = 0; !risk_all_data && i < scenario->step_count; i++)
+        if (risk_needs_option(scenario->steps[i].cost, topology))
+            return arena_printf(arena, "step %s puts all data at risk, and needs --risk-all-data",
+                                scenario->steps[i].name);
+    return NULL;
 }
 
 /* ---- the trial of the power driver ---- */
@@ -297,12 +317,14 @@ const char *risk_unrecoverable(struct arena *arena, const struct scenario *scena
     return NULL;
 }
 
-const char *risk_condition(struct arena *arena, const struct step *step,
-                           const struct topology *topology, const struct ha_driver *driver)
+/* ---- the plan ---- */
+
+static const char *cluster_condition(struct arena *arena, const struct step *step,
+                                     const struct topology *topology,
+                                     const struct ha_driver *driver)
 {
     if (step->risks_all_data)
-        return "--risk-all-data, and a member that has kept its data through this fault in an "
-               "earlier step";
+        return "a member that has kept its data through this fault in an earlier step";
     if (step->cost == COST_NOTHING || topology->url != NULL)
         return NULL;
     if (!risk_takes_copy(step))
@@ -321,5 +343,15 @@ const char *risk_condition(struct arena *arena, const struct step *step,
     return lack != NULL
                ? arena_printf(arena, "another healthy member with the data, because %s", lack)
                : "a restore of the archive on the primary's host; the run begins with that trial. "
-                 "Of several members, one keeps its data, and sets it aside if it has room";
+                 "One member keeps a copy of its data";
+}
+
+const char *risk_condition(struct arena *arena, const struct step *step,
+                           const struct topology *topology, const struct ha_driver *driver)
+{
+    const char *condition = cluster_condition(arena, step, topology, driver);
+
+    return risk_needs_option(step->cost, topology)
+               ? arena_printf(arena, "--risk-all-data, and %s", condition)
+               : condition;
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What a step can cost, from its fault's descriptor and its targets. Pure functions. Before a run
- * they say which proofs it must make; at each injection, whether one is needed now. See
- * docs/safety.md.
+ * What a step can cost, from its fault's descriptor and its targets. Before a run, these functions
+ * say whether it needs --risk-all-data and which proofs it must make; at each injection, whether a
+ * proof is needed now. See docs/safety.md.
  */
 #ifndef ORDEAL_ORCHESTRATOR_SCENARIO_DATA_RISK_H
 #define ORDEAL_ORCHESTRATOR_SCENARIO_DATA_RISK_H
@@ -23,6 +23,12 @@ enum fault_cost risk_cost_on(const struct step *step, const struct topology_node
 
 /* For scenario_resolve(): sets each step's `cost`, and adds the trials of the power driver. */
 void risk_resolve(struct arena *arena, const struct topology *topology, struct scenario *scenario);
+/* The rule for every command: all data is risked only with --risk-all-data, or on a lab. */
+bool risk_needs_option(enum fault_cost cost, const struct topology *topology);
+/* Why that rule forbids a resolved scenario, or NULL. */
+const char *risk_refusal(struct arena *arena, const struct scenario *scenario,
+                         const struct topology *topology, bool risk_all_data);
+#define RISK_OPTION_HINT "Give --risk-all-data only if you can rebuild the whole cluster."
 /* Of a resolved step: may it need a restore from the archive? */
 bool risk_needs_restore(const struct step *step);
 /* Why Ordeal could not restore this cluster, or NULL. */

@@ -158,8 +158,6 @@ void scenario_fit_url(struct arena *arena, const struct topology *topology,
 /* Of the workload and the probes together; 0: as many as the server takes. */
 double scenario_writes_per_second(const struct scenario *scenario, const struct topology_url *url);
 bool scenario_may_fail_over(const struct scenario *scenario);
-/* Why it may not run without the option --risk-all-data, or NULL. */
-const char *scenario_data_risk(const struct scenario *scenario);
 /* The longest time for which the step holds its fault. */
 int64_t scenario_hold_ms(const struct step *step, const struct limits *limits);
 /* The parameters of a ramp's level, counted from 0; NULL after the last. New reference. */

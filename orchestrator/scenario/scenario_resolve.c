@@ -290,11 +290,3 @@ bool scenario_may_fail_over(const struct scenario *scenario)
     }
     return false;
 }
-
-const char *scenario_data_risk(const struct scenario *scenario)
-{
-    for (size_t i = 0; i < scenario->step_count; i++)
-        if (scenario->steps[i].risks_all_data)
-            return "the scenario can destroy every copy of the data, and needs --risk-all-data";
-    return NULL;
-}

@@ -33,5 +33,6 @@ inject 4 postgres.cancel-commit --target c1 --for 9s --risk-all-data
 says "n3: postgres.cancel-commit affects $pg_data"
 
 policy n3 ''
-inject 4 node.crash --target role=database,mode=all --for 1s
-inject 0 node.crash --target role=database,mode=all --for 1s --risk-all-data
+topology=$(as_external) inject 4 node.crash --target role=database,mode=all --for 1s
+says 'Give --risk-all-data'
+inject 0 node.crash --target role=database,mode=all --for 1s

@@ -9,7 +9,7 @@ topology=$labs/$lab/topology.yaml
 
 start_run() { # NAME
     journal=$work/$1/journal.ndjson
-    "$ordeal" run "$work/flushes.yaml" --risk-all-data -t "$topology" -o "$work/$1" >"$work/run.out" 2>&1 &
+    "$ordeal" run "$work/flushes.yaml" -t "$topology" -o "$work/$1" >"$work/run.out" 2>&1 &
 }
 
 ends_with() { # CODE
@@ -24,7 +24,7 @@ has_events() { [ "$(grep -c "\"event\":\"$2\".*\"step\":\"$3\"" "$journal")" -eq
 sed 's/^promise:.*/&\nstorage: disk/' topologies/lab-quorum.yaml >"$work/lab.yaml"
 sed 's/{ role: standby }/n3/; s/^    for: 3s/    for: 8s/; s/pause: 6s/pause: 15s/' scenarios/flushes.yaml >"$work/flushes.yaml"
 lab_up -t "$work/lab.yaml"
-expect 4 "$ordeal" run flushes -t "$topology" -o "$work/refused"
+expect 4 "$ordeal" run flushes -t "$(as_external)" -o "$work/refused"
 says 'needs --risk-all-data'
 
 # The standby comes back without its data, and is rebuilt.

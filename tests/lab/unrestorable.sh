@@ -98,7 +98,7 @@ case_pgbackrest() {
 
     for fault in node.erase 'node.power-loss --for 1s'; do
         # shellcheck disable=SC2086
-        expect 4 "$ordeal" inject $fault --target role=database,mode=all -t "$topology"
+        expect 4 "$ordeal" inject $fault --target role=database,mode=all -t "$(as_external)"
         says 'Give --risk-all-data'
     done
 

@@ -18,7 +18,7 @@ sed -e 's/failover: 45s/&, service: { rate: 80%, p99: 250ms, within: 60s }/' \
 lab_up -t "$work/lab.yaml"
 add_application
 echo '  wal-rate: 2MB/s' >>"$topology"
-certify 0 --profile full --without hung-drive --risk-all-data
+certify 0 --profile full --without hung-drive
 cat "$work/out"
 echo "table: certified after $SECONDS s"
 

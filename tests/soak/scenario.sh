@@ -8,7 +8,6 @@
 
 options=()
 case $2 in
-flushes) options=(--risk-all-data) ;;
 failover) options=(--action "failover=$ordeal lab exec --name $lab n1 -- \
     $venv/bin/patronictl -c /var/lib/ordeal/patroni/patroni.yml switchover --force") ;;
 esac

@@ -29,6 +29,11 @@ lab_up() {
     expect 0 "$ordeal" lab up --name "$lab" ${POSTGRES_VERSION:+--postgres "$POSTGRES_VERSION"} "$@"
 }
 
+as_external() { # prints the path of a topology with which Ordeal takes the lab for a cluster of its user
+    sed 's/^kind: lab$/kind: external/' "$labs/$lab/topology.yaml" >"$work/external.yaml"
+    echo "$work/external.yaml"
+}
+
 on() { # NODE COMMAND...
     local node=$1
     shift

@@ -183,6 +183,11 @@ MUST_CHECK enum status lab_exec(const char *name, const char *node, const char *
 /* Names of the labs that are up (or of all that left a state folder), sorted. */
 MUST_CHECK enum status lab_list(struct arena *arena, bool only_up, const char ***ret_names,
                                 size_t *ret_count, struct error *err);
+/*
+ * Is this the topology of a lab that is up, or a copy of it? A file can claim that, so its nodes
+ * must also be reached through the lab's own network, which leads nowhere else.
+ */
+bool lab_owns(const struct topology *topology);
 /* The lab that is up, if there is exactly one: STATUS_NOT_FOUND or STATUS_CONFLICT otherwise. */
 MUST_CHECK enum status lab_find_up(struct arena *arena, const char **ret_topology_path,
                                    struct error *err);

@@ -16,6 +16,8 @@
 #include "lib/base/error.h"
 #include "lib/os/process.h"
 
+#define LAB_NETWORK "/proc/%d/ns/net" /* with the process ID of the supervisor */
+
 const char *lab_path(struct arena *arena, const char *name, const char *below);
 
 /* Make the folder and lock it; STATUS_EXISTS when there is one. The lock ends with the fd. */

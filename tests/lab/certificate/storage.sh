@@ -18,6 +18,8 @@ certify_storage() { # CODE OPTION...
 
 case_patroni() {
     lab_up -t topologies/lab-patroni.yaml
+    local topology
+    topology=$(as_external)
     profile 'disk-stall, disk-hung, disk-vanished, flushes'
     expect 0 "$ordeal" plan "$work/profile.yaml" -t "$topology"
     says "caution +puts a node's data at risk"
@@ -44,7 +46,7 @@ case_remedy() {
 case_manual() {
     lab_up
     profile 'disk-stall, disk-hung, disk-vanished, flushes'
-    certify_storage 0 --risk-all-data --without drive-stall,hung-drive
+    certify_storage 0 --without drive-stall,hung-drive
     says 'longest RTO .* in disk-'
     states 'p["drive-failure"]["verdict"] == p["flushes"]["verdict"] == "pass"'
     verify 0

@@ -21,6 +21,6 @@ method:
   - { name: primary, fault: node.power-loss, target: n1, at: standbys + 1s, for: 2s, expect: { writes: stall } }
 checks: { durability: {}, recovery: {} }
 YAML
-expect 0 "$ordeal" run "$work/cut.yaml" --risk-all-data --verbose -t "$topology" -o "$work/run"
+expect 0 "$ordeal" run "$work/cut.yaml" --verbose -t "$topology" -o "$work/run"
 says 'restarted n1 in place'
 grep -q 'the stated load took [0-9]* s to return' "$work/run/result.json" || fail "the load was not judged"

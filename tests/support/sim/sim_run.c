@@ -238,6 +238,7 @@ void sim_prepare(const char *topology, const char *scenario)
                                               .scenario = file.scenario,
                                               .folder = folder,
                                               .seed = 1,
+                                              .risk_all_data = true,
                                               .quiet = true,
                                               .take_result = take_result};
     sim_run.events = json_own(arena, json_array());

@@ -61,7 +61,10 @@ extern struct sim_run {
     bool aborted;       /* the orchestrator knows that the run must end */
 } sim_run;
 
-/* Both are YAML whose keys replace the defaults. An earlier run is removed first. */
+/*
+ * Both are YAML whose keys replace the defaults. An earlier run is removed first. The run has
+ * --risk-all-data, as if it were on a lab.
+ */
 void sim_prepare(const char *topology, const char *scenario);
 /* Runs it, finishes it with engine_resume() after sim_die(), and returns the exit code. */
 int sim_execute(void);

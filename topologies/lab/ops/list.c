@@ -46,6 +46,25 @@ enum status lab_list(struct arena *arena, bool only_up, const char ***ret_names,
     return STATUS_OK;
 }
 
+bool lab_owns(const struct topology *topology)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *network = topology->control.network_namespace, **names = NULL;
+    size_t count = 0;
+
+    if (network == NULL || strcmp(topology->kind, "lab") != 0 ||
+        lab_list(arena, true, &names, &count, NULL) != STATUS_OK)
+        return false;
+    for (size_t i = 0; i < count; i++) {
+        struct lab_state state = {0};
+
+        if (state_read(names[i], &state, NULL) == STATUS_OK &&
+            strcmp(network, arena_printf(arena, LAB_NETWORK, (int) state.supervisor.pid)) == 0)
+            return true;
+    }
+    return false;
+}
+
 static enum status none_found(struct error *err)
 {
     if (geteuid() == 0) {

@@ -9,6 +9,7 @@
 #include "topologies/archive/archiver.h"
 #include "topologies/ha/ha.h"
 #include "topologies/lab/services/haproxy.h"
+#include "topologies/lab/state.h"
 #include "topologies/topology.h"
 
 /* A YAML string in double quotes; paths may hold anything. */
@@ -86,7 +87,7 @@ static void put_promise(struct buffer *text, const struct lab_spec *spec)
 
 static void put_control(struct buffer *text, const struct lab_spec *spec, pid_t supervisor)
 {
-    buffer_printf(text, "control:\n  network-namespace: /proc/%d/ns/net\n", (int) supervisor);
+    buffer_printf(text, "control:\n  network-namespace: " LAB_NETWORK "\n", (int) supervisor);
     put_path(text, "ca", spec->name, "pki/ca.crt");
     put_path(text, "certificate", spec->name, "pki/orchestrator.crt");
     put_path(text, "key", spec->name, "pki/orchestrator.key");

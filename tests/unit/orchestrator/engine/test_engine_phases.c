@@ -57,7 +57,7 @@ START_TEST(a_refused_run_changes_nothing)
         SIM_RULE(.method = refusal->method, .reply = refusal->reply);
         ASSERT_RUN(EXIT_REFUSED, refusal->text);
         ck_assert_msg(sim_run.result.unsupported == refusal->unsupported, "%s", refusal->text);
-        ck_assert(sim_run.result.unrecoverable == sim_says("destroys the data"));
+        ck_assert(sim_run.result.too_risky == sim_says("destroys the data"));
         ASSERT_EVENTS(1, "run.end", "{'changed':false}");
         ASSERT_SENT(0, "load.prepare", NULL);
     }

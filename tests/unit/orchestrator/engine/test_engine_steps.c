@@ -305,7 +305,7 @@ START_TEST(a_driver_without_a_switchover_is_a_lack)
 {
     sim_prepare(OBSERVED, SWITCHOVER);
     ASSERT_RUN(EXIT_REFUSED, "cannot request a switchover");
-    ck_assert(sim_run.result.unsupported && !sim_run.result.unrecoverable);
+    ck_assert(sim_run.result.unsupported && !sim_run.result.too_risky);
 }
 END_TEST
 
