@@ -79,6 +79,8 @@ struct fault {
     const char *name, *summary;
     enum fault_executor executor;
     bool holds; /* true: lasts until undo, `for:` is compulsory; false: an instant */
+    /* An instant whose record stays open: a run undoes it when the members have recovered. */
+    bool undone_last;
     /* inject() ends with the node, which boots again by itself: observe() is asked after that. */
     bool reboots;
     /* The server works on until it needs what the fault has taken; a failover counts from then. */

@@ -303,8 +303,8 @@ static enum status inject_recorded(const struct fault_order *order, struct fault
         return status;
     }
     OWNED_JSON json_t *effect = observation_json(&observation);
-    if (!order->fault->holds && !order->fault->reversible) /* it is over, and has no undo */
-        TRY(ask_guardian(order, "close", effect_name(observation.effect), err));
+    if (!order->fault->holds && !order->fault->reversible && !order->fault->undone_last)
+        TRY(ask_guardian(order, "close", effect_name(observation.effect), err)); /* no undo */
     if (observation.effect != EFFECT_ACTIVE)
         timing.silenced_ns = 0;
     else if (timing.effect_ns != 0)

@@ -10,6 +10,7 @@
 #include "agents/fingerprint/fingerprint.h"
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/owned.h"
+#include "lib/os/entries.h"
 #include "lib/protocol/kept_copy.h"
 
 /* What an agent has in its state folder while it lives; spools are evidence, no residue. */
@@ -41,9 +42,11 @@ static bool is_password_file(const struct session *session, const char *name)
            strcmp(name + strlen("ordeal-") + length, ".pgpass") == 0;
 }
 
-/* That password file, and the log of a server that we started, stay. */
+/* That password file, the log of a server that we started, and their earlier versions stay. */
 static bool is_ours(const struct session *session, const char *name)
 {
+    if (strstr(name, DISPLACED_INFIX) != NULL)
+        return false;
     if (strncmp(name, "ordeal", strlen("ordeal")) != 0)
         return strstr(name, ".ordeal-") != NULL;
     return !is_password_file(session, name) && !ends_with(name, "-postgres.log");

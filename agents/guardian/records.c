@@ -268,6 +268,8 @@ void record_injected(struct guardian *guardian, struct record *record)
 
     forget_injector(record);
     record->state = RECORD_INJECTED;
+    if (record->hold_ms == 0) /* an instant is over, even if its undo is still to come */
+        record->excludes[0] = '\0';
     if (record->hold_ms > 0 && limit_ns < record->limit_ns)
         record->limit_ns = limit_ns;
     if (record->deadline_ns > record->limit_ns)

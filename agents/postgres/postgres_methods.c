@@ -45,6 +45,7 @@ const struct method postgres_methods[] = {
     {.name = "postgres.rewind", .timeout_ms = 10 * MINUTE, .call = postgres_rewind},
     {.name = "postgres.rebuild", .timeout_ms = HOUR, .call = postgres_rebuild},
     {.name = "postgres.keep", .timeout_ms = 20 * SECOND, .call = postgres_keep},
+    {.name = "postgres.may-set-aside", .timeout_ms = HOUR, .call = postgres_may_set_aside},
     {.name = "postgres.set-aside", .timeout_ms = HOUR, .call = postgres_set_aside},
     {.name = "postgres.discard-copy", .timeout_ms = HOUR, .call = postgres_discard_copy},
     {.name = "postgres.promote-kept", .timeout_ms = HOUR, .call = postgres_promote_kept},

@@ -25,6 +25,7 @@ POSTGRES_METHOD(postgres_rewind);
 POSTGRES_METHOD(postgres_rebuild);
 POSTGRES_METHOD(postgres_restore);
 POSTGRES_METHOD(postgres_keep);
+POSTGRES_METHOD(postgres_may_set_aside);
 POSTGRES_METHOD(postgres_set_aside);
 POSTGRES_METHOD(postgres_discard_copy);
 /* Replaces the data of the stopped server with the copy that was set aside. Needs the files' lock.

@@ -12,15 +12,15 @@ enum { VALUE_MAX = 8192 }; /* an ACL of a thousand entries */
 static const char *const names[] = {"security.selinux", "security.SMACK64",
                                     "system.posix_acl_access", "system.posix_acl_default", NULL};
 
-enum status disk_attributes_record(struct arena *arena, const char *path,
-                                   struct values *ret_attributes, struct error *err)
+enum status disk_attributes_read(struct arena *arena, int fd, const char *path,
+                                 struct values *ret_attributes, struct error *err)
 {
     json_t *attributes = json_own(arena, json_object());
     unsigned char value[VALUE_MAX];
     char text[2 * VALUE_MAX + 1];
 
     for (const char *const *name = names; *name != NULL; name++) {
-        ssize_t size = getxattr(path, *name, value, sizeof value);
+        ssize_t size = fgetxattr(fd, *name, value, sizeof value);
         if (size < 0 && errno != ENODATA && errno != ENOTSUP)
             return error_system(err, "could not read the attribute %s of %s", *name, path);
         if (size > 0 &&

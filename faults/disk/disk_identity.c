@@ -14,8 +14,8 @@ enum { HEAD_SIZE = 2048, UUID_BYTES = 16 };
 /* Offsets from the beginning of the device: xfs_format.h's xfs_dsb, ext4.h's ext4_super_block. */
 static const struct {
     const char *type, *magic;
-    size_t magic_at, uuid_at, label_at, label_size;
-} layouts[] = {{"xfs", "XFSB", 0, 32, 108, 12}, {"ext4", "\x53\xef", 1080, 1128, 1144, 16}};
+    size_t magic_at, uuid_at;
+} layouts[] = {{"xfs", "XFSB", 0, 32}, {"ext4", "\x53\xef", 1080, 1128}};
 
 static void write_uuid(const uint8_t *bytes, char uuid[DISK_UUID_SIZE])
 {
@@ -46,6 +46,5 @@ enum status disk_identify(const char *device, const char *type, struct disk_iden
     if (memcmp(head + layouts[i].magic_at, layouts[i].magic, strlen(layouts[i].magic)) != 0)
         return STATUS_OK;
     write_uuid(head + layouts[i].uuid_at, ret_identity->uuid);
-    memcpy(ret_identity->label, head + layouts[i].label_at, layouts[i].label_size);
     return STATUS_OK;
 }

@@ -8,11 +8,10 @@
 
 #include "lib/base/error.h"
 
-enum { DISK_UUID_SIZE = 37, DISK_LABEL_SIZE = 17 };
+enum { DISK_UUID_SIZE = 37 };
 
 struct disk_identity {
-    char uuid[DISK_UUID_SIZE];   /* as /dev/disk/by-uuid has it; "": none of that type is there */
-    char label[DISK_LABEL_SIZE]; /* "": it has none */
+    char uuid[DISK_UUID_SIZE]; /* as /dev/disk/by-uuid has it; "": none of that type is there */
 };
 
 /* `type`: "xfs" or "ext4". */

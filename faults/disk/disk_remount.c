@@ -158,8 +158,7 @@ static enum status let_clear_itself(const char *source, bool clears, struct erro
 static enum status refuse_mount(const struct fault_volume *volume, const char *why,
                                 const char *other, struct error *err)
 {
-    error_set(err, STATUS_UNSUPPORTED,
-              "volume %s (%s) could not be remounted after the fault: %s%s", volume->name,
+    error_set(err, STATUS_UNSUPPORTED, "volume %s (%s) cannot be taken away: %s%s", volume->name,
               volume->path, why, other);
     error_hint(err, "List the mount point of a whole file system as the volume.");
     return STATUS_UNSUPPORTED;
@@ -190,7 +189,7 @@ enum status disk_remount_record(const struct fault_context *context,
 
     if (context->container_data != NULL)
         return error_set(err, STATUS_UNSUPPORTED,
-                         "faults that unmount a volume are not supported in containers: "
+                         "faults that take a volume away are not supported in containers: "
                          "PostgreSQL's container would keep %s busy",
                          volume->path);
     TRY(clock_boot_id(boot_id, err));
@@ -219,6 +218,17 @@ enum status disk_remount_record(const struct fault_context *context,
     return STATUS_OK;
 }
 
+enum status disk_remount_prepare(const struct fault_context *context, const char *name,
+                                 const char *done, struct disk_mount *record, struct error *err)
+{
+    static const char *const types[] = {"xfs", "ext4", NULL};
+    const struct fault_volume *volume = NULL;
+
+    TRY(disk_choose(context, name, false, &volume, err));
+    TRY(disk_check_type(volume, types, done, err));
+    return disk_remount_record(context, volume, record, err);
+}
+
 enum status disk_remount_check_mark(const struct disk_mount *record, struct error *err)
 {
     if (record->disk != NULL)
@@ -242,14 +252,21 @@ static bool lives_on(const struct pg_processes *server, const char *point)
     return false;
 }
 
-/* The postmaster comes first in the list, so that it starts no new child. */
+/*
+ * The postmaster comes first in the list, so that it starts no new child. Each child leads a
+ * process group with its commands, such as an archiver that prefetches WAL into the data directory.
+ */
 static enum status end_all(const struct pg_processes *server, int64_t deadline_ns,
                            struct error *err)
 {
     for (size_t i = 0; i < server->count; i++) {
-        enum status status = process_signal(server->items[i].id, SIGKILL, err);
+        const struct pg_process *process = &server->items[i];
+        enum status status = process_signal(process->id, SIGKILL, err);
+
         if (status != STATUS_OK && status != STATUS_NOT_FOUND)
             return status;
+        if (process->class == PG_STARTUP || process->class == PG_ARCHIVER)
+            killpg(process->id.pid, SIGKILL);
     }
     for (size_t i = 0; i < server->count; i++)
         TRY(process_wait_gone(server->items[i].id, deadline_ns, err));
@@ -260,8 +277,8 @@ static enum status end_all(const struct pg_processes *server, int64_t deadline_n
  * On a dead volume the data folder may not even be found. Then no server is known to live there,
  * and one that does keeps the volume busy and is named.
  */
-static enum status end_server(const char *data_directory, const char *point, int64_t deadline_ns,
-                              struct error *err)
+enum status disk_end_server(const char *data_directory, const char *point, int64_t deadline_ns,
+                            struct error *err)
 {
     for (;;) {
         OWNED_ARENA struct arena *arena = arena_new();
@@ -367,7 +384,7 @@ static enum status release(const struct disk_mount *record, const char *point, i
     const char *data_directory = record->data_directory;
 
     if (data_directory != NULL)
-        TRY(end_server(data_directory, point, deadline_ns, err));
+        TRY(disk_end_server(data_directory, point, deadline_ns, err));
     if (record->clears_itself)
         TRY(let_clear_itself(record->source, false, err));
     return unmount(point, deadline_ns, err);

@@ -29,10 +29,13 @@ STRUCT(disk_mount, REQUIRED(TEXT, boot_id, .filled = true, UNDO_NEEDS), REQUIRED
 MUST_CHECK enum status disk_remount_record(const struct fault_context *context,
                                            const struct fault_volume *volume,
                                            struct disk_mount *record, struct error *err);
-/* prepare() and inject() of disk.shutdown, with which node.erase begins. */
-MUST_CHECK enum status disk_shutdown_prepare(const struct fault_context *context, const char *name,
-                                             struct disk_mount *record, struct error *err);
-MUST_CHECK enum status disk_shutdown_inject(const struct disk_mount *record, struct error *err);
+/* The same by its name, for XFS and ext4. Another file system "cannot be `done`". */
+MUST_CHECK enum status disk_remount_prepare(const struct fault_context *context, const char *name,
+                                            const char *done, struct disk_mount *record,
+                                            struct error *err);
+/* Kills the server of that directory and its commands, if it has a file of the volume open. */
+MUST_CHECK enum status disk_end_server(const char *data_directory, const char *point,
+                                       int64_t deadline_ns, struct error *err);
 /* `causes` and `application_data` of a fault that fails every access. */
 unsigned disk_shutdown_causes(const struct fault_params *params, const json_t *numbers);
 #define DISK_FAILURE_DATA "the HA manager may delete and rebuild the node's copy of all databases"

@@ -17,22 +17,10 @@ PARAMS(DISK_PARAM_VOLUME);
 
 RECORD(EMBEDDED(disk_mount, mount, UNDO_NEEDS));
 
-static const char *const types[] = {"xfs", "ext4", NULL};
-
-enum status disk_shutdown_prepare(const struct fault_context *context, const char *name,
-                                  struct disk_mount *record, struct error *err)
-{
-    const struct fault_volume *volume = NULL;
-
-    TRY(disk_choose(context, name, false, &volume, err));
-    TRY(disk_check_type(volume, types, "shut down", err));
-    return disk_remount_record(context, volume, record, err);
-}
-
 static enum status prepare(const struct fault_context *context, const struct fault_params *params,
                            struct undo_record *record, struct error *err)
 {
-    return disk_shutdown_prepare(context, params->volume, &record->mount, err);
+    return disk_remount_prepare(context, params->volume, "shut down", &record->mount, err);
 }
 
 static enum status supported(const struct fault_context *context, const struct fault_params *params,
@@ -42,21 +30,16 @@ static enum status supported(const struct fault_context *context, const struct f
     return prepare(context, params, &(struct undo_record){0}, err);
 }
 
-enum status disk_shutdown_inject(const struct disk_mount *record, struct error *err)
-{
-    OWNED_FD int fd = -1;
-
-    TRY(disk_open(record->path, &fd, err));
-    TRY(disk_shut_down(fd, record->path, err));
-    KILL_POINT("inside-inject");
-    return STATUS_OK;
-}
-
 static enum status inject(const struct fault_context *context, const struct undo_record *record,
                           struct error *err)
 {
+    OWNED_FD int fd = -1;
+
     (void) context;
-    return disk_shutdown_inject(&record->mount, err);
+    TRY(disk_open(record->mount.path, &fd, err));
+    TRY(disk_shut_down(fd, record->mount.path, err));
+    KILL_POINT("inside-inject");
+    return STATUS_OK;
 }
 
 static enum status undo(const struct fault_context *context, const struct undo_record *record,

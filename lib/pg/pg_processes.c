@@ -321,6 +321,15 @@ pid_t pg_postmaster(const char *data_directory)
     return lock_holder(data_directory, false);
 }
 
+bool pg_postmaster_is_up(const char *data_directory)
+{
+    char path[PATH_MAX], text[2 * PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/postmaster.pid", data_directory);
+    return file_read_text(path, text, sizeof text) > 0 &&
+           (strstr(text, "\nready   \n") != NULL || strstr(text, "\nstandby \n") != NULL);
+}
+
 pid_t pg_single_user(const char *data_directory)
 {
     return lock_holder(data_directory, true);

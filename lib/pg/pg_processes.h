@@ -54,7 +54,9 @@ MUST_CHECK enum status pg_processes_list(struct arena *arena, const char *data_d
                                          struct pg_processes *ret_processes, struct error *err);
 /* The postmaster that postmaster.pid names, if it runs in that directory; 0: there is none. */
 pid_t pg_postmaster(const char *data_directory);
-/* The same for `postgres --single`. */
+/* Does postmaster.pid say that it accepts connections, or replays with hot_standby = off? */
+bool pg_postmaster_is_up(const char *data_directory);
+/* As pg_postmaster(), for `postgres --single`. */
 pid_t pg_single_user(const char *data_directory);
 /* The host's pid of a process that this server names, as in SQL; 0: there is none. */
 pid_t pg_host_pid(const char *data_directory, pid_t pid);

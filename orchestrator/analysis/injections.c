@@ -42,8 +42,11 @@ static void place_effect(const struct event_fault_injected *event, struct inject
 /* On a busy host a fault is gone some time before its undo is confirmed. */
 static void find_undo(const struct record *record, struct injected *fault)
 {
+    const struct fault *kind = fault_find(fault->fault);
     int64_t asked_ns, error_ns;
 
+    if (kind != NULL && kind->undone_last) /* that undo only tidies up, and ends no effect */
+        return;
     RECORD_EACH (record, fault_undone, undone)
         if (strcmp(undone->uid, fault->uid) == 0)
             fault->undo = undone;

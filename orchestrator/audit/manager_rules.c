@@ -279,7 +279,7 @@ const struct audit_rule manager_rules[] = {
      .check = unhealthy},
     {.id = "kept-copy",
      .source = FACT_MEMBERS,
-     .why = "The copy takes space, and Ordeal erases its volume only if it can keep a newer one.",
+     .why = "The copy takes space, and a scenario that erases all members is refused meanwhile.",
      .fix = "When you have checked your data, run `ordeal recover --discard-copy`.",
      .check = kept_copy},
     {0},

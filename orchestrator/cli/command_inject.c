@@ -51,11 +51,11 @@ static enum status read_hold(struct inject *inject, struct error *err)
 {
     const char *text = invocation_option(inject->invocation, "for");
 
-    if (!inject->single.fault->holds)
-        return text == NULL ? STATUS_OK
-                            : error_set(err, STATUS_USAGE,
-                                        "fault %s is a one-shot fault: --for is not allowed",
-                                        inject->single.fault->name);
+    if (!inject->single.fault->holds && text == NULL)
+        return STATUS_OK;
+    if (!inject->single.fault->holds && !inject->single.fault->undone_last)
+        return error_set(err, STATUS_USAGE, "fault %s is a one-shot fault: --for is not allowed",
+                         inject->single.fault->name);
     if (text == NULL)
         return error_set(err, STATUS_USAGE, "fault %s lasts until it is undone: --for is missing",
                          inject->single.fault->name);
@@ -133,6 +133,8 @@ static enum status read_params(struct inject *inject, struct error *err)
 {
     const char *pair;
 
+    if (param_find(inject->single.fault->params, "rollback") != NULL) /* this rebuilds nothing */
+        json_object_set_new(inject->params, "rollback", json_true());
     if (inject->target.process != NULL)
         json_object_set_new(inject->params, "process", json_string(inject->target.process));
     for (size_t i = 0; (pair = invocation_repeated(inject->invocation, "with", i)) != NULL; i++)

@@ -169,7 +169,8 @@ static enum status hold(struct single_fault *single, struct error *err)
     enum status status = cluster_pause(single->cluster, single->hold_ms, err);
 
     loop_remove(loop, timer);
-    TRY(status);
+    if (status != STATUS_OK || !single->fault->holds)
+        return status;
     EACH_NODE (on, single)
         injection_observe(on->injection, LAST_OBSERVATION_MS);
     EACH_NODE (on, single) {
@@ -180,6 +181,18 @@ static enum status hold(struct single_fault *single, struct error *err)
 }
 
 /* ---- undo ---- */
+
+static enum status await_undo(const struct single_fault *single, struct injection *injection,
+                              struct error *err)
+{
+    enum { REBUILD_MINUTES = 10 };
+    enum status status = injection_await_undo(injection, err);
+
+    if (status == STATUS_OK || !single->fault->undone_last)
+        return status;
+    fprintf(stderr, "waiting for up to %d minutes: %s\n", REBUILD_MINUTES, err->message);
+    return injection_undo_until(injection, deadline_in_ms(REBUILD_MINUTES * INT64_C(60000)), err);
+}
 
 static void undo_all(struct single_fault *single)
 {
@@ -195,7 +208,7 @@ static void undo_all(struct single_fault *single)
     EACH_NODE (on, single) {
         const struct fault_undo_reply *undo = &on->injection->undo;
 
-        if (injection_await_undo(on->injection, &error) != STATUS_OK) {
+        if (await_undo(single, on->injection, &error) != STATUS_OK) {
             single->unclean = true;
             command_fail(&error);
         } else if (on->injection->state == INJECTION_UNDONE) {
@@ -238,10 +251,10 @@ enum status single_fault_carry_out(struct single_fault *single, struct error *er
     for (size_t i = 0; i < single->nodes.count; i++)
         TRY(ask(single, i, err));
     enum status status = begin_all(single, err);
-    if (status == STATUS_OK && single->fault->holds)
+    if (status == STATUS_OK && single->hold_ms > 0)
         status = hold(single, err);
     cluster_shield(single->cluster);
-    if (single->fault->holds || status != STATUS_OK)
+    if (single->fault->holds || single->fault->undone_last || status != STATUS_OK)
         undo_all(single);
     EACH_NODE (on, single)
         if (on->has_units)

@@ -17,6 +17,7 @@
 #include "orchestrator/audit/rebuild.h"
 #include "orchestrator/base/hint.h"
 #include "orchestrator/engine/parts/parts.h"
+#include "orchestrator/engine/steps/last_copy.h"
 #include "orchestrator/scenario/data_risk.h"
 #include "orchestrator/scenario/plan.h"
 
@@ -478,6 +479,7 @@ enum status preflight_run(struct engine *engine, struct error *err)
     check_replication(&inspection);
     apply_rules(&inspection, FACT_SERVER);
     check_rebuild(&inspection);
+    last_copy_check(engine, &inspection.facts->state);
     check_remote_apply(&inspection);
     engine->preflight.data_mib = rebuild_largest_mib(inspection.facts);
     EACH_PART_WITH (part, engine, check)

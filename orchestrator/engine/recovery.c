@@ -338,8 +338,8 @@ static int64_t undo_everything(struct engine *engine)
     if (booting && all_connected(engine))
         began_ns = clock_boot_ns();
     run_part_end(engine, &part_settings);
-    /* It would also undo the consumer's slots and the stated load. */
-    if (!consumers_have_slots(engine) &&
+    /* It would also undo the consumer's slots, an erase and the stated load. */
+    if (!consumers_have_slots(engine) && engine->method.last_undos.count == 0 &&
         (!stated_load_is_measured(engine) || !engine_is_clean(engine)))
         recovery_undo_unknown(engine);
     return began_ns;
@@ -471,6 +471,7 @@ enum status recovery_run(struct engine *engine, struct error *err)
     last_copy_end(engine, err);
     action_watch_end(engine);
     run_part_end(engine, &part_units);
+    last_undo_all(engine);
     injections_end(engine);
     run_part_end(engine, &part_user_loads);
     run_part_end(engine, &part_workload);

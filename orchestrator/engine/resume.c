@@ -102,9 +102,11 @@ static bool settle_fault(struct engine *engine, const struct record *record,
     }
     struct injection *injection = injection_new(engine_injector(engine), fault_find(sent->fault),
                                                 sent->uid, node, json_object(), sent->hold_ms);
+    injection->state = INJECTION_UNCERTAIN;
+    if (last_undo_defers(engine, injection, sent->step))
+        return true;
     if (!last_chance && !cluster_connected(engine->cluster, injection->agent->name))
         return false;
-    injection->state = INJECTION_UNCERTAIN;
     engine_undo(engine, injection);
     if (injection->state == INJECTION_UNDONE)
         injection_journal_undone(engine, injection, sent->step, sent->fault);

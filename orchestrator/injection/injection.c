@@ -338,3 +338,18 @@ enum status injection_await_undo(struct injection *injection, struct error *err)
     *err = injection->error;
     return err->code;
 }
+
+enum status injection_undo_until(struct injection *injection, int64_t deadline_ns,
+                                 struct error *err)
+{
+    enum { AGAIN_MS = 1000 };
+    struct error interrupted = {0};
+    enum status status;
+
+    do {
+        injection_undo(injection);
+        status = injection_await_undo(injection, err);
+    } while (status != STATUS_OK && !deadline_passed(deadline_ns) &&
+             cluster_pause(injection->injector->cluster, AGAIN_MS, &interrupted) == STATUS_OK);
+    return status;
+}

@@ -103,5 +103,8 @@ void injection_end_reboot(struct injection *injection);
  * means that the fault may still be active.
  */
 MUST_CHECK enum status injection_await_undo(struct injection *injection, struct error *err);
+/* Both, and again every second until the deadline, for an undo that waits for a rebuild. */
+MUST_CHECK enum status injection_undo_until(struct injection *injection, int64_t deadline_ns,
+                                            struct error *err);
 
 #endif

@@ -10,6 +10,7 @@
 #include "lib/base/path.h"
 #include "lib/base/quote.h"
 #include "lib/data/json.h"
+#include "lib/protocol/kept_copy.h"
 #include "orchestrator/residue/residue_class.h"
 
 /* ---- processes ---- */
@@ -339,19 +340,27 @@ static const char *sysctl_remedy(const struct residue_item *item)
 
 /* ---- files, records ---- */
 
-static const char *file_what(const struct residue_item *item)
+static bool holds_erased_files(const struct residue_item *item)
 {
-    return arena_printf(item->arena, "%s %s", residue_member(item, "kind"), item->key);
+    return strstr(item->key, "/" ERASED_PREFIX) != NULL;
 }
 
-/* A copy that was not finished: "main.ordeal-new". */
+static const char *file_what(const struct residue_item *item)
+{
+    return arena_printf(item->arena, "%s %s%s", residue_member(item, "kind"), item->key,
+                        holds_erased_files(item) ? ", with files that node.erase set aside" : "");
+}
+
+/* Such as a copy that was not finished: "main.ordeal-new". */
 static bool file_alone(const struct residue_item *item)
 {
-    return strstr(item->key, ".ordeal-") != NULL;
+    return strstr(item->key, ".ordeal-") != NULL || holds_erased_files(item);
 }
 
 static const char *file_remedy(const struct residue_item *item)
 {
+    if (holds_erased_files(item)) /* they may exist nowhere else */
+        return NULL;
     return arena_printf(item->arena, "rm -r -- %s", quote_shell(item->arena, item->key));
 }
 

@@ -379,7 +379,7 @@ END_TEST
 /* An instant has no end: what it did is still seen after its (empty) undo. */
 static enum effect effect_after_undo(const struct fault *fault)
 {
-    return fault->holds ? EFFECT_ABSENT : EFFECT_ACTIVE;
+    return fault->holds || fault->undone_last ? EFFECT_ABSENT : EFFECT_ACTIVE;
 }
 
 /* This server has no write workload; the unit tests of such faults provide one. */

@@ -75,8 +75,11 @@ static const struct moment moments[] = {
     {.name = "before close", .point = "before-close", .nth = 1},
     {.name = "close written", .point = "journal-written", .nth = 2},
     {.name = "close durable", .point = "journal-durable", .nth = 2},
-    /* neither the old volume nor the new one is there */
-    {.name = "inside mkfs", .point = "without-file-system", .nth = 1, .special = true},
+    {.name = "inside the return",
+     .point = "while-returning",
+     .nth = 1,
+     .of_undo = true,
+     .special = true},
 };
 enum { MOMENTS = sizeof moments / sizeof moments[0], INSIDE_INJECT = 3, AFTER_INJECT = 4 };
 

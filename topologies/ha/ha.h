@@ -31,9 +31,7 @@ struct ha_kept {
     uint64_t least_lsn;                   /* a complete restore gets so far */
     bool may_restore;                     /* false in a process that ends a dead run */
     bool complete;                        /* the restored primary was found to be */
-    /* Why its data cannot be set aside, once the restored primary's pages are verified; or "". */
-    char goes_last[512];
-    /* Blocks. Its data is in `copy` now; with NULL, it may be erased. */
+    /* Its data is in `copy` now. */
     void (*release)(void *argument, const struct server_copy *copy);
 };
 

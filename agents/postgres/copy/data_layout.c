@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <fnmatch.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -16,37 +15,9 @@
 
 /* ---- names ---- */
 
-#define LINKABLE                                                                                   \
-    "pg_wal", "pg_dynshmem", "pg_notify", "pg_replslot", "pg_serial", "pg_snapshots",              \
-        "pg_stat_tmp", "pg_subtrans"
-
-static bool matches(const char *const *patterns, const char *name)
-{
-    while (*patterns != NULL && fnmatch(*patterns, name, 0) != 0)
-        patterns++;
-    return *patterns != NULL;
-}
-
-#define MATCHES(name, ...) matches((const char *const[]){__VA_ARGS__, NULL}, name)
-
-bool data_layout_owns(const char *name)
-{
-    return MATCHES(name, LINKABLE, "base", "global", "pg_commit_ts", "pg_logical", "pg_multixact",
-                   "pg_stat", "pg_tblspc", "pg_twophase", "pg_xact", "PG_VERSION", "backup_label*",
-                   "backup_manifest", "tablespace_map*", "*.signal", "postmaster.pid",
-                   "current_logfiles");
-}
-
-bool data_layout_owns_wal(const char *name)
-{
-    return strspn(name, "0123456789ABCDEF") >= strlen("00000001") ||
-           MATCHES(name, "archive_status", "summaries", "xlogtemp.*", "RECOVERY*", ".wal-g",
-                   "walg_data");
-}
-
 bool data_layout_owns_in_tablespace(const struct data_layout *layout, const char *name)
 {
-    return MATCHES(name, arena_printf(layout->arena, "PG_%d_*", layout->session->database.version));
+    return pg_is_tablespace_entry(name, layout->session->database.version);
 }
 
 bool data_layout_leads_to_data(const struct data_layout *layout, const char *path)
@@ -109,7 +80,7 @@ static void read_own(struct data_layout *layout, const char *name, bool top)
 {
     struct arena *arena = layout->arena;
     const char *path = path_of(layout, name);
-    bool may_be_elsewhere = MATCHES(name, LINKABLE, "base/pgsql_tmp");
+    bool may_be_elsewhere = pg_is_linkable_entry(name) || strcmp(name, "base/pgsql_tmp") == 0;
     mode_t type = tree_type(path);
 
     if (type == S_IFLNK)
@@ -144,7 +115,7 @@ static void read_other(struct data_layout *layout, const char *name)
     if (tree_is_mount_point(path))
         layout->shared = path;
     else if (type == S_IFREG &&
-             MATCHES(name, "*.conf", "*.crt", "*.key", "*.pem", "*.crl", "*.keytab"))
+             NAME_MATCHES(name, "*.conf", "*.crt", "*.key", "*.pem", "*.crl", "*.keytab"))
         json_object_set_new(layout->files, name, json_true());
     for (const char *const *entry = tree_names(arena, path); *entry != NULL; entry++)
         read_other(layout, tree_path(arena, name, *entry));
@@ -153,7 +124,7 @@ static void read_other(struct data_layout *layout, const char *name)
 static void find_shared(struct data_layout *layout, const char *directory, bool is_wal)
 {
     for (const char *const *name = tree_names(layout->arena, directory); *name != NULL; name++)
-        if (!(is_wal ? data_layout_owns_wal(*name) : data_layout_owns_in_tablespace(layout, *name)))
+        if (!(is_wal ? pg_is_wal_entry(*name) : data_layout_owns_in_tablespace(layout, *name)))
             layout->shared = tree_path(layout->arena, directory, *name);
 }
 
@@ -177,9 +148,9 @@ static void read_disk(struct data_layout *layout)
         add_link(layout, "pg_wal");
     layout->wal = link_target(layout, "pg_wal");
     for (const char *const *name = tree_names(layout->arena, layout->data); *name != NULL; name++)
-        if (data_layout_owns(*name))
+        if (pg_is_data_entry(*name))
             read_own(layout, *name, true);
-        else if (!MATCHES(*name, STAGING_NAME "*"))
+        else if (!NAME_MATCHES(*name, STAGING_NAME "*"))
             read_other(layout, *name);
     if (json_object_get(layout->links, "pg_wal") != NULL || tree_is_mount_point(layout->wal))
         find_shared(layout, layout->wal, true);

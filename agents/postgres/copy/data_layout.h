@@ -7,6 +7,7 @@
 #define ORDEAL_AGENTS_POSTGRES_COPY_DATA_LAYOUT_H
 
 #include "agents/core/session.h"
+#include "lib/pg/pg_entries.h"
 
 /* Begins the name of a directory that receives a copy. */
 #define STAGING_NAME "ordeal-new"
@@ -40,9 +41,7 @@ MUST_CHECK enum status data_layout_prepare(const struct data_layout *layout, str
 /* As the owner. */
 MUST_CHECK enum status data_layout_relink(const struct data_layout *layout, struct error *err);
 
-/* Is this entry of the data directory, the WAL directory or a tablespace location the server's? */
-bool data_layout_owns(const char *name);
-bool data_layout_owns_wal(const char *name);
+/* Is this entry of a tablespace's location the server's? */
 bool data_layout_owns_in_tablespace(const struct data_layout *layout, const char *name);
 /* Does the WAL directory or a tablespace lie at or below that path? */
 bool data_layout_leads_to_data(const struct data_layout *layout, const char *path);

@@ -173,7 +173,7 @@ static enum status remove_foreign(struct arena *arena, const char *kept, const c
          status == STATUS_OK && *name != NULL; name++) {
         const char *own = tree_path(arena, kept, *name), *path = tree_path(arena, directory, *name);
 
-        if (tree_type(path) == S_IFDIR && !data_layout_owns(*name) && !tree_is_mount_point(path) &&
+        if (tree_type(path) == S_IFDIR && !pg_is_data_entry(*name) && !tree_is_mount_point(path) &&
             fnmatch("PG_*", *name, 0) != 0)
             status = remove_foreign(arena, own, path, err);
         else if (tree_type(path) == S_IFREG && fnmatch("*.conf", *name, 0) == 0 &&

@@ -4,7 +4,7 @@
  * leaves the server stopped; when it is started it reads all WAL that the archive has, and is a
  * primary then.
  *
- * Only an empty place is filled, on a volume that is there: whatever lies in it may be the last
+ * Only a place without a server's files is filled, on a volume that is there: they may be the last
  * copy of something. For the same reason, WAL on another volume stays, and is replayed.
  */
 #include <string.h>
@@ -48,20 +48,13 @@ static enum status check_mounted(const struct session *session, struct error *er
     return STATUS_OK;
 }
 
-static bool is_harmless(const struct data_layout *layout, const char *name)
-{
-    const char *path = tree_path(layout->arena, layout->data, name);
-
-    return strcmp(name, LOST_AND_FOUND) == 0 || strcmp(name, STAGING_NAME) == 0 ||
-           (tree_type(path) == S_IFDIR && data_layout_leads_to_data(layout, path));
-}
-
 static enum status check_empty(const struct data_layout *layout, struct error *err)
 {
     if (postgres_half_restored(layout->session))
         return STATUS_OK;
     for (const char *const *name = tree_names(layout->arena, layout->data); *name != NULL; name++)
-        if (!is_harmless(layout, *name))
+        if (pg_is_data_entry(*name) &&
+            !data_layout_leads_to_data(layout, tree_path(layout->arena, layout->data, *name)))
             return error_set(err, STATUS_REFUSED, "%s is not empty: it contains %s",
                              layout->session->database.data, *name);
     return STATUS_OK;

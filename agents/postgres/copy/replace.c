@@ -4,9 +4,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "agents/postgres/copy/tree.h"
@@ -17,6 +19,8 @@
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/data/json.h"
+#include "lib/os/entries.h"
+#include "lib/os/work.h"
 
 #define MIB INT64_C(1048576)
 
@@ -194,9 +198,9 @@ static void add_contents(struct arena *arena, const char *directory, json_t *pat
 static bool is_old(const struct work *work, const struct part *part, const char *name)
 {
     if (part->kind == PART_DATA)
-        return data_layout_owns(name) && strcmp(name, "pg_wal") != 0;
+        return pg_is_data_entry(name) && strcmp(name, "pg_wal") != 0;
     if (part->kind == PART_WAL)
-        return data_layout_owns_wal(name) && !work->replacement->keep_wal;
+        return pg_is_wal_entry(name) && !work->replacement->keep_wal;
     return data_layout_owns_in_tablespace(work->layout, name);
 }
 
@@ -357,19 +361,46 @@ static bool stays(const struct work *work, const char *path)
            data_layout_leads_to_data(work->layout, path);
 }
 
+/* No rebuild brings back a file that is not the server's, so one that differs stays beside it. */
+static enum status install_other(const struct work *work, const char *name, struct error *err)
+{
+    struct arena *arena = work->arena;
+    const char *from = tree_path(arena, work->parts[0].staging, name);
+    const char *to = tree_path(arena, work->layout->data, name);
+    const char *const *inner;
+
+    if (tree_type(to) == 0)
+        return tree_move(from, to, err);
+    if (stays(work, to) || json_object_get(work->layout->files, name) != NULL ||
+        entry_is_same(AT_FDCWD, from, AT_FDCWD, to))
+        return tree_remove(from, err);
+    if (tree_type(from) == S_IFDIR && tree_type(to) == S_IFDIR) {
+        TRY(tree_list(arena, from, &inner, err));
+        for (; *inner != NULL; inner++)
+            TRY(install_other(work, tree_path(arena, name, *inner), err));
+        return tree_remove(from, err);
+    }
+    const char *id = arena_printf(arena, "%lld", (long long) time(NULL));
+    const char *kept =
+        tree_path(arena, tree_parent(arena, to), entry_displaced_name(arena, path_base(to), id));
+    if (renameat2(AT_FDCWD, to, AT_FDCWD, kept, RENAME_NOREPLACE) != 0)
+        return error_system(err, "could not rename %s", to);
+    work_warn(
+        arena_printf(arena, "the rebuild has made another %s; the old one is %s", name, kept));
+    return tree_move(from, to, err);
+}
+
 static enum status install_entry(const struct work *work, const char *name, struct error *err)
 {
     const char *from = tree_path(work->arena, work->parts[0].staging, name);
     const char *to = tree_path(work->arena, work->layout->data, name);
-    enum status status = STATUS_OK;
 
-    if (strcmp(name, "pg_wal") == 0 && tree_type(from) == S_IFDIR)
-        return tree_move(from, work->layout->wal, err);
-    if (strcmp(name, "pg_wal") == 0 || (!data_layout_owns(name) && stays(work, to)))
-        return tree_remove(from, err);
-    if (!data_layout_owns(name))
-        status = tree_remove(to, err);
-    return status == STATUS_OK ? tree_move(from, to, err) : status;
+    if (strcmp(name, "pg_wal") == 0)
+        return tree_type(from) == S_IFDIR ? tree_move(from, work->layout->wal, err)
+                                          : tree_remove(from, err);
+    if (pg_is_data_entry(name))
+        return tree_move(from, to, err);
+    return stays(work, to) ? tree_remove(from, err) : install_other(work, name, err);
 }
 
 static enum status link_tablespace(const struct work *work, const struct part *part,

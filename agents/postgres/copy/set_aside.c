@@ -7,6 +7,7 @@
  *
  * Starting from the copy never changes it: it is copied back, like a backup.
  */
+#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -105,7 +106,7 @@ enum status postgres_discard_copy(const struct method_call *call, json_t **ret_r
 static bool belongs(const struct aside *self, const char *directory, const char *name)
 {
     if (strcmp(directory, "pg_wal") == 0)
-        return data_layout_owns_wal(name);
+        return pg_is_wal_entry(name);
     if (strncmp(directory, "pg_tblspc/", strlen("pg_tblspc/")) == 0)
         return data_layout_owns_in_tablespace(&self->layout, name);
     return strcmp(name, LOST_AND_FOUND) != 0;
@@ -171,7 +172,7 @@ static enum status list_entries(struct aside *self, struct error *err)
     for (; *name != NULL; name++)
         if (strcmp(*name, "pg_tblspc") == 0)
             TRY(add_tablespaces(self, tablespaces, &data_bytes, err));
-        else if (data_layout_owns(*name) && strcmp(*name, "PG_VERSION") != 0 &&
+        else if (pg_is_data_entry(*name) && strcmp(*name, "PG_VERSION") != 0 &&
                  strcmp(*name, "postmaster.pid") != 0)
             TRY(add(self, *name, strcmp(*name, "pg_wal") == 0 ? &wal_bytes : &data_bytes, err));
     self->description.bytes += data_bytes + wal_bytes;
@@ -181,15 +182,7 @@ static enum status list_entries(struct aside *self, struct error *err)
     return STATUS_OK;
 }
 
-/* ---- setting it aside ---- */
-
-/* No refusal, which would cost the copy: the server only has to be stopped again. */
-static enum status require_stopped(const struct session *session, struct error *err)
-{
-    if (postgres_require_stopped(session, err) == STATUS_OK)
-        return STATUS_OK;
-    return err->code = STATUS_CONFLICT;
-}
+/* ---- whether there is a place for it ---- */
 
 /* A linked file takes no room now, but the member's rebuild writes it once more. */
 static enum status require_room(const struct aside *self, struct error *err)
@@ -203,12 +196,46 @@ static enum status require_room(const struct aside *self, struct error *err)
     int64_t total_bytes = (int64_t) (volume.f_blocks * volume.f_frsize);
     if (free_bytes - self->description.bytes >= total_bytes / 100 * FREE_PERCENT)
         return STATUS_OK;
-    return error_set(err, STATUS_REFUSED,
-                     "a copy of %" PRId64 " MiB would leave less than %d%% free in %s, which has "
-                     "%" PRId64 " of %" PRId64 " MiB free",
-                     self->description.bytes / MIB, FREE_PERCENT, parent, free_bytes / MIB,
-                     total_bytes / MIB);
+    error_set(err, STATUS_REFUSED,
+              "a copy of %" PRId64 " MiB would leave less than %d%% free in %s, which has "
+              "%" PRId64 " of %" PRId64 " MiB free",
+              self->description.bytes / MIB, FREE_PERCENT, parent, free_bytes / MIB,
+              total_bytes / MIB);
+    error_hint(err, "Free some space there, or leave this scenario out.");
+    return STATUS_REFUSED;
 }
+
+static enum status require_no_copy(const struct aside *self, struct error *err)
+{
+    OWNED_JSON json_t *json = postgres_kept_copy(self->call->session);
+    struct server_copy copy = {.path = self->path};
+
+    if (access(self->path, F_OK) != 0)
+        return errno == ENOENT ? STATUS_OK : error_system(err, "could not read %s", self->path);
+    if (json != NULL)
+        TRY(schema_load(self->arena, server_copy_schema(), json, self->path, false, &copy, err));
+    error_set(err, STATUS_REFUSED, "%s", kept_copy_text(self->arena, &copy));
+    error_hint(err, "When you have checked your data, run `ordeal recover --discard-copy`.");
+    return STATUS_REFUSED;
+}
+
+enum status postgres_may_set_aside(const struct method_call *call, json_t **ret_result,
+                                   struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct aside self;
+
+    work_begin("measuring the data", 0, NULL);
+    work_follow(getpid());
+    TRY(begin(arena, call, &self, err));
+    TRY(require_no_copy(&self, err));
+    TRY(list_entries(&self, err));
+    TRY(require_room(&self, err));
+    *ret_result = json_object();
+    return STATUS_OK;
+}
+
+/* ---- setting it aside ---- */
 
 /* Files are shared only if PG_VERSION can be renamed. The member goes on using its configuration.
  */
@@ -255,7 +282,7 @@ static enum status complete(const struct aside *self, struct error *err)
 {
     OWNED_ACTING struct acting acting = {0};
 
-    TRY(require_stopped(self->call->session, err));
+    TRY(postgres_require_stopped(self->call->session, err));
     TRY(tree_sync(tree_parent(self->arena, self->path), err));
     TRY(acting_begin(self->call->session, &acting, err));
     TRY(tree_sync(self->path, err));
@@ -275,7 +302,6 @@ static enum status make_copy(struct aside *self, struct error *err)
     TRY(discard(self->call, self->path, err));
     TRY(data_layout_record(&self->layout, err));
     TRY(list_entries(self, err));
-    TRY(require_room(self, err));
     TRY(postgres_files_create(self->call->session, self->path, err));
     TRY(fill(self, err));
     TRY(describe(self, err));
@@ -301,7 +327,7 @@ static enum status ensure_copy(struct aside *self, struct error *err)
         return status;
     if (discard(self->call, self->path, &removal) != STATUS_OK)
         log_error(&removal);
-    return status == STATUS_CONFLICT ? status : (err->code = STATUS_REFUSED);
+    return status;
 }
 
 enum status postgres_set_aside(const struct method_call *call, json_t **ret_result,
@@ -313,7 +339,7 @@ enum status postgres_set_aside(const struct method_call *call, json_t **ret_resu
 
     TRY(postgres_require_host(call->session, err));
     TRY(postgres_files_lock(call->session, call->deadline_ns, &lock, err));
-    TRY(require_stopped(call->session, err));
+    TRY(postgres_require_stopped(call->session, err));
     work_begin("setting the data aside", 0, NULL);
     work_follow(getpid());
     TRY(begin(arena, call, &self, err));

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "agents/postgres/copy/tree.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -17,6 +16,7 @@
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
+#include "lib/os/entries.h"
 
 enum { LINKS_MAX = 40, BLOCK_BYTES = 512, CHUNK_BYTES = 1 << 30 };
 
@@ -59,26 +59,14 @@ const char *tree_path(struct arena *arena, const char *directory, const char *na
     return arena_printf(arena, "%s/%s", strcmp(directory, "/") == 0 ? "" : directory, name);
 }
 
-static int is_entry(const struct dirent *entry)
-{
-    return strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;
-}
-
 enum status tree_list(struct arena *arena, const char *directory, const char *const **ret_names,
                       struct error *err)
 {
-    struct dirent **entries = NULL;
-    int count = scandir(directory, &entries, is_entry, alphasort);
-    enum status status = count < 0 ? error_system(err, "could not list %s", directory) : STATUS_OK;
-    const char **names = arena_array(arena, count > 0 ? (size_t) count + 1 : 1, sizeof *names);
+    static const char *const none[] = {NULL};
+    const char *const *names = entry_names(arena, AT_FDCWD, directory);
 
-    for (int i = 0; i < count; i++) {
-        names[i] = arena_strdup(arena, entries[i]->d_name);
-        free(entries[i]);
-    }
-    free(entries);
-    *ret_names = names;
-    return status;
+    *ret_names = names != NULL ? names : none;
+    return names != NULL ? STATUS_OK : error_system(err, "could not list %s", directory);
 }
 
 const char *const *tree_names(struct arena *arena, const char *directory)
@@ -273,6 +261,8 @@ enum status tree_copy(const char *from, const char *to, struct error *err)
     OWNED_ARENA struct arena *arena = arena_new();
     const char *text = tree_link(arena, from);
 
+    if (entry_is_same(AT_FDCWD, from, AT_FDCWD, to)) /* it keeps its owner */
+        return STATUS_OK;
     if (text != NULL)
         return tree_set_link(to, text, err);
     return tree_type(from) == S_IFDIR ? merge(tree_copy, from, to, err) : copy_file(from, to, err);

@@ -90,23 +90,6 @@ static enum status require_position(const struct archive_trial_reply *reply,
         reply->archiver_error != NULL ? reply->archiver_error : "");
 }
 
-static enum status require_new_agents(const struct engine *engine, const struct ha_state *state,
-                                      struct error *err)
-{
-    for (size_t i = 0; i < state->count; i++) {
-        const char *node = state->members[i].node->name;
-
-        if (!state->members[i].reachable ||
-            cluster_agent_has(engine->cluster, node, AGENT_GUARDED_ERASE))
-            continue;
-        error_set(err, STATUS_UNSUPPORTED, "%s needs %s", node,
-                  capability_requirement(AGENT_GUARDED_ERASE));
-        error_hint(err, "Run `ordeal deploy` to upgrade the agents.");
-        return STATUS_UNSUPPORTED;
-    }
-    return STATUS_OK;
-}
-
 static enum status verify_member(struct engine *engine, const struct topology_node *node,
                                  struct error *err)
 {
@@ -120,8 +103,6 @@ static enum status verify_member(struct engine *engine, const struct topology_no
     if (reply->problems.count > 0)
         return error_set(err, STATUS_FAILED, "%s has a damaged page: %s", node->name,
                          reply->problems.items[0]);
-    if (reply->checksums) /* else only the headers were */
-        LIST_ADD(engine->arena, engine->method.verified, node->name);
     return STATUS_OK;
 }
 
@@ -147,7 +128,6 @@ static enum status try_restore(struct engine *engine, struct error *err)
     const struct ha_member *primary = ha_primary(&state);
     if (primary == NULL)
         return error_set(err, STATUS_FAILED, "there is no single primary");
-    TRY(require_new_agents(engine, &state, err));
     TRY(verify_members(engine, &state, err));
     archive_announce(engine, "restoring the archive as a trial on", primary->node->name,
                      engine->topology->archive.restore_ms);
@@ -162,12 +142,6 @@ static enum status try_restore(struct engine *engine, struct error *err)
                         "database except template0 must allow connections.");
         return STATUS_FAILED;
     }
-    if (!reply->blocks.known)
-        JOURNAL(engine->journal, warning,
-                .text = arena_printf(engine->arena,
-                                     "the agent of %s does not verify the pages of a trial "
-                                     "restore; run `ordeal deploy` to upgrade it",
-                                     primary->node->name));
     journal_note(engine->journal, "%s has restored the latest backup and the WAL through %s",
                  primary->node->name, last);
     JOURNAL(engine->journal, restore_trial, .node = primary->node->name, .passed = true);

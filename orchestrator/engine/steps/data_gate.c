@@ -2,8 +2,8 @@
 /*
  * A fault that would leave no member to rely on needs a proof from this run: for a loss of power, a
  * member that has kept its data through the same fault; for an erase, a restore
- * (parts/archive_trial.c) from an archive that nothing has harmed since. Even then, one of
- * several members keeps its data for the time being (last_copy.c).
+ * (parts/archive_trial.c) from an archive that nothing has harmed since. Even then, one member
+ * keeps its data (last_copy.c).
  */
 #include "orchestrator/engine/steps/data_gate.h"
 
@@ -11,7 +11,6 @@
 #include <sys/param.h>
 
 #include "lib/base/owned.h"
-#include "lib/protocol/kept_copy.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/engine/steps/last_copy.h"
 #include "orchestrator/scenario/data_risk.h"
@@ -153,6 +152,8 @@ static const char *restore_failure(const struct step_run *run, const struct targ
         return "no other member is healthy";
     if (lack != NULL || engine->method.restore_failure != NULL)
         return lack != NULL ? lack : engine->method.restore_failure;
+    if (engine->method.copy_holder != NULL)
+        return "the copy from an earlier step is in the way of a new one";
     if (engine->ha.restorer == NULL)
         return "this run has not restored the archive";
     for (size_t i = 0; i < targets->count; i++)
@@ -189,7 +190,7 @@ static const struct ha_member *member_to_keep(const struct step_run *run,
     const struct topology_node *holder = last_copy_holder(run->engine);
     const struct ha_member *best = NULL;
 
-    if (!risk_erases(run->step) || state->count == 1)
+    if (!risk_erases(run->step))
         return NULL;
     if (holder != NULL)
         return target_includes(targets, holder) ? ha_member_of(state, holder) : NULL;
@@ -205,42 +206,6 @@ static const struct ha_member *member_to_keep(const struct step_run *run,
             best = member;
     }
     return best;
-}
-
-/* The agent would refuse, too, but only after other targets have been erased. */
-static const char *copy_in_the_way(const struct step_run *run, const struct target_nodes *targets,
-                                   const struct ha_state *state, const struct ha_member *keep)
-{
-    const struct engine *engine = run->engine;
-
-    if (!risk_erases(run->step) || (keep != NULL && last_copy_may_replace(engine, keep->node)))
-        return NULL;
-    for (const struct ha_member *member = state->members; member < state->members + state->count;
-         member++)
-        if (member->server.kept_copy != NULL && target_includes(targets, member->node))
-            return arena_printf(
-                engine->arena,
-                "on %s, %s%s; if you no longer need it, run `ordeal recover --discard-copy`",
-                member->node->name, kept_copy_text(engine->arena, member->server.kept_copy),
-                keep != NULL ? ", and no data checksums show that a new copy would be intact" : "");
-    return NULL;
-}
-
-static void warn_of_old_agents(const struct step_run *run, const struct target_nodes *targets,
-                               const struct ha_state *state)
-{
-    for (size_t i = 0; risk_erases(run->step) && i < state->count; i++) {
-        const struct ha_member *member = &state->members[i];
-
-        if (member->reachable && target_includes(targets, member->node) &&
-            !cluster_agent_has(run->engine->cluster, member->node->name, AGENT_GUARDED_ERASE))
-            JOURNAL(run->engine->journal, warning,
-                    .text =
-                        arena_printf(run->engine->arena,
-                                     "the agent of %s does not look for an archive on the volume "
-                                     "that it erases; run `ordeal deploy` to upgrade it",
-                                     member->node->name));
-    }
 }
 
 /* ---- the answer ---- */
@@ -277,9 +242,5 @@ struct gate_answer data_gate_ask(const struct step_run *run, const struct target
             .reason = arena_printf(
                 engine->arena, "it could cost the last usable copy of the data, and %s", reason),
             .unproven = true};
-    const struct ha_member *keep = member_to_keep(run, targets, state, takes_last);
-    reason = copy_in_the_way(run, targets, state, keep);
-    if (reason == NULL)
-        warn_of_old_agents(run, targets, state);
-    return (struct gate_answer){.reason = reason, .keep = keep};
+    return (struct gate_answer){.keep = member_to_keep(run, targets, state, takes_last)};
 }

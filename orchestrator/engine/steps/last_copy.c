@@ -2,12 +2,11 @@
 /*
  * No proof shows that a restore is good. So one member keeps its data, also beyond the run:
  *
- *     all targets consent -> earlier copies are discarded -> postgres.keep -> copy.kept
+ *     all targets consent -> postgres.keep -> copy.kept
  *         -> the others are erased -> the HA driver restores one, and finds it complete
  *         -> the kept member sets its data aside -> copy.released
  *
- * That takes the place of its erase. Only a member that cannot do so gets the step's own
- * injection, which is then sent late.
+ * That takes the place of its erase. The preflight has found a place for the copy on every member.
  */
 #include "orchestrator/engine/steps/last_copy.h"
 
@@ -20,17 +19,56 @@
 #include "lib/protocol/kept_copy.h"
 #include "orchestrator/engine/parts/archive.h"
 #include "orchestrator/record/record.h"
+#include "orchestrator/scenario/data_risk.h"
 
-enum { KEEP_MS = 20000, BACKLOG_MS = 3000, DISCARD_STALL_MS = 60000 };
+enum { KEEP_MS = 20000, BACKLOG_MS = 3000, MEASURE_STALL_MS = 60000 };
 
 struct last_copy {
     const struct topology_node *node, *primary; /* the latter may be NULL */
     uint32_t timeline;
     uint64_t lsn, segment_bytes; /* of the primary, or else of that member */
-    struct texts earlier;        /* members whose copy from an earlier erase is yet to go */
     const struct postgres_keep_reply *stop;
     bool asked;
 };
+
+/* ---- the preflight ---- */
+
+static void check_place(struct engine *engine, const struct step *step, const char *node)
+{
+    const struct job_limits limits = engine_job_limits(engine, MEASURE_STALL_MS, 0);
+    struct error error = {0};
+
+    if (cluster_call(engine->cluster, node,
+                     REQUEST_OF(postgres_may_set_aside, .run = engine->run,
+                                .timeout_ms = limits.timeout_ms, .stall_ms = limits.stall_ms),
+                     limits.call_ms, NULL, &error) != STATUS_OK)
+        preflight_refuse(engine, "no-place-for-copy", NULL, error.hint,
+                         "step %s could not keep a copy of the data: %s", step->name,
+                         error.message);
+}
+
+/* Roles change during a run, so any member may be the one that is kept. */
+void last_copy_check(struct engine *engine, const struct ha_state *state)
+{
+    const struct step *first = NULL;
+
+    for (size_t i = 0; archive_needs_trial(engine) && i < engine->scenario->step_count; i++) {
+        const struct step *step = &engine->scenario->steps[i];
+
+        if (!risk_needs_restore(step))
+            continue;
+        if (first != NULL)
+            preflight_refuse(engine, "second-copy", NULL, "Make it a scenario of its own.",
+                             "step %s may erase the last member again, but the copy from step %s "
+                             "would be in the way of a new one",
+                             step->name, first->name);
+        first = first != NULL ? first : step;
+    }
+    for (size_t i = 0; first != NULL && i < state->count; i++)
+        check_place(engine, first, state->members[i].node->name);
+}
+
+/* ---- the choice ---- */
 
 static bool waits(const struct injection *injection)
 {
@@ -45,14 +83,6 @@ const struct topology_node *last_copy_holder(const struct engine *engine)
     return NULL;
 }
 
-bool last_copy_may_replace(const struct engine *engine, const struct topology_node *node)
-{
-    EACH (name, engine->method.verified)
-        if (strcmp(*name, node->name) == 0)
-            return true;
-    return false;
-}
-
 void last_copy_choose(struct step_run *run, const struct ha_member *member,
                       const struct ha_state *state)
 {
@@ -65,9 +95,6 @@ void last_copy_choose(struct step_run *run, const struct ha_member *member,
         .primary = state->primary,
         .lsn = primary != NULL ? primary->lsn : member->lsn,
         .segment_bytes = archive_segment_bytes(primary != NULL ? primary : member)};
-    for (size_t i = 0; last_copy_may_replace(run->engine, member->node) && i < state->count; i++)
-        if (state->members[i].server.kept_copy != NULL)
-            LIST_ADD(run->engine->arena, run->last_copy->earlier, state->members[i].node->name);
 }
 
 bool last_copy_is_on(const struct step_run *run, const struct topology_node *node)
@@ -76,35 +103,6 @@ bool last_copy_is_on(const struct step_run *run, const struct topology_node *nod
 }
 
 /* ---- the release ---- */
-
-static void on_durable(void *argument, const struct error *error)
-{
-    struct injection *injection = argument;
-
-    if (injection->state != INJECTION_READY || engine_aborted(injection->run->engine))
-        return;
-    if (error != NULL)
-        injection_fail(injection, ON_CANCEL, error);
-    else
-        injection_send(injection, 0, 0);
-}
-
-static bool is_settled(void *argument)
-{
-    const struct injection *injection = argument;
-
-    if (injection->state == INJECTION_READY)
-        return engine_aborted(injection->run->engine);
-    return injection->state != INJECTION_SENT && injection->state != INJECTION_UNDOING;
-}
-
-static void erase_late(struct engine *engine, struct injection *injection)
-{
-    JOURNAL(engine->journal, fault_inject, ABOUT(injection), .params = {injection->params});
-    journal_sync(engine->journal, cluster_loop(engine->cluster), on_durable, injection);
-    enum status ignored = cluster_wait(engine->cluster, is_settled, injection, INT64_MAX, NULL);
-    (void) ignored; /* the injection has its own outcome */
-}
 
 /* For the cluster, the member has lost its data as by that erase. */
 static void replace_erase(struct engine *engine, struct injection *injection)
@@ -136,36 +134,23 @@ static void journal_release(struct engine *engine, const struct server_copy *cop
     const char *directory = engine->options->production ? engine->options->folder : NULL;
     struct arena *arena = engine->arena;
 
-    if (copy == NULL)
-        JOURNAL(engine->journal, copy_released, .node = node,
-                .text = arena_printf(arena,
-                                     "no copy of the data from before the erase remains, because "
-                                     "%s could not set its data aside: %s",
-                                     node, engine->ha.kept.goes_last));
-    else
-        JOURNAL(engine->journal, copy_released, .node = node, .path = copy->path,
-                .bytes = copy->bytes,
-                .text = arena_printf(
-                    arena, "on %s, %s. When you have checked your data, run %s", node,
-                    kept_copy_text(arena, copy),
-                    recover_command(arena, engine->topology, directory, "--discard-copy")));
+    JOURNAL(engine->journal, copy_released, .node = node, .path = copy->path, .bytes = copy->bytes,
+            .text = arena_printf(
+                arena, "on %s, %s. When you have checked your data, run %s", node,
+                kept_copy_text(arena, copy),
+                recover_command(arena, engine->topology, directory, "--discard-copy")));
 }
 
-/* An aborted run injects nothing more; the driver then rewinds or rebuilds the member. */
 static void release(void *argument, const struct server_copy *copy)
 {
     struct engine *engine = argument;
 
     journal_release(engine, copy);
-    engine->method.copy_holder = copy != NULL ? engine->ha.kept.node : NULL;
-    EACH_INJECTION (injection, engine) {
-        if (!waits(injection) || injection->node != engine->ha.kept.node)
-            continue;
-        if (copy != NULL && injection->run->last_copy->stop != NULL)
+    engine->method.copy_holder = engine->ha.kept.node;
+    EACH_INJECTION (injection, engine)
+        if (waits(injection) && injection->node == engine->ha.kept.node &&
+            injection->run->last_copy->stop != NULL)
             replace_erase(engine, injection);
-        else if (copy == NULL && !engine_aborted(engine))
-            erase_late(engine, injection);
-    }
 }
 
 /* ---- the stop ---- */
@@ -240,41 +225,6 @@ static void on_backlog(void *argument, enum status status, const json_t *result,
     step_asked(run);
 }
 
-static void on_discarded(void *argument, enum status status, const json_t *result,
-                         const struct error *error)
-{
-    struct step_run *run = argument;
-
-    (void) result;
-    if (run->state != STEP_RUNNING)
-        return;
-    if (status != STATUS_OK) {
-        run->last_copy->asked = true;
-        cancel_step(run, error);
-    }
-    step_asked(run);
-}
-
-static void discard_earlier(struct step_run *run)
-{
-    struct engine *engine = run->engine;
-    struct last_copy *self = run->last_copy;
-    const struct job_limits limits = engine_job_limits(engine, DISCARD_STALL_MS, 0);
-
-    run->asking = self->earlier.count;
-    EACH (node, self->earlier) {
-        progress_next_is(engine->progress, EVENT_MILESTONE);
-        journal_note(engine->journal,
-                     "discarding the earlier copy on %s, since all pages of %s are intact", *node,
-                     self->node->name);
-        cluster_post(engine->cluster, *node,
-                     REQUEST_OF(postgres_discard_copy, .run = engine->run,
-                                .timeout_ms = limits.timeout_ms, .stall_ms = limits.stall_ms),
-                     limits.call_ms, on_discarded, run);
-    }
-    self->earlier = (struct texts){0};
-}
-
 bool last_copy_stop(struct step_run *run)
 {
     struct engine *engine = run->engine;
@@ -293,10 +243,6 @@ bool last_copy_stop(struct step_run *run)
     if (refusal.code != STATUS_OK) {
         cancel_step(run, &refusal);
         return false;
-    }
-    if (self->earlier.count > 0) {
-        discard_earlier(run);
-        return true;
     }
     self->asked = true;
     run->asking = self->primary != NULL ? 2 : 1;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* A step that would erase the last copy of several stops that member instead. */
+/* A step that would erase the last copy stops that member instead. */
 #ifndef ORDEAL_ORCHESTRATOR_ENGINE_STEPS_LAST_COPY_H
 #define ORDEAL_ORCHESTRATOR_ENGINE_STEPS_LAST_COPY_H
 
@@ -7,10 +7,10 @@
 
 struct record;
 
+/* Refuses a scenario that may need a copy for which there is no place. */
+void last_copy_check(struct engine *engine, const struct ha_state *state);
 /* The member whose erase waits already, or NULL. */
 const struct topology_node *last_copy_holder(const struct engine *engine);
-/* Were all pages of this member found intact, so that keeping it makes earlier copies needless? */
-bool last_copy_may_replace(const struct engine *engine, const struct topology_node *node);
 /* Before the step's injections start. */
 void last_copy_choose(struct step_run *run, const struct ha_member *member,
                       const struct ha_state *state);

@@ -63,6 +63,12 @@ struct veto {
     const char *step, *reason;
 };
 
+/* A fault that is undone when the members have recovered. */
+struct last_undo {
+    struct injection *injection;
+    const char *step;
+};
+
 /* The state of the method, which method.c and the steps own. */
 struct method_run {
     struct step_run *steps;
@@ -83,11 +89,14 @@ struct method_run {
     bool refused;                            /* a step was, for lack of a proof */
     const char *restore_failure;             /* of the trial restore, or NULL */
     const struct topology_node *copy_holder; /* has set its data aside in this run, or NULL */
-    struct texts verified;                   /* members whose pages it has found intact */
     struct {
         size_t count;
         const struct veto *items;
     } vetoes;
+    struct {
+        size_t count;
+        const struct last_undo *items;
+    } last_undos;
 };
 
 void step_begin(void *argument);
@@ -185,6 +194,13 @@ void injections_connected(struct engine *engine, const struct topology_node *nod
 void engine_undo(struct engine *engine, struct injection *injection);
 void injections_undo_all(struct engine *engine); /* newest first; not those that are REBOOTING */
 void injections_end(struct engine *engine);      /* when the cluster is back */
+
+/* ---- last_undo.c ---- */
+
+/* Is its undo left to last_undo_all()? Then it is noted for that. */
+bool last_undo_defers(struct engine *engine, struct injection *injection, const char *step);
+/* Blocks. After the recovery, whether or not that has succeeded. */
+void last_undo_all(struct engine *engine);
 
 /* ---- step_hold.c ---- */
 

@@ -423,6 +423,8 @@ void injections_undo_all(struct engine *engine)
         if (injection->state == INJECTION_READY && !injection->deferred)
             injection_fail(injection, ON_CANCEL, &ended);
         journal_injected(injection);
+        if (last_undo_defers(engine, injection, injection->run->step->name))
+            continue;
         /* An undo that the step began may fail, and is then asked for again. */
         if (injection_await(injection, INJECTION_UNDOING, INT64_MAX, &error) == STATUS_OK &&
             (!life_cycle_may_be_active(injection->state) ||

@@ -384,10 +384,10 @@ static void set_aside(struct sim_message *request)
     request->reply = sim_json("{'kept_copy':" KEPT_COPY "}");
 }
 
-static void discard_copy(struct sim_message *request)
+static void may_set_aside(struct sim_message *request)
 {
-    sim_server(request->agent)->has_copy = false;
-    sim_check_copies();
+    if (sim_server(request->agent)->has_copy)
+        request->status = STATUS_REFUSED;
 }
 
 static void repoint(struct sim_message *request)
@@ -522,7 +522,7 @@ const struct sim_method sim_postgres_methods[] = {
     {"postgres.fence", .serve = stop},
     {"postgres.keep", .serve = keep},
     {"postgres.set-aside", .serve = set_aside},
-    {"postgres.discard-copy", .serve = discard_copy},
+    {"postgres.may-set-aside", .serve = may_set_aside},
     {"postgres.relation-files", SIM_PRIMARY, .reply = "{'relations':12}"},
     {"postgres.receiver", SIM_SERVER, .serve = repoint},
     {"postgres.slots", SIM_SERVER, .serve = change_slots},

@@ -143,7 +143,8 @@ static void destroy_data(const struct sim_fault *fault)
 
     if (server == NULL || !erases)
         return;
-    SIM_REQUIRE(!server->has_copy, "the kept copy on %s is erased", server->name);
+    SIM_REQUIRE(!server->has_copy || same(fault->name, "node.erase"),
+                "the kept copy on %s is erased", server->name);
     model_erase(server);
     if (has_own_manager() && !fault->target->off)
         sim_after(REBUILD_MS, model_bring_back, server);
@@ -175,8 +176,9 @@ void sim_watch_leases(void *unused)
     EACH (fault, sim.faults)
         if (!fault->agent->off &&
             (deadline_passed(fault->agent->heartbeat_ns + LEASE_MS * NS_PER_MS) ||
-             sim_clock(fault->agent) >
-                 fault->begun_ns + (fault->hold_ms + OVERTIME_MS) * NS_PER_MS))
+             (fault->hold_ms > 0 &&
+              sim_clock(fault->agent) >
+                  fault->begun_ns + (fault->hold_ms + OVERTIME_MS) * NS_PER_MS)))
             undo(fault, "lease");
     EACH_AGENT(agent)
     if (agent->heartbeat_ns != 0 && deadline_passed(agent->heartbeat_ns + SESSION_MS * NS_PER_MS))
@@ -210,7 +212,7 @@ static void inject(struct sim_message *request)
                            .params = params,
                            .agent = request->agent,
                            .target = sim_agent(json_text(params, "node", request->agent->name)),
-                           .open = kind->holds,
+                           .open = kind->holds || kind->undone_last,
                            .undone_by = "agent",
                            .begun_ns = now_ns,
                            .undone_ns = now_ns,

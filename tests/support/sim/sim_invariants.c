@@ -35,11 +35,8 @@ void sim_check_message(const struct sim_message *message)
     if (!injects && !same(message->method, "action.start"))
         return;
     SIM_REQUIRE(!sim_run.aborted, "%s follows an abort", message->method);
-    const char *same_uid =
-        arena_printf(sim.arena, "{'uid':'%s'}", json_text(message->params, "uid", ""));
-    SIM_REQUIRE(sim_event("phase", "{'phase':'recovery'}") == NULL ||
-                    sim_event("copy.kept", same_uid) != NULL,
-                "%s follows the method", message->method);
+    SIM_REQUIRE(sim_event("phase", "{'phase':'recovery'}") == NULL, "%s follows the method",
+                message->method);
     if (injects)
         check_journaled(json_text(message->params, "uid", ""));
     else

@@ -10,7 +10,7 @@
 #include "lib/base/owned.h"
 #include "topologies/ha/manual/repair_steps.h"
 
-enum status repair_verify_pages(const struct repair_step *step, struct error *err)
+static enum status verify_pages(const struct repair_step *step, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *json = NULL;
@@ -61,7 +61,7 @@ static enum status examine(const struct repair_step *step, struct error *err)
     if ((failures == 0 && !runbook->ha->damage_found) ||
         (verified_at->known && verified_at->value == failures))
         return STATUS_OK;
-    enum status status = repair_verify_pages(&source, err);
+    enum status status = verify_pages(&source, err);
     *verified_at = (struct opt_int){failures, status == STATUS_OK};
     return status == STATUS_UNSUPPORTED ? STATUS_OK : status;
 }

@@ -29,8 +29,6 @@ MUST_CHECK enum status repair_start_primary(const struct repair_step *step,
 
 /* ---- repair_source.c ---- */
 
-/* Reads every page of the step's node. STATUS_CONFLICT names a damaged one. */
-MUST_CHECK enum status repair_verify_pages(const struct repair_step *step, struct error *err);
 /* Before a rewind or a rebuild. After an error none may begin; runbook.source has a lasting one. */
 MUST_CHECK enum status repair_check_source(const struct repair_step *step, struct error *err);
 

@@ -258,9 +258,7 @@ static enum status treat_all(struct runbook *runbook, const struct ha_state *sta
 
     primary = primary->primary ? primary : NULL;
     for (size_t i = 0; i < state->count; i++)
-        repairs[i] = state->members[i].node == runbook->ha->kept.node
-                         ? REPAIR_NOTHING
-                         : choose_repair(runbook, state, &state->members[i], primary);
+        repairs[i] = choose_repair(runbook, state, &state->members[i], primary);
     for (int copies = 0; copies <= 1; copies++)
         for (size_t i = 0; i < state->count; i++) {
             const struct ha_member *member = &state->members[i];
@@ -300,7 +298,7 @@ static enum status pass(struct runbook *runbook, int64_t deadline_ns, bool *ret_
     TRY(runbook_poll(runbook, arena, &state, err));
     TRY(settle_primary(runbook, &state, deadline_ns, err));
     TRY(runbook_poll(runbook, arena, &state, err));
-    if (runbook->ha->kept.node != NULL && runbook->ha->kept.goes_last[0] == '\0') {
+    if (runbook->ha->kept.node != NULL) {
         error_set(why, STATUS_FAILED, "%s",
                   runbook->ha->kept.complete
                       ? "the kept member has not set its data aside"

@@ -4,9 +4,9 @@
  * and all WAL behind it from the archive, and is the primary on a timeline of its own. What the
  * archive did not have is lost, which the run's checks say. The others are built from it as usual.
  *
- * Of several members, the run has only stopped the last one (ha.kept). It counts as lost. When the
- * restored primary is complete, it sets its data aside, and is rebuilt like the others. If it
- * cannot, it goes last: after the primary's pages are verified, and the others stream from it.
+ * The run has only stopped the last member (ha.kept). It counts as lost. When the restored primary
+ * is complete, it sets its data aside, and is rebuilt like the others. A single member sets its
+ * data aside first, and then gets the restore.
  */
 #include <stdio.h>
 #include <string.h>
@@ -14,7 +14,6 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/base/utf8.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/ha/manual/repair_steps.h"
 #include "topologies/ha/manual/runbook_restore.h"
@@ -206,63 +205,25 @@ static enum status restore_for_kept(struct runbook *runbook, int64_t deadline_ns
     return STATUS_OK;
 }
 
-static void release(struct ha *ha, const struct server_copy *copy)
-{
-    ha->kept.release(ha->argument, copy);
-    ha->kept.node = NULL;
-}
-
-static enum status go_last(struct runbook *runbook, const struct error *why, int64_t deadline_ns,
-                           struct error *err)
-{
-    struct ha_kept *kept = &runbook->ha->kept;
-    const struct repair_step step = {
-        .runbook = runbook, .node = runbook->memory.primary, .deadline_ns = deadline_ns};
-
-    ha_report_text(runbook->ha, HA_EVENT_OF(wait, kept->node->name),
-                   "could not set the data aside, so this member goes last: %s", why->message);
-    if (repair_verify_pages(&step, err) != STATUS_OK) {
-        kept->complete = false;
-        return error_context(err, "the restore failed");
-    }
-    utf8_print(kept->goes_last, sizeof kept->goes_last, "%s",
-               why->code == STATUS_UNSUPPORTED ? "its agent is too old; run `ordeal deploy`"
-                                               : why->message);
-    return STATUS_OK;
-}
-
-/* Only a refusal says that the data is where it was. After any other error, it is asked again. */
 static enum status set_aside(struct runbook *runbook, const struct ha_member *kept,
                              int64_t deadline_ns, struct error *err)
 {
+    struct ha *ha = runbook->ha;
     const struct repair_step step = {
         .runbook = runbook, .node = kept->node, .deadline_ns = deadline_ns};
     int64_t timeline = MAX(MAX(kept->server.kept_timeline.value, (int64_t) kept->timeline), 1);
     OWNED_JSON json_t *reply = NULL;
     struct error problem = {0};
-    enum status status = repair_call_copy(
-        &step, REQUEST_OF(postgres_set_aside, .run = runbook_run(runbook), .timeline = timeline),
-        &reply, &problem);
 
-    if ((status == STATUS_REFUSED || status == STATUS_UNSUPPORTED) && !kept->erased)
-        return go_last(runbook, &problem, deadline_ns, err);
-    if (status != STATUS_OK)
+    if (repair_call_copy(
+            &step,
+            REQUEST_OF(postgres_set_aside, .run = runbook_run(runbook), .timeline = timeline),
+            &reply, &problem) != STATUS_OK)
         return runbook_hold(runbook, kept->node->name, "could not set the data aside", &problem,
                             err);
-    release(runbook->ha, &REPLY_OF(runbook->arena, postgres_set_aside, reply)->kept_copy);
+    ha->kept.release(ha->argument, &REPLY_OF(runbook->arena, postgres_set_aside, reply)->kept_copy);
+    ha->kept.node = NULL;
     return STATUS_OK;
-}
-
-static bool others_stream(const struct ha_state *state, const struct ha_member *kept)
-{
-    const struct ha_member *primary = ha_primary(state);
-
-    for (const struct ha_member *member = state->members;
-         primary != NULL && member < state->members + state->count; member++)
-        if (member != kept && member != primary && !member->holding &&
-            !(member->streaming && member->timeline == primary->timeline))
-            return false;
-    return primary != NULL;
 }
 
 /* Another member was not erased after all, or an operator has brought the kept one back. */
@@ -292,13 +253,9 @@ static enum status restore_beside_kept(struct runbook *runbook, const struct ha_
         return STATUS_OK;
     if (member->server.running) /* after a reboot */
         return ha_kill_server(runbook->ha->cluster, member->node, err);
-    if (!kept->complete)
+    if (!kept->complete && state->count > 1)
         return restore_for_kept(runbook, deadline_ns, err);
-    if (kept->goes_last[0] == '\0')
-        return set_aside(runbook, member, deadline_ns, err);
-    if (others_stream(state, member))
-        release(runbook->ha, NULL);
-    return STATUS_OK;
+    return set_aside(runbook, member, deadline_ns, err);
 }
 
 enum status runbook_restore(struct runbook *runbook, const struct ha_state *state,

@@ -14,8 +14,7 @@ const char *runbook_restore_command(const struct runbook *runbook,
                                     const struct topology_node *node);
 /*
  * Restores the archive if no member has data, apart from a kept one. While ha.kept.node is set
- * afterward, that member may not be repaired, nor may the others unless it goes last; an error then
- * says why it stays kept.
+ * afterward, no member may be repaired; an error then says why that one stays kept.
  */
 MUST_CHECK enum status runbook_restore(struct runbook *runbook, const struct ha_state *state,
                                        int64_t deadline_ns, struct error *err);

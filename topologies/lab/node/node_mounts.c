@@ -196,9 +196,9 @@ static enum status mount_cgroups(int cgroups, struct error *err)
 }
 
 /*
- * As with "nofail" in a host's table of mounts: a node whose power went while node.erase made a new
- * file system boots without the volume, and its guardian ends that work. The device clears itself
- * when nobody holds it, so this process does for as long as it lives.
+ * As with "nofail" in a host's table of mounts: a node boots without a volume that it cannot
+ * mount. The device clears itself when nobody holds it, so this process does for as long as it
+ * lives.
  */
 static void mount_or_go_on(int *device, const char *path, const char *where)
 {

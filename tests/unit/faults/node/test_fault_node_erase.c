@@ -1,338 +1,308 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
+/* takes: 40 s */
 /*
- * node.erase on a small XFS and a small ext4; interrupted where the old volume can come back, and
- * where it cannot any more.
+ * node.erase on a real standby, whose volume also holds a stopped cluster, an old archive and a
+ * user's files. Its primary is on another file system.
  */
 #include <check.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mount.h>
-#include <sys/stat.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
-#include "faults/disk/disk_identity.h"
-#include "faults/disk/disk_remount.h"
+#include "faults/database.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "lib/os/process.h"
+#include "lib/pg/pg_processes.h"
+#include "tests/support/commands.h"
 #include "tests/support/faults/disk_volume.h"
 #include "tests/support/faults/fault_drive.h"
+#include "tests/support/postgres/postgres_version.h"
 #include "tests/support/postgres/throwaway_postgres.h"
 #include "tests/support/suite.h"
-#include "topologies/lab/node/volume.h"
 
-extern const struct fault fault_node_erase, fault_disk_shutdown;
+#define TOP "/tmp/volume-xfs"
+#define DATA TOP "/15/main"
+#define ASIDE TOP "/ordeal-erased.test-erase/files"
+#define AS_POSTGRES "setpriv --reuid postgres --regid postgres --init-groups "
+#define ON_PRIMARY "psql -qAt -h 127.0.0.2 -U postgres -c "
+#define UNTIL(test) "for i in $(seq 300); do " test " && break; sleep 0.1; done; " test
+
+/* Of all that is not the member's data: type, owner, mode, and a checksum of the content. */
+#define INVENTORY                                                                                  \
+    "cd " TOP " && L='15/reports old-archive home .walg.json link 15/main/server.key "             \
+    "15/main/scripts wal/notes space/PG_14_202107181' && "                                         \
+    "{ find $L 15 -maxdepth 0; find $L -printf '%%p %%y %%U %%G %%m %%l\\n'; "                     \
+    "stat -c '%%U %%a' 15 15/main wal space; find $L -type f -exec cksum {} +; } | sort"
+
+extern const struct fault fault_node_erase;
 
 static const struct fault *const fault = &fault_node_erase;
+static const struct fault_volume volumes[] = {{"data", TOP}, {"spare", "/tmp/volume-ext4"}};
+static const struct fault_peer peers[] = {{.name = "n2", .address = "127.0.0.1"}};
+static struct fault_database database = {.port = THROWAWAY_PORT,
+                                         .superuser = {.user = "postgres", .database = "postgres"}};
 static struct disk_volume xfs, ext4;
-static const struct fault_volume volumes[] = {{"data", "/tmp/volume-xfs"},
-                                              {"wal", "/tmp/volume-ext4"}};
-static struct fault_context context = {
-    .node = "n1", .uid = "test-erase", .volume_count = 2, .volumes = volumes};
+static struct throwaway primary;
+static struct fault_context context;
+
+static void pg_ctl(const char *data, const char *arguments)
+{
+    must_shell(AS_POSTGRES "%s -s -D %s -l /tmp/server.log %s", test_postgres_program("pg_ctl"),
+               data, arguments);
+}
+
+/* As an HA manager does it, so it needs empty directories. */
+static void copy_from_primary(void)
+{
+    must_shell(AS_POSTGRES "%s -h 127.0.0.2 -c fast -N -R -D " DATA " --waldir " TOP "/wal "
+                           "-T /tmp/space=" TOP "/space",
+               test_postgres_program("pg_basebackup"));
+}
+
+static void start_member(void)
+{
+    pg_ctl(DATA, "-o '-h 127.0.0.1 -k /tmp -c archive_mode=off' start");
+    must_shell(UNTIL("psql -At -h 127.0.0.1 -U postgres -c 'TABLE pg_stat_wal_receiver' | "
+                     "grep -q streaming"));
+}
+
+static void add_other_files(void)
+{
+    must_shell("cd " TOP " && mkdir -p 15/reports/base old-archive/wal_005 home 15/main/scripts "
+               "space/PG_14_202107181 && echo 15 >15/reports/PG_VERSION && "
+               "for f in 15/reports/base/1 old-archive/wal_005/000000010000000000000001.lz4 "
+               "home/notes .walg.json 15/main/server.key 15/main/scripts/run wal/notes "
+               "space/PG_14_202107181/1; do head -c 999 /dev/urandom >$f; done && "
+               "chown -R 1234:4321 home && chmod 2710 home && chmod 400 15/main/server.key && "
+               "chown root 15 && chmod 751 15 && ln -s /etc link");
+    must_shell(INVENTORY " >/tmp/before");
+}
 
 static void setup(void)
 {
     disk_volume_up(&xfs);
     disk_volume_up(&ext4);
-    context.deadline_ns = deadline_in_ms(30000);
-}
-
-static void release_volume(const json_t *record)
-{
-    OWNED_ARENA struct arena *scratch = arena_new();
-    const struct disk_mount *mount = drive_read(scratch, disk_mount_schema(), record);
-
-    ck_assert_int_eq(disk_release(mount, context.deadline_ns, NULL), STATUS_OK);
+    throwaway_start(&primary);
+    pg_ctl(primary.data, "-o '-h 127.0.0.2 -c archive_mode=on' restart");
+    must_shell("rm -rf /tmp/space; install -d -o postgres /tmp/space && " ON_PRIMARY
+               "\"CREATE TABLESPACE space LOCATION '/tmp/space'\" -c "
+               "'CREATE TABLE t TABLESPACE space AS SELECT 1'");
+    copy_from_primary();
+    start_member();
+    add_other_files();
+    database.version = test_postgres_version();
+    context = (struct fault_context){.node = "n2",
+                                     .uid = "test-erase",
+                                     .deadline_ns = deadline_in_ms(60000),
+                                     .data_directory = DATA,
+                                     .database = &database,
+                                     .peer_count = 1,
+                                     .peers = peers,
+                                     .volume_count = 2,
+                                     .volumes = volumes};
 }
 
 static void teardown(void)
 {
+    struct throwaway member = {.folder = TOP "/15", .data = DATA};
+
     drive_done();
+    throwaway_stop(&member);
+    throwaway_stop(&primary);
+    must_shell("rm -rf " TOP "/* " TOP "/.walg.json");
     disk_volume_down(&xfs);
     disk_volume_down(&ext4);
 }
 
-/* A file that is on the disk. */
-static const char *put(struct arena *arena, const struct disk_volume *volume)
+static json_t *erase(const char *params)
 {
-    const char *path = arena_printf(arena, "%s/file", volume->path);
-    OWNED_FD int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    json_t *record = drive_prepare(fault, &context, params);
 
-    ck_assert_int_eq(write(fd, "text", 4), 4);
-    ck_assert_int_eq(fsync(fd), 0);
-    return path;
-}
-
-static void look(struct arena *arena, const struct disk_volume *volume,
-                 struct mount_entry *ret_mount, struct stat *ret_info)
-{
-    ck_assert_int_eq(disk_find_mount(arena, volume->path, ret_mount, NULL), STATUS_OK);
-    ck_assert_int_eq(stat(volume->path, ret_info), 0);
-}
-
-/* Only the volume that was meant, mounted as it was, its top folder whose it was. */
-static void erase(const char *params, const struct disk_volume *meant,
-                  const struct disk_volume *other)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    const char *gone = put(arena, meant), *kept = put(arena, other);
-    struct mount_entry mount_before, mount_after;
-    struct stat before, after;
-
-    ck_assert_int_eq(chmod(meant->path, 0751), 0);
-    look(arena, meant, &mount_before, &before);
-    OWNED_JSON json_t *record = drive_prepare(fault, &context, params);
     drive_expect(fault, &context, record, EFFECT_ABSENT);
     drive_inject(fault, &context, record);
     drive_expect(fault, &context, record, EFFECT_ACTIVE);
-    ck_assert_int_ne(access(gone, F_OK), 0);
-    ck_assert_int_eq(access(kept, F_OK), 0);
-    look(arena, meant, &mount_after, &after);
-    ck_assert_uint_eq(after.st_uid, before.st_uid);
-    ck_assert_uint_eq(after.st_gid, before.st_gid);
-    ck_assert_uint_eq(after.st_mode, before.st_mode);
-    ck_assert_str_eq(mount_after.options, mount_before.options);
-    ck_assert_str_eq(mount_after.super, mount_before.super);
-    ck_assert_str_eq(mount_after.source, mount_before.source);
+    must_shell("[ \"$(ls -A " TOP ")\" = ordeal-erased.test-erase ] && ! pg_isready -h 127.0.0.1");
+    return record;
 }
 
-START_TEST(an_empty_volume_takes_its_place)
+static void expect_waiting(const json_t *record)
 {
-    erase("{}", &xfs, &ext4);
-    erase("{'volume': 'wal'}", &ext4, &xfs);
-}
-END_TEST
+    struct error err = {0};
 
-static void erase_with_attribute(const char *name, const void *value, size_t size)
-{
-    char found[128];
-
-    ck_assert_int_eq(setxattr(xfs.path, name, value, size, 0), 0);
-    erase("{}", &xfs, &ext4);
-    ck_assert_int_eq(getxattr(xfs.path, name, found, sizeof found), (ssize_t) size);
-    ck_assert_mem_eq(found, value, size);
+    ck_assert_int_eq(fault_call_undo(fault, &context, record, &err), STATUS_CONFLICT);
+    ck_assert_msg(strstr(err.message, ASIDE) != NULL, "%s", err.message);
+    must_shell("test -s " TOP "/home/notes && test -s " TOP "/15/reports/PG_VERSION");
 }
 
-START_TEST(the_selinux_label_and_acls_are_kept)
+static void expect_all_back(const json_t *record)
 {
-    static const char label[] = "system_u:object_r:postgresql_db_t:s0";
-    /* version 2, then user::rwx, group::r-x and other::--- as tag, permissions and no id */
-    static const uint32_t acl[] = {2, 0x70001, UINT32_MAX, 0x50004, UINT32_MAX, 0x20, UINT32_MAX};
-
-    erase_with_attribute("security.selinux", label, sizeof label);
-    erase_with_attribute("system.posix_acl_default", acl, sizeof acl);
-}
-END_TEST
-
-/* The injector died before it wrote anything: the old volume comes back. */
-START_TEST(before_the_new_one_the_old_one_comes_back)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-
-    for (int released = 0; released < 2; released++) {
-        const char *kept = put(arena, &xfs);
-        OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
-        drive_inject(&fault_disk_shutdown, &context, record);
-        if (released == 1)
-            release_volume(record);
-        drive_expect(fault, &context, record, EFFECT_PARTIAL);
+    context.undone = true;
+    for (int turn = 0; turn < 2; turn++) {
         drive_undo(fault, &context, record);
         drive_expect(fault, &context, record, EFFECT_ABSENT);
-        ck_assert_int_eq(access(kept, F_OK), 0);
+        must_shell(INVENTORY " | diff /tmp/before - >&2 && test ! -e ordeal-erased.test-erase");
     }
 }
-END_TEST
 
-/* As mkfs leaves it when it is killed: what was at the beginning of the device is gone. */
-static void die_half_way(const char *params, const struct disk_volume *volume)
+START_TEST(only_the_members_data_is_deleted_and_only_once_it_streams)
 {
-    OWNED_JSON json_t *record = drive_prepare(fault, &context, params);
-    OWNED_ARENA struct arena *arena = arena_new();
-    static const char nothing[64 * 1024];
+    must_shell("echo '# its own' >>" DATA "/pg_hba.conf && touch " DATA "/base/old " TOP
+               "/wal/0000000100000000000000F0 && touch $(echo " TOP "/space/PG_%d_*)/old",
+               database.version);
+    OWNED_JSON json_t *record = erase("{}");
 
-    drive_inject(&fault_disk_shutdown, &context, record);
-    release_volume(record);
-    OWNED_FD int device = open(volume->device, O_WRONLY | O_CLOEXEC);
-    ck_assert_int_eq(pwrite(device, nothing, sizeof nothing, 0), sizeof nothing);
-    ck_assert_int_eq(fsync(device), 0);
-    close(take_fd(&device));
-    drive_undo(fault, &context, record);
-    drive_expect(fault, &context, record, EFFECT_ACTIVE);
-    put(arena, volume);
-    drive_undo(fault, &context, record);
-    ck_assert_int_eq(access(put(arena, volume), F_OK), 0);
-}
-
-START_TEST(a_half_made_one_is_made_again)
-{
-    die_half_way("{}", &xfs);
-    die_half_way("{'volume': 'wal'}", &ext4);
+    copy_from_primary();
+    expect_waiting(record);
+    must_shell("test -e " ASIDE "/15/main/base/old && test ! -e " DATA "/server.key");
+    start_member();
+    expect_all_back(record);
+    must_shell("! find " TOP " -name 'old' -o -name '*F0' -o -name 'PG_VERSION.*' | grep . >&2");
+    must_shell("grep -q 'its own' " DATA "/pg_hba.conf.before-test-erase && "
+               "! grep -q 'its own' " DATA "/pg_hba.conf");
+    ck_assert_int_eq(drive_number("displaced_files"), 1);
+    ck_assert_msg(strstr(drive_text(), "15/main/pg_hba.conf") != NULL, "%s", drive_text());
+    pg_ctl(DATA, "restart");
 }
 END_TEST
 
-/* What the record calls the device is another volume's now. */
-static void boot_elsewhere(struct disk_volume *volume, struct disk_volume *other, json_t *record,
-                           int *ret_held)
+START_TEST(an_early_undo_leaves_an_ha_manager_its_empty_directories)
 {
-    OWNED_FD int image = open(volume->image, O_RDWR | O_CLOEXEC);
+    OWNED_JSON json_t *record = erase("{}");
 
-    disk_volume_down(volume);
-    disk_volume_down(other);
-    disk_volume_up(other);
-    ck_assert_int_eq(volume_attach(image, "test", ret_held, volume->device, NULL), STATUS_OK);
-    json_object_set_new(record, "source", json_string(other->device));
-    json_object_set_new(record, "boot_id", json_string("another boot"));
-}
-
-/* The power went during the mkfs: the node boots without the volume. */
-static void lose_power_half_way(const char *params, struct disk_volume *volume,
-                                struct disk_volume *other)
-{
-    OWNED_JSON json_t *record = drive_prepare(fault, &context, params);
-    OWNED_ARENA struct arena *arena = arena_new();
-    static const char nothing[4096];
-    OWNED_FD int held = -1;
-
-    drive_inject(&fault_disk_shutdown, &context, record);
-    release_volume(record);
-    OWNED_FD int device = open(volume->device, O_WRONLY | O_CLOEXEC);
-    ck_assert_int_eq(pwrite(device, nothing, sizeof nothing, 0), sizeof nothing);
-    ck_assert_int_eq(fsync(device), 0);
-    close(take_fd(&device));
-    boot_elsewhere(volume, other, record, &held);
-    const char *kept = put(arena, other);
-    drive_undo(fault, &context, record);
-    drive_expect(fault, &context, record, EFFECT_ACTIVE);
-    put(arena, volume);
-    ck_assert_int_eq(access(kept, F_OK), 0);
-}
-
-/* fstab has a device name, which is the other disk's after the boot. */
-START_TEST(another_disk_at_its_path_is_left_alone)
-{
-    OWNED_FD int held = -1;
-    struct stat info;
-
-    ck_assert_int_eq(chmod(xfs.path, 0700), 0);
-    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
-    boot_elsewhere(&xfs, &ext4, record, &held);
-    ck_assert_int_eq(chmod(ext4.path, 0755), 0);
-    ck_assert_int_eq(mount(ext4.device, xfs.path, "ext4", 0, NULL), 0);
-    drive_undo(fault, &context, record);
-    ck_assert_int_eq(umount(xfs.path), 0);
-    ck_assert_int_eq(stat(ext4.path, &info), 0);
-    ck_assert_uint_eq(info.st_mode & 0777, 0755);
+    expect_waiting(record);
+    copy_from_primary();
+    start_member();
+    expect_all_back(record);
 }
 END_TEST
 
-START_TEST(a_boot_without_it_ends_with_an_empty_one)
+START_TEST(without_a_manager_an_early_undo_returns_all_but_the_data)
 {
-    lose_power_half_way("{}", &xfs, &ext4);
-    lose_power_half_way("{'volume': 'wal'}", &ext4, &xfs);
+    context.ha.may_restart = true;
+    OWNED_JSON json_t *record = erase("{}");
+
+    expect_waiting(record);
+    must_shell("test -s " DATA "/server.key && test -s " DATA "/postgresql.conf && test -s " TOP
+               "/wal/notes && test ! -e " DATA "/PG_VERSION && test -s " ASIDE
+               "/15/main/PG_VERSION");
 }
 END_TEST
 
-/* The power went before that: whoever boots without the volume gets the old one back. */
-START_TEST(a_boot_without_it_finds_the_old_one)
+START_TEST(a_rollback_gives_the_member_its_data_back)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    const char *kept = put(arena, &xfs);
-    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
-    OWNED_FD int held = -1;
+    OWNED_JSON json_t *record = erase("{'rollback': true}");
 
-    drive_inject(&fault_disk_shutdown, &context, record);
-    boot_elsewhere(&xfs, &ext4, record, &held);
+    expect_all_back(record);
+    ck_assert_int_eq(drive_number("displaced_files"), 0);
+    start_member();
+}
+END_TEST
+
+START_TEST(nothing_is_rolled_back_into_a_rebuild_that_has_begun)
+{
+    OWNED_JSON json_t *record = erase("{'rollback': true}");
+
+    must_shell(AS_POSTGRES "mkdir -p " DATA);
+    expect_waiting(record);
+    must_shell("rmdir " DATA);
+}
+END_TEST
+
+START_TEST(the_data_goes_at_once_if_the_rebuild_needs_the_room)
+{
+    must_shell("cd " TOP
+               " && fallocate -l $(($(df -B1 --output=avail . | tail -n 1) - 20000000)) full");
+    OWNED_JSON json_t *record = erase("{'rollback': true}");
+
+    must_shell("test ! -e " ASIDE "/15/main/base && test -s " ASIDE "/15/main/server.key");
+    copy_from_primary();
+    start_member();
+    expect_all_back(record);
+}
+END_TEST
+
+START_TEST(a_link_in_the_place_of_a_directory_is_not_followed)
+{
+    OWNED_JSON json_t *record = erase("{'rollback': true}");
+
+    must_shell("rm -rf /tmp/victim; mkdir /tmp/victim && ln -s /tmp/victim " TOP "/home");
     drive_undo(fault, &context, record);
-    drive_expect(fault, &context, record, EFFECT_ABSENT);
-    ck_assert_int_eq(access(kept, F_OK), 0);
+    must_shell("rmdir /tmp/victim && test -s " TOP "/home.before-test-erase/notes");
 }
 END_TEST
 
-/* The device is held, so that nothing can be mounted: what is whole is not made anew for that. */
-START_TEST(a_volume_that_cannot_be_mounted_is_not_erased)
+START_TEST(a_volume_without_the_members_data_only_has_its_files_set_aside)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    const char *kept = put(arena, &xfs);
-    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
-    struct error err = {0};
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{'volume': 'spare'}");
 
-    drive_inject(&fault_disk_shutdown, &context, record);
-    release_volume(record);
-    OWNED_FD int device = open(xfs.device, O_RDONLY | O_EXCL | O_CLOEXEC);
-    ck_assert_int_ge(device, 0);
-    ck_assert_int_eq(fault_call_undo(fault, &context, record, &err), STATUS_SYSTEM);
-    ck_assert_msg(strstr(err.message, "could not mount") != NULL, "%s", err.message);
-    close(take_fd(&device));
-    drive_undo(fault, &context, record);
-    drive_expect(fault, &context, record, EFFECT_ABSENT);
-    ck_assert_int_eq(access(kept, F_OK), 0);
-}
-END_TEST
-
-static void run(const char *const *argv)
-{
-    struct error err = {0};
-
-    ck_assert_msg(process_run(&(struct process_spec){.argv = argv, .timeout_ms = 10000}, NULL,
-                              &err) == STATUS_OK,
-                  "%s", err.message);
-}
-
-static void expect_refused_by_table(const char *line, const char *why)
-{
-    OWNED_FILE FILE *table = fopen("/tmp/fstab", "we");
-
-    fprintf(table, "%s", line);
-    ck_assert_int_eq(fflush(table), 0);
-    ck_assert_int_eq(mount("/tmp/fstab", "/etc/fstab", NULL, MS_BIND, NULL), 0);
-    drive_expect_unsupported(fault, &context, "{'volume': 'wal'}", why);
-    ck_assert_int_eq(umount2("/etc/fstab", 0), 0);
-}
-
-/*
- * What a boot finds the volume by must be there after it: a label is kept, a UUID cannot be. And no
- * boot may wait for it.
- */
-START_TEST(the_next_boot_finds_it)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    const char *const name[] = {"e2label", ext4.device, "fast", NULL};
-    struct disk_identity before, after;
-
-    run(name);
-    ck_assert_int_eq(disk_identify(ext4.device, "ext4", &before, NULL), STATUS_OK);
-    ck_assert_str_eq(before.label, "fast");
-    expect_refused_by_table(
-        arena_printf(arena, "UUID=%s /data ext4 defaults,nofail 0 2\n", before.uuid),
-        "by its UUID");
-    expect_refused_by_table(arena_printf(arena, "LABEL=fast %s ext4 defaults 0 2\n", ext4.path),
-                            "without the option nofail");
-    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{'volume': 'wal'}");
+    must_shell("echo text >/tmp/volume-ext4/file");
     drive_inject(fault, &context, record);
-    ck_assert_int_eq(disk_identify(ext4.device, "ext4", &after, NULL), STATUS_OK);
-    ck_assert_str_eq(after.label, before.label);
-    ck_assert_str_ne(after.uuid, before.uuid);
+    must_shell("cd /tmp/volume-ext4 && test ! -e file && test -d lost+found");
+    drive_undo(fault, &context, record);
+    must_shell("test -s /tmp/volume-ext4/file && pg_isready -q -h 127.0.0.1");
+}
+END_TEST
+
+START_TEST(another_running_server_is_refused_even_for_a_tablespace)
+{
+    must_shell("install -d -o postgres " TOP "/theirs && " ON_PRIMARY
+               "\"CREATE TABLESPACE theirs LOCATION '" TOP "/theirs'\"");
+    drive_expect_unsupported(fault, &context, "{}", "another running server");
+}
+END_TEST
+
+static void archive_to(const char *directory)
+{
+    must_shell("install -d -o postgres %s && " ON_PRIMARY
+               "\"ALTER SYSTEM SET archive_command = 'gzip <%%p >%s/%%f.gz'\" "
+               "-c 'SELECT pg_reload_conf(), pg_sleep(0.3)' -c 'INSERT INTO t VALUES (2)' && "
+               "wal=$(" ON_PRIMARY "'SELECT pg_walfile_name(pg_switch_wal())') && " UNTIL(
+                   ON_PRIMARY "'TABLE pg_stat_archiver' | grep -q \"^[0-9]*|$wal|\""),
+               directory, directory);
+}
+
+START_TEST(an_archive_is_refused_only_while_it_is_in_use)
+{
+    const struct fault_archive stated = {.files = TOP "/old-archive"};
+
+    archive_to(TOP "/backups");
+    drive_expect_unsupported(fault, &context, "{}", "an archive that is in use: " TOP "/backups/");
+    archive_to("/tmp/elsewhere");
+    json_decref(drive_prepare(fault, &context, "{}"));
+    context.archive = &stated;
+    drive_expect_unsupported(fault, &context, "{}", "an archive that is in use");
+}
+END_TEST
+
+START_TEST(a_data_directory_that_is_the_mount_point_is_refused)
+{
+    must_shell("cd /tmp/volume-ext4 && mkdir -p pg_tblspc && echo 15 >PG_VERSION");
+    context.data_directory = "/tmp/volume-ext4";
+    drive_expect_unsupported(fault, &context, "{'volume': 'spare'}", "is the mount point");
 }
 END_TEST
 
 int main(void)
 {
     const char *why = throwaway_isolate();
-    const TTest *const tests[] = {
-        the_selinux_label_and_acls_are_kept,           an_empty_volume_takes_its_place,
-        before_the_new_one_the_old_one_comes_back,     a_half_made_one_is_made_again,
-        a_boot_without_it_ends_with_an_empty_one,      a_boot_without_it_finds_the_old_one,
-        a_volume_that_cannot_be_mounted_is_not_erased, the_next_boot_finds_it,
-        another_disk_at_its_path_is_left_alone};
+    const TTest *const tests[] = {only_the_members_data_is_deleted_and_only_once_it_streams,
+                                  an_early_undo_leaves_an_ha_manager_its_empty_directories,
+                                  without_a_manager_an_early_undo_returns_all_but_the_data,
+                                  a_rollback_gives_the_member_its_data_back,
+                                  nothing_is_rolled_back_into_a_rebuild_that_has_begun,
+                                  the_data_goes_at_once_if_the_rebuild_needs_the_room,
+                                  a_link_in_the_place_of_a_directory_is_not_followed,
+                                  a_volume_without_the_members_data_only_has_its_files_set_aside,
+                                  another_running_server_is_refused_even_for_a_tablespace,
+                                  an_archive_is_refused_only_while_it_is_in_use,
+                                  a_data_directory_that_is_the_mount_point_is_refused};
 
     if (why == NULL) {
         disk_volume_make("xfs", &xfs);
         disk_volume_make("ext4", &ext4);
     }
-    return run_suite_unless(why, "node.erase", 60, setup, teardown, tests,
+    return run_suite_unless(why, "node.erase", 90, setup, teardown, tests,
                             sizeof tests / sizeof tests[0]);
 }

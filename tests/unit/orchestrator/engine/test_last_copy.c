@@ -13,13 +13,7 @@
 #define METHOD_OF(steps) "method: [" steps "]\nchecks: { recovery: {}, archive: {} }\n"
 
 #define DAMAGED "{'bad':1, 'problems':['base/5/16384 block 3 has a wrong checksum']}"
-#define NO_ROOM .method = "postgres.set-aside", .status = STATUS_REFUSED, .error = "no room"
 #define ASSERT_BEFORE(first, second) ck_assert_int_gt(sim_ms(first, second), 0)
-
-static int copies(void)
-{
-    return model[0].has_copy + model[1].has_copy + model[2].has_copy;
-}
 
 START_TEST(the_kept_member_sets_its_data_aside_and_rejoins)
 {
@@ -32,63 +26,50 @@ START_TEST(the_kept_member_sets_its_data_aside_and_rejoins)
                   sim_sent("postgres.rebuild", "{'node':'n2'}"));
     ASSERT_SENT(0, "fault.inject", "{'node':'n2'}");
     ASSERT_SENT(2, "postgres.rebuild", NULL);
+    ASSERT_BEFORE(sim_event("recovered", NULL), sim_sent("fault.undo", "{'node':'n1'}"));
+    ASSERT_SENT(0, "recover", "{'phase':'recovery'}");
     ASSERT_EVENTS(1, "copy.released", "{'node':'n2', 'path':'/data.ordeal-kept'}");
     ASSERT_SAYS("/data.ordeal-kept (100 MiB, 30 s old, from ");
     ck_assert(model[1].has_copy && model_is_healthy());
 }
 END_TEST
 
-START_TEST(without_room_the_kept_member_goes_last)
+START_TEST(without_a_place_for_the_copy_the_run_is_refused)
 {
-    static const struct sim_rule causes[] = {
-        {NO_ROOM}, {.method = "postgres.set-aside", .status = STATUS_UNSUPPORTED}};
-
-    for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++) {
+    for (size_t i = 0; i < 2 * MODEL_NODES; i++) {
         sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL));
-        sim_rule(&causes[i]);
-        ASSERT_PASSES();
-        ASSERT_SENT(1, "postgres.pages", "{'node':'n1', 'phase':'recovery'}");
-        ASSERT_BEFORE(sim_sent("postgres.pages", NULL),
-                      sim_sent("postgres.rebuild", "{'node':'n3'}"));
-        ASSERT_BEFORE(sim_sent("postgres.start", "{'node':'n3'}"),
-                      sim_sent("fault.inject", "{'node':'n2'}"));
-        ASSERT_SAYS("no copy of the data from before the erase remains");
-        ASSERT_SAYS(i == 0 ? "no room" : "its agent is too old");
-        ck_assert_int_eq(copies(), 0);
+        if (i < MODEL_NODES)
+            model[i].has_copy = true;
+        else
+            SIM_RULE(.method = "postgres.may-set-aside", .node = model[i - MODEL_NODES].name,
+                     .status = STATUS_REFUSED, .error = "900 MiB are needed");
+        ASSERT_RUN(EXIT_REFUSED, i < MODEL_NODES ? "could not keep a copy" : "900 MiB are needed");
+        ASSERT_SENT(0, "archive.backup", NULL);
+        ASSERT_SENT(0, "postgres.keep", NULL);
     }
 }
 END_TEST
 
-START_TEST(a_member_that_goes_last_waits_for_sound_pages_and_for_the_others)
+START_TEST(a_second_erase_of_all_members_is_refused)
 {
-    static const struct {
-        struct sim_rule rule;
-        const char *advice;
-    } doubts[] = {
-        {{.method = "postgres.pages", .phase = "recovery", .reply = DAMAGED},
-         "n2 holds the last copy"},
-        {{.method = "postgres.pages", .phase = "recovery", .status = STATUS_FAILED},
-         "n2 holds the last copy"},
-        {{.method = "postgres.rebuild", .status = STATUS_FAILED}, "n1 may have newer data"},
-        {{.method = "postgres.state",
-          .node = "n3",
-          .phase = "recovery",
-          .reply = "{'receiver':null}"},
-         "n1 may have newer data"}};
-
-    for (size_t i = 0; i < sizeof doubts / sizeof doubts[0]; i++) {
-        sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL));
-        SIM_RULE(NO_ROOM);
-        sim_rule(&doubts[i].rule);
-        ASSERT_RUN(EXIT_NOT_RECOVERED, doubts[i].advice);
-        ck_assert(model_has_data(&model[1]) && !model[1].running && model[1].timeline == 1);
-        ASSERT_SENT(0, "postgres.rebuild", "{'node':'n2'}");
-        ASSERT_SENT(0, "postgres.rewind", "{'node':'n2'}");
-    }
+    sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL ", { pause: until-healthy }, " ERASE_ALL));
+    ASSERT_RUN(EXIT_REFUSED, "would be in the way of a new one");
+    ASSERT_SENT(0, "archive.backup", NULL);
 }
 END_TEST
 
-START_TEST(an_unanswered_request_is_not_taken_for_a_lack_of_room)
+START_TEST(a_member_that_cannot_set_its_data_aside_keeps_it)
+{
+    sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL));
+    SIM_RULE(.method = "postgres.set-aside", .status = STATUS_REFUSED, .error = "no room");
+    ASSERT_RUN(EXIT_NOT_RECOVERED, "n2 is stopped with the data from before an erase");
+    ck_assert(model_has_data(&model[1]) && !model[1].running && model[1].timeline == 1);
+    ASSERT_SENT(0, "fault.inject", "{'node':'n2'}");
+    ASSERT_SENT(0, "postgres.rebuild", "{'node':'n2'}");
+}
+END_TEST
+
+START_TEST(a_failed_or_unanswered_request_leaves_the_copy)
 {
     sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL));
     SIM_RULE(.method = "postgres.set-aside", .times = 1, .status = STATUS_FAILED);
@@ -103,38 +84,21 @@ START_TEST(an_unanswered_request_is_not_taken_for_a_lack_of_room)
 }
 END_TEST
 
-START_TEST(a_later_erase_replaces_the_copy)
-{
-    for (size_t holder = 0; holder < MODEL_NODES; holder++) {
-        sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL));
-        model[holder].has_copy = true;
-        ASSERT_PASSES();
-        ASSERT_BEFORE(sim_sent("postgres.pages", "{'node':'n2'}"),
-                      sim_sent("postgres.discard-copy", NULL));
-        ck_assert(copies() == 1 && model[1].has_copy);
-    }
-}
-END_TEST
-
-START_TEST(the_earlier_copy_stays_if_the_erase_does_not_take_place)
+START_TEST(no_member_is_stopped_without_the_proofs)
 {
     static const struct sim_rule causes[] = {
         {.method = "postgres.pages", .node = "n1", .reply = DAMAGED},
         {.method = "postgres.pages", .node = "n2", .reply = DAMAGED},
-        {.method = "postgres.pages", .reply = "{'checksums':false}"},
         {.method = "postgres.pages", .node = "n2", .status = STATUS_FAILED},
         {.method = "archive.trial", .status = STATUS_FAILED},
-        {.method = "fault.supported", .node = "n1", .reply = "{'supported':false, 'reason':'no'}"},
-        {.method = "postgres.discard-copy", .status = STATUS_FAILED}};
+    };
 
     for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++) {
         sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL));
-        model[2].has_copy = true;
         sim_rule(&causes[i]);
         ASSERT_RUN(EXIT_INCONCLUSIVE, i < 2 ? "has a damaged page: base/5/16384" : "inconclusive");
         ASSERT_SENT(0, "fault.inject", NULL);
         ASSERT_SENT(0, "postgres.keep", NULL);
-        ck_assert(model[2].has_copy);
     }
 }
 END_TEST
@@ -143,8 +107,25 @@ START_TEST(the_erase_of_one_member_spares_its_copy)
 {
     sim_prepare("", "method: [" ERASE("n3") "]\n");
     model[2].has_copy = true;
-    ASSERT_RUN(EXIT_INCONCLUSIVE, "on n3, a copy of the data from before an erase");
-    ASSERT_SENT(0, "fault.inject", NULL);
+    ASSERT_PASSES();
+    ck_assert(model[2].has_copy);
+}
+END_TEST
+
+START_TEST(files_that_the_rebuild_has_displaced_are_named)
+{
+    sim_prepare("", "method: [" ERASE("n3") "]\n");
+    SIM_RULE(.method = "fault.undo",
+             .reply = "{'text':'kept both', 'numbers':{'displaced_files':1}}");
+    ASSERT_RUN(EXIT_PASS, "on n3, kept both");
+}
+END_TEST
+
+START_TEST(an_erase_whose_files_do_not_return_is_not_clean)
+{
+    sim_prepare("", "method: [" ERASE("n3") "]\n");
+    SIM_RULE(.method = "fault.undo", .status = STATUS_FAILED, .error = "it is not streaming");
+    ASSERT_RUN(EXIT_NOT_RECOVERED, "it is not streaming");
 }
 END_TEST
 
@@ -261,11 +242,11 @@ START_TEST(nothing_is_erased_unless_every_member_can_take_part)
         {{.method = "postgres.keep", .lose = true}, "postgres.keep"},
         {{.method = "fault.supported",
           .node = "n3",
+          .phase = "method",
           .reply = "{'supported':false, 'reason':'holds an archive'}"},
          "holds an archive"},
         {{.method = "archive.trial", .reply = "{'unchecked':['no list of files']}"},
-         "no list of files"},
-        {{.method = "hello", .node = "n3", .reply = "{'version':'1.2.0'}"}, "ordeal deploy"}};
+         "no list of files"}};
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL));
@@ -285,14 +266,6 @@ START_TEST(the_primary_is_kept_if_the_standbys_lag)
 }
 END_TEST
 
-START_TEST(an_old_agent_still_erases_one_member)
-{
-    sim_prepare("", "method: [" ERASE("n3") "]\n");
-    SIM_RULE(.method = "hello", .reply = "{'version':'1.2.0'}");
-    ASSERT_RUN(EXIT_PASS, "does not look for an archive");
-}
-END_TEST
-
 START_TEST(the_member_returns_if_the_primary_was_not_erased)
 {
     sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL));
@@ -307,8 +280,7 @@ END_TEST
 START_TEST(a_later_step_does_not_erase_the_member)
 {
     sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL ", " ERASE("n2")));
-    SIM_RULE(.method = "postgres.restore", .status = STATUS_FAILED);
-    ASSERT_RUN(EXIT_NOT_RECOVERED, "n2 holds the last copy");
+    ASSERT_RUN(EXIT_REFUSED, "may erase the last member again");
 }
 END_TEST
 
@@ -322,28 +294,24 @@ START_TEST(an_interrupted_run_restores_but_erases_no_more)
 }
 END_TEST
 
-/* The data from before is in place or set aside, unless the run has said that none remains. */
-static _Noreturn void run_disturbed(struct sim_rule rule, bool room)
+/* The data from before is in place or set aside. */
+static _Noreturn void run_disturbed(struct sim_rule rule)
 {
     sim.forked = rule.method;
     sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL));
-    model[2].has_copy = true;
     sim_rule(&rule);
-    if (!room)
-        SIM_RULE(NO_ROOM);
     sim_run.dead_ms = 35000;
     int code = sim_execute();
     bool in_place = model_has_data(&model[1]) && model[1].timeline == 1;
-    bool verified = !room && sim_event("copy.released", NULL) != NULL && model_has_data(&model[2]);
 
-    SIM_REQUIRE(in_place || model[1].has_copy || verified || sim_event("ha.restore", NULL) == NULL,
+    SIM_REQUIRE(in_place || model[1].has_copy || sim_event("ha.restore", NULL) == NULL,
                 "exit code %d without the kept data: %s", code, sim_run.reason);
     SIM_REQUIRE(code == EXIT_NOT_RECOVERED || model_is_healthy(), "exit code %d", code);
     sim_remove();
     _exit(0);
 }
 
-static void disturb(const json_t *message, int earlier, void (*how)(void *agent), bool room)
+static void disturb(const json_t *message, int earlier, void (*how)(void *agent))
 {
     const struct sim_rule rule = {.method = json_text(message, "method", ""),
                                   .node = json_text(message, "node", ""),
@@ -357,7 +325,7 @@ static void disturb(const json_t *message, int earlier, void (*how)(void *agent)
     fflush(NULL);
     pid_t child = fork();
     if (child == 0)
-        run_disturbed(rule, room);
+        run_disturbed(rule);
     ck_assert_int_eq(waitpid(child, &status, 0), child);
     ck_assert_msg(status == 0, "%s on %s, number %d", rule.method, rule.node, earlier + 1);
 }
@@ -365,53 +333,49 @@ static void disturb(const json_t *message, int earlier, void (*how)(void *agent)
 START_TEST(the_data_outlasts_a_death_at_every_request)
 {
     static void (*const ways[])(void *agent) = {sim_die, sim_disconnect, sim_reboot};
+    OWNED_JSON json_t *seen = json_array(), *messages = NULL;
 
-    for (int room = 0; room <= 1; room++) {
-        OWNED_JSON json_t *seen = json_array(), *messages = NULL;
+    sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL));
+    ASSERT_PASSES();
+    messages = json_deep_copy(sim_run.messages);
+    sim_remove();
+    for (size_t i = 0; i < json_array_size(messages); i++) {
+        json_t *message = json_array_get(messages, i);
+        const char *phase = json_text(message, "phase", "");
+        int earlier = 0;
 
-        sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL));
-        model[2].has_copy = true;
-        if (!room)
-            SIM_RULE(NO_ROOM);
-        ASSERT_PASSES();
-        messages = json_deep_copy(sim_run.messages);
-        sim_remove();
-        for (size_t i = 0; i < json_array_size(messages); i++) {
-            json_t *message = json_array_get(messages, i);
-            const char *phase = json_text(message, "phase", "");
-            int earlier = 0;
-
-            if (!(same(phase, "method") || same(phase, "recovery")) ||
-                fnmatch("@(postgres.!(state)|fault.inject)", json_text(message, "method", ""),
-                        FNM_EXTMATCH) != 0)
-                continue;
-            json_object_del(message, "t");
-            json_object_del(message, "params");
-            for (size_t j = 0; j < json_array_size(seen); j++)
-                earlier += json_equal(json_array_get(seen, j), message);
-            json_array_append(seen, message);
-            for (size_t way = 0; way < sizeof ways / sizeof ways[0]; way++)
-                disturb(message, earlier, ways[way], room);
-        }
-        ck_assert_uint_ge(json_array_size(seen), 12);
+        if (!(same(phase, "method") || same(phase, "recovery")) ||
+            fnmatch("@(postgres.!(state)|fault.inject|fault.undo)",
+                    json_text(message, "method", ""), FNM_EXTMATCH) != 0)
+            continue;
+        json_object_del(message, "t");
+        json_object_del(message, "params");
+        for (size_t j = 0; j < json_array_size(seen); j++)
+            earlier += json_equal(json_array_get(seen, j), message);
+        json_array_append(seen, message);
+        for (size_t way = 0; way < sizeof ways / sizeof ways[0]; way++)
+            disturb(message, earlier, ways[way]);
     }
+    ck_assert_uint_ge(json_array_size(seen), 12);
 }
 END_TEST
 
 TEST_MAIN("last copy", 120, NULL, sim_remove, the_primary_is_kept_if_the_standbys_lag,
-          the_kept_member_sets_its_data_aside_and_rejoins, without_room_the_kept_member_goes_last,
-          a_member_that_goes_last_waits_for_sound_pages_and_for_the_others,
-          an_unanswered_request_is_not_taken_for_a_lack_of_room, a_later_erase_replaces_the_copy,
+          the_kept_member_sets_its_data_aside_and_rejoins,
+          without_a_place_for_the_copy_the_run_is_refused,
+          a_member_that_cannot_set_its_data_aside_keeps_it,
+          a_failed_or_unanswered_request_leaves_the_copy, a_second_erase_of_all_members_is_refused,
           the_erase_of_one_member_spares_its_copy,
           a_kept_member_that_starts_during_the_restore_still_sets_its_data_aside,
-          the_data_outlasts_a_death_at_every_request,
-          the_earlier_copy_stays_if_the_erase_does_not_take_place,
+          the_data_outlasts_a_death_at_every_request, no_member_is_stopped_without_the_proofs,
           nothing_is_erased_after_an_earlier_run_has_found_damage,
           no_member_is_overwritten_from_a_damaged_or_incomplete_primary,
           pages_are_read_before_a_rewind_only_on_a_sign_of_damage,
           a_primary_on_another_data_directory_is_no_source,
           any_doubt_about_the_restore_leaves_the_member_alone,
           a_restore_that_ends_at_a_wal_gap_is_not_complete,
-          nothing_is_erased_unless_every_member_can_take_part, an_old_agent_still_erases_one_member,
+          nothing_is_erased_unless_every_member_can_take_part,
+          files_that_the_rebuild_has_displaced_are_named,
+          an_erase_whose_files_do_not_return_is_not_clean,
           the_member_returns_if_the_primary_was_not_erased, a_later_step_does_not_erase_the_member,
           an_interrupted_run_restores_but_erases_no_more)

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The undo of an erase puts the files of its volume back. It comes after the recovery, so that the
+ * member is rebuilt without them.
+ */
+#include "orchestrator/base/hint.h"
+#include "orchestrator/engine/engine_state.h"
+
+bool last_undo_defers(struct engine *engine, struct injection *injection, const char *step)
+{
+    if (injection->fault == NULL || !injection->fault->undone_last ||
+        !life_cycle_was_sent(injection->state))
+        return false;
+    LIST_ADD(engine->arena, engine->method.last_undos, injection, step);
+    return true;
+}
+
+/* The injection of a step writes its own events; that of a resumed run has no step. */
+static void journal_outcome(struct engine *engine, const struct last_undo *last)
+{
+    const struct injection *injection = last->injection;
+    const char *node = injection->node->name;
+
+    if (injection->run == NULL && injection->state == INJECTION_UNDONE)
+        injection_journal_undone(engine, injection, last->step, injection->fault->name);
+    if (injection->run == NULL && injection->state == INJECTION_NOT_BEGUN)
+        JOURNAL(engine->journal, fault_failed, .uid = injection->uid, .step = last->step,
+                .fault = injection->fault->name, .node = node,
+                .error = journal_error(&injection->error));
+    if (values_int(injection->undo.numbers, "displaced_files").value > 0)
+        journal_warn(engine->journal, "on %s, %s", node, injection->undo.text);
+}
+
+/* One attempt may be too short to delete a large member's old data. */
+void last_undo_all(struct engine *engine)
+{
+    int64_t deadline_ns = deadline_in_ms(engine->recovered ? engine->scenario->recovery_ms : 0);
+
+    EACH (last, engine->method.last_undos) {
+        struct injection *injection = last->injection;
+        struct error error = {0};
+
+        if (injection_undo_until(injection, engine_hurried(engine) ? 0 : deadline_ns, &error) ==
+            STATUS_OK)
+            journal_outcome(engine, last);
+        else
+            engine_note_unclean(engine, injection->node->name, "could not undo %s on %s: %s",
+                                injection->uid, injection->node->name,
+                                error_with_hint(engine->arena, &error));
+    }
+}
