@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/redact.h"
 
 struct member_login login_outcome(struct arena *arena, const char *node, enum status status,
                                   const struct error *error, int64_t deadline_ns)
@@ -17,7 +16,6 @@ struct member_login login_outcome(struct arena *arena, const char *node, enum st
         return (struct member_login){.node = node};
     return (struct member_login){
         .node = node,
-        .error =
-            redact_text(arena, fatal != NULL ? fatal + strlen("FATAL:  ") : error->message, NULL),
+        .error = arena_strdup(arena, fatal != NULL ? fatal + strlen("FATAL:  ") : error->message),
         .refused = !passing};
 }

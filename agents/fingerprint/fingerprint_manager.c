@@ -85,5 +85,6 @@ enum status fingerprint_manager(const struct method_call *call, json_t *fingerpr
     else
         json_object_set_new(fingerprint, arena_printf(arena, "%s_unknown", manager->name),
                             json_string(why.message));
+    setting_secrets_hide(fingerprint, NULL);
     return STATUS_OK;
 }

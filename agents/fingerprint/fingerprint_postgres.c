@@ -189,7 +189,7 @@ enum status fingerprint_postgres(const struct method_call *call, json_t *fingerp
                                   status == STATUS_OK ? "answers" : why.message, "_slot",
                                   json_text(known, "slot", "")));
     json_object_del(known, "slot");
-    setting_secrets_hide(known);
+    setting_secrets_hide(known, NULL);
     if (status == STATUS_OK)
         json_object_update(fingerprint, known);
     return STATUS_OK;

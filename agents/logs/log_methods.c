@@ -123,7 +123,7 @@ static enum status read_daemon(struct arena *arena, const struct method_call *ca
 
     if (!log_source_is_known(mark))
         return error_set(err, STATUS_NOT_FOUND,
-                         "no log file or systemd unit was found; set logs.%s in the topology",
+                         "no log file or systemd unit was found; add logs.%s to the topology",
                          log->name);
     TRY(log_access_init(arena, call->session, call->state_folder, &agent_tls, &access, err));
     if (files != NULL)

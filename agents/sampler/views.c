@@ -12,6 +12,8 @@
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
+#include "lib/base/redact.h"
+#include "lib/data/json_redact.h"
 #include "lib/pg/pg_guest.h"
 #include "lib/pg/pg_processes.h"
 
@@ -97,6 +99,19 @@ static enum status connect_to_server(struct views *views, struct error *err)
     return status == STATUS_OK ? prepare(views, deadline_ns, err) : status;
 }
 
+/* Applications choose the names of their sessions and prepared transactions. */
+static const char *without_secrets(struct arena *arena, const char *row)
+{
+    if (strcmp(redact_by_context(arena, row), row) == 0)
+        return row;
+    OWNED_JSON json_t *json = json_loads(row, 0, NULL);
+    OWNED_JSON json_t *redacted =
+        json_redacted(json, (struct json_redaction){.redact = redact_by_context});
+    OWNED_MEMORY char *text = json_dumps(redacted, JSON_COMPACT);
+
+    return text != NULL ? arena_strdup(arena, text) : NULL;
+}
+
 /* The one row of a prepared statement becomes a member of the line. */
 static enum status put_answer(struct views *views, const char *name, const char *statement,
                               int64_t deadline_ns, struct error *err)
@@ -108,8 +123,12 @@ static enum status put_answer(struct views *views, const char *name, const char 
         return status;
     if (PQntuples(result) != 1 || PQgetisnull(result, 0, 0))
         return error_set(err, STATUS_INTERNAL, "the %s returned no row", name);
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *row = without_secrets(arena, PQgetvalue(result, 0, 0));
+    if (row == NULL)
+        return error_set(err, STATUS_INTERNAL, "the %s returned invalid JSON", name);
     line_key(&views->line, name);
-    line_json(&views->line, PQgetvalue(result, 0, 0), (size_t) PQgetlength(result, 0, 0));
+    line_json(&views->line, row, strlen(row));
     return STATUS_OK;
 }
 

@@ -59,7 +59,8 @@ static bool release(struct redact_stream *stream, bool complete)
     redact_mark_keywords(&marks);
     if (marks.may_go_on && !complete)
         return false;
-    redact_mark_known(&marks, stream->known);
+    if (!stream->only_context)
+        redact_mark_known(&marks, stream->known);
     stream->key_lines = redact_mark_keys(&marks, stream->key_lines);
     put_marked(&marks, &stream->ready);
     buffer_reset(&stream->held);
@@ -134,6 +135,16 @@ char *redact_text(struct arena *arena, const char *text, const char *const *know
 {
     OWNED_REDACT_STREAM struct redact_stream stream = at_once(text, strlen(text), known);
 
+    return arena_strdup(arena, buffer_text(&stream.ready));
+}
+
+char *redact_by_context(struct arena *arena, const char *text)
+{
+    OWNED_REDACT_STREAM struct redact_stream stream = redact_stream(UNLIMITED, NULL);
+
+    stream.only_context = true;
+    redact_stream_add(&stream, text, strlen(text));
+    redact_stream_flush(&stream);
     return arena_strdup(arena, buffer_text(&stream.ready));
 }
 

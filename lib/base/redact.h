@@ -21,6 +21,8 @@
  */
 void redact_write(const char *text, size_t length, const char *const *known, FILE *output);
 char *redact_text(struct arena *arena, const char *text, const char *const *known);
+/* Ignores what was learned, so that every process gets the same result. */
+char *redact_by_context(struct arena *arena, const char *text);
 /* One argument of a command; `previous` is the one before it, or "". */
 const char *redact_argument(struct arena *arena, const char *previous, const char *argument);
 
@@ -29,7 +31,7 @@ struct redact_stream {
     struct buffer ready; /* the result so far; the caller takes it and resets the buffer */
     struct buffer held;  /* an unfinished line, or a message in which a secret may go on */
     const char *const *known;
-    bool mid_line, continued;
+    bool only_context, mid_line, continued;
     int key_lines; /* how many more lines may belong to a PEM key */
 };
 
@@ -57,5 +59,7 @@ bool redact_names_secret(const char *setting);
  * which has a dot in its name, unless the value is a Boolean or a small number.
  */
 bool redact_is_secret(const char *setting, const char *value);
+/* The same for a value under a name that says nothing, such as a misspelled one. */
+bool redact_may_be_secret(const char *value);
 
 #endif

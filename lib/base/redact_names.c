@@ -41,6 +41,9 @@ static const struct {
     {"conninfo", REDACT_SUSPECT},
     {"passphrase", REDACT_SUSPECT},
     {"secret", REDACT_SUSPECT},
+    {"credential$", REDACT_SUSPECT},
+    {"credentials$", REDACT_SUSPECT},
+    {"_pw$", REDACT_SUSPECT},
     {"_command$", REDACT_SUSPECT},
     {"key$", REDACT_SUSPECT},
 };
@@ -80,19 +83,20 @@ static bool matches_any(const char *const *patterns, const char *text)
     return false;
 }
 
-/* Patroni respells these, as 8s for 8000, so they must stay comparable. */
-static bool is_plain(const char *value)
+/* Patroni respells Booleans and numbers, as 8s for 8000, so they must stay comparable. */
+bool redact_may_be_secret(const char *value)
 {
     static const char *const booleans[] = {"on", "off", "true", "false", "yes", "no", NULL};
     static const char *const units[] = {"", "B", "[kMGT]B", "[um]s", "[shd]", "min", NULL};
     size_t digits = strspn(value, "-.0123456789");
     const char *unit = value + digits;
 
-    return matches_any(booleans, value) ||
-           (digits > 0 && digits <= PLAIN_DIGITS && matches_any(units, unit + strspn(unit, " ")));
+    return !matches_any(booleans, value) &&
+           !(digits > 0 && digits <= PLAIN_DIGITS && matches_any(units, unit + strspn(unit, " ")));
 }
 
 bool redact_is_secret(const char *setting, const char *value)
 {
-    return redact_names_secret(setting) || (strchr(setting, '.') != NULL && !is_plain(value));
+    return redact_names_secret(setting) ||
+           (strchr(setting, '.') != NULL && redact_may_be_secret(value));
 }

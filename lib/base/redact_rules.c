@@ -128,6 +128,14 @@ static void login(struct pass *pass, const char *value)
         one_value(pass, is_in("'\"", *value) ? value : pass->done + 1);
 }
 
+/* A text may pass twice. Then what follows NAME="[redacted]" in a list is no part of the value. */
+static bool is_redacted(const char *value)
+{
+    static const char done[] = "\"" REDACTED "\"";
+
+    return strncmp(value, done, strlen(done)) == 0 && !is_in(QUOTES, value[strlen(done)]);
+}
+
 /* NAME=VALUE, NAME: VALUE, "NAME": VALUE and --NAME VALUE */
 static void named(struct pass *pass, const char *name, size_t length)
 {
@@ -147,7 +155,7 @@ static void named(struct pass *pass, const char *name, size_t length)
     else if (name[0] == '-' && ((name[1] != '-' && after[-1] == 'u') ||
                                 (length > 5 && strncmp(after - 5, "-user", 5) == 0)))
         login(pass, value);
-    if (value == NULL)
+    if (value == NULL || is_redacted(value))
         return;
     /* no JSON, but a message about an index: "orders_id_key": invalid page */
     if (strncmp(after, "\": ", 3) == 0 && islower((unsigned char) *value) && length > 4 &&
@@ -310,6 +318,12 @@ static void parameter(struct pass *pass, const char *after)
     setting(pass, after + (*after == '='));
 }
 
+/* Patroni: "Removing unexpected parameter=NAME value=VALUE". A misspelled name says nothing. */
+static void unknown_setting(struct pass *pass, const char *after)
+{
+    rest_of_message(pass, after + strcspn(after, BLANKS));
+}
+
 /* A keyword, in any case and also as the end of a longer name, and the secret that follows it. */
 static const struct {
     const char *keyword;
@@ -325,6 +339,7 @@ static const struct {
     {"akia", aws_key_id},
     {"asia", aws_key_id},
     {"param", parameter},
+    {"unexpected parameter=", unknown_setting},
     {"set ", set},
     {"set local ", setting},
     {"set session ", setting},

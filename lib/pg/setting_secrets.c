@@ -3,14 +3,30 @@
 
 #include <openssl/sha.h>
 #include <string.h>
+#include <strings.h>
 
 #include "lib/base/owned.h"
 #include "lib/base/redact.h"
 #include "lib/data/json.h"
+#include "lib/rpc/keyed_hash.h"
 
-enum { DIGEST_DIGITS = 16 };
+enum { DIGEST_DIGITS = 16, KEY_ID_DIGITS = 8 };
 
 static const char digest_mark[] = "digest ";
+
+struct hiding {
+    struct arena *arena;
+    const char *key;
+    bool comparable;
+};
+
+bool setting_is_secret(const char *name, bool known, const char *value)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    return redact_is_secret(name, value) || (!known && redact_may_be_secret(value)) ||
+           strcmp(redact_by_context(arena, value), value) != 0;
+}
 
 json_t *setting_digest(const char *value)
 {
@@ -23,12 +39,19 @@ json_t *setting_digest(const char *value)
     return json_sprintf("%s%s", digest_mark, digits);
 }
 
+static size_t digits_of(const char *text)
+{
+    return strspn(text, "0123456789abcdef");
+}
+
 bool setting_is_digest(const char *value)
 {
-    size_t mark = strlen(digest_mark);
-
-    return strlen(value) == mark + DIGEST_DIGITS && strncmp(value, digest_mark, mark) == 0 &&
-           strspn(value + mark, "0123456789abcdef") == DIGEST_DIGITS;
+    if (strncmp(value, digest_mark, strlen(digest_mark)) != 0)
+        return false;
+    value += strlen(digest_mark);
+    if (digits_of(value) == KEY_ID_DIGITS && value[KEY_ID_DIGITS] == ':')
+        value += KEY_ID_DIGITS + 1;
+    return digits_of(value) == DIGEST_DIGITS && value[DIGEST_DIGITS] == '\0';
 }
 
 static const char *without_patroni_prefix(const char *key)
@@ -38,30 +61,78 @@ static const char *without_patroni_prefix(const char *key)
     return strncmp(key, prefix, strlen(prefix)) == 0 ? key + strlen(prefix) : key;
 }
 
-/* An item names its setting itself, or is stored under that name. */
-static void hide_item(const char *stored_as, json_t *item)
+/* Also gives a digest its key. */
+static void hide_member(struct hiding *self, json_t *item, const char *member, bool secret)
+{
+    const char *value = json_text(item, member, "");
+
+    if (secret && value[0] != '\0' && !setting_is_digest(value))
+        json_object_set_new(item, member, setting_digest(value));
+    value = json_text(item, member, "");
+    if (self->key == NULL || !setting_is_digest(value))
+        return;
+    const char *mark = arena_printf(self->arena, "%s%.*s:", digest_mark, KEY_ID_DIGITS,
+                                    keyed_hash_key_id(self->arena, self->key));
+    if (strchr(value, ':') == NULL)
+        json_object_set_new(
+            item, member,
+            json_sprintf("%s%.*s", mark, DIGEST_DIGITS, keyed_hash(self->arena, self->key, value)));
+    else if (strncmp(value, mark, strlen(mark)) != 0)
+        self->comparable = false;
+}
+
+/* An item names its setting itself, or is stored under that name. An unknown one has no type. */
+static void hide_item(struct hiding *self, const char *stored_as, json_t *item)
 {
     static const char *const members[] = {"value", "prior", "before", "shown"};
     const char *name =
         without_patroni_prefix(json_text(item, "name", json_text(item, "key", stored_as)));
+    bool known = !json_is_null(json_object_get(item, "_type"));
 
     if (strcmp(json_text(item, "_type", ""), "enum") == 0)
         return;
-    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++) {
-        const char *value = json_text(item, members[i], "");
-        if (value[0] != '\0' && !setting_is_digest(value) && redact_is_secret(name, value))
-            json_object_set_new(item, members[i], setting_digest(value));
-    }
+    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
+        if (json_is_string(json_object_get(item, members[i])))
+            hide_member(self, item, members[i],
+                        setting_is_secret(name, known, json_text(item, members[i], "")));
 }
 
-static void hide_items(json_t *items)
+static void hide_items(struct hiding *self, json_t *items)
 {
     const char *key;
     json_t *item;
 
-    json_object_foreach(items, key, item) hide_item(key, item);
+    json_object_foreach(items, key, item) hide_item(self, key, item);
     for (size_t i = 0; i < json_array_size(items); i++)
-        hide_item("", json_array_get(items, i));
+        hide_item(self, "", json_array_get(items, i));
+}
+
+static bool has_setting(json_t *settings, const char *name)
+{
+    for (void *at = json_object_iter(settings); at != NULL;
+         at = json_object_iter_next(settings, at))
+        if (strcasecmp(json_object_iter_key(at), name) == 0)
+            return true;
+    return false;
+}
+
+/* Its values are JSON. The agent has hidden all free text but that of PostgreSQL's own settings. */
+static void hide_patroni_config(struct hiding *self, json_t *fingerprint)
+{
+    const char *key;
+    json_t *item;
+
+    json_object_foreach(json_object_get(fingerprint, "patroni_config"), key, item)
+    {
+        const char *name = without_patroni_prefix(key);
+        OWNED_JSON json_t *value = json_loads(json_text(item, "value", ""), JSON_DECODE_ANY, NULL);
+
+        hide_member(
+            self, item, "value",
+            name != key && json_is_string(value) &&
+                setting_is_secret(name, has_setting(json_object_get(fingerprint, "settings"), name),
+                                  json_string_value(value)));
+    }
 }
 
 /* The effect of a fault: "NAME is NEW, was OLD; ...". A value can contain any of these words. */
@@ -85,7 +156,7 @@ static void hide_text(json_t *effect)
     }
 }
 
-void setting_secrets_hide(json_t *json)
+static void hide_all(struct hiding *self, json_t *json)
 {
     static const char *const lists[] = {"settings", "file_settings", "role_settings", "changes"};
     static const char *const parts[] = {"kept", "fingerprint", "record", "effect"};
@@ -93,8 +164,18 @@ void setting_secrets_hide(json_t *json)
     if (!json_is_object(json))
         return;
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
-        hide_items(json_object_get(json, lists[i]));
+        hide_items(self, json_object_get(json, lists[i]));
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
-        setting_secrets_hide(json_object_get(json, parts[i]));
+        hide_all(self, json_object_get(json, parts[i]));
+    hide_patroni_config(self, json);
     hide_text(json);
+}
+
+bool setting_secrets_hide(json_t *json, const char *key)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct hiding self = {.arena = arena, .key = key, .comparable = true};
+
+    hide_all(&self, json);
+    return self.comparable;
 }

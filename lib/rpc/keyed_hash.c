@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/file.h"
+
 const char *keyed_hash(struct arena *arena, const char *key, const char *text)
 {
     unsigned char hash[EVP_MAX_MD_SIZE];
@@ -19,4 +21,20 @@ const char *keyed_hash(struct arena *arena, const char *key, const char *text)
     for (size_t i = 0; i < length; i++)
         snprintf(hex + 2 * i, sizeof "ff", "%02x", hash[i]);
     return hex;
+}
+
+const char *keyed_hash_key(struct arena *arena, const char *private_key_file)
+{
+    enum { KEY_BYTES = 16384 };
+    char *text = arena_alloc(arena, KEY_BYTES);
+
+    /* Issued certificates depend on these words. */
+    return private_key_file != NULL && file_read_text(private_key_file, text, KEY_BYTES) > 0
+               ? keyed_hash(arena, text, "descriptions of members")
+               : NULL;
+}
+
+const char *keyed_hash_key_id(struct arena *arena, const char *key)
+{
+    return arena_printf(arena, "%.16s", keyed_hash(arena, "id", key));
 }

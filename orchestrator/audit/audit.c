@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "lib/base/redact.h"
 #include "lib/base/utf8.h"
 #include "orchestrator/base/hint.h"
 
@@ -56,7 +57,7 @@ static void add(const struct audit *audit, struct audit_finding finding, const c
     utf8_format(text, sizeof text, format, args);
     finding.rule = audit->rule;
     finding.stops = finding.checked && stops_scenarios(audit);
-    finding.text = arena_strdup(arena, text);
+    finding.text = utf8_repair(redact_text(arena, text, NULL));
     if (finding.node == NULL && audit->node != NULL && audit->topology->url == NULL)
         finding.node = audit->node->name;
     if (finding.fix == NULL)

@@ -4,12 +4,11 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/base/file.h"
 #include "lib/data/json.h"
 #include "lib/rpc/keyed_hash.h"
 #include "orchestrator/scenario/scenario_reading.h"
 
-enum { NEEDS_MS = 60000, LOGINS_MS = 65000, KEY_BYTES = 16384 };
+enum { NEEDS_MS = 60000, LOGINS_MS = 65000 };
 
 bool member_may_lead(const struct ha_member *member)
 {
@@ -28,24 +27,25 @@ static struct texts running_leaders(const struct facts *facts)
 
 /* ---- hidden values ---- */
 
-/* It follows from the orchestrator's private key, which no certificate or report has. */
 static const char *secret_of(const struct facts *facts)
 {
-    char *key = arena_alloc(facts->arena, KEY_BYTES);
-
-    return facts->topology->control.key != NULL &&
-                   file_read_text(facts->topology->control.key, key, KEY_BYTES) > 0
-               ? keyed_hash(facts->arena, key, "descriptions of members")
-               : NULL;
+    return keyed_hash_key(facts->arena, facts->topology->control.key);
 }
 
 const char *member_key_id(const struct facts *facts)
 {
     const char *secret = secret_of(facts);
 
-    return secret != NULL
-               ? arena_printf(facts->arena, "%.16s", keyed_hash(facts->arena, "id", secret))
-               : "none";
+    return secret != NULL ? keyed_hash_key_id(facts->arena, secret) : "none";
+}
+
+const char *member_hidden(const struct facts *facts, const char *value)
+{
+    const char *secret = secret_of(facts);
+
+    return secret != NULL ? arena_printf(facts->arena, MEMBER_HIDDEN " %.16s]",
+                                         keyed_hash(facts->arena, secret, value))
+                          : NULL;
 }
 
 /* ---- asking ---- */

@@ -23,6 +23,8 @@ bool member_agent_is_old(const struct node_facts *node);
 struct values member_description(const struct facts *facts, const struct node_facts *node);
 /* Descriptions can be compared in their hidden values only if this is the same. */
 const char *member_key_id(const struct facts *facts);
+/* As an agent hides a value; NULL if the orchestrator's key cannot be read. */
+const char *member_hidden(const struct facts *facts, const char *value);
 
 /* ---- member_logs.c ---- */
 

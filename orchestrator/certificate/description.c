@@ -242,12 +242,19 @@ static uint32_t checksum_of(const struct yaml_node *node, uint32_t sum)
     return sum;
 }
 
-/* Never absent, so that a load that is stated later is a change. The promise has its WAL rate. */
-static json_t *load_json(const struct topology *topology)
+/*
+ * Never absent, so that a load that is stated later is a change. The promise has its WAL rate. A
+ * program's command may hold a secret.
+ */
+static json_t *load_json(const struct facts *facts)
 {
-    if (topology->load.programs != NULL)
-        return json_sprintf("programs with checksum %08x", checksum_of(topology->load.programs, 0));
-    return json_string(topology->load.stated ? "a WAL rate" : "not stated");
+    const struct topology *topology = facts->topology;
+
+    if (topology->load.programs == NULL)
+        return json_string(topology->load.stated ? "a WAL rate" : "not stated");
+    return json_pack("s?",
+                     member_hidden(facts, arena_printf(facts->arena, "programs with checksum %08x",
+                                                       checksum_of(topology->load.programs, 0))));
 }
 
 json_t *description_of(const struct facts *facts)
@@ -262,5 +269,32 @@ json_t *description_of(const struct facts *facts)
                      replication_json(facts), "archiver",
                      topology->archive.tool != NULL ? topology->archive.tool : "none", "nodes",
                      nodes_json(facts), "data_mib", (json_int_t) rebuild_largest_mib(facts), "load",
-                     load_json(topology), "key_id", member_key_id(facts));
+                     load_json(facts), "key_id", member_key_id(facts));
+}
+
+/* ---- descriptions of earlier releases ---- */
+
+static json_t *hidden_like(const struct facts *facts, struct values before, struct values now)
+{
+    json_t *copy = values_json(before);
+
+    EACH_KEY (key, before) {
+        const char *was = values_text(before, key), *is = values_text(now, key);
+        const char *hidden = was != NULL && is != NULL && strstr(is, MEMBER_HIDDEN) == is
+                                 ? member_hidden(facts, was)
+                                 : NULL;
+
+        if (hidden != NULL && strcmp(hidden, is) == 0)
+            json_object_set_new(copy, key, json_string(hidden));
+        else if (values_is_object(values_in(before, key)))
+            json_object_set_new(copy, key,
+                                hidden_like(facts, values_in(before, key), values_in(now, key)));
+    }
+    return copy;
+}
+
+struct values description_hidden_like(const struct facts *facts, struct values before,
+                                      struct values now)
+{
+    return (struct values){json_own(facts->arena, hidden_like(facts, before, now))};
 }

@@ -15,6 +15,9 @@
 
 /* The caller owns it. */
 json_t *description_of(const struct facts *facts);
+/* `before`, with the unchanged values hidden that an earlier release showed and `now` hides. */
+struct values description_hidden_like(const struct facts *facts, struct values before,
+                                      struct values now);
 
 struct description_changes {
     struct texts changed;  /* "nodes.n1.postgresql.fsync: on -> off" */

@@ -174,7 +174,7 @@ static void compare_member(struct member_comparison *self, const char *node, str
         compare_fact(self, arena_printf(self->arena, "%s.%s", path, name), name, was, is);
 }
 
-/* Afterward, `skipped` also has the descriptions. */
+/* Afterward, `skipped` also has the descriptions, and the load, which may be hidden too. */
 static void compare_members(struct member_comparison self, struct values before, struct values now,
                             json_t *skipped)
 {
@@ -190,6 +190,9 @@ static void compare_members(struct member_comparison self, struct values before,
         json_object_set_new(skipped, arena_printf(self.arena, "nodes.%s.member", name),
                             json_true());
     }
+    if (values_has(before, "load"))
+        compare_fact(&self, "load", "load", before, now);
+    json_object_set_new(skipped, "load", json_true());
     json_object_set_new(skipped, "key_id", json_true());
     if (!described)
         LIST_ADD(self.arena, self.changes->omitted,
@@ -197,8 +200,8 @@ static void compare_members(struct member_comparison self, struct values before,
                  "configuration: the certificate does not describe them");
     if (self.hides)
         LIST_ADD(self.arena, self.changes->omitted,
-                 "values that may hold a secret, such as archive_command: the certificate was made "
-                 "with another key of the orchestrator");
+                 "values that may hold a secret, such as archive_command or a load's programs: the "
+                 "certificate was made with another key of the orchestrator");
 }
 
 /* ---- the whole ---- */

@@ -372,8 +372,10 @@ static void put_evidence(const struct sheet *sheet)
 {
     const struct certificate *certificate = sheet->certificate;
 
-    page_printf(sheet->out, "<h2>Evidence</h2>\n<p class=\"muted\">SHA-256 of each run and of the "
-                            "inputs.</p>\n<dl class=\"facts fine\">\n");
+    page_printf(
+        sheet->out,
+        "<h2>Evidence</h2>\n<p class=\"muted\">SHA-256 of each run and of the "
+        "CA; keyed digests of the profile and the topology.</p>\n<dl class=\"facts fine\">\n");
     EACH (scenario, certificate->scenarios)
         if (scenario->directory != NULL && scenario->sha256 != NULL)
             page_printf(sheet->out, "<dt><a href=\"%s/report.html\">%s</a><dd><code>%s</code>\n",

@@ -12,6 +12,7 @@
 #include "lib/base/path.h"
 #include "lib/base/version.h"
 #include "lib/data/json.h"
+#include "lib/rpc/keyed_hash.h"
 #include "orchestrator/analysis/samples/drive_health.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/certificate/description.h"
@@ -72,15 +73,28 @@ static enum status check_runs(const struct state *state, struct error *err)
     return STATUS_OK;
 }
 
-static enum status load(struct state *state, struct error *err)
+/* Releases up to 1.4 saved the digests of the inputs without a key. */
+static void add_key(const struct state *state, const char *key, const char **saved, const char *now)
 {
-    const struct saved_state *saved = &state->saved;
+    if (strcmp(keyed_hash(state->arena, key, *saved), now) == 0)
+        *saved = now;
+}
+
+static enum status load(struct state *state, const char *key, struct error *err)
+{
+    struct saved_state *saved = &state->saved;
     OWNED_JSON json_t *json = NULL;
 
     TRY(json_read_file(state_path(state, CERTIFICATE_STATE), &json, err));
     TRY(saved_state_load(state->arena, json, &state->saved, err));
+    add_key(state, key, &saved->topology, state->topology_sha256);
+    add_key(state, key, &saved->profile, state->profile_sha256);
+    const char *key_id = values_text(saved->description, "key_id");
     if (strcmp(saved->topology, state->topology_sha256) != 0)
-        return error_set(err, STATUS_REFUSED, "the topology file has changed");
+        return error_set(err, STATUS_REFUSED, "%s has changed",
+                         key_id != NULL && strcmp(key_id, keyed_hash_key_id(state->arena, key)) != 0
+                             ? "the orchestrator's key, and perhaps the topology file,"
+                             : "the topology file");
     state->upgrading = strcmp(saved->ordeal, ordeal_version) != 0;
     if (!state->upgrading && strcmp(saved->profile, state->profile_sha256) != 0)
         return error_set(err, STATUS_REFUSED,
@@ -139,16 +153,21 @@ enum status state_open(struct arena *arena, const char *directory, const struct 
     struct state state = {.arena = arena,
                           .directory = directory,
                           .started = time(NULL),
-                          .profile_sha256 = profile_sha256(arena, topology, profile),
                           .runs = json_own(arena, json_object()),
                           .unfinished = json_own(arena, json_object())};
+    const char *key = keyed_hash_key(arena, topology->control.key), *sha256 = NULL;
 
-    TRY(sha256_of_file(arena, topology->file, &state.topology_sha256, err));
+    if (key == NULL)
+        return error_set(err, STATUS_INVALID, "could not read the orchestrator's key %s",
+                         topology->control.key);
+    TRY(sha256_of_file(arena, topology->file, &sha256, err));
+    state.topology_sha256 = keyed_hash(arena, key, sha256);
+    state.profile_sha256 = keyed_hash(arena, key, profile_sha256(arena, topology, profile));
     state.resumed = access(state_path(&state, CERTIFICATE_STATE), F_OK) == 0;
     if (!state.resumed)
         TRY(files_outer_folder(arena, directory, profile->name, &state.directory, err));
     TRY(lock(&state, err));
-    if (state.resumed && load(&state, err) != STATUS_OK) {
+    if (state.resumed && load(&state, key, err) != STATUS_OK) {
         error_context(err, "the certification in %s cannot be resumed", state.directory);
         return begin_anew(err);
     }
@@ -267,8 +286,11 @@ enum status state_take_cluster(struct state *state, const struct diagnosis *diag
     const struct values cluster = {json_own(state->arena, description_of(diagnosis->facts))};
     bool begun = state->saved.description.json != NULL;
     struct texts moved_wal = {0};
-    const struct description_changes changes = description_compare_tested(
-        state->arena, begun ? state->saved.description : cluster, cluster, &moved_wal);
+    const struct values before =
+        begun ? description_hidden_like(diagnosis->facts, state->saved.description, cluster)
+              : cluster;
+    const struct description_changes changes =
+        description_compare_tested(state->arena, before, cluster, &moved_wal);
 
     TRY(check_ready(diagnosis, err));
     if (changes.unknown.count > 0)

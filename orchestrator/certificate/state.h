@@ -18,7 +18,7 @@ struct state {
     bool resumed;   /* the file existed */
     bool upgrading; /* another version began it, and its runs may be outdated */
     time_t started;
-    const char *topology_sha256, *profile_sha256;
+    const char *topology_sha256, *profile_sha256; /* keyed: their commands may hold secrets */
     struct saved_state saved; /* as it was loaded, or first saved by state_take_cluster() */
     json_t *runs;             /* the hash of each final run, by its directory */
     json_t *unfinished; /* scenario and reason of each run that was repeated, by its directory */

@@ -46,10 +46,10 @@ static void print_obstacle(const struct diagnosis *diagnosis)
 static bool is_unchanged(struct arena *arena, const struct diagnosis *diagnosis,
                          const struct certificate *certificate, bool other)
 {
+    const struct values now = {json_own(arena, description_of(diagnosis->facts))};
     const struct description_changes changes =
         (other ? description_compare_by_role : description_compare)(
-            arena, certificate->description,
-            (struct values){json_own(arena, description_of(diagnosis->facts))});
+            arena, description_hidden_like(diagnosis->facts, certificate->description, now), now);
 
     print_texts(other ? "this cluster DIFFERS from the one that was tested:"
                       : "the cluster has CHANGED since it was tested:",
@@ -63,8 +63,8 @@ static bool is_unchanged(struct arena *arena, const struct diagnosis *diagnosis,
         print_obstacle(diagnosis);
     if (changes.changed.count + changes.unknown.count > 0)
         return false;
-    printf("%s cluster is %s%s\n", other ? "this" : "the",
-           changes.harmless.count > 0 ? "otherwise " : "",
+    printf("%s%s cluster is %s%s\n", changes.omitted.count > 0 ? "as far as it was compared, " : "",
+           other ? "this" : "the", changes.harmless.count > 0 ? "otherwise " : "",
            other ? "like the one that was tested" : "unchanged since it was tested");
     return true;
 }

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/owned.h"
 #include "lib/data/json.h"
 
 /* Unlike /api/v1/alerts, a query selects on the server, and tells the server's time. */
@@ -14,24 +13,13 @@ const char *active_alerts_query(struct arena *arena, const char *selector)
     return arena_printf(arena, "time() - timestamp(ALERTS%s)", selector);
 }
 
-static int by_text(const void *left, const void *right)
+static const json_t *other_labels(struct arena *arena, const json_t *metric)
 {
-    return strcmp(*(const char *const *) left, *(const char *const *) right);
-}
+    json_t *labels = json_own(arena, json_deep_copy(metric));
 
-static const char *labels_text(struct arena *arena, const json_t *metric)
-{
-    OWNED_BUFFER struct buffer text = BUFFER(1 << 20);
-    const char **pairs = arena_array(arena, json_object_size(metric) + 1, sizeof *pairs);
-    size_t count = 0;
-
-    EACH_KEY (name, (struct values){metric})
-        if (strcmp(name, "alertname") != 0 && strcmp(name, "alertstate") != 0)
-            pairs[count++] = arena_printf(arena, "%s=\"%s\"", name, json_text(metric, name, ""));
-    qsort(pairs, count, sizeof *pairs, by_text);
-    for (size_t i = 0; i < count; i++)
-        buffer_printf(&text, "%s%s", i > 0 ? ", " : "", pairs[i]);
-    return arena_strdup(arena, buffer_text(&text));
+    json_object_del(labels, "alertname");
+    json_object_del(labels, "alertstate");
+    return labels;
 }
 
 enum status active_alerts_read(struct arena *arena, const json_t *data,
@@ -55,7 +43,7 @@ enum status active_alerts_read(struct arena *arena, const json_t *data,
         if (age == NULL || json_text(metric, "alertname", NULL) == NULL)
             return error_set(err, STATUS_PROTOCOL, "a series of the response is not an alert");
         LIST_ADD(arena, *ret_alerts, arena_strdup(arena, json_text(metric, "alertname", "")),
-                 labels_text(arena, metric),
+                 other_labels(arena, metric),
                  strcmp(json_text(metric, "alertstate", ""), "firing") == 0,
                  (int64_t) (1000 * fmin(fmax(strtod(age, NULL), 0), AGE_MAX_S)));
     }

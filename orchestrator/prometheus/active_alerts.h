@@ -9,9 +9,10 @@
 enum { ACTIVE_ALERTS_MAX = 500 };
 
 struct active_alert {
-    const char *name, *labels; /* the others, sorted: instance="db1", job="postgres" */
-    bool firing;               /* or pending */
-    int64_t age_ms;            /* of its last evaluation, by the clock of Prometheus alone */
+    const char *name;
+    const json_t *labels; /* the others; they may hold secrets, so show them by labels_text() */
+    bool firing;          /* or pending */
+    int64_t age_ms;       /* of its last evaluation, by the clock of Prometheus alone */
 };
 
 struct active_alerts {

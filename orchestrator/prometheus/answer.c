@@ -9,6 +9,7 @@
 #include "lib/base/redact.h"
 #include "lib/base/utf8.h"
 #include "lib/data/json.h"
+#include "orchestrator/prometheus/labels.h"
 
 enum { HTTP_OK = 200, HTTP_UNAUTHORIZED = 401, HTTP_FORBIDDEN = 403 };
 
@@ -20,35 +21,26 @@ static const char *value_of(const json_t *sample)
     return value != NULL ? value : "NaN";
 }
 
-static void write_series(json_t *series, struct buffer *text)
+static const char *series_text(struct arena *arena, const json_t *series)
 {
-    json_t *labels = json_object_get(series, "metric"), *value;
-    const char *name, *separator = "";
+    const json_t *labels = json_object_get(series, "metric");
 
-    buffer_printf(text, "%s{", json_text(labels, "__name__", ""));
-    json_object_foreach(labels, name, value)
-    {
-        if (strcmp(name, "__name__") == 0 || !json_is_string(value))
-            continue;
-        buffer_printf(text, "%s%s=\"%s\"", separator, name, json_string_value(value));
-        separator = ", ";
-    }
-    buffer_printf(text, "} = %s", value_of(json_object_get(series, "value")));
+    return arena_printf(arena, "%s{%s} = %s", json_text(labels, "__name__", ""),
+                        labels_text(arena, labels), value_of(json_object_get(series, "value")));
 }
 
 static void read_vector(json_t *vector, struct prometheus_answer *answer)
 {
-    OWNED_BUFFER struct buffer first = BUFFER(65536);
+    OWNED_ARENA struct arena *arena = arena_new();
     size_t count = json_array_size(vector);
     char series[341], more[48] = "";
 
     answer->firing = count > 0;
     if (count == 0)
         return;
-    write_series(json_array_get(vector, 0), &first);
     if (count > 1)
         snprintf(more, sizeof more, " (and %zu more)", count - 1);
-    utf8_print(series, sizeof series, "%s", buffer_text(&first));
+    utf8_print(series, sizeof series, "%s", series_text(arena, json_array_get(vector, 0)));
     utf8_print(answer->text, sizeof answer->text, "%s%s", series, more);
 }
 

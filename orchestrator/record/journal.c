@@ -16,8 +16,10 @@
 #include "lib/base/buffer.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/redact.h"
 #include "lib/base/utf8.h"
 #include "lib/data/json.h"
+#include "lib/data/json_redact.h"
 #include "lib/os/process.h"
 
 enum { LINE_MAX_BYTES = 4 * 1024 * 1024, RESERVE_BYTES = 16 * 1024 * 1024 };
@@ -227,6 +229,26 @@ static void verify(const struct event_type *type, const json_t *members)
     schema_read(type->schema(), members, arena_alloc(arena, type->schema()->size), &reader);
 }
 
+static char *redact_all(struct arena *arena, const char *text)
+{
+    return redact_text(arena, text, NULL);
+}
+
+/* Takes `members`. Every string loses its secrets, unless it is under one of these keys. */
+static json_t *redacted(json_t *members)
+{
+    static const char *const kept[] = {
+        /* the user's own input, which a replay, `recover` or a resumed certification reads back */
+        "scenario", "topology", "params", "settings", "replays", "undo",
+        /* names, which are compared */
+        "name", "path", "sync_set", "sync_sets",
+        /* Ordeal's advice, which shows how to set a password, but has none */
+        "hint", "fix", "remedy", "repair", "durability_advice", "failover_advice", NULL};
+    OWNED_JSON json_t *given = members;
+
+    return json_redacted(given, (struct json_redaction){redact_all, kept});
+}
+
 void journal_event(struct journal *journal, enum event_kind kind, json_t *members)
 {
     assert(kind < EVENT_KINDS);
@@ -242,10 +264,8 @@ void journal_event(struct journal *journal, enum event_kind kind, json_t *member
 
     verify(&event_types[kind], members);
 
-    if (members != NULL) {
-        json_object_update_missing(object, members);
-        json_decref(members);
-    }
+    if (members != NULL)
+        json_object_update_missing_new(object, redacted(members));
     OWNED_MEMORY char *text = json_dumps(object, JSON_COMPACT | JSON_REAL_PRECISION(12));
     if (text == NULL)
         abort(); /* no memory, or an event that is no JSON: a bug */

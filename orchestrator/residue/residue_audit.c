@@ -3,10 +3,23 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/redact.h"
+#include "lib/data/json_redact.h"
 #include "lib/pg/setting_secrets.h"
+#include "lib/rpc/keyed_hash.h"
 
 enum { ASK_MS = 120000 }; /* a login to each database, on a server that may be slow */
 enum { AGAIN_MS = 500, TRIES = 6 };
+
+/* Such as a password in a mount's source. Both states of a node must lose the same text. */
+static void redact_state(json_t *state)
+{
+    OWNED_JSON json_t *redacted =
+        json_redacted(state, (struct json_redaction){.redact = redact_by_context});
+
+    json_object_clear(state);
+    json_object_update(state, redacted);
+}
 
 struct cluster_request *residue_ask(const struct residue_audit *audit, const char *method,
                                     json_t *params, const bool *skip)
@@ -27,8 +40,10 @@ struct cluster_request *residue_ask(const struct residue_audit *audit, const cha
     }
     json_decref(params);
     cluster_call_all(audit->cluster, sent, count);
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
+        redact_state(sent[i].result);
         requests[index[i]] = sent[i];
+    }
     return requests;
 }
 
@@ -100,15 +115,34 @@ static void want_cluster(struct residue_audit *audit)
     audit->clean[index] = false;
 }
 
+/* The files of an earlier release have digests without a key, and more values in clear. */
+static bool hide_before(const struct residue_audit *audit)
+{
+    const char *key = keyed_hash_key(audit->arena, audit->topology->control.key);
+    bool comparable = true;
+
+    for (size_t i = 0; i < audit->topology->node_count; i++) {
+        json_t *before = json_object_get(audit->before, audit->topology->nodes[i].name);
+
+        comparable = setting_secrets_hide(before, key) && comparable;
+        redact_state(before);
+    }
+    return comparable;
+}
+
 void residue_audit(struct residue_audit *audit)
 {
     size_t nodes = audit->topology->node_count;
 
-    /* a run directory of an earlier release has values in clear that are digests now */
-    for (size_t i = 0; i < nodes; i++)
-        setting_secrets_hide(json_object_get(audit->before, audit->topology->nodes[i].name));
     audit->clean = arena_array(audit->arena, nodes, sizeof *audit->clean);
     audit->found = arena_array(audit->arena, nodes, sizeof(json_t *));
+    if (!hide_before(audit)) {
+        for (size_t i = 0; i < nodes; i++)
+            audit->found[i] =
+                residue_unknown("the run was made with another key of the orchestrator; `ordeal "
+                                "recover` without the run's directory can still compare the node");
+        return;
+    }
     for (int i = 0; i < TRIES; i++)
         if (compare_nodes(audit) || cluster_pause(audit->cluster, AGAIN_MS, NULL) != STATUS_OK)
             break;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "lib/base/quote.h"
+#include "lib/pg/setting_secrets.h"
 #include "orchestrator/residue/residue_class.h"
 
 /* The section "NAME_config" or the text "NAME_unknown" of a fingerprint. */
@@ -84,7 +85,7 @@ static const char *config_remedy(const struct residue_item *item)
 {
     const char *value = item->change == RESIDUE_ADDED ? "null" : residue_old(item, "value");
 
-    if (values_is_true((struct values){item->before}, "_digest"))
+    if (setting_is_digest(residue_old(item, "value")))
         return NULL;
     return arena_printf(
         item->arena, "%s %s %s", item->owner->set_command,

@@ -11,6 +11,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/rpc/keyed_hash.h"
 #include "lib/rpc/tls.h"
 #include "topologies/cluster/cluster_link.h"
 
@@ -487,6 +488,7 @@ static enum status open_all(struct cluster *cluster, struct error *err)
                               err));
         files = cluster->child.files;
     }
+    cluster->digest_key = keyed_hash_key(cluster->arena, files.key);
     enum status status = open_namespaces(cluster, err);
     if (status == STATUS_OK)
         status = tls_context(TLS_ORCHESTRATOR, &files, &cluster->tls, err);

@@ -9,6 +9,8 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/redact.h"
+#include "lib/base/utf8.h"
 #include "lib/base/version.h"
 #include "lib/data/json.h"
 #include "lib/pg/setting_secrets.h"
@@ -137,6 +139,13 @@ void cluster_explain_version(const struct cluster *cluster, const char *node, st
     error_hint(err, "Run `ordeal deploy` to upgrade the agents.");
 }
 
+static void redact_in_place(char *text, size_t size)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    utf8_print(text, size, "%s", redact_text(arena, text, NULL));
+}
+
 /* Of a response, whose `data` has the error, or of job.done. */
 static struct error read_error(const struct link *link, const json_t *carrier)
 {
@@ -145,6 +154,8 @@ static struct error read_error(const struct link *link, const json_t *carrier)
     struct error error = {0};
 
     json_to_error(json_is_object(data) ? data : carrier, &error);
+    redact_in_place(error.message, sizeof error.message);
+    redact_in_place(error.detail, sizeof error.detail);
     if (error.code == STATUS_OK)
         error.code = STATUS_PROTOCOL;
     if (code == RPC_CODE_METHOD || code == RPC_CODE_PARAMS)
@@ -159,7 +170,7 @@ static enum status check_reply(const struct link *link, const char *name, json_t
     const struct cluster_options *options = &link->cluster->options;
     const struct protocol_method *method = protocol_find(name);
 
-    setting_secrets_hide(reply);
+    setting_secrets_hide(reply, link->cluster->digest_key);
     if (method == NULL || protocol_check_reply(method, reply, false, err) == STATUS_OK)
         return STATUS_OK;
     cluster_explain_version(link->cluster, link->node->name, err);

@@ -76,6 +76,7 @@ struct cluster {
     struct cluster_options options;
     struct loop *loop;
     SSL_CTX *tls;
+    const char *digest_key;   /* from the private key of `tls` */
     struct child_agent child; /* of a topology with a connection string */
     struct ssh_client *ssh;   /* NULL until a link has a tunnel */
     struct error no_ssh;      /* why there is none; STATUS_OK: it was not needed, or is there */

@@ -11,13 +11,15 @@
 #include "lib/base/owned.h"
 #include "lib/base/redact.h"
 #include "lib/data/json.h"
+#include "lib/pg/setting_secrets.h"
 #include "lib/rpc/keyed_hash.h"
 
 enum { PG_15 = 150000, RULES_BYTES = 4 << 20, NAME_BYTES = 256 };
 
 /*
- * The rows are kind, name, value and whether that is free text. The files have the settings that
- * a control connection overrides, those of no loaded module, and those that wait for a restart.
+ * The rows are kind, name, value and whether that is free text, which is null for an unknown name.
+ * The files have the settings that a control connection overrides, those of no loaded module, and
+ * those that wait for a restart.
  */
 static const char settings_query[] =
     "WITH file AS (SELECT DISTINCT ON (lower(name)) lower(name) AS name, setting, error"
@@ -27,11 +29,11 @@ static const char settings_query[] =
     " ELSE reset_val || coalesce(' ' || unit, '') END, vartype = 'string' FROM server"
     " WHERE source NOT IN ('default', 'override', 'client', 'session')"
     " AND reset_val IS DISTINCT FROM boot_val OR name IN ('server_version', 'data_checksums')"
-    " UNION ALL SELECT 'settings', file.name, file.setting, coalesce(vartype = 'string', true)"
+    " UNION ALL SELECT 'settings', file.name, file.setting, vartype = 'string'"
     " FROM file LEFT JOIN server ON key = file.name WHERE error IS NULL"
     " AND (key IS NULL OR source IN ('client', 'session') AND file.setting <> boot_val)"
     " UNION ALL SELECT 'pending', coalesce(file.name, key, 'file'), coalesce(file.setting, error,"
-    " 'its default'), coalesce(vartype = 'string', file.name IS NOT NULL)"
+    " 'its default'), coalesce(vartype = 'string', nullif(file.name IS NOT NULL, true))"
     " FROM file FULL JOIN server ON key = file.name WHERE error IS NOT NULL"
     " OR server.name IN (SELECT name FROM " PG_PENDING_SETTINGS " AS pending)";
 
@@ -88,7 +90,8 @@ static enum status describe_settings(const struct describing *self, struct error
     TRY(pg_query(self->connection, settings_query, self->deadline_ns, &rows, err));
     for (int i = 0; i < PQntuples(rows); i++) {
         const char *name = PQgetvalue(rows, i, 1), *value = PQgetvalue(rows, i, 2);
-        bool secret = PQgetvalue(rows, i, 3)[0] == 't' && redact_is_secret(name, value);
+        bool secret = PQgetvalue(rows, i, 3)[0] != 'f' &&
+                      setting_is_secret(name, !PQgetisnull(rows, i, 3), value);
 
         describe_set(self, PQgetvalue(rows, i, 0), name,
                      secret ? describe_hidden(self, value) : describe_shown(self, value));

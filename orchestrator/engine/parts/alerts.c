@@ -4,11 +4,13 @@
 #include <sys/param.h>
 
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/analysis/room.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/engine/conditions.h"
 #include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/prometheus/active_alerts.h"
+#include "orchestrator/prometheus/labels.h"
 #include "orchestrator/prometheus/request.h"
 
 enum { INTERVAL_MS = 700 }; /* no evaluation is missed, even if there is one every second */
@@ -16,7 +18,8 @@ enum { POLL_MS = 100, SILENCE_MS = 5000, ANSWER_MS = 20000 };
 enum { LABEL_BYTES = 300 };
 
 struct known_alert {
-    const char *name, *labels;
+    const char *name;
+    const json_t *labels; /* with their secrets, in which alone two alerts may differ */
     enum alert_state state;
     int64_t begun_ns, fired_ns; /* 0: before the first answer; not yet */
 };
@@ -114,7 +117,7 @@ static void check(struct engine *engine, struct facts *facts)
 static bool is_same(const struct known_alert *known, const struct active_alert *active)
 {
     return known->state != ALERT_ENDED && strcmp(known->name, active->name) == 0 &&
-           strcmp(known->labels, active->labels) == 0;
+           json_equal(known->labels, active->labels);
 }
 
 /* The previous answer did not show the change yet, whatever the age says. */
@@ -132,8 +135,9 @@ static void change(struct engine *engine, struct known_alert *known, enum alert_
     known->state = state;
     JOURNAL(engine->journal, alert, .id = known - self->known.items,
             .name = words_within(arena, known->name, LABEL_BYTES),
-            .labels = words_within(arena, known->labels, LABEL_BYTES), .state = state,
-            .ago_ms = (clock_boot_ns() - at_ns) / NS_PER_MS, .before = self->seen_ns == 0);
+            .labels = words_within(arena, labels_text(arena, known->labels), LABEL_BYTES),
+            .state = state, .ago_ms = (clock_boot_ns() - at_ns) / NS_PER_MS,
+            .before = self->seen_ns == 0);
 }
 
 /* An alert that is pending after it has fired is a new one. */
@@ -158,8 +162,9 @@ static void take_alert(struct engine *engine, const struct active_alert *active)
     while (at < self->known.count && !is_same(&self->known.items[at], active))
         at++;
     if (at == self->known.count) {
-        const struct known_alert known = {.name = arena_strdup(engine->arena, active->name),
-                                          .labels = arena_strdup(engine->arena, active->labels)};
+        const struct known_alert known = {
+            .name = arena_strdup(engine->arena, active->name),
+            .labels = json_own(engine->arena, json_deep_copy(active->labels))};
 
         ROOM_APPEND(self->known, engine->arena, known);
     }

@@ -5,7 +5,6 @@
 #include <sys/param.h>
 
 #include "lib/base/owned.h"
-#include "lib/base/redact.h"
 #include "lib/base/utf8.h"
 #include "lib/data/json.h"
 #include "orchestrator/engine/parts/user_loads.h"
@@ -94,7 +93,7 @@ static void check_load(struct engine *engine, struct user_load_run *load)
     load->ready = REPLY_OF(engine->arena, user_load_check, result);
     if (status != STATUS_OK && status != STATUS_ABORTED)
         preflight_refuse(engine, "load", load->node, error.hint, "load %s: %s", load->name,
-                         redact_text(engine->arena, cause_of(&error, "user-load.check"), NULL));
+                         cause_of(&error, "user-load.check"));
 }
 
 /* The preflight refuses a topology without a client node anyway. */

@@ -294,7 +294,7 @@ START_TEST(a_fingerprint_of_an_earlier_release_still_matches)
     ck_assert_int_eq(
         json_object_set_new(json_object_get(lines, "app.license"), "value", json_string("sésame")),
         0);
-    setting_secrets_hide(earlier);
+    setting_secrets_hide(earlier, NULL);
     ck_assert(json_equal(earlier, now));
     residue_sh(PSQL("ALTER SYSTEM RESET recovery_end_command"));
 }

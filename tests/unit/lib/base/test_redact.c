@@ -20,6 +20,7 @@ static const char *const secret[] = {
     "WALG_S3_SSE_C=" X,
     "GCS_ENCRYPTION_KEY=" X,
     "sv=1&sig=" X,
+    "Removing unexpected parameter=restore_comand value=get " X " from the config",
     "GET https://a.test/b?code=" X,
     "\"private_key\": \"a " X "\"",
     "host all all all radius radiussecrets=" X,

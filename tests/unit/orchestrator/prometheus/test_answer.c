@@ -9,6 +9,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/prometheus/active_alerts.h"
 #include "orchestrator/prometheus/answer.h"
+#include "orchestrator/prometheus/labels.h"
 #include "orchestrator/prometheus/metrics.h"
 #include "tests/support/suite.h"
 #include "topologies/prometheus_server.h"
@@ -31,6 +32,8 @@ START_TEST(responses)
         {200, DATA("vector", "[]"), STATUS_OK, NULL},
         {200, DATA("vector", "[" SERIES "," SERIES "]"), STATUS_OK,
          "up{job=\"pg\"} = 0 (and 1 more)"},
+        {200, DATA("vector", "[{\"metric\":{\"pass\":\"a b\",\"to\":\"c\"},\"value\":[1,\"0\"]}]"),
+         STATUS_OK, "{pass=\"[redacted]\", to=\"c\"} = 0"},
         {200, DATA("scalar", "[1,\"0\"]"), STATUS_OK, NULL},
         {200, DATA("scalar", "[1,\"1\"]"), STATUS_OK, "the scalar 1"},
         {200, DATA("scalar", "[1,\"NaN\"]"), STATUS_INVALID, "NaN"},
@@ -96,7 +99,7 @@ START_TEST(too_many_alerts_are_refused)
                                         "alertname", "A", "alertstate", "firing", "a", "2", "value",
                                         1, "0.25"));
     }
-    ck_assert_str_eq(alerts.items[0].labels, "a=\"2\", z=\"1\"");
+    ck_assert_str_eq(labels_text(arena, alerts.items[0].labels), "a=\"2\", z=\"1\"");
     ck_assert(alerts.items[0].firing && alerts.items[0].age_ms == 250);
     ck_assert_int_eq(active_alerts_read(arena, data, &alerts, &err), STATUS_PROTOCOL);
     ck_assert_ptr_nonnull(strstr(err.message, "501 active alerts"));

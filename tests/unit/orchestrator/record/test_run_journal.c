@@ -10,7 +10,9 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
+#include "lib/base/redact.h"
 #include "lib/data/json.h"
 #include "orchestrator/record/journal.h"
 #include "tests/support/suite.h"
@@ -171,6 +173,43 @@ START_TEST(nothing_is_reopened_that_is_not_there)
 }
 END_TEST
 
+static const char *written(void)
+{
+    static char text[4096];
+
+    ck_assert_int_gt(file_read_text(path_of("journal.ndjson"), text, sizeof text), 0);
+    return text;
+}
+
+START_TEST(no_event_keeps_a_secret)
+{
+    OWNED_JSON json_t *values = json_pack("{s:[s], s:i, s:i}", "a", "https://u:sesame@h",
+                                          "token=sesame1", 1, "token=sesame2", 2);
+
+    redact_learn("sesame-known");
+    journal_warn(journal, "Patroni says: password=sesame");
+    JOURNAL(journal, operator_note, .text = "I logged in with sesame-known");
+    JOURNAL(journal, ha_settings, .manager = "m", .values = {values});
+    ck_assert_msg(strstr(written(), "sesame") == NULL, "%s", written());
+    ck_assert_ptr_nonnull(strstr(written(), "\"token=[redacted] #2\":2"));
+    ck_assert(json_object_get(values, "token=sesame1") != NULL);
+}
+END_TEST
+
+START_TEST(names_and_advice_stay_even_if_a_password_is_a_name)
+{
+    redact_learn("standby1");
+    JOURNAL(journal, quorum_wait, .node = "standby1", .sync_set = "ANY 1 (standby1)",
+            .standbys = texts_of_argv((const char *[]){"standby1", NULL}));
+    JOURNAL(journal, alert, .name = "Token: expired", .labels = "", .state = ALERT_FIRING);
+    JOURNAL(journal, preflight, .level = FINDING_WARN, .finding = "f", .text = "t",
+            .hint = "Set ha.fence in the topology.");
+    ck_assert_ptr_nonnull(strstr(written(), "standby1"));
+    ck_assert_msg(strstr(written(), REDACTED) == NULL, "%s", written());
+}
+END_TEST
+
 TEST_MAIN("run_journal", 20, setup, teardown, everybody_who_waits_for_the_disk_is_told,
           nobody_is_told_after_the_loop_is_left, what_is_not_written_is_not_durable,
-          a_journal_goes_on_after_its_last_whole_line, nothing_is_reopened_that_is_not_there)
+          a_journal_goes_on_after_its_last_whole_line, nothing_is_reopened_that_is_not_there,
+          no_event_keeps_a_secret, names_and_advice_stay_even_if_a_password_is_a_name)
