@@ -225,7 +225,7 @@ static enum status observe(const struct fault_context *context, const struct und
                            struct observation *ret_observation, struct error *err)
 {
     if (record->erase == NULL)
-        return disk_remount_observe(&record->mount, ret_observation, err);
+        return unfinished_mkfs_observe(&record->mount, &record->old, ret_observation, err);
     const struct erased_volume volume = volume_of(context, record);
     const char *aside = erased_volume_path(&volume, volume.top), *data = volume.member->data;
     if (access(aside, F_OK) != 0) {

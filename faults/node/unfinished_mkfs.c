@@ -64,3 +64,18 @@ enum status unfinished_mkfs_undo(const struct fault_context *context,
     }
     return status == STATUS_OK ? restore_owner(mount, old, err) : status;
 }
+
+enum status unfinished_mkfs_observe(const struct disk_mount *mount,
+                                    const struct old_file_system *old,
+                                    struct observation *ret_observation, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    TRY(disk_remount_observe(mount, ret_observation, err));
+    if (ret_observation->effect != EFFECT_ABSENT)
+        ret_observation->effect = EFFECT_PARTIAL;
+    else if (has_lost_file_system(mount, old, disk_remount_source(arena, mount)))
+        observation_set(ret_observation, EFFECT_ACTIVE, NULL, "%s is a new file system",
+                        mount->path);
+    return STATUS_OK;
+}

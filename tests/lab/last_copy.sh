@@ -47,29 +47,34 @@ case_missing_part() {
     run 0 missing-part
     has_copies 1
     all_have_data
+    discard_copy
 }
 
-# WAL-G backs the page up as it is. Only the standbys, or the earlier copy, still have its rows.
+# WAL-G backs the page up as it is. Only the standbys still have its rows.
 case_damaged_page() {
-    local node holder file
-    node=$(primary) holder=$(holders)
+    local node file
+    node=$(primary)
     file=$data/$(sql "$node" "SELECT pg_relation_filepath('orders')")
     on "$node" cp "$file" /var/lib/ordeal/intact
     damage_page "$node"
     run 2 damaged-page
     says "$node has a damaged page: base/[0-9]+/${file##*/} block 3 has a wrong checksum"
     ! grep -E '"(fault.inject|copy.kept)"' "$work/damaged-page/journal.ndjson" || fail "a member was stopped or erased"
-    [ "$(holders)" = "$holder" ] || fail "the earlier copy is gone"
     on "$node" dd if=/var/lib/ordeal/intact of="$file" conv=notrunc status=none
     all_have_data
 }
 
+# No setting of that standby shows that the primary archives to its volume.
 case_archive_on_standby() {
-    on n2 mkdir -p /var/lib/postgresql/backups/wal_005
-    run 2 on-standby
-    says 'volume data holds an archive: /var/lib/postgresql/backups/wal_005'
-    ! grep -E '"(fault.inject|copy.kept)"' "$work/on-standby/journal.ndjson" || fail "a member was stopped or erased"
-    on n2 rm -r /var/lib/postgresql/backups
+    local node segment
+    node=$(for node in $members; do [ "$node" = "$(primary)" ] || echo "$node"; done | head -n 1)
+    sql "$(primary)" 'CREATE TABLE written (); DROP TABLE written'
+    segment=$(sql "$(primary)" 'SELECT pg_walfile_name(pg_switch_wal())')
+    until_ok 10 on c1 test -s "$files/wal_005/$segment.lz4"
+    on "$node" install -D "$files/wal_005/$segment.lz4" -t /var/lib/postgresql/backups/wal_005
+    expect 4 "$ordeal" inject node.erase --target "$node" -t "$topology"
+    says "volume data holds an archive that is in use: /var/lib/postgresql/backups/wal_005/$segment"
+    on "$node" rm -r /var/lib/postgresql/backups
 }
 
 case_destroyed() {
@@ -124,7 +129,7 @@ case_stale_mark() {
 
 # The primary has the last copy, so another member restores.
 case_one_by_one() {
-    expect 0 "$ordeal" recover --discard-copy -t "$topology"
+    discard_copy
     sed 's/role: database, mode: all }/role: standby, mode: all }\n  - { name: last, fault: node.erase, target: { role: primary } }/' \
         "$work/scenario.yaml" >"$work/one-by-one.yaml"
     expect 0 "$ordeal" run "$work/one-by-one.yaml" -t "$topology" -o "$work/one-by-one"
@@ -132,13 +137,20 @@ case_one_by_one() {
     all_have_data
 }
 
-case_three_in_a_row() {
-    for turn in 1 2 3; do
-        run 0 "turn-$turn"
-        has_copies 1
-        says "on $(holders), a copy of the data from before an erase is in $data.ordeal-kept \([0-9]+ MiB, [0-9]+ s old"
-        grep -q "\"path\": *\"$data.ordeal-kept\"" "$work/turn-$turn/result.json" || fail "result.json lacks the copy"
-    done
+# The kept copy is all that has the rows which were committed after the last archived segment.
+case_second_disaster() {
+    local holder
+    discard_copy
+    run 0 first
+    holder=$(holders)
+    says "on $holder, a copy of the data from before an erase is in $data.ordeal-kept \([0-9]+ MiB, [0-9]+ s old"
+    grep -q "\"path\": *\"$data.ordeal-kept\"" "$work/first/result.json" || fail "result.json lacks the copy"
+    on "$holder" find "$data.ordeal-kept" -type f -exec cksum {} + | sort >"$work/copy"
+    run 4 second
+    says "$holder.* a copy of the data from before an erase is in .*--discard-copy"
+    sed "s/role: database, mode: all/node: $holder/; /^  archive:/d; /failover-time/d" "$work/scenario.yaml" >"$work/holder.yaml"
+    expect 0 "$ordeal" run "$work/holder.yaml" -t "$topology" -o "$work/holder"
+    on "$holder" find "$data.ordeal-kept" -type f -exec cksum {} + | sort | cmp - "$work/copy"
     all_have_data
 }
 
@@ -153,24 +165,14 @@ case_only_when_told() {
     ! grep -e --start-from "$work/out" || fail "recover advises to start from the copy"
     expect 4 "$ordeal" recover --start-from "$holder" -t "$topology"
     says 'lacks all that was committed since'
-    expect 4 "$ordeal" inject node.erase --target "$holder" -t "$topology"
-    says 'volume data holds the copy that an earlier run has kept'
 
     sql "$(primary)" 'DROP TABLE orders'
-    start_from_copy "$work/turn-3"
+    start_from_copy "$work/first"
     expect 0 "$ordeal" recover --discard-copy -t "$topology"
     says "discarded $data.ordeal-kept"
     has_copies 0
     expect 4 "$ordeal" recover --start-from "$holder" --risk-all-data -t "$topology"
     says 'no member is kept'
-}
-
-case_no_room() {
-    fill_volumes
-    run 0 no-room
-    says 'no copy of the data from before the erase remains.* would leave less than 20% free'
-    has_copies 0
-    all_have_data
 }
 
 # The former primary has the only intact copy of a page.
@@ -190,5 +192,5 @@ case_damaged_source() {
 }
 
 wal_g_lab_with_tables
-run_cases missing-part damaged-page archive-on-standby destroyed wal-gap killed stale-mark one-by-one three-in-a-row \
-    only-when-told no-room damaged-source -- "${@:2}"
+run_cases missing-part damaged-page archive-on-standby destroyed wal-gap killed stale-mark one-by-one second-disaster \
+    only-when-told damaged-source -- "${@:2}"

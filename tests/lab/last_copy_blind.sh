@@ -26,6 +26,7 @@ case_missing_part() {
     remove_part_of_orders "$(on c1 sh -c 'ls -dt "$0"/basebackups_005/*/ | head -n 1' "$files")" "$file"
     ends_without_orders missing-part 0
     start_from_copy "$work/missing-part"
+    discard_copy
 }
 
 # pg_basebackup still refuses the page, so no standby can be rebuilt.

@@ -3,19 +3,23 @@
 # tier: soak
 # takes: 1800 s
 # limit: 5400 s
-# The orchestrator, or the agent that is at work, is killed at each step of keeping, restoring and discarding. At every step of
-# every run, some member has an intact copy, and the commands that `ordeal recover` prints bring all members back.
+# The orchestrator, the agent that is at work, or its node is killed at each step of erasing, keeping, restoring and discarding. At
+# every step of every run, some member has an intact copy, and the commands that `ordeal recover` prints bring all members and all
+# of their other files back.
 # The WAL and the tablespace of the table orders are on a second volume. The archiver is pgBackRest.
 #
-# usage: tests/lab/last_copy_kills.sh BUILD [CASE...]
+# usage: [STEPS='POINT...'] tests/lab/last_copy_kills.sh BUILD [CASE...]
 programs=$(mktemp -d /var/tmp/ordeal-kills.XXXXXX) # its own, for the sockets of the kill points
 cp "$1"/variants/kill/ordeal* "$programs"
 chmod 755 "$programs"
 . tests/support/lab.sh "$programs" "t-kills-$$"
 . tests/support/archive.sh
 . tests/support/kept_copy.sh
+. tests/support/other_files.sh
 trap 'status=$?; last_words $status; "$ordeal" lab down --name "$lab" >/dev/null 2>&1; rm -rf "$work" "$programs"; exit $status' EXIT
-points='before-mark|copy-.*|before-(removing|installing)-data|without-file-system'
+erase_steps='before-inject inside-inject after-inject before-removing-data before-installing-data inside-undo while-deleting
+    while-returning'
+points='before-mark|copy-.*|before-(removing|installing)-data|(before|inside|after)-inject|inside-undo|while-.*'
 
 # Both tables have all their rows in a data directory that can start, or in a complete copy.
 has_intact_copy() { # NODE
@@ -39,9 +43,18 @@ kill_agent() { # PID of a job or of a fault's process
     kill -KILL "$1" $((agent))
 }
 
-# Runs the command, and kills the victim at the step with that number. `hit` names the step, or is empty if there were fewer.
-killed_at() { # VICTIM NUMBER COMMAND...
-    local node point pid count=0 runner
+kill_at() { # VICTIM NODE PID
+    case $1 in
+    agent) kill_agent "$3" ;;
+    node) "$ordeal" lab power cut "$2" --name "$lab" && "$ordeal" lab power on "$2" --name "$lab" ;;
+    orchestrator) kill -KILL "$runner" ;;
+    esac
+}
+
+# Runs the command, and kills the victim when it first reaches the step. A step POINT:2 is the second arrival at that point.
+killed_at() { # VICTIM STEP COMMAND...
+    local node point pid runner nth
+    local -A arrivals=()
     hit=
     coproc holder { exec tests/support/hold_points.py "$programs" "$points" $members; }
     local from=${holder[0]} to=${holder[1]} helper=$!
@@ -50,10 +63,11 @@ killed_at() { # VICTIM NUMBER COMMAND...
     runner=$!
     while kill -0 "$runner" 2>/dev/null; do
         read -r -t 0.2 node point pid <&"$from" || continue
-        require_intact_copy "at $point on $node"
-        if [ $((++count)) = "$2" ]; then
-            hit="$point on $node"
-            if [ "$1" = agent ]; then kill_agent "$pid"; else kill -KILL "$runner"; fi
+        nth=$((++arrivals[$point]))
+        [[ $point == while-* && $nth -gt 1 ]] || require_intact_copy "at $point on $node"
+        if [[ -z $hit && ($2 == "$point" || $2 == "$point:$nth") ]]; then
+            hit="$2 on $node"
+            kill_at "$1" "$node" "$pid"
         fi
         echo >&"$to"
     done 2>/dev/null # the shell reports the kill
@@ -61,13 +75,13 @@ killed_at() { # VICTIM NUMBER COMMAND...
     wait "$helper"
     code=0
     wait "$runner" 2>/dev/null || code=$?
-    [ -n "$hit" ] || [ "$code" = 0 ] || { cat "$work/killed.out"; fail "exit code $code without a kill"; }
+    [ -n "$hit" ] || { cat "$work/killed.out"; fail "exit code $code without the step $2"; }
     require_intact_copy "after $hit"
 }
 
 is_idle() { "$ordeal" recover --if-idle -t "$topology" >"$work/out" 2>&1 || [ $? != 4 ]; }
 
-# `recover RUN`, and then whatever it advises. Of an interrupted discard, it names the rest as a leftover.
+# `recover RUN`, and then whatever it advises.
 recover_as_told() { # RUN
     until_ok 90 is_idle
     "$ordeal" recover "$1" -t "$topology" >"$work/out" 2>"$work/err" || true
@@ -77,7 +91,8 @@ recover_as_told() { # RUN
         follow_printed_advice
     fi
     all_have_data
-    "$ordeal" recover --accept -t "$topology" >"$work/out" 2>&1 || { cat "$work/out"; fail "not clean after $hit"; }
+    for node in $members; do until_ok 30 has_files "$node"; done
+    expect 0 "$ordeal" recover -t "$topology"
 }
 
 # Once the restore has begun, the data from before is in the copy, or the cluster was started from it.
@@ -91,27 +106,28 @@ disaster() { exec "$ordeal" run "$work/scenario.yaml" -t "$topology" -o "$1"; }
 has_copy() { for node in $members; do ! on "$node" test -s "$data.ordeal-kept/PG_VERSION" || return 0; done; false; }
 ensure_copy() { has_copy || run 0 "copy-$((++copies))"; }
 
-case_disaster() { # room|no-room VICTIM
+volume_erased() { exec "$ordeal" run "$work/erased.yaml" -t "$topology" -o "$1"; }
+
+case_volume_erased() { # VICTIM
     local step run
-    for ((step = 1; ; step++)); do
-        run=$work/$1-$2-$step
-        if [ "$1" = no-room ]; then
-            expect 0 "$ordeal" recover --discard-copy -t "$topology"
-            fill_volumes
-        elif [ "$step" = 1 ]; then
-            ensure_copy
-        elif ! has_copy; then # so that each run has the same steps
-            on n1 install -D -o postgres "$data/PG_VERSION" "$data.ordeal-kept/PG_VERSION"
-            on n1 chown postgres "$data.ordeal-kept"
-        fi
-        killed_at "$2" "$step" disaster "$run"
-        [ -n "$hit" ] || break
+    for step in ${STEPS-$erase_steps}; do
+        run=$work/erased-$1-$step
+        killed_at "$1" "$step" volume_erased "$run"
         recover_as_told "$run"
-        [ "$1" = no-room ] || require_old_data "$run"
-        echo "table: $1, $2 killed at $hit: exit code $code, then $how"
+        echo "table: volume-erased, $1 killed at $hit: exit code $code, then $how"
     done
-    [ "$step" -gt 10 ] || fail "only $((step - 1)) steps"
-    for node in $members; do on "$node" rm -f /var/lib/postgresql/filler; done
+}
+
+case_disaster() { # VICTIM
+    local step run
+    for step in ${STEPS-before-mark $erase_steps copy-filled copy-complete before-removing-data:2 before-installing-data:2}; do
+        run=$work/disaster-$1-$step
+        discard_copy
+        killed_at "$1" "$step" disaster "$run"
+        recover_as_told "$run"
+        require_old_data "$run"
+        echo "table: disaster, $1 killed at $hit: exit code $code, then $how"
+    done
 }
 
 start_from() { exec "$ordeal" recover --start-from "$(holders)" --risk-all-data -t "$topology"; }
@@ -121,9 +137,8 @@ has_archived_all() { [ "$(sql "$(primary)" "SELECT count(*) FROM pg_ls_archive_s
 case_start_from() { # VICTIM
     local step
     ensure_copy
-    for step in 1 2 3 4; do
+    for step in before-mark before-mark:2 before-removing-data before-installing-data; do
         killed_at "$1" "$step" start_from
-        [ -n "$hit" ] || fail "there is no step $step"
         until_ok 90 is_idle
         has_intact_copy "$(holders)" || fail "the copy is damaged after $hit"
         if [ "$(primary)" = "$(holders)" ]; then
@@ -143,8 +158,7 @@ discard() { exec "$ordeal" recover --discard-copy -t "$topology"; }
 
 case_discard() { # VICTIM
     ensure_copy
-    killed_at "$1" 1 discard
-    [[ $hit == copy-invalid* ]] || fail "the step was $hit"
+    killed_at "$1" copy-invalid discard
     until_ok 90 is_idle
     (discard) >/dev/null
     has_copies 0
@@ -159,4 +173,7 @@ sql n1 "CREATE TABLESPACE extra LOCATION '/srv/extra'"
 sql n1 'ALTER TABLE orders SET TABLESPACE extra'
 sql n1 CHECKPOINT
 mapfile -t table_files < <(sql n1 "SELECT pg_relation_filepath(t) FROM unnest('{orders,customers}'::regclass[]) t")
-run_cases disaster:{room,no-room}:{orchestrator,agent} {start-from,discard}:{orchestrator,agent} -- "${@:2}"
+sed 's|300/s|50/s|; s/for: 3s/for: 1s/; s/settle: 3s/settle: 1s/' scenarios/volume-erased.yaml >"$work/erased.yaml"
+# shellcheck disable=SC2086
+plant_files $members
+run_cases {volume-erased,disaster}:{orchestrator,agent,node} {start-from,discard}:{orchestrator,agent} -- "${@:2}"

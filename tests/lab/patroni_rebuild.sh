@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 70 s
+# takes: 180 s
 # Under Patroni, a disk fault needs a layout that can be rebuilt, and an erased member returns.
 # In the case spread, Ordeal waits for the rebuild through a spread checkpoint.
 . tests/support/lab.sh "$1" "t-rebuild-$$"
 . tests/support/patroni.sh
+. tests/support/other_files.sh
 
 sed 's/^    log_checkpoints.*/&\n    checkpoint_timeout: 150s/' topologies/lab-patroni.yaml >"$work/lab.yaml"
 lab_up -t "$work/lab.yaml"
@@ -31,6 +32,23 @@ case_layout() {
 
 case_fast() { run_expecting 0 fast "$work/erase.yaml"; }
 
+case_primary() {
+    plant_files n1 n2 n3
+    run_expecting 0 primary volume-erased
+    files_are_back n1 n2 n3
+    expect 0 "$ordeal" inject node.erase --target n1 -t "$topology"
+    files_are_back n1
+}
+
+# The guardian alone waits for the rebuild. Needs the files of the case before.
+case_killed() {
+    "$ordeal" run "$work/erase.yaml" -t "$topology" -o "$work/killed" >"$work/killed.out" 2>&1 &
+    until_ok 60 grep -q '"fault.injected"' "$work/killed/journal.ndjson"
+    kill -KILL $!
+    until_ok 90 has_files n3
+    expect 3 "$ordeal" recover "$work/killed"
+}
+
 # Patroni's default.
 case_spread() {
     on n3 sed -i 's/"fast"/"spread"/' /var/lib/ordeal/patroni/patroni.yml
@@ -42,4 +60,4 @@ case_spread() {
     says 'writing the checkpoint for a base backup'
 }
 
-run_cases layout fast + spread -- "${@:2}"
+run_cases layout fast primary killed + spread -- "${@:2}"

@@ -60,7 +60,7 @@ load() { # faults that end sessions end it, too
     on n1 pgbench -U ordeal_admin -n -c 4 -R 150 -T 900 postgres >"$work/load" 2>&1 </dev/null &
     loading=$!
 }
-# The order matters: a server that this test restarts has no cgroup of its own, and an erased one is not rebuilt.
+# The order matters: a server that this test restarts has no cgroup of its own.
 while read -ru 3 fault target destroys duration_ms needs command; do
     load
     # shellcheck disable=SC2086

@@ -31,6 +31,7 @@ has_data() { [ "$(digest "$1")" = "$wanted" ]; }
 all_have_data() { for node in $members; do until_ok 10 has_data "$node"; done; }
 primary() { for node in $members; do [ "$(sql "$node" 'SELECT pg_is_in_recovery()' 2>/dev/null)" != f ] || echo "$node"; done; }
 holders() { for node in $members; do ! on "$node" test -e "$data.ordeal-kept" || echo "$node"; done; }
+discard_copy() { expect 0 "$ordeal" recover --discard-copy -t "$topology"; }
 has_copies() { [ "$(holders | wc -l)" = "$1" ] || fail "not $1 copies: $(holders)"; }
 
 # Leaves room for the server, but not for a copy. XFS frees a removed file later, and a truncated one at once.

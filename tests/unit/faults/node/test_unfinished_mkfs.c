@@ -103,7 +103,7 @@ START_TEST(before_the_new_one_the_old_one_comes_back)
         drive_inject(&fault_disk_shutdown, &context, record);
         if (released == 1)
             release_volume(record);
-        drive_expect(fault, &context, record, released == 1 ? EFFECT_PARTIAL : EFFECT_ACTIVE);
+        drive_expect(fault, &context, record, EFFECT_PARTIAL);
         drive_undo(fault, &context, record);
         drive_expect(fault, &context, record, EFFECT_ABSENT);
         ck_assert_int_eq(access(kept, F_OK), 0);
@@ -125,7 +125,7 @@ static void die_half_way(const char *params, const struct disk_volume *volume)
     ck_assert_int_eq(fsync(device), 0);
     close(take_fd(&device));
     drive_undo(fault, &context, record);
-    drive_expect(fault, &context, record, EFFECT_ABSENT);
+    drive_expect(fault, &context, record, EFFECT_ACTIVE);
     expect_new_file_system(volume);
     put(arena, volume);
     drive_undo(fault, &context, record);
@@ -171,7 +171,7 @@ static void lose_power_half_way(const char *params, struct disk_volume *volume,
     boot_elsewhere(volume, other, record, &held);
     const char *kept = put(arena, other);
     drive_undo(fault, &context, record);
-    drive_expect(fault, &context, record, EFFECT_ABSENT);
+    drive_expect(fault, &context, record, EFFECT_ACTIVE);
     expect_new_file_system(volume);
     put(arena, volume);
     ck_assert_int_eq(access(kept, F_OK), 0);
