@@ -172,6 +172,8 @@ for node in $members; do on "$node" install -d -o postgres -m 700 /srv/extra; do
 sql n1 "CREATE TABLESPACE extra LOCATION '/srv/extra'"
 sql n1 'ALTER TABLE orders SET TABLESPACE extra'
 sql n1 CHECKPOINT
+until_ok 10 all_have n1 2
+for node in n2 n3; do sql "$node" CHECKPOINT; done
 mapfile -t table_files < <(sql n1 "SELECT pg_relation_filepath(t) FROM unnest('{orders,customers}'::regclass[]) t")
 sed 's|300/s|50/s|; s/for: 3s/for: 1s/; s/settle: 3s/settle: 1s/' scenarios/volume-erased.yaml >"$work/erased.yaml"
 # shellcheck disable=SC2086
