@@ -4,6 +4,7 @@
  * the timelines that ended before since_s. It reads no file, so it needs no key of an encrypted
  * archive.
  */
+#include <errno.h>
 #include <fcntl.h>
 #include <fts.h>
 #include <limits.h>
@@ -205,6 +206,14 @@ static enum status list_store(const struct method_call *call, const char *const 
     return list_by(call, argv, 0, summary, err);
 }
 
+/* The archiver may have removed an entry meanwhile. */
+static bool is_unreadable(const FTSENT *entry)
+{
+    return (entry->fts_info == FTS_DNR || entry->fts_info == FTS_NS ||
+            entry->fts_info == FTS_ERR) &&
+           (entry->fts_errno != ENOENT || entry->fts_level == 0);
+}
+
 static enum status list_directory(const char *path, struct summary *summary, struct error *err)
 {
     char *const roots[] = {arena_strdup(summary->arena, path), NULL};
@@ -216,9 +225,9 @@ static enum status list_directory(const char *path, struct summary *summary, str
     for (const FTSENT *entry; status == STATUS_OK && (entry = fts_read(tree)) != NULL;) {
         if (entry->fts_info == FTS_F)
             consider(summary, entry->fts_path, entry->fts_statp->st_mtime);
-        else if (entry->fts_info == FTS_DNR || (entry->fts_info == FTS_NS && entry->fts_level == 0))
-            status = error_set(err, STATUS_SYSTEM, "could not read directory %s: %s",
-                               entry->fts_path, strerror(entry->fts_errno));
+        else if (is_unreadable(entry))
+            status = error_set(err, STATUS_SYSTEM, "could not read %s: %s", entry->fts_path,
+                               strerror(entry->fts_errno));
     }
     fts_close(tree);
     return status;

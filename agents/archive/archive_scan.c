@@ -5,6 +5,7 @@
  * of the bytes.
  */
 #include <dirent.h>
+#include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -37,13 +38,19 @@ struct listing {
     size_t count;
 };
 
-static void list_folder(const struct scan *scan, const char *below, int depth,
-                        struct listing *listing)
+/* A directory that does not exist may still come, or has expired. */
+static enum status list_folder(const struct scan *scan, const char *below, int depth,
+                               struct listing *listing, struct error *err)
 {
     struct arena *arena = listing->arena;
-    OWNED_DIR DIR *folder = opendir(arena_printf(arena, "%s/%s", scan->request->folder, below));
+    const char *path = arena_printf(arena, "%s/%s", scan->request->folder, below);
+    OWNED_DIR DIR *folder = opendir(path);
 
-    for (const struct dirent *entry; folder != NULL && (entry = readdir(folder)) != NULL;) {
+    while (folder != NULL) {
+        errno = 0;
+        const struct dirent *entry = readdir(folder);
+        if (entry == NULL)
+            break;
         const char *name = entry->d_name;
 
         if (name[0] == '.' || object_precedes(name, scan->request->first))
@@ -52,8 +59,11 @@ static void list_folder(const struct scan *scan, const char *below, int depth,
             ARRAY_APPEND(arena, listing->items, listing->count,
                          arena_printf(arena, "%s%s", below, name));
         else if (entry->d_type == DT_DIR && depth < DEPTH_MAX)
-            list_folder(scan, arena_printf(arena, "%s%s/", below, name), depth + 1, listing);
+            TRY(list_folder(scan, arena_printf(arena, "%s%s/", below, name), depth + 1, listing,
+                            err));
     }
+    return errno == 0 || errno == ENOENT ? STATUS_OK
+                                         : error_system(err, "could not read directory %s", path);
 }
 
 static const char *download_path(struct arena *arena, const struct scan *scan)
@@ -104,8 +114,7 @@ static enum status list(const struct scan *scan, struct listing *listing, struct
     *listing = (struct listing){.arena = arena_new()};
     if (scan->download != NULL)
         return list_store(scan, listing, err);
-    list_folder(scan, "", 0, listing);
-    return STATUS_OK;
+    return list_folder(scan, "", 0, listing, err);
 }
 
 /*

@@ -132,6 +132,14 @@ json_t *scan_problem(const char *object, const char *problem, bool foreign)
                  object);
 }
 
+/* A file that cannot be decoded or read here is not known to be damaged: the archiver decides. */
+static json_t *problem_of(const struct scan *scan, const char *object, const struct error *error)
+{
+    bool unread = error->code == STATUS_PROTOCOL || error->code == STATUS_SYSTEM;
+
+    return scan_problem(object, error->message, unread && scan->request->fetch == NULL);
+}
+
 static json_t *examine_segment(struct scan *scan, const char *object, const char *name)
 {
     struct wal_segment segment = {0};
@@ -143,8 +151,7 @@ static json_t *examine_segment(struct scan *scan, const char *object, const char
         status = wal_segment_check_after(open_before(scan, name), name, scan->content, length,
                                          &segment, &error);
     if (status != STATUS_OK)
-        return scan_problem(object, error.message,
-                            status == STATUS_PROTOCOL && scan->request->fetch == NULL);
+        return problem_of(scan, object, &error);
     if (segment.owed > 0)
         keep_open(scan, &segment);
     json_t *line = describe(&segment);
@@ -162,8 +169,7 @@ static json_t *examine_history(struct scan *scan, const char *object)
     if (status == STATUS_OK && text == NULL)
         status = error_set(&error, STATUS_PROTOCOL, "the file is not valid text");
     if (status != STATUS_OK)
-        return scan_problem(object, error.message,
-                            status == STATUS_PROTOCOL && scan->request->fetch == NULL);
+        return problem_of(scan, object, &error);
     return named(json_pack("{s:o}", "history", text), object);
 }
 

@@ -13,6 +13,7 @@
 
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/buffer.h"
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 
 enum { FILE_MAX = 4 * 1024 * 1024 };
@@ -143,7 +144,7 @@ static enum status write_auto_conf(struct arena *arena, const struct session *se
     OWNED_BUFFER struct buffer text = BUFFER(FILE_MAX);
     const char *path = arena_printf(arena, "%s/postgresql.auto.conf", session->database.data);
 
-    if (access(path, F_OK) == 0 && read_file(path, &old, err) != STATUS_OK)
+    if (!file_is_absent(path) && read_file(path, &old, err) != STATUS_OK)
         return error_context(err, "could not read the settings of %s", session->node);
     for (const char *line = buffer_text(&old); *line != '\0';) {
         size_t length = strcspn(line, "\n");

@@ -6,7 +6,6 @@
  */
 #include "agents/postgres/postgres_methods.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,6 +21,7 @@
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/url_server.h"
 #include "lib/base/clock.h"
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/cgroup.h"
@@ -325,7 +325,7 @@ static bool file_exists(const struct session *session, const char *name)
     char path[4096];
 
     snprintf(path, sizeof path, "%s/%s", session->database.data, name);
-    return access(path, F_OK) == 0 || (errno != ENOENT && errno != ENOTDIR);
+    return !file_is_absent(path);
 }
 
 /* The server does not answer: what its control file says. */

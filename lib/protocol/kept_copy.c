@@ -8,6 +8,8 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "lib/base/file.h"
+
 enum { MIB = 1024 * 1024, MINUTE = 60, HOUR = 60 * MINUTE, DAY = 24 * HOUR };
 
 bool kept_copy_is_at(const char *path)
@@ -19,7 +21,7 @@ bool kept_copy_is_at(const char *path)
     if (length <= suffix || strcmp(path + length - suffix, KEPT_COPY_SUFFIX) != 0)
         return false;
     snprintf(version, sizeof version, "%s/PG_VERSION", path);
-    return lstat(version, &info) == 0 && info.st_size > 0;
+    return lstat(version, &info) == 0 ? info.st_size > 0 : !file_is_absent(version);
 }
 
 static const char *age_text(struct arena *arena, int64_t age_s)

@@ -11,7 +11,10 @@
 /* Begins the name of the directory in which node.erase has set the files of a volume aside. */
 #define ERASED_PREFIX "ordeal-erased."
 
-/* Is that directory a complete copy? It gets its PG_VERSION last, and loses it first. */
+/*
+ * Is that directory a complete copy? It gets its PG_VERSION last, and loses it first. One that
+ * cannot be read counts as complete, so that it is not deleted.
+ */
 bool kept_copy_is_at(const char *path);
 /* "a copy of the data from before an erase is in PATH (96 MiB, 3 days old, from ... UTC)" */
 const char *kept_copy_text(struct arena *arena, const struct server_copy *copy);

@@ -21,6 +21,7 @@
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_stopped.h"
 #include "lib/base/clock.h"
+#include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -93,7 +94,7 @@ static const char *const *pending_names(struct arena *arena, const char *wal, in
         const char *entry = entries[i]->d_name;
         const char *name = arena_strndup(arena, entry, strlen(entry) - strlen(ready));
 
-        if (tree_type(tree_path(arena, wal, name)) != 0)
+        if (!file_is_absent(tree_path(arena, wal, name)))
             names[(*ret_count)++] = name;
         free(entries[i]);
     }

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* archive.list gives the same summary of a directory and of each archiver's listing. */
+#include <sys/fsuid.h>
+#include <unistd.h>
+
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -96,6 +99,17 @@ START_TEST(a_failure_is_not_an_empty_archive)
 }
 END_TEST
 
+START_TEST(a_file_that_cannot_be_examined_is_not_left_out)
+{
+    must_shell("cd %s; mkdir wal; touch wal/" WAL "0001; chmod 755 .; chmod 444 wal", directory);
+    setfsuid(65534); /* root would need no permission */
+    const char *error = summary("folder", json_string(directory));
+    setfsuid(getuid());
+    must_shell("chmod 700 %s/wal", directory);
+    ck_assert_ptr_nonnull(strstr(error, "Permission denied"));
+}
+END_TEST
+
 START_TEST(secrets_are_hidden_without_an_archive_in_the_session)
 {
     must_shell("echo AWS_SECRET_ACCESS_KEY: very-private-words >%s/config", directory);
@@ -108,4 +122,4 @@ END_TEST
 
 TEST_MAIN("archive_list", 60, setup, teardown, secrets_are_hidden_without_an_archive_in_the_session,
           all_ways_agree, a_listing_may_be_large, timelines_before_the_cluster_are_omitted,
-          a_failure_is_not_an_empty_archive)
+          a_failure_is_not_an_empty_archive, a_file_that_cannot_be_examined_is_not_left_out)

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/fsuid.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -158,6 +159,25 @@ static void expect_counts(json_t *params, int64_t intact, int64_t damaged, int64
     ck_assert_int_eq(json_number(result, "damaged", -1), damaged);
     ck_assert_int_eq(json_number(result, "intact", -1), intact);
 }
+
+START_TEST(what_cannot_be_read_is_neither_missing_nor_damaged)
+{
+    OWNED_JSON json_t *params = params_for(FOLDER, 0);
+    struct error err = {0};
+
+    must_shell("chmod 777 " SPOOL "; cd " FOLDER "; mkdir below; chmod 644 *.lz4; mv " SECOND
+               " below");
+    setfsuid(65534); /* root would need no permission */
+    expect_counts(json_incref(params), 1, 0, 1);
+    setfsuid(0);
+    must_shell("chmod 700 " FOLDER "/below");
+    setfsuid(65534);
+    enum status status = ask(params, &err);
+    setfsuid(0);
+    ck_assert_int_eq(status, STATUS_SYSTEM);
+    ck_assert_ptr_nonnull(strstr(err.message, "below/: Permission denied"));
+}
+END_TEST
 
 START_TEST(a_range_stands_for_its_segments)
 {
@@ -327,6 +347,7 @@ int main(void)
     const TTest *const tests[] = {whole_files_are_whole,
                                   an_upload_that_goes_on_is_not_there_yet,
                                   damaged_ones_are_named,
+                                  what_cannot_be_read_is_neither_missing_nor_damaged,
                                   a_range_stands_for_its_segments,
                                   a_file_that_is_being_written_is_read_again,
                                   encryption_without_a_magic_number_is_not_damage,
