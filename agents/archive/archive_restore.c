@@ -564,6 +564,9 @@ static enum status run(const struct restore *restore, struct error *err)
     TRY(fetch(restore, err));
     TRY(restored_tablespaces_relocate(restore->session, err));
     TRY(create_omitted(restore, err));
+    if (restore->view != NULL)
+        TRY(wal_fetch_histories_of_backup(restore->session, restore->view->fetch,
+                                          restore->deadline_ns, err));
     TRY(configure(restore, err));
     enum status status = use_server(restore, &server, err);
     if (server.pidfd >= 0)

@@ -54,22 +54,19 @@ static enum status choose_place(const struct archive_trial_request *request,
 }
 
 /* pgBackRest insists on the data directory as its working directory. */
-static const char *restore_command(struct arena *arena, const struct method_call *call)
+static const char *restore_command(struct arena *arena, const struct method_call *call,
+                                   const char *own)
 {
     const struct archive_trial_request *request = call->request;
-    const char *own =
-        postgres_stopped_setting(arena, call->session, "restore_command", call->deadline_ns);
 
     return arena_printf(arena, "cd %s || exit; %s",
                         quote_command_word(arena, call->session->database.data),
                         own[0] != '\0' ? own : request->restore_command);
 }
 
-static struct texts preloaded(struct arena *arena, const struct method_call *call)
+static struct texts preloaded(struct arena *arena, const char *setting)
 {
-    char *rest = arena_strdup(arena, postgres_stopped_setting(arena, call->session,
-                                                              "shared_preload_libraries",
-                                                              call->deadline_ns));
+    char *rest = arena_strdup(arena, setting);
     struct texts names = {0};
 
     for (const char *name; (name = strsep(&rest, ", \"")) != NULL;)
@@ -110,20 +107,26 @@ enum status archive_trial(const struct method_call *call, json_t **ret_result, s
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct archive_trial_request *request = call->request;
-    struct trial_view view = {.erased = request->erased};
+    struct trial_view view = {.erased = request->erased,
+                              .fetch = {request->restore_command, request->missing}};
     struct method_call inner = *call;
     OWNED_JSON json_t *restored = NULL;
+    const char *own = "", *libraries = "";
 
     if (!call->session->is_database)
         return error_set(err, STATUS_UNSUPPORTED, "%s is not a database node", call->session->node);
     TRY(data_layout_read(arena, call->session, &view.layout, err));
+    TRY(postgres_stopped_ask(arena, call->session, "restore_command", call->deadline_ns, &own,
+                             err));
+    TRY(postgres_stopped_ask(arena, call->session, "shared_preload_libraries", call->deadline_ns,
+                             &libraries, err));
     TRY(choose_place(request, &view, err));
     TRY(set_environment(&view, err));
     inner.request = &(struct archive_restore_request){
         .argv = request->argv,
         .data = view.copy,
-        .restore_command = restore_command(arena, call),
-        .libraries = request->preload ? preloaded(arena, call) : (struct texts){0},
+        .restore_command = restore_command(arena, call, own),
+        .libraries = request->preload ? preloaded(arena, libraries) : (struct texts){0},
         .last_segment = request->last_segment,
         .stall_ms = request->stall_ms,
         .within_ms = deadline_left_ms(call->deadline_ns)};

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "agents/archive/scan_objects.h"
-#include "agents/postgres/postgres_local.h"
+#include "agents/postgres/copy/wal_fetch.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/os/work.h"
@@ -39,20 +39,13 @@ static enum status fetch(struct fetching *fetching, const char *name, struct err
     const struct method_call *call = fetching->scan->call;
     const struct archive_scan_request *request = call->request;
     const char *path = arena_printf(arena, "%s/%s", request->folder, name);
-    const char *command = postgres_command(arena, request->fetch, path, name);
-    const char *const argv[] = {"sh", "-c", command, NULL};
+    const struct fetch_command command = {request->fetch, request->missing};
     enum status status = discard(fetching->scan, name, err);
 
     if (status == STATUS_OK)
-        status = postgres_run(call->session, argv, NULL, call->deadline_ns, &result, err);
+        status = wal_fetch(call->session, command, name, path, call->deadline_ns, &result, err);
     fetching->refused =
         status == STATUS_FAILED && result.exit_code > 0 && result.exit_code <= EXIT_CODE_MAX;
-    if (status == STATUS_FAILED &&
-        result.exit_code == (request->missing.known ? request->missing.value : 1))
-        return error_set(err, STATUS_NOT_FOUND, "%s is not in the archive", name);
-    if (status == STATUS_OK && access(path, R_OK) != 0)
-        return error_set(err, STATUS_FAILED, "the archiver reported success but did not fetch %s",
-                         name);
     return status;
 }
 

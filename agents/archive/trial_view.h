@@ -4,6 +4,7 @@
 #define ORDEAL_AGENTS_ARCHIVE_TRIAL_VIEW_H
 
 #include "agents/postgres/copy/data_layout.h"
+#include "agents/postgres/copy/wal_fetch.h"
 #include "lib/schema/schema.h"
 
 struct trial_view {
@@ -11,6 +12,7 @@ struct trial_view {
     const char *copy;               /* a scratch directory with its annex, without symbolic links */
     struct texts erased;            /* volumes */
     const char *const *environment; /* of the running server, for its restore_command */
+    struct fetch_command fetch;     /* for history files */
     int64_t reserve_bytes;          /* must stay free on the volume of the copy */
 };
 

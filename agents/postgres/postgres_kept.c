@@ -7,7 +7,6 @@
  */
 #include "agents/postgres/postgres_kept.h"
 
-#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -15,17 +14,13 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "agents/postgres/postgres_files.h"
 #include "agents/postgres/postgres_local.h"
-#include "agents/postgres/postgres_lock_files.h"
 #include "agents/postgres/postgres_methods.h"
-#include "agents/postgres/postgres_stopped.h"
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/data/json.h"
-#include "lib/os/work.h"
 #include "lib/protocol/kept_copy.h"
 
 static const char mark[] = "ordeal-last-copy";
@@ -141,84 +136,4 @@ json_t *postgres_kept_copy(const struct session *session)
         return JSON_OF(server_copy, .path = path);
     return JSON_OF(server_copy, .path = path, .bytes = KNOWN(found.bytes),
                    .age_s = KNOWN(MAX(time(NULL) - found.stopped_s, 0)));
-}
-
-/* ---- the start from it ---- */
-
-/*
- * The archive may be damaged, so it is asked only which timelines exist: the failed restore may
- * have added one. Single-user mode takes the settings without a change to any file.
- */
-static enum status replay(struct arena *arena, const struct method_call *call, uint32_t timeline,
-                          struct error *err)
-{
-    const struct postgres_promote_kept_request *request = call->request;
-    const struct session *session = call->session;
-    const char *own =
-        postgres_stopped_setting(arena, session, "restore_command", call->deadline_ns);
-    const char *const argv[] = {
-        postgres_program(arena, session, "postgres"),
-        "--single",
-        "-D",
-        session->database.data,
-        postgres_stopped_config_option(arena, session),
-        "--hot-standby=off",
-        "--recovery-min-apply-delay=0",
-        arena_printf(arena, "--recovery-target-timeline=%u", timeline),
-        arena_printf(arena, "--restore-command=f=%%f; [ ${f#*.} = history ] && (%s\n) || exit 1",
-                     own[0] != '\0' ? own : request->restore_command),
-        "template1",
-        NULL};
-
-    work_begin("replaying its WAL", 0, NULL);
-    work_follow(getpid());
-    return postgres_run(session, argv, NULL, call->deadline_ns, NULL, err);
-}
-
-/*
- * The restore may have archived a .partial file of the same name, with less WAL. An archiver that
- * refuses to overwrite it would stand still for good. The new timeline's first segment has that
- * WAL.
- */
-static enum status skip_partial_segments(struct arena *arena, const struct session *session,
-                                         struct error *err)
-{
-    const char *folder = in_data(arena, session, "pg_wal/archive_status");
-    OWNED_DIR DIR *directory = opendir(folder);
-
-    for (const struct dirent *entry; directory != NULL && (entry = readdir(directory)) != NULL;) {
-        const char *done = arena_printf(arena, "%.*s.partial.done",
-                                        (int) strcspn(entry->d_name, "."), entry->d_name);
-
-        if (fnmatch("*.partial.ready", entry->d_name, 0) == 0 &&
-            renameat(dirfd(directory), entry->d_name, dirfd(directory), done) != 0)
-            return error_system(err, "could not rename %s/%s", folder, entry->d_name);
-    }
-    return STATUS_OK;
-}
-
-enum status postgres_promote_kept(const struct method_call *call, json_t **ret_result,
-                                  struct error *err)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    const struct postgres_promote_kept_request *request = call->request;
-    const struct session *session = call->session;
-    uint32_t timeline = (uint32_t) request->timeline;
-    OWNED_FD int lock = -1;
-
-    if (!request->from_copy && postgres_kept_timeline(session).value == 0)
-        return error_set(err, STATUS_REFUSED, "no run has kept the data of %s", session->node);
-    TRY(postgres_require_stopped(session, err));
-    TRY(postgres_lock_files_clear(session, call->deadline_ns, err));
-    TRY(postgres_files_lock(session, call->deadline_ns, &lock, err));
-    if (request->from_copy) {
-        TRY(postgres_bring_back(call, &timeline, err));
-        TRY(postgres_kept_mark(session, timeline, err));
-    }
-    TRY(postgres_write_file(session, in_data(arena, session, "recovery.signal"), "", 0, err));
-    unlink(in_data(arena, session, "standby.signal"));
-    TRY(replay(arena, call, timeline, err));
-    TRY(skip_partial_segments(arena, session, err));
-    *ret_result = json_object();
-    return STATUS_OK;
 }

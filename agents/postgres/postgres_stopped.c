@@ -7,8 +7,22 @@
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/buffer.h"
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { LINE_SIZE = 4096 };
+
+static const char *note_path(struct arena *arena, const struct session *session)
+{
+    return arena_printf(arena, "%s/.config-file", session->spool);
+}
+
+enum status postgres_stopped_note_config(const struct session *session, const char *path,
+                                         struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    return json_write_text(note_path(arena, session), path, err);
+}
 
 const char *postgres_stopped_config(struct arena *arena, const struct session *session)
 {
@@ -18,17 +32,19 @@ const char *postgres_stopped_config(struct arena *arena, const struct session *s
 
     if (access(arena_printf(arena, "%s/postgresql.conf", data), F_OK) == 0)
         return NULL;
-    if (!postgres_file_line(arena_printf(arena, "%s/postmaster.opts", data), 1, line, sizeof line))
-        return NULL;
+    postgres_file_line(arena_printf(arena, "%s/postmaster.opts", data), 1, line, sizeof line);
     const char *at = strstr(line, option);
     if (at == NULL)
-        return NULL;
+        return postgres_file_line(note_path(arena, session), 1, line, sizeof line)
+                   ? arena_strdup(arena, line)
+                   : NULL;
     at += strlen(option);
     return arena_strndup(arena, at, strcspn(at, "\" \n"));
 }
 
-const char *postgres_stopped_setting(struct arena *arena, const struct session *session,
-                                     const char *name, int64_t deadline_ns)
+enum status postgres_stopped_ask(struct arena *arena, const struct session *session,
+                                 const char *name, int64_t deadline_ns, const char **ret_value,
+                                 struct error *err)
 {
     const char *config = postgres_stopped_config(arena, session);
     const char *argv[8] = {postgres_program(arena, session, "postgres"), "-D",
@@ -39,10 +55,24 @@ const char *postgres_stopped_setting(struct arena *arena, const struct session *
         argv[5] = "-c";
         argv[6] = arena_printf(arena, "config_file=%s", config);
     }
-    if (postgres_run(session, argv, NULL, deadline_ns, &result, NULL) != STATUS_OK)
-        return "";
+    enum status status = postgres_run(session, argv, NULL, deadline_ns, &result, err);
+    if (status != STATUS_OK) {
+        error_context(err, "could not read the setting %s", name);
+        return status;
+    }
     const char *text = buffer_text(&result.output);
-    return arena_strndup(arena, text, strcspn(text, "\n"));
+    *ret_value = arena_strndup(arena, text, strcspn(text, "\n"));
+    return STATUS_OK;
+}
+
+const char *postgres_stopped_setting(struct arena *arena, const struct session *session,
+                                     const char *name, int64_t deadline_ns)
+{
+    const char *value = "";
+
+    return postgres_stopped_ask(arena, session, name, deadline_ns, &value, NULL) == STATUS_OK
+               ? value
+               : "";
 }
 
 const char *postgres_stopped_config_option(struct arena *arena, const struct session *session)

@@ -16,6 +16,7 @@
 #include "agents/postgres/copy/own_files.h"
 #include "agents/postgres/copy/replace.h"
 #include "agents/postgres/copy/tree.h"
+#include "agents/postgres/copy/wal_fetch.h"
 #include "agents/postgres/postgres_files.h"
 #include "agents/postgres/postgres_kept.h"
 #include "agents/postgres/postgres_local.h"
@@ -24,6 +25,7 @@
 #include "agents/postgres/postgres_stopped.h"
 #include "faults/disk/disk.h"
 #include "faults/settings/auto_conf.h"
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/os/work.h"
 
@@ -50,9 +52,12 @@ static enum status check_mounted(const struct session *session, struct error *er
 
 static enum status check_empty(const struct data_layout *layout, struct error *err)
 {
-    if (postgres_half_restored(layout->session))
+    const char *const *name;
+
+    if (postgres_half_restored(layout->session) || file_is_absent(layout->data))
         return STATUS_OK;
-    for (const char *const *name = tree_names(layout->arena, layout->data); *name != NULL; name++)
+    TRY(tree_list(layout->arena, layout->data, &name, err));
+    for (; *name != NULL; name++)
         if (pg_is_data_entry(*name) &&
             !data_layout_leads_to_data(layout, tree_path(layout->arena, layout->data, *name)))
             return error_set(err, STATUS_REFUSED, "%s is not empty: it contains %s",
@@ -66,10 +71,11 @@ static enum status want_command(const struct method_call *call, struct arena *ar
 {
     static const char name[] = "restore_command";
     const struct postgres_restore_request *request = call->request;
-    const char *data = call->session->database.data;
+    const char *data = call->session->database.data, *own = "";
     OWNED_BUFFER struct buffer old = BUFFER(AUTO_CONF_MAX), text = BUFFER(AUTO_CONF_MAX);
 
-    if (postgres_stopped_setting(arena, call->session, name, call->deadline_ns)[0] != '\0')
+    TRY(postgres_stopped_ask(arena, call->session, name, call->deadline_ns, &own, err));
+    if (own[0] != '\0')
         return STATUS_OK;
     TRY(auto_conf_read(data, &old, err));
     auto_conf_replace(buffer_text(&old), name, request->restore_command, &text);
@@ -104,6 +110,9 @@ static enum status fetch(const struct method_call *call, const struct data_layou
     TRY(replace_data(&replacement, err));
     TRY(own_files_restore(layout, err));
     TRY(want_command(call, arena, err));
+    TRY(wal_fetch_histories_of_backup(
+        session, (struct fetch_command){request->restore_command, request->missing},
+        call->deadline_ns, err));
     TRY(postgres_write_file(session, arena_printf(arena, "%s/recovery.signal", data), "", 0, err));
     TRY(postgres_kept_mark(session, 0, err));
     return replace_finish(session, err);

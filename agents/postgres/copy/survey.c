@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /* The part of the preflight that records what a rebuild of this member would need. */
+#include <limits.h>
+
 #include "agents/postgres/copy/own_files.h"
 #include "agents/postgres/copy/tree.h"
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
+#include "agents/postgres/postgres_stopped.h"
 #include "lib/base/owned.h"
 
 static enum status ask_named(const struct method_call *call, json_t **ret_named, struct error *err)
@@ -13,12 +16,13 @@ static enum status ask_named(const struct method_call *call, json_t **ret_named,
         " UNION SELECT setting FROM pg_settings WHERE name ~ '_(file|keyfile)$'"
         " AND name <> 'external_pid_file') AS named (file) WHERE file <> ''";
     OWNED_PG PGconn *connection = NULL;
-    enum status status =
-        postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err);
+    char config[PATH_MAX];
 
-    return status == STATUS_OK
-               ? postgres_query_json(connection, query, call->deadline_ns, ret_named, err)
-               : status;
+    TRY(postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err));
+    TRY(pg_query_text(connection, "SHOW config_file", call->deadline_ns, config, sizeof config,
+                      err));
+    TRY(postgres_stopped_note_config(call->session, config, err));
+    return postgres_query_json(connection, query, call->deadline_ns, ret_named, err);
 }
 
 static json_t *main_links(const struct data_layout *layout)

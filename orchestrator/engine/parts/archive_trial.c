@@ -63,7 +63,7 @@ static enum status ask_trial(struct engine *engine, const struct topology_node *
         .run = engine->run, .timeout_ms = limits.timeout_ms, .stall_ms = limits.stall_ms,
         .argv = texts_of_json(arena, archiver_argv(use.archiver->fetch, &use)),
         .restore_command = archiver_command(arena, use.archiver->restore_command, &use),
-        .folder = trial_folder(engine),
+        .missing = KNOWN(use.archiver->missing), .folder = trial_folder(engine),
         .bytes = costs_restore_mib(engine->preflight.data_mib) * MIB,
         .erased = erased_volumes(engine, node),
         .preload = texts_of_argv(topology->archive.restore_libraries).count > 0,

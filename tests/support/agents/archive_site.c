@@ -216,8 +216,8 @@ const char *site_shell(const char *command)
 enum status site_restore_member(const char *method, json_t **ret_result)
 {
     const struct archiver *archiver = site.use.archiver;
-    json_t *params = json_pack("{s:o, s:s}", "argv", archiver_argv(archiver->fetch, &site.use),
-                               "restore_command",
+    json_t *params = json_pack("{s:o, s:i, s:s}", "argv", archiver_argv(archiver->fetch, &site.use),
+                               "missing", archiver->missing, "restore_command",
                                archiver_command(site.arena, archiver->restore_command, &site.use));
 
     site.session.is_database = true;

@@ -81,7 +81,8 @@ static enum status fetch(const struct repair_step *step, struct error *err)
         step,
         REQUEST_OF(postgres_restore, .run = runbook_run(runbook),
                    .argv = runbook_fetch(runbook, step->node),
-                   .restore_command = runbook_restore_command(runbook, step->node)),
+                   .restore_command = runbook_restore_command(runbook, step->node),
+                   .missing = KNOWN(archiver_use(runbook->ha->topology).archiver->missing)),
         &reply, err));
     if (runbook->ha->kept.node == NULL)
         return accept_folder(runbook, err);

@@ -9,6 +9,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/protocol/kept_copy.h"
+#include "topologies/archive/archiver.h"
 #include "topologies/ha/manual/repair_steps.h"
 #include "topologies/ha/manual/runbook_restore.h"
 
@@ -75,7 +76,10 @@ static enum status promote_kept(const struct repair_step *step, const struct ha_
 {
     struct runbook *runbook = step->runbook;
     const struct ha_member *kept = ha_member_of(state, step->node);
+    uint32_t used = 0;
 
+    for (size_t i = 0; i < state->count; i++)
+        used = MAX(used, state->members[i].timeline);
     for (const struct ha_member *member = state->members; member < state->members + state->count;
          member++)
         TRY(member == kept || member->erased
@@ -85,8 +89,9 @@ static enum status promote_kept(const struct repair_step *step, const struct ha_
         step,
         REQUEST_OF(postgres_promote_kept, .run = runbook_run(runbook),
                    .timeline = MAX(kept->server.kept_timeline.value, (int64_t) kept->timeline),
-                   .from_copy = from == START_FROM_COPY,
-                   .restore_command = runbook_restore_command(runbook, step->node)),
+                   .from_copy = from == START_FROM_COPY, .used = KNOWN(used),
+                   .restore_command = runbook_restore_command(runbook, step->node),
+                   .missing = KNOWN(archiver_use(runbook->ha->topology).archiver->missing)),
         NULL, err);
 }
 

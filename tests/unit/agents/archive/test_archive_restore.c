@@ -334,9 +334,10 @@ END_TEST
 static enum status restore_in_place(void)
 {
     OWNED_JSON json_t *result = NULL;
-    OWNED_JSON json_t *params = json_pack("{s:s, s:[s, s, s, s, s, s], s:s}", "run", "r", "argv",
-                                          PROGRAM, "--config", CONFIG, "backup-fetch", server.data,
-                                          "LATEST", "restore_command", CALL "wal-fetch %f %p");
+    OWNED_JSON json_t *params =
+        json_pack("{s:s, s:[s, s, s, s, s, s], s:i, s:s}", "run", "r", "argv", PROGRAM, "--config",
+                  CONFIG, "backup-fetch", server.data, "LATEST", "missing", 74, "restore_command",
+                  CALL "wal-fetch %f %p");
     struct method_call call = {
         .session = &session, .params = params, .deadline_ns = deadline_in_ms(40000)};
 

@@ -396,6 +396,31 @@ START_TEST(a_restore_keeps_alter_system_and_the_wal_volume)
 }
 END_TEST
 
+/* Only postmaster.opts tells where that configuration is, and it goes with the data. */
+START_TEST(a_restore_keeps_the_restore_command_of_a_configuration_elsewhere)
+{
+    json_t *params =
+        json_pack("{s:[s, s, s, s], s:s}", "argv", "cp", "-a", TEXT("%s/backup/.", home(N1)),
+                  fixture->servers[N1].data, "restore_command", "false");
+
+    call(N1, "postgres.stop", NULL);
+    as_owner(N1, "mv data/postgresql.conf main.conf; cp -a data backup; rm backup/postmaster.opts;"
+                 "echo \"hba_file = \\047$PWD/data/pg_hba.conf\\047\ndata_directory = "
+                 "\\047$PWD/data\\047\nrestore_command = own\" >>main.conf");
+    start_as_debian_does();
+    call(N1, "postgres.preflight", NULL);
+    call(N1, "postgres.fence", NULL);
+    as_owner(N1, "rm -r data; touch data");
+    refused(N1, "postgres.restore", json_incref(params), "could not list");
+    as_owner(N1, "rm data; mv main.conf away");
+    refused(N1, "postgres.restore", json_incref(params),
+            "could not read the setting restore_command");
+    as_owner(N1, "mv away main.conf");
+    call(N1, "postgres.restore", params);
+    as_owner(N1, "test -e data/recovery.signal; ! grep restore_command data/postgresql.auto.conf");
+}
+END_TEST
+
 int main(void)
 {
     const TTest *const tests[] = {a_tablespace_on_its_own_volume_outlives_the_data_directory,
@@ -410,6 +435,7 @@ int main(void)
                                   an_invalidated_slot_is_replaced,
                                   the_preflight_names_what_cannot_be_copied,
                                   a_backup_without_pg_wal,
+                                  a_restore_keeps_the_restore_command_of_a_configuration_elsewhere,
                                   a_restore_keeps_alter_system_and_the_wal_volume};
 
     postgres_fixture_reap();

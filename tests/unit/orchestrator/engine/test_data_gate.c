@@ -37,6 +37,8 @@ START_TEST(the_last_erase_follows_a_restore_on_the_member_that_will_restore)
     const json_t *real = sim_sent("postgres.restore", "{'node':'n1'}");
     ck_assert(json_equal(json_object_get(json_object_get(trial, "params"), "argv"),
                          json_object_get(json_object_get(real, "params"), "argv")));
+    ASSERT_SENT(1, "archive.trial", "{'params':{'missing':74}}");
+    ASSERT_SENT(1, "postgres.restore", "{'params':{'missing':74}}");
 
     sim_prepare(WITH_ARCHIVE, BACKED_UP(ERASE("n3")));
     ASSERT_PASSES();

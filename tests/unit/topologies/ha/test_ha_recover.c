@@ -195,6 +195,26 @@ START_TEST(a_cluster_without_data_comes_back_from_its_archive)
 }
 END_TEST
 
+START_TEST(the_kept_member_is_told_of_the_timeline_of_a_failed_restore)
+{
+    struct error err = {0};
+
+    scene_topology.archive.tool = "wal-g";
+    scene_topology.archive.program = scene_topology.archive.config = "/x";
+    scene_topology.database.data = "/data";
+    for (int i = 0; i < 3; i++)
+        crash_server(model[i].name);
+    SIM_RULE(.method = "postgres.state", .node = "n1", .reply = "{'timeline':4}");
+    SIM_RULE(.method = "postgres.state", .node = "n2", .reply = "{'kept_timeline':1}");
+    SIM_RULE(.method = "postgres.promote-kept", .params = "{'timeline':1, 'used':4, 'missing':74}",
+             .status = STATUS_FAILED, .error = "unreadable");
+    ck_assert_int_eq(scene.driver->start_from(&scene, &scene_nodes[1], NULL, true, &err),
+                     STATUS_FAILED);
+    ck_assert_msg(strstr(err.message, "unreadable") != NULL, "%s", err.message);
+    ck_assert_int_eq(called("postgres.start"), -1);
+}
+END_TEST
+
 /* Nobody is restored while one that does not answer may have everything. */
 START_TEST(a_silent_member_may_have_the_data)
 {
@@ -287,6 +307,7 @@ TEST_MAIN("ha recover", 30, setup, end_scene, the_old_primary_comes_back_by_rewi
           an_erased_primary_is_replaced_once_the_standbys_are_back,
           a_standby_is_built_from_the_archive, a_standby_that_the_archive_cannot_build_is_copied,
           a_cluster_without_data_comes_back_from_its_archive, a_silent_member_may_have_the_data,
+          the_kept_member_is_told_of_the_timeline_of_a_failed_restore,
           another_folder_is_not_started_as_the_primary, recovery_says_what_is_missing,
           a_primary_made_by_somebody_else_is_followed_in_recovery,
           a_second_failover_needs_votes_under_the_new_primary,
