@@ -17,6 +17,7 @@
 #include "faults/disk/disk.h"
 #include "faults/disk/disk_attributes.h"
 #include "lib/base/clock.h"
+#include "lib/base/file.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
@@ -44,14 +45,6 @@ const char *erased_volume_path(const struct erased_volume *volume, const char *p
 {
     return arena_printf(volume->context->arena, "%s/%s/" FILES "%s", volume->top, own_name(volume),
                         path + strlen(volume->top));
-}
-
-/* An error counts as yes. */
-static bool exists(const char *path)
-{
-    struct stat info;
-
-    return lstat(path, &info) == 0 || (errno != ENOENT && errno != ENOTDIR);
 }
 
 /* ---- the member's data ---- */
@@ -88,7 +81,7 @@ enum status erased_volume_survey(const struct fault_context *context, const char
     const char *data = context->data_directory;
     struct stat info;
 
-    if (data == NULL || !exists(arena_printf(arena, "%s/PG_VERSION", data)))
+    if (data == NULL || file_is_absent(arena_printf(arena, "%s/PG_VERSION", data)))
         return STATUS_OK;
     const char *links = arena_printf(arena, "%s/pg_tblspc", data);
     const char *const *oid = entry_names(arena, AT_FDCWD, links);
@@ -152,8 +145,8 @@ bool erased_volume_has_member(const struct erased_volume *volume, bool replaced)
     const struct texts all = directories_of(volume);
 
     EACH (directory, all)
-        if (exists(erased_volume_path(volume, *directory)) &&
-            (!replaced || (exists(*directory) && strcmp(*directory, volume->top) != 0)))
+        if (!file_is_absent(erased_volume_path(volume, *directory)) &&
+            (!replaced || (!file_is_absent(*directory) && strcmp(*directory, volume->top) != 0)))
             return true;
     return false;
 }
@@ -240,7 +233,7 @@ enum status erased_volume_set_aside(const struct erased_volume *volume, struct e
 
 bool erased_volume_is_final(const struct erased_volume *volume)
 {
-    return exists(join(volume, join(volume, volume->top, own_name(volume)), FINAL));
+    return !file_is_absent(join(volume, join(volume, volume->top, own_name(volume)), FINAL));
 }
 
 enum status erased_volume_make_final(const struct erased_volume *volume, struct error *err)
@@ -282,7 +275,7 @@ static enum status visit_entry(struct visit *visit, int fd, const char *path, st
 
     if (visit->task == MEASURE)
         visit->bytes += entry_bytes(fd, path_base(path));
-    else if (visit->task == DELETE_REPLACED && is_tablespace(volume, path) && !exists(path))
+    else if (visit->task == DELETE_REPLACED && is_tablespace(volume, path) && file_is_absent(path))
         return STATUS_OK; /* a server can stream without it */
     else if (!entry_remove(fd, path_base(path), count_removed, visit))
         return error_system(err, "could not delete %s", erased_volume_path(volume, path));

@@ -6,7 +6,6 @@
  * member's old relations and WAL, and puts every other file back. Until the member streams again,
  * it puts back what it safely can, and fails, so that the guardian repeats it.
  */
-#include <errno.h>
 #include <fts.h>
 #include <linux/capability.h>
 #include <string.h>
@@ -19,6 +18,7 @@
 #include "faults/node/erased_volume.h"
 #include "faults/node/unfinished_mkfs.h"
 #include "lib/base/clock.h"
+#include "lib/base/file.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
 #include "lib/os/entries.h"
@@ -228,9 +228,7 @@ static enum status observe(const struct fault_context *context, const struct und
         return unfinished_mkfs_observe(&record->mount, &record->old, ret_observation, err);
     const struct erased_volume volume = volume_of(context, record);
     const char *aside = erased_volume_path(&volume, volume.top), *data = volume.member->data;
-    if (access(aside, F_OK) != 0) {
-        if (errno != ENOENT)
-            return error_system(err, "could not read %s", aside);
+    if (file_is_absent(aside)) {
         observe_returned(&volume, ret_observation);
         return STATUS_OK;
     }

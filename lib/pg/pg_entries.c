@@ -45,7 +45,6 @@ bool pg_is_tablespace_entry(const char *name, int major_version)
 {
     char pattern[64];
 
-    snprintf(pattern, sizeof pattern, "PG_%d_[0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9]",
-             major_version);
-    return NAME_MATCHES(name, pattern);
+    snprintf(pattern, sizeof pattern, "PG_%d_+([[:alnum:]])", major_version);
+    return fnmatch(pattern, name, FNM_EXTMATCH) == 0;
 }

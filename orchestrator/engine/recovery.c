@@ -17,6 +17,7 @@
 #include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/engine/parts/user_loads.h"
 #include "orchestrator/engine/steps/last_copy.h"
+#include "orchestrator/engine/steps/last_undo.h"
 
 /* A brownout is over after 10 s of ordinary service: a check that limits it must see them. */
 enum { AFTER_LOAD_MS = 3000, BROWNOUT_LOAD_MS = 11000 };
@@ -339,7 +340,7 @@ static int64_t undo_everything(struct engine *engine)
         began_ns = clock_boot_ns();
     run_part_end(engine, &part_settings);
     /* It would also undo the consumer's slots, an erase and the stated load. */
-    if (!consumers_have_slots(engine) && engine->method.last_undos.count == 0 &&
+    if (!consumers_have_slots(engine) && engine->method.last_undos == NULL &&
         (!stated_load_is_measured(engine) || !engine_is_clean(engine)))
         recovery_undo_unknown(engine);
     return began_ns;

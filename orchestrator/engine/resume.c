@@ -14,6 +14,7 @@
 #include "orchestrator/engine/parts/load_table.h"
 #include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/engine/steps/last_copy.h"
+#include "orchestrator/engine/steps/last_undo.h"
 #include "orchestrator/record/owed_undo.h"
 
 /* ---- what the run was ---- */

@@ -97,6 +97,11 @@ case_wal_gap() {
     ends_with_kept_member gap 'although later WAL had been archived'
     expect 4 "$ordeal" recover --start-from "$primary" -t "$topology"
     says 'the kept member is'
+    on c1 chmod 0 "$files/wal_005"
+    expect 5 "$ordeal" recover -t "$topology"
+    ! (follow_printed_advice) >/dev/null || fail "it has started although the archive cannot be read"
+    says 'whether it has timeline'
+    on c1 chmod 755 "$files/wal_005"
     follow_advice
     expect 0 "$ordeal" recover "$work/gap"
 }

@@ -31,6 +31,7 @@ struct ha_kept {
     uint64_t least_lsn;                   /* a complete restore gets so far */
     bool may_restore;                     /* false in a process that ends a dead run */
     bool complete;                        /* the restored primary was found to be */
+    bool is_aside; /* its data; only a single member is still kept then, until it is restored */
     /* Its data is in `copy` now. */
     void (*release)(void *argument, const struct server_copy *copy);
 };

@@ -9,6 +9,7 @@
 
 #include "agents/postgres/copy/tree.h"
 #include "agents/postgres/postgres_files.h"
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/data/json.h"
@@ -196,8 +197,11 @@ static enum status read_with(struct arena *arena, const struct session *session,
 enum status data_layout_read(struct arena *arena, const struct session *session,
                              struct data_layout *ret_layout, struct error *err)
 {
-    OWNED_JSON json_t *record = json_load_file(record_path(arena, session), 0, NULL);
+    const char *path = record_path(arena, session);
+    OWNED_JSON json_t *record = NULL;
 
+    if (!file_is_absent(path))
+        TRY(json_read_file(path, &record, err));
     return read_with(arena, session, record, ret_layout, err);
 }
 

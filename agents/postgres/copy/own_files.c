@@ -11,6 +11,7 @@
 #include "agents/postgres/postgres_files.h"
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/clock.h"
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
@@ -100,7 +101,7 @@ static enum status copy_named(const struct data_layout *layout, json_t *names, c
         const char *from = tree_path(layout->arena, layout->data, name);
         const char *copy = tree_path(layout->arena, to, name);
 
-        if (status != STATUS_OK || tree_type(from) == 0 || tree_type(from) == S_IFDIR)
+        if (status != STATUS_OK || file_is_absent(from) || tree_type(from) == S_IFDIR)
             continue;
         status = tree_create(tree_parent(layout->arena, copy), err);
         if (status == STATUS_OK)
@@ -113,10 +114,10 @@ enum status own_files_keep(const struct data_layout *layout, struct error *err)
 {
     const char *kept = keep_directory(layout);
     const char *begun = arena_printf(layout->arena, "%s.new", kept);
-    bool erased = tree_type(tree_path(layout->arena, layout->data, "PG_VERSION")) == 0;
+    bool erased = file_is_absent(tree_path(layout->arena, layout->data, "PG_VERSION"));
 
     if (tree_type(kept) != 0 ||
-        (erased && tree_type(saved_path(layout, "postgresql.auto.conf")) == 0))
+        (erased && file_is_absent(saved_path(layout, "postgresql.auto.conf"))))
         return STATUS_OK;
     enum status status = postgres_files_create(layout->session, begun, err);
     if (status == STATUS_OK)
@@ -177,7 +178,7 @@ static enum status remove_foreign(struct arena *arena, const char *kept, const c
             fnmatch("PG_*", *name, 0) != 0)
             status = remove_foreign(arena, own, path, err);
         else if (tree_type(path) == S_IFREG && fnmatch("*.conf", *name, 0) == 0 &&
-                 tree_type(own) == 0)
+                 file_is_absent(own))
             status = tree_remove(path, err);
     }
     return status;
@@ -188,9 +189,9 @@ static enum status put_back(const struct data_layout *layout, const char *kept, 
     OWNED_ACTING struct acting acting = {0};
     enum status status = acting_begin(layout->session, &acting, err);
 
-    if (status == STATUS_OK && tree_type(kept) != 0)
+    if (status == STATUS_OK && !file_is_absent(kept))
         status = remove_foreign(layout->arena, kept, layout->data, err);
-    if (status == STATUS_OK && tree_type(kept) != 0)
+    if (status == STATUS_OK && !file_is_absent(kept))
         status = tree_copy(kept, layout->data, err);
     return status == STATUS_OK ? data_layout_relink(layout, err) : status;
 }

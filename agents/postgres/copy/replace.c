@@ -14,6 +14,7 @@
 #include "agents/postgres/copy/tree.h"
 #include "agents/postgres/postgres_files.h"
 #include "agents/postgres/postgres_local.h"
+#include "lib/base/file.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
@@ -369,7 +370,7 @@ static enum status install_other(const struct work *work, const char *name, stru
     const char *to = tree_path(arena, work->layout->data, name);
     const char *const *inner;
 
-    if (tree_type(to) == 0)
+    if (file_is_absent(to))
         return tree_move(from, to, err);
     if (stays(work, to) || json_object_get(work->layout->files, name) != NULL ||
         entry_is_same(AT_FDCWD, from, AT_FDCWD, to))
@@ -436,19 +437,19 @@ static enum status install_staged(const struct work *work, const struct part *pa
 
 static enum status install_data(const struct work *work, const struct part *part, struct error *err)
 {
-    enum status status = STATUS_OK;
+    const char *const *name;
 
-    for (const char *const *name = tree_names(work->arena, part->staging);
-         status == STATUS_OK && *name != NULL; name++)
-        status = install_entry(work, *name, err);
+    TRY(tree_list(work->arena, part->staging, &name, err));
+    for (; *name != NULL; name++)
+        TRY(install_entry(work, *name, err));
     /* A new file system has an empty one, which would keep others from copying this member. */
     rmdir(tree_path(work->arena, part->directory, LOST_AND_FOUND));
-    return status == STATUS_OK ? data_layout_relink(work->layout, err) : status;
+    return data_layout_relink(work->layout, err);
 }
 
 static enum status install(const struct work *work, const struct part *part, struct error *err)
 {
-    bool staged = part->staging != NULL && tree_type(part->staging) != 0;
+    bool staged = part->staging != NULL && !file_is_absent(part->staging);
     enum status status = part->kind == PART_DATA ? install_data(work, part, err) : STATUS_OK;
 
     if (status == STATUS_OK && staged)
@@ -486,7 +487,7 @@ static enum status make_room(const struct work *work, struct error *err)
 {
     const char *version = tree_path(work->arena, work->layout->data, "PG_VERSION");
 
-    if (work->replacement->keep_old && tree_type(version) != 0)
+    if (work->replacement->keep_old && !file_is_absent(version))
         return error_set(err, STATUS_REFUSED,
                          "the old data would have to be deleted first, and the time that is left "
                          "is too short for the copy");

@@ -7,7 +7,6 @@
  *
  * Starting from the copy never changes it: it is copied back, like a backup.
  */
-#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -22,6 +21,7 @@
 #include "agents/postgres/postgres_kept.h"
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
+#include "lib/base/file.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
@@ -76,7 +76,7 @@ static enum status invalidate(const struct session *session, const char *path, s
 
 static enum status discard(const struct method_call *call, const char *path, struct error *err)
 {
-    if (tree_type(path) == 0)
+    if (file_is_absent(path))
         return STATUS_OK;
     if (tree_type(path) != S_IFDIR)
         return error_set(err, STATUS_REFUSED, "%s is not a directory", path);
@@ -93,7 +93,7 @@ enum status postgres_discard_copy(const struct method_call *call, json_t **ret_r
     OWNED_FD int lock = -1;
 
     TRY(postgres_files_lock(call->session, call->deadline_ns, &lock, err));
-    bool existed = tree_type(path) != 0;
+    bool existed = !file_is_absent(path);
     work_begin("discarding the kept copy", 0, NULL);
     work_follow(getpid());
     TRY(discard(call, path, err));
@@ -210,8 +210,8 @@ static enum status require_no_copy(const struct aside *self, struct error *err)
     OWNED_JSON json_t *json = postgres_kept_copy(self->call->session);
     struct server_copy copy = {.path = self->path};
 
-    if (access(self->path, F_OK) != 0)
-        return errno == ENOENT ? STATUS_OK : error_system(err, "could not read %s", self->path);
+    if (file_is_absent(self->path))
+        return STATUS_OK;
     if (json != NULL)
         TRY(schema_load(self->arena, server_copy_schema(), json, self->path, false, &copy, err));
     error_set(err, STATUS_REFUSED, "%s", kept_copy_text(self->arena, &copy));

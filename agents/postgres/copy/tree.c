@@ -231,7 +231,11 @@ enum status tree_write(int source, const char *to, struct error *err)
 static enum status copy_file(const char *from, const char *to, struct error *err)
 {
     OWNED_FD int source = open(from, O_RDONLY | O_CLOEXEC);
+    struct stat original, present;
 
+    if (fstat(source, &original) == 0 && lstat(to, &present) == 0 &&
+        original.st_mode == present.st_mode && entry_is_same(AT_FDCWD, from, AT_FDCWD, to))
+        return STATUS_OK; /* and it keeps its owner */
     return source >= 0 ? tree_write(source, to, err) : error_system(err, "could not read %s", from);
 }
 
@@ -261,8 +265,6 @@ enum status tree_copy(const char *from, const char *to, struct error *err)
     OWNED_ARENA struct arena *arena = arena_new();
     const char *text = tree_link(arena, from);
 
-    if (entry_is_same(AT_FDCWD, from, AT_FDCWD, to)) /* it keeps its owner */
-        return STATUS_OK;
     if (text != NULL)
         return tree_set_link(to, text, err);
     return tree_type(from) == S_IFDIR ? merge(tree_copy, from, to, err) : copy_file(from, to, err);

@@ -327,7 +327,7 @@ static void give_up_restore(struct engine *engine, const struct ha_member *membe
     const struct ha_kept *kept = &engine->ha.kept;
     struct error error = {0};
 
-    if (member->reachable && member->server.kept_timeline.value == 0)
+    if (!kept->is_aside && member->reachable && member->server.kept_timeline.value == 0)
         mark(engine, kept->node, MAX(member->timeline, 1)); /* it has run since a reboot */
     if (kept->restored == NULL)
         return;
@@ -344,8 +344,8 @@ static void leave_kept(struct engine *engine, const struct error *why)
     struct ha_state state = ask_members(engine);
     const struct ha_member *member = ha_member_of(&state, kept->node);
 
-    if (member->erased && member->server.kept_copy != NULL) { /* the reply was lost */
-        release(engine, member->server.kept_copy);
+    if (!kept->is_aside && member->erased && member->server.kept_copy != NULL) {
+        release(engine, member->server.kept_copy); /* the reply was lost */
         return;
     }
     if (kept->may_restore && !kept->complete) {
@@ -353,6 +353,8 @@ static void leave_kept(struct engine *engine, const struct error *why)
         state = ask_members(engine);
         member = ha_member_of(&state, kept->node);
     }
+    if (kept->is_aside)
+        return;
     const char *advice =
         member->server.kept_timeline.value > 0 || !member->reachable
             ? last_copy_advice(engine->arena, engine->topology, &state, member,

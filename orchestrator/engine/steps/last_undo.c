@@ -1,17 +1,23 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * The undo of an erase puts the files of its volume back. It comes after the recovery, so that the
- * member is rebuilt without them.
- */
+#include "orchestrator/engine/steps/last_undo.h"
+
 #include "orchestrator/base/hint.h"
 #include "orchestrator/engine/engine_state.h"
+
+struct last_undo {
+    struct last_undo *next;
+    struct injection *injection;
+    const char *step;
+};
 
 bool last_undo_defers(struct engine *engine, struct injection *injection, const char *step)
 {
     if (injection->fault == NULL || !injection->fault->undone_last ||
         !life_cycle_was_sent(injection->state))
         return false;
-    LIST_ADD(engine->arena, engine->method.last_undos, injection, step);
+    struct last_undo *last = arena_alloc(engine->arena, sizeof *last);
+    *last = (struct last_undo){engine->method.last_undos, injection, step};
+    engine->method.last_undos = last;
     return true;
 }
 
@@ -36,7 +42,8 @@ void last_undo_all(struct engine *engine)
 {
     int64_t deadline_ns = deadline_in_ms(engine->recovered ? engine->scenario->recovery_ms : 0);
 
-    EACH (last, engine->method.last_undos) {
+    for (const struct last_undo *last = engine->method.last_undos; last != NULL;
+         last = last->next) {
         struct injection *injection = last->injection;
         struct error error = {0};
 

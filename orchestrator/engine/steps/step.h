@@ -63,12 +63,6 @@ struct veto {
     const char *step, *reason;
 };
 
-/* A fault that is undone when the members have recovered. */
-struct last_undo {
-    struct injection *injection;
-    const char *step;
-};
-
 /* The state of the method, which method.c and the steps own. */
 struct method_run {
     struct step_run *steps;
@@ -93,10 +87,7 @@ struct method_run {
         size_t count;
         const struct veto *items;
     } vetoes;
-    struct {
-        size_t count;
-        const struct last_undo *items;
-    } last_undos;
+    struct last_undo *last_undos; /* see last_undo.h; NULL: none */
 };
 
 void step_begin(void *argument);
@@ -194,13 +185,6 @@ void injections_connected(struct engine *engine, const struct topology_node *nod
 void engine_undo(struct engine *engine, struct injection *injection);
 void injections_undo_all(struct engine *engine); /* newest first; not those that are REBOOTING */
 void injections_end(struct engine *engine);      /* when the cluster is back */
-
-/* ---- last_undo.c ---- */
-
-/* Is its undo left to last_undo_all()? Then it is noted for that. */
-bool last_undo_defers(struct engine *engine, struct injection *injection, const char *step);
-/* Blocks. After the recovery, whether or not that has succeeded. */
-void last_undo_all(struct engine *engine);
 
 /* ---- step_hold.c ---- */
 

@@ -16,6 +16,7 @@
 #include "orchestrator/base/hint.h"
 #include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/engine/steps/last_copy.h"
+#include "orchestrator/engine/steps/last_undo.h"
 #include "orchestrator/scenario/step_outlook.h"
 
 enum { WITNESS_MS = 5000 };

@@ -198,11 +198,14 @@ static bool has_other_copy(const struct runbook *runbook, const struct ha_state 
 
 static enum status restore_for_kept(struct runbook *runbook, int64_t deadline_ns, struct error *err)
 {
+    struct ha_kept *kept = &runbook->ha->kept;
+
     if (restore(runbook, deadline_ns, err) != STATUS_OK)
         return error_context(err, "the restore failed");
-    runbook_care(runbook, runbook->ha->kept.node)->patient.deposed = true;
+    runbook_care(runbook, kept->node)->patient.deposed = !kept->is_aside;
     runbook_note(runbook);
-    runbook->ha->kept.complete = true;
+    kept->complete = true;
+    kept->node = kept->is_aside ? NULL : kept->node;
     return STATUS_OK;
 }
 
@@ -223,7 +226,8 @@ static enum status set_aside(struct runbook *runbook, const struct ha_member *ke
         return runbook_hold(runbook, kept->node->name, "could not set the data aside", &problem,
                             err);
     ha->kept.release(ha->argument, &REPLY_OF(runbook->arena, postgres_set_aside, reply)->kept_copy);
-    ha->kept.node = NULL;
+    ha->kept.is_aside = true;
+    ha->kept.node = ha->kept.complete ? NULL : ha->kept.node;
     return STATUS_OK;
 }
 
@@ -254,7 +258,7 @@ static enum status restore_beside_kept(struct runbook *runbook, const struct ha_
         return STATUS_OK;
     if (member->server.running) /* after a reboot */
         return ha_kill_server(runbook->ha->cluster, member->node, err);
-    if (!kept->complete && state->count > 1)
+    if (!kept->complete && (state->count > 1 || kept->is_aside))
         return restore_for_kept(runbook, deadline_ns, err);
     return set_aside(runbook, member, deadline_ns, err);
 }

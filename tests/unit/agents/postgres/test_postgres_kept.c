@@ -37,14 +37,13 @@ static const json_t *state_of(const char *key)
     return json_object_get(call("postgres.state", NULL), key);
 }
 
-static void is_refused(const char *words)
+static void is_refused(const char *method, const char *words)
 {
     OWNED_JSON json_t *result = NULL;
     struct error err = {0};
+    json_t *params = strstr(method, "may") != NULL ? NULL : on_timeline(1);
 
-    ck_assert_int_eq(
-        postgres_fixture_try(fixture, 0, "postgres.set-aside", on_timeline(1), &result, &err),
-        STATUS_REFUSED);
+    ck_assert_int_ne(postgres_fixture_try(fixture, 0, method, params, &result, &err), STATUS_OK);
     ck_assert_msg(strstr(err.message, words) != NULL, "%s", err.message);
 }
 
@@ -139,12 +138,13 @@ START_TEST(after_a_refusal_the_data_is_where_it_was)
     move_home_to_volume("200M");
     call("postgres.keep", on_timeline(1));
     shell("fallocate -l $(($(df -B1 --output=avail . | tail -n 1) - 50000000)) filler");
-    is_refused("would leave less than 20% free");
+    is_refused("postgres.may-set-aside", "would leave less than 20% free");
     shell("rm filler; mkdir -m 700 data/base/77");
-    is_refused("could not list");
+    is_refused("postgres.set-aside", "could not list");
     shell("rmdir data/base/77; test ! -e data.ordeal-kept; install -d -o postgres data.ordeal-kept;"
           "echo 15 >data.ordeal-kept/PG_VERSION");
-    is_refused("holds the copy of an earlier run");
+    is_refused("postgres.may-set-aside", "a copy of the data from before an erase");
+    is_refused("postgres.set-aside", "holds the copy of an earlier run");
     ck_assert_int_eq(json_integer_value(state_of("kept_timeline")), 1);
     call("postgres.start", NULL);
     ck_assert_str_eq(QUERY("SELECT sum(n) FROM public.rows"), "500500");

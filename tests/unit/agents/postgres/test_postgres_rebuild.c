@@ -238,6 +238,16 @@ static void has_own_files(void)
                  "test ! -w data/ca.crt");
 }
 
+START_TEST(a_rebuild_deletes_no_file_that_is_not_the_servers)
+{
+    as_owner(N1, "mkdir data/scripts; echo theirs >data/scripts/run");
+    as_owner(N2, "mkdir data/scripts; echo own >data/scripts/run; echo only >data/scripts/other");
+    call(N2, "postgres.stop", NULL);
+    call(N2, "postgres.rebuild", from(N1));
+    as_owner(N2, "cd data/scripts; grep -qx theirs run; grep -qx own run.before-*; test -s other");
+}
+END_TEST
+
 START_TEST(links_and_included_files_stay_the_nodes_own)
 {
     add_own_files(N1, 11);
@@ -429,6 +439,7 @@ int main(void)
                                   links_come_back_on_an_erased_volume,
                                   pg_wal_as_a_mount_point,
                                   without_room_for_two_copies_it_checks_first,
+                                  a_rebuild_deletes_no_file_that_is_not_the_servers,
                                   links_and_included_files_stay_the_nodes_own,
                                   a_killed_standby_is_rewound,
                                   a_rewind_with_the_configuration_elsewhere,
