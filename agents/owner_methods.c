@@ -72,6 +72,7 @@ struct open_faults {
 struct recovery {
     const struct method_call *call;
     const char *run; /* NULL: of all runs */
+    bool give_up;    /* an undo that has failed before, and fails again */
     struct guardian_connection *guardian;
     struct open_faults before;
 };
@@ -108,6 +109,17 @@ static enum status recovery_begin(struct recovery *recovery, struct error *err)
     return list_open(recovery, &recovery->before, err);
 }
 
+static bool was_given_up(const struct recovery *recovery, const char *uid)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct fault_history history;
+
+    /* Only the journal can tell that its last attempt has succeeded. */
+    return fault_history_find(arena, recovery->call->state_folder, uid, &history, NULL) !=
+               STATUS_OK ||
+           strcmp(history.state, JOURNAL_GIVEN_UP) == 0;
+}
+
 /* Undoes all, and says what has become of the faults that were open at the beginning. */
 static enum status recovery_end(const struct recovery *recovery, json_t **ret_result,
                                 struct error *err)
@@ -115,18 +127,21 @@ static enum status recovery_end(const struct recovery *recovery, json_t **ret_re
     struct open_faults after;
     char request[128];
 
-    snprintf(request, sizeof request, "undo-all %.64s",
+    snprintf(request, sizeof request, "%s %.64s", recovery->give_up ? "give-up" : "undo-all",
              recovery->run != NULL ? recovery->run : "*");
     enum status status =
         guardian_ask(recovery->guardian, request, NULL, recovery->call->deadline_ns, NULL, err);
     if (status != STATUS_OK && status != STATUS_FAILED) /* the list shows what has failed */
         return status;
     TRY(list_open(recovery, &after, err));
-    json_t *undone = json_array(), *failed = json_array();
+    json_t *undone = json_array(), *failed = json_array(), *given_up = json_array();
     for (size_t i = 0; i < recovery->before.count; i++) {
-        const char *uid = recovery->before.records[i].uid;
+        const struct guardian_record *record = &recovery->before.records[i];
+        const char *uid = record->uid;
         const struct guardian_record *left = still_open(&after, uid);
-        if (left == NULL)
+        if (left == NULL && recovery->give_up && was_given_up(recovery, uid))
+            json_array_append_new(given_up, guardian_record_json(record));
+        else if (left == NULL)
             json_array_append_new(undone, json_string(uid));
         else
             json_array_append_new(
@@ -135,6 +150,9 @@ static enum status recovery_end(const struct recovery *recovery, json_t **ret_re
                           json_lossy_string(left->text[0] != '\0' ? left->text : left->state)));
     }
     *ret_result = json_pack("{s:o, s:o}", "undone", undone, "failed", failed);
+    if (recovery->give_up)
+        json_object_set(*ret_result, "given_up", given_up);
+    json_decref(given_up);
     return STATUS_OK;
 }
 
@@ -152,7 +170,8 @@ static enum status recover(const struct method_call *call, json_t **ret_result, 
 {
     const struct recover_request *request = call->request;
     OWNED_GUARDIAN struct guardian_connection guardian = {.fd = -1};
-    struct recovery recovery = {.call = call, .run = request->run, .guardian = &guardian};
+    struct recovery recovery = {
+        .call = call, .run = request->run, .give_up = request->give_up, .guardian = &guardian};
 
     TRY(recovery_begin(&recovery, err));
     return recovery_end(&recovery, ret_result, err);

@@ -71,6 +71,7 @@ struct fault_context {
      * it saw that. Or NULL.
      */
     int64_t *ret_onset_ns, *ret_effect_ns;
+    bool *ret_unchanged; /* see before_change(); or NULL */
     /* By which inject() tells the guardian that its preparation has advanced. Or NULL. */
     enum status (*advanced)(const void *argument, struct error *err);
     const void *advanced_argument;
@@ -96,6 +97,17 @@ static inline const struct fault_peer *context_peer(const struct fault_context *
         if (strcmp(context->peers[i].name, name) == 0)
             return &context->peers[i];
     return NULL;
+}
+
+/*
+ * For a call of inject() that precedes its first change, or is that change and fails as a whole:
+ * after its failure the record is closed without an undo, which may need what the call has lacked.
+ */
+static inline enum status before_change(const struct fault_context *context, enum status status)
+{
+    if (status != STATUS_OK && context->ret_unchanged != NULL)
+        *context->ret_unchanged = true;
+    return status;
 }
 
 /* The fault had not taken effect at `at_ns`. A failover is timed from the last such instant. */

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The fault contract.
- *
- * A fault is one file that ends in one descriptor and one line in faults.def. The agent drives it:
+ * The fault contract. A fault is one file that ends in one descriptor, and one line in faults.def.
+ * The agent drives it:
  *
  *     validate -> supported -> prepare -> RECORD DURABLE (guardian) -> inject -> observe: active?
  *         ... lease renewals ...  -> undo -> observe: absent? -> record closed
@@ -90,6 +89,7 @@ struct fault {
     bool reversible;      /* false: undo cannot bring back what was lost */
     const char *restores; /* what restores service when it is irreversible: "restart, rejoin" */
     const char *loses;    /* what can be lost, for `ordeal plan` */
+    const char *leaves;   /* what may be left if the undo is given up; NULL: only its effect */
     /* On one node. It decides which nodes must consent, and what a run must prove first. */
     enum fault_cost cost;
     unsigned paths; /* enum fault_paths; the application's data or the archive go with their cost */
@@ -120,7 +120,7 @@ struct fault {
      * observes included. STATUS_UNSUPPORTED if they are too few, or the parameters need agents.
      */
     enum status (*fit_url)(struct fault_params *params, int64_t connections, struct error *err);
-    /* No side effect: STATUS_UNSUPPORTED with the reason and a remedy. */
+    /* No side effect: STATUS_UNSUPPORTED, with a remedy, if the host lacks what inject() needs. */
     enum status (*supported)(const struct fault_context *context, const struct fault_params *params,
                              struct error *err);
     /*

@@ -14,6 +14,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { RECORDS_MAX = 64, INPUT_MAX = 1024 * 1024, CHUNK = 4096 };
 
@@ -243,7 +244,7 @@ json_t *guardian_record_json(const struct guardian_record *record)
                              (json_int_t) record->deadline_ns);
 
     if (record->text[0] != '\0')
-        json_object_set_new(json, "text", json_string(record->text));
+        json_object_set_new(json, "text", json_lossy_string(record->text));
     return json;
 }
 

@@ -13,6 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "agents/guardian/journal.h"
 #include "lib/base/buffer.h"
 #include "lib/base/error.h"
 #include "lib/os/loop.h"
@@ -42,7 +43,7 @@ MUST_CHECK enum status guardian_ask(struct guardian_connection *connection, cons
 struct guardian_record {
     char uid[41], state[16], run[80], fault[80];
     int64_t deadline_ns;
-    char text[256]; /* why undoing failed, or empty */
+    char text[JOURNAL_REASON_SIZE]; /* why the last undo failed, or empty */
 };
 
 /* False when the line is of another kind. */

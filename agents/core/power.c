@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "faults/common/needs.h"
 #include "lib/base/buffer.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -48,6 +49,16 @@ static bool names_instant(const char *const *program)
 bool power_waits(const struct power *power)
 {
     return names_instant(power->off) && (power->cut == NULL || names_instant(power->cut));
+}
+
+enum status power_check(const struct power *power, struct error *err)
+{
+    const char *const *const programs[] = {power->off, power->cut, power->on};
+
+    for (size_t i = 0; i < sizeof programs / sizeof programs[0]; i++)
+        if (programs[i] != NULL && strstr(programs[i][0], of_node) == NULL)
+            TRY(needs_program(programs[i][0], NULL, err));
+    return STATUS_OK;
 }
 
 static const char *replaced(struct arena *arena, const char *text, const char *mark,

@@ -85,6 +85,8 @@ static enum status check_candidate(const struct method_call *call,
             "In the topology, set the commands under 'power' and give one node the role 'power'.");
         return STATUS_UNSUPPORTED;
     }
+    if (fault->executor == EXECUTE_POWER)
+        TRY(power_check(&candidate->power, err));
     return fault_call_supported(fault, context, candidate->params, err);
 }
 
@@ -254,6 +256,7 @@ static int64_t begin(const struct fault_order *order, struct fault_record *recor
 /* The times of the reply, and the fault's own time of its effect; 0: unknown. */
 struct timing {
     int64_t f0_ns, f1_ns, onset_ns, effect_ns, silenced_ns;
+    bool unchanged; /* the injection has failed before its first change */
 };
 
 static enum status inject_and_observe(const struct fault_order *order, struct fault_record *record,
@@ -268,6 +271,7 @@ static enum status inject_and_observe(const struct fault_order *order, struct fa
     context.ret_onset_ns = &timing->onset_ns;
     context.ret_effect_ns = &timing->effect_ns;
     context.ret_silenced_ns = &timing->silenced_ns;
+    context.ret_unchanged = &timing->unchanged;
     timing->f0_ns = begin(order, record);
     KILL_POINT("before-inject");
     if (!SKIP_POINT("inject"))
@@ -287,7 +291,7 @@ static json_t *time_json(int64_t ns)
     return ns == 0 ? json_null() : json_integer(ns);
 }
 
-/* The record is open. After a failure, the guardian undoes the fault until it succeeds. */
+/* The record is open. After a failure, the guardian undoes what may have been changed. */
 static enum status inject_recorded(const struct fault_order *order, struct fault_record *record,
                                    json_t **ret_result, struct error *err)
 {
@@ -298,7 +302,8 @@ static enum status inject_recorded(const struct fault_order *order, struct fault
 
     if (status != STATUS_OK) {
         error_context(err, "could not inject %s", order->fault->name);
-        if (ask_guardian(order, "undo", "", &undo_error) != STATUS_OK)
+        if ((timing.unchanged ? ask_guardian(order, "close", JOURNAL_UNCHANGED, &undo_error)
+                              : ask_guardian(order, "undo", "", &undo_error)) != STATUS_OK)
             error_detail(err, "the fault could not be undone yet either: %s", undo_error.message);
         return status;
     }
@@ -382,7 +387,10 @@ static enum status observe_recorded(const struct method_call *call, const char *
     TRY(fault_history_find(arena, call->state_folder, uid, &history, err));
     TRY(fault_record_read(arena, history.json, call->deadline_ns, &record, err));
     record.context.undone = undone;
-    TRY(fault_observe_until(&record, EFFECT_UNKNOWN, clock_boot_ns(), NULL, &observation, err));
+    if (strcmp(history.state, JOURNAL_UNCHANGED) == 0)
+        observation_set(&observation, EFFECT_ABSENT, NULL, "the injection has changed nothing");
+    else
+        TRY(fault_observe_until(&record, EFFECT_UNKNOWN, clock_boot_ns(), NULL, &observation, err));
     *ret_result = observation_json(&observation);
     json_object_update_new(
         *ret_result,

@@ -227,6 +227,7 @@ static void match_line(void *argument, const struct journal_line *line)
     if (line->kind != JOURNAL_OPEN) {
         history->closed_ns = line->at_ns;
         memcpy(history->by, line->who, sizeof history->by);
+        memcpy(history->state, line->state, sizeof history->state);
     } else {
         bool parsed = json_parse_text(line->record, line->record_length, &json, NULL) == STATUS_OK;
         history->json = parsed ? json_own(search->arena, json) : NULL;

@@ -42,7 +42,7 @@ MUST_CHECK enum status fault_record_read(struct arena *arena, const json_t *json
 struct fault_history {
     json_t *json; /* the record; the arena owns it */
     int64_t closed_ns;
-    char by[16];
+    char by[16], state[16];
 };
 
 /* STATUS_NOT_FOUND when the journal does not know it. */

@@ -5,9 +5,11 @@
  */
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "agents/fault/fault_record.h"
+#include "agents/guardian/journal.h"
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/log.h"
@@ -57,6 +59,19 @@ static enum status undo(struct observation *ret_observation, struct error *err)
     return STATUS_OK;
 }
 
+/* The guardian keeps one line of a limited size, so a long message makes room for the hint. */
+static void print_failure(struct error *err)
+{
+    int room = (int) (JOURNAL_REASON_SIZE - strlen(err->hint) - sizeof " ()\n");
+
+    for (char *c = err->message; (c = strchr(c, '\n')) != NULL;)
+        *c = ' ';
+    if (err->hint[0] == '\0')
+        puts(err->message);
+    else
+        printf("%.*s (%s)\n", room, err->message, err->hint);
+}
+
 int fault_undo_main(void)
 {
     struct observation observation = {0};
@@ -64,7 +79,7 @@ int fault_undo_main(void)
 
     log_init("ordeald undo", LOG_INFO);
     if (undo(&observation, &err) != STATUS_OK) {
-        printf("%s\n", err.message);
+        print_failure(&err);
         return 1;
     }
     printf("%s\n", effect_name(observation.effect));

@@ -133,7 +133,7 @@ static void flush(struct client *client)
 static void answer(struct client *client, const char *format, ...) PRINTF_LIKE(2, 3);
 static void answer(struct client *client, const char *format, ...)
 {
-    char line[1024];
+    char line[320 + REASON_SIZE];
     va_list args;
 
     va_start(args, format);
@@ -162,7 +162,7 @@ static void answer_record(struct client *client, const struct record *record)
 {
     answer(client, "record %s %s %" PRId64 " %s %s %s", record->uid,
            record_state_name(record->state), record->deadline_ns, record->run, record->fault,
-           record->state == RECORD_FAILED ? record->said : "");
+           record_has_failed(record) ? record->said : "");
 }
 
 /* What is left of a run: nothing, something that is being undone, or what failed. */
@@ -175,7 +175,7 @@ static void answer_undo_all(struct guardian *guardian, struct client *client)
         const struct record *record = &guardian->records[i];
         if (!record_of_run(record, client->subject))
             continue;
-        if (record->state != RECORD_FAILED)
+        if (record->awaited || !record_has_failed(record))
             return;
         failed = record;
         count++;
@@ -438,10 +438,24 @@ static void request_undo_all(struct guardian *guardian, struct client *client,
 {
     wait_for(client, WAIT_UNDO_ALL, request->words[1]);
     for (int i = 0; i < RECORDS_MAX; i++)
+        guardian->records[i].awaited |= record_of_run(&guardian->records[i], client->subject);
+    for (int i = 0; i < RECORDS_MAX; i++)
         if (record_of_run(&guardian->records[i], client->subject))
             record_undo(guardian, &guardian->records[i], "agent");
     if (client->fd >= 0 && client->wait == WAIT_UNDO_ALL)
         answer_undo_all(guardian, client);
+}
+
+static void request_give_up(struct guardian *guardian, struct client *client,
+                            const struct request *request)
+{
+    for (int i = 0; i < RECORDS_MAX; i++) {
+        struct record *record = &guardian->records[i];
+
+        record->last_attempt |=
+            record_of_run(record, request->words[1]) && record_has_failed(record);
+    }
+    request_undo_all(guardian, client, request);
 }
 
 static void request_list(struct guardian *guardian, struct client *client,
@@ -474,6 +488,7 @@ static const struct {
     {"close", 3, false, request_close},       {"undo", 2, false, request_undo},
     {"undo-all", 2, false, request_undo_all}, {"list", 1, false, request_list},
     {"watch", 1, false, request_watch},       {"advanced", 2, false, request_advanced},
+    {"give-up", 2, false, request_give_up},
 };
 
 enum { REQUEST_COUNT = sizeof requests / sizeof requests[0] };

@@ -37,7 +37,7 @@ static struct guardian guardian; /* zeroed, and locked with everything else */
 
 void say(const char *format, ...)
 {
-    char text[512], when[WALL_TEXT_SIZE];
+    char text[256 + REASON_SIZE], when[WALL_TEXT_SIZE];
     va_list args;
 
     va_start(args, format);

@@ -28,7 +28,7 @@ enum {
     CLIENTS_MAX = 32,
     WATCHES_MAX = 4 * RECORDS_MAX,
     NAME_SIZE = 80,
-    REASON_SIZE = 200,
+    REASON_SIZE = JOURNAL_REASON_SIZE,
     GRACE_MS = 2000,        /* a lease never reaches further past the end of the hold, */
     INJECTION_MS = 60000,   /* which begins after the injection: that may stand still for so long */
     UNDO_TIMEOUT_MS = 60000 /* of one attempt */
@@ -82,6 +82,8 @@ struct record {
     char said[REASON_SIZE]; /* last line of the helper */
     size_t said_length;
     unsigned attempts;
+    bool awaited;      /* `undo-all` or `give-up` waits for the end of this attempt */
+    bool last_attempt; /* if it fails, the record is closed nevertheless */
     int64_t helper_deadline_ns, retry_ns;
 };
 

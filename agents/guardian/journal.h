@@ -19,9 +19,14 @@
 enum {
     JOURNAL_UID_SIZE = 41,
     JOURNAL_WORD_SIZE = 16,
+    JOURNAL_REASON_SIZE = 720, /* why an undo has failed, with the hint */
     JOURNAL_RECORD_MAX = 128 * 1024,
     JOURNAL_LINE_MAX = JOURNAL_RECORD_MAX + 256
 };
+
+/* The state of a closed fault is its effect after the undo, or one of these. */
+#define JOURNAL_UNCHANGED "unchanged" /* the injection failed before its first change */
+#define JOURNAL_GIVEN_UP "given-up"   /* the operator gave up an undo that kept failing */
 
 enum journal_kind { JOURNAL_OPEN, JOURNAL_CLOSED };
 

@@ -42,6 +42,12 @@ bool record_of_run(const struct record *record, const char *run)
     return record->state != RECORD_FREE && (strcmp(run, "*") == 0 || strcmp(record->run, run) == 0);
 }
 
+bool record_has_failed(const struct record *record)
+{
+    return record->state == RECORD_FAILED ||
+           (record->state == RECORD_UNDOING && record->attempts > 1);
+}
+
 static void record_free(struct record *record)
 {
     if (record->injector >= 0)
@@ -299,6 +305,7 @@ void record_close(struct guardian *guardian, struct record *record, const char *
     set_who(record, "agent");
     snprintf(record->effect, sizeof record->effect, "%s", effect);
     record->state = RECORD_CLOSING;
+    record->last_attempt = false;
     record->deadline_ns = line.at_ns;
     memcpy(line.uid, record->uid, sizeof line.uid);
     memcpy(line.who, record->who, sizeof line.who);

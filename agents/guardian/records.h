@@ -6,7 +6,7 @@
  *                  \__________________/               \-> FAILED -> UNDOING ...
  *
  * A record leaves the table only when its closing line is durable. Undoing begins with the death of
- * the injector when that may still be at work.
+ * the injector when that may still be at work. After `give-up`, a failed attempt leads to CLOSING.
  */
 #ifndef ORDEAL_AGENTS_GUARDIAN_RECORDS_H
 #define ORDEAL_AGENTS_GUARDIAN_RECORDS_H
@@ -18,6 +18,8 @@ const char *record_state_name(enum record_state state);
 struct record *records_find(struct guardian *guardian, const char *uid);
 /* True when the record is of this run; run "*" is every run's. */
 bool record_of_run(const struct record *record, const char *run);
+/* An attempt has failed, and `said` has the reason; the next one may be under way. */
+bool record_has_failed(const struct record *record);
 
 /* Take over what the journal says is open, from before this guardian. */
 MUST_CHECK enum status records_replay(struct guardian *guardian, struct error *err);

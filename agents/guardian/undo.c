@@ -32,7 +32,13 @@ void undo_failed(struct guardian *guardian, struct record *record, const char *r
     unsigned doublings = MIN(earlier, DOUBLINGS_MAX);
     int64_t pause_ms = (int64_t) RETRY_FIRST_MS << doublings;
 
+    if (record->last_attempt) {
+        say("fault %s (%s): the undo is given up: %s", record->uid, record->fault, reason);
+        record_close(guardian, record, JOURNAL_GIVEN_UP);
+        return;
+    }
     snprintf(record->said, sizeof record->said, "%s", reason);
+    record->awaited = false;
     record->state = RECORD_FAILED;
     record->retry_ns = deadline_in_ms(MIN(pause_ms, RETRY_MAX_MS));
     say("fault %s (%s): undo attempt %u failed, retrying in %lld ms: %s", record->uid,

@@ -50,7 +50,8 @@ static enum status supported(const struct fault_context *context, const struct f
         error_hint(err, "Use a kernel built with CONFIG_TASK_IO_ACCOUNTING.");
         return STATUS_UNSUPPORTED;
     }
-    return needs_database(context, err);
+    TRY(needs_database(context, err));
+    return burden_supported(context, BURDEN_NODE, err);
 }
 
 static enum status prepare(const struct fault_context *context, const struct fault_params *params,
@@ -206,6 +207,7 @@ const struct fault fault_archive_backup = {
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
+    .leaves = "a running backup in the fault's cgroup",
     .loses = "archive space for the partial backup, until the archiver removes it",
     .excludes = "base-backup",
     FAULT_TABLES,

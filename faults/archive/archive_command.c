@@ -171,6 +171,7 @@ const struct fault fault_archive_command = {
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
+    .leaves = "the changed archive_command, with which WAL is not archived",
     .loses = "with lie, empty and cut: the WAL segments completed during the fault; recovery past "
              "them is impossible until the next base backup",
     .cost = COST_ARCHIVE,

@@ -510,6 +510,7 @@ const struct fault fault_archive_object = {
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
+    .leaves = "a missing or damaged object in the archive, and the copy of its original",
     .loses = "nothing, because the object is restored; a restore during the fault may fail or stop "
              "too early",
     .cost = COST_ARCHIVE,

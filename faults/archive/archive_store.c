@@ -79,7 +79,8 @@ static enum status supported(const struct fault_context *context, const struct f
     (void) params;
     TRY(archive_state_needs(context, err));
     TRY(settings_supported(context, "archive_command", err));
-    return need_store(context, err);
+    TRY(need_store(context, err));
+    return burden_supported(context, BURDEN_NODE, err);
 }
 
 /* --- prepare ---------------------------------------------------------------------------------- */
@@ -232,6 +233,7 @@ const struct fault fault_archive_store = {
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
+    .leaves = "the changed archive_command, and a proxy in the fault's cgroup",
     .loses = "nothing directly, because the server keeps WAL until it is archived; with damage: "
              "WAL segments, unless the archiver or the object storage verifies checksums",
     .cost = COST_ARCHIVE,

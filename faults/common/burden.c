@@ -78,16 +78,14 @@ static enum status find_landmark(struct arena *arena, const struct fault_context
     return STATUS_OK;
 }
 
-/* Below that group, or beside it. */
-static const char *own_group(struct arena *arena, const char *home, enum burden_scope scope,
-                             const char *uid)
+/* Its own group is below `home`, or beside it. */
+static const char *parent_group(struct arena *arena, const char *home, enum burden_scope scope)
 {
     const char *slash = strrchr(home, '/');
-    int length = scope == BURDEN_SERVER ? (int) strlen(home)
-                 : slash == NULL        ? 0
-                                        : (int) (slash - home);
 
-    return arena_printf(arena, "%.*s%sordeal-%s", length, home, length == 0 ? "" : "/", uid);
+    if (scope == BURDEN_SERVER)
+        return home;
+    return slash == NULL ? "" : arena_strndup(arena, home, (size_t) (slash - home));
 }
 
 /*
@@ -112,8 +110,11 @@ static enum status choose_groups(const struct fault_context *context, enum burde
         const char *container = container_cgroup(context->arena, home);
         if (scope == BURDEN_NODE && container != NULL && container_holds(landmark.pid))
             home = container;
+        const char *parent = parent_group(context->arena, home, scope);
+        TRY(cgroup_writable_in(controllers[i], parent, err));
         if (i == 0 || scope == BURDEN_NODE)
-            made[i] = own_group(context->arena, home, scope, context->uid);
+            made[i] = arena_printf(context->arena, "%s%sordeal-%s", parent,
+                                   parent[0] == '\0' ? "" : "/", context->uid);
         else
             joined[i] = home;
     }
@@ -168,6 +169,12 @@ enum status burden_record(const struct fault_context *context, enum burden_scope
         TRY(needs_own_group(arena, context, controller, &group, err));
     TRY(find_landmark(arena, context, &landmark, err));
     return choose_groups(context, scope, landmark, ret_burden, err);
+}
+
+enum status burden_supported(const struct fault_context *context, enum burden_scope scope,
+                             struct error *err)
+{
+    return burden_record(context, scope, &(struct burden){0}, err);
 }
 
 enum status burden_record_among(const struct fault_context *context, pid_t pid,
@@ -478,9 +485,14 @@ enum status burden_read_board(const struct burden *burden, int64_t ret_numbers[B
 
 static enum status end_group(const struct burden *burden, int64_t deadline_ns, struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     const char *group = NULL;
+    pid_t *pids = NULL;
+    size_t count = 0;
 
     TRY(read_group(burden, &group, err));
+    if (!cgroup_has(controllers[0])) /* not mounted: this fails only if a process is left */
+        return burden_members(arena, burden, &pids, &count, err);
     TRY(cgroup_kill(group, deadline_ns, err));
     KILL_POINT("inside-undo");
     for (size_t i = 0; i < CONTROLLERS; i++)

@@ -7,10 +7,11 @@
  * before anything runs. Whoever is in that group is the burden's: undo kills them all and removes
  * it, from the record alone, any number of times.
  *
- *     prepare:  burden_record(context, BURDEN_SERVER, &burden, err)   -> a member of the record
- *     inject:   burden_start(burden, "cpu.burn", burn, &plan, context->deadline_ns, err)
- *     observe:  burden_members(...), burden_read_board(...)
- *     undo:     burden_end(burden, context->deadline_ns, err)
+ *     supported: burden_supported(context, BURDEN_SERVER, err)
+ *     prepare:   burden_record(context, BURDEN_SERVER, &burden, err)   -> a member of the record
+ *     inject:    burden_start(burden, "cpu.burn", burn, &plan, context->deadline_ns, err)
+ *     observe:   burden_members(...), burden_read_board(...)
+ *     undo:      burden_end(burden, context->deadline_ns, err)
  *
  * It outlives the job that starts it, but not by accident: until it is in its group it dies with
  * that job, and from then on by undo. It keeps nothing of the agent: no descriptor, no lowered
@@ -68,12 +69,15 @@ STRUCT(burden, REQUIRED(TEXT, scope), OPTIONAL(A(burden_groups), groups, UNDO_NE
 /* "server" or "node", as the parameter `scope` has it. */
 enum burden_scope burden_scope_from_name(const char *name);
 /*
- * Chooses its cgroups, and changes nothing. STATUS_UNSUPPORTED when PostgreSQL has no cgroup of its
- * own to count against.
+ * Chooses its cgroups, and changes nothing. STATUS_UNSUPPORTED when they cannot be created, or
+ * PostgreSQL has no cgroup of its own to count against.
  */
 MUST_CHECK enum status burden_record(const struct fault_context *context, enum burden_scope scope,
                                      struct burden *ret_burden, struct error *err);
-/* The same among the processes of another service: in the groups of that process. */
+/* For fault.supported: would burden_record() succeed? */
+MUST_CHECK enum status burden_supported(const struct fault_context *context,
+                                        enum burden_scope scope, struct error *err);
+/* burden_record() among the processes of another service: in the groups of that process. */
 MUST_CHECK enum status burden_record_among(const struct fault_context *context, pid_t pid,
                                            struct burden *ret_burden, struct error *err);
 /*

@@ -96,11 +96,16 @@ static bool on_path(const char *name, const char *path)
 enum status needs_program(const char *name, const char *package, struct error *err)
 {
     const char *path = getenv("PATH");
+    bool is_path = strchr(name, '/') != NULL;
 
-    if (on_path(name, path != NULL ? path : "/bin:/usr/bin"))
+    if (is_path ? access(name, X_OK) == 0 : on_path(name, path != NULL ? path : "/bin:/usr/bin"))
         return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED, "the program %s is not on PATH", name);
-    error_hint(err, "Install the package %s.", package);
+    error_set(err, STATUS_UNSUPPORTED, "the program %s is not %s", name,
+              is_path ? "an executable file" : "on PATH");
+    if (package != NULL)
+        error_hint(err, "Install the package %s.", package);
+    else
+        error_hint(err, "Install it, or correct its name in the topology.");
     return STATUS_UNSUPPORTED;
 }
 
@@ -137,6 +142,7 @@ enum status needs_group_of(struct arena *arena, pid_t pid, const char *what, con
 
     TRY(needs_root(err));
     TRY(cgroup_of_in(arena, controller, pid, &group, err));
+    TRY(cgroup_writable_in(controller, group, err));
     TRY(cgroup_of_in(arena, controller, getpid(), &agents, err));
     if (group[0] == '\0')
         return complain_of_group(what, controller, "", err);

@@ -21,7 +21,7 @@ MUST_CHECK enum status needs_root(struct error *err);
 MUST_CHECK enum status needs_capability(int capability, const char *name, struct error *err);
 /* Processes can be signalled through pidfds (kernel 5.3). */
 MUST_CHECK enum status needs_pidfd(struct error *err);
-/* A program on PATH; `package` is where Debian has it. */
+/* A program on PATH, or by its path. `package` is where Debian has it; NULL: the user names it. */
 MUST_CHECK enum status needs_program(const char *name, const char *package, struct error *err);
 
 /*

@@ -477,6 +477,7 @@ const struct fault fault_postgres_connect_storm = {
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
+    .leaves = "its clients in the fault's cgroup",
     .loses = "nothing directly; other clients may find no free connection, and an HA manager that "
              "cannot connect may promote another node",
     .cost = COST_APPLICATION_DATA,

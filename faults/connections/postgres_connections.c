@@ -486,6 +486,7 @@ const struct fault fault_postgres_connections = {
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
+    .leaves = "its clients in the fault's cgroup",
     .loses = "whatever a server crash loses, if memory runs out before the last step",
     .cost = COST_APPLICATION_DATA,
     .is_harmless = is_harmless,

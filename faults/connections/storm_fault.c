@@ -106,7 +106,8 @@ enum status storm_fault_supported(const struct storm_fault *fault,
         error_hint(err, "Connect directly to the server.");
         return STATUS_UNSUPPORTED;
     }
-    return storm_can_hold(&clients.plan, err);
+    TRY(storm_can_hold(&clients.plan, err));
+    return burden_supported(context, BURDEN_NODE, err);
 }
 
 enum status storm_fault_inject(const struct storm_fault *fault, const struct fault_context *context,

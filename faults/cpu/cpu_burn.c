@@ -30,9 +30,9 @@ static enum status supported(const struct fault_context *context, const struct f
 
     TRY(needs_database(context, err));
     TRY(needs_root(err));
-    if (!choice_is(params->scope, "server"))
-        return STATUS_OK;
-    return needs_own_group(arena, context, "cpu", &group, err);
+    if (choice_is(params->scope, "server"))
+        TRY(needs_own_group(arena, context, "cpu", &group, err));
+    return burden_supported(context, burden_scope_from_name(params->scope), err);
 }
 
 static enum status prepare(const struct fault_context *context, const struct fault_params *params,
@@ -156,6 +156,7 @@ const struct fault fault_cpu_burn = {
     .holds = true,
     .latent = true,
     .reversible = true,
+    .leaves = "busy processes in the fault's cgroup",
     .loses = "nothing directly; an HA manager may mistake a slow node for a failed one and promote "
              "another",
     .excludes = "cpu-burn",

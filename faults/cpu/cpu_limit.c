@@ -171,6 +171,7 @@ const struct fault fault_cpu_limit = {
     .holds = true,
     .latent = true,
     .reversible = true,
+    .leaves = "the CPU limit of PostgreSQL's cgroup or systemd unit",
     .loses = "nothing directly; an HA manager may mistake a slow node for a failed one and promote "
              "another",
     .excludes = "cpu-limit",

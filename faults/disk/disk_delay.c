@@ -188,6 +188,7 @@ const struct fault fault_disk_delay = {
     .holds = true,
     .latent = true,
     .reversible = true,
+    .leaves = "the delay in the volume's device-mapper table",
     .loses = "nothing directly; an HA manager may mistake a slow node for a failed one and promote "
              "another",
     .excludes = "disk",

@@ -293,7 +293,7 @@ static enum status inject(const struct fault_context *context, const struct undo
 {
     TRY(check_folder(record, err));
     if (mkdir(record->folder, 0700) != 0)
-        return error_system(err, "could not create %s", record->folder);
+        return before_change(context, error_system(err, "could not create %s", record->folder));
     OWNED_FD int folder = open(record->folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (folder < 0)
         return error_system(err, "could not open %s", record->folder);
@@ -419,6 +419,7 @@ const struct fault fault_disk_fill = {
     .holds = true,
     .latent = true,
     .reversible = true,
+    .leaves = "the files that fill the volume",
     .loses = "nothing directly; PostgreSQL stops when it cannot write WAL, and service returns by "
              "crash recovery or failover",
     .excludes = "disk",

@@ -88,10 +88,9 @@ static enum status inject(const struct fault_context *context, const struct undo
 {
     OWNED_FD int fd = -1;
 
-    (void) context;
-    TRY(disk_open(record->path, &fd, err));
-    if (ioctl(fd, FIFREEZE, 0) != 0)
-        return error_system(err, "could not freeze %s", record->path);
+    TRY(before_change(context, disk_open(record->path, &fd, err)));
+    if (ioctl(fd, FIFREEZE, 0) != 0) /* an undo would thaw what another program has frozen */
+        return before_change(context, error_system(err, "could not freeze %s", record->path));
     KILL_POINT("inside-inject");
     return record->layer != NULL ? disk_table_suspend(record->layer, err) : STATUS_OK;
 }
@@ -162,6 +161,7 @@ const struct fault fault_disk_freeze = {
     .holds = true,
     .latent = true,
     .reversible = true,
+    .leaves = "a frozen file system, and its suspended device",
     .loses = "nothing directly; blocked writes resume after the fault, including those of a former "
              "primary",
     .excludes = "disk",

@@ -174,6 +174,7 @@ const struct fault fault_disk_limit = {
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
+    .leaves = "the I/O limits of PostgreSQL's cgroup or systemd unit",
     .loses = "nothing directly; an HA manager may mistake a slow node for a failed one and promote "
              "another",
     .excludes = "memory", /* whose swap-reads are the same settings */

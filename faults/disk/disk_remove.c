@@ -142,6 +142,7 @@ const struct fault fault_disk_remove = {
     .holds = true,
     .reversible = false,
     .restores = "bus rescan and remount, then restart and rejoin through the HA manager",
+    .leaves = "a removed NVMe controller, and a volume that must be mounted again",
     .loses = "unsynced writes to the volume, and all sessions of a server that uses it",
     .cost = COST_MEMBER_COPY,
     .application_data = DISK_FAILURE_DATA,

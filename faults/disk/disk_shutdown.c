@@ -72,6 +72,7 @@ const struct fault fault_disk_shutdown = {
     .holds = true,
     .reversible = false,
     .restores = "remount with log replay, then restart and rejoin through the HA manager",
+    .leaves = "a volume that must be mounted again",
     .loses = "unsynced writes to the volume, and all sessions of a server that uses it",
     .cost = COST_MEMBER_COPY,
     .application_data = DISK_FAILURE_DATA,

@@ -31,7 +31,8 @@ static enum status supported(const struct fault_context *context, const struct f
     const char *group = NULL;
 
     (void) params;
-    return needs_own_group(arena, context, "memory", &group, err);
+    TRY(needs_own_group(arena, context, "memory", &group, err));
+    return burden_supported(context, BURDEN_NODE, err);
 }
 
 static void forecast(const struct fault_context *context, const struct fault_params *params,
@@ -137,6 +138,7 @@ const struct fault fault_memory_cache = {
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
+    .leaves = "a memory limit on PostgreSQL's cgroup, and a helper process in the fault's cgroup",
     .loses = "the page cache, so PostgreSQL reads more from disk",
     .revision = 1,
     .excludes = "memory",

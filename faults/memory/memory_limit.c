@@ -393,6 +393,7 @@ const struct fault fault_memory_limit = {
     .holds = true,
     .latent = true,
     .reversible = true,
+    .leaves = "the memory and I/O limits of PostgreSQL's cgroup or systemd unit",
     .loses = "nothing directly; if PostgreSQL needs more than the limit, the OOM killer kills one "
              "of its processes and all sessions end",
     .excludes = "memory",

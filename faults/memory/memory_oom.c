@@ -167,7 +167,8 @@ static enum status supported(const struct fault_context *context, const struct f
     TRY(there_is_one(arena, context, params, &chosen, err));
     TRY(needs_group_of(arena, chosen.pid, is_named(params) ? params->name : "PostgreSQL", "memory",
                        &group, err));
-    return kills_one(arena, group, err);
+    TRY(kills_one(arena, group, err));
+    return burden_record_among(context, chosen.pid, &(struct burden){0}, err);
 }
 
 /* --- prepare --------------------------------------------------------------------------------- */
@@ -492,6 +493,7 @@ const struct fault fault_memory_oom = {
     .reversible = false,
     .restores =
         "restart: by PostgreSQL itself if a child process died, otherwise by the HA manager",
+    .leaves = "a memory limit, changed OOM scores, and a helper process in the fault's cgroup",
     .loses = "sessions and transactions in flight; with synchronous_commit = off also the last "
              "acknowledged commits",
     .excludes = "memory",

@@ -264,11 +264,9 @@ static enum status examine(struct arena *arena, const struct fault_context *cont
 static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct host host;
-
     TRY(needs_root(err));
-    return examine(arena, context, params, &host, err);
+    TRY(examine(context->arena, context, params, &(struct host){0}, err));
+    return burden_supported(context, BURDEN_SERVER, err);
 }
 
 /* --- measuring ------------------------------------------------------------------------------- */
@@ -776,6 +774,7 @@ const struct fault fault_memory_pressure = {
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
+    .leaves = "a memory limit, and processes that hold memory in the fault's cgroup",
     .loses =
         "nothing directly; above the limit the OOM killer kills a process and PostgreSQL restarts",
     .excludes = "memory",

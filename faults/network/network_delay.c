@@ -37,6 +37,7 @@ const struct fault fault_network_delay = {
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
+    .leaves = "its nftables table, and a netem queue or the process ordeal-queue",
     .loses = "nothing directly; standbys may fall behind, and an HA manager may mistake the node "
              "for a failed one",
     .excludes = "network-delay",

@@ -60,6 +60,7 @@ const struct fault fault_network_partition = {
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
+    .leaves = "the nftables rules that cut the connections",
     .loses = "nothing directly; a partitioned primary may keep acknowledging commits that do not "
              "wait for a synchronous standby",
     .excludes = "network",

@@ -44,6 +44,7 @@ const struct fault fault_node_isolate = {
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
+    .leaves = "the nftables rules that isolate the node",
     .loses = "nothing directly; an isolated primary may keep acknowledging commits of local "
              "sessions that do not wait for a synchronous standby",
     .excludes = "network",

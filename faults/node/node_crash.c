@@ -20,6 +20,7 @@ const struct fault fault_node_crash = {
     .holds = true,
     .reversible = false,
     .restores = "power on, then rejoin through the HA manager",
+    .leaves = "a node that is powered off",
     .loses = "all sessions of the node and their transactions in flight",
     .cost = COST_MEMBER_COPY,
     .paths = PATHS_DATA,

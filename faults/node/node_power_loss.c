@@ -28,6 +28,7 @@ const struct fault fault_node_power_loss = {
     .holds = true,
     .reversible = false,
     .restores = "power on, then rejoin through the HA manager",
+    .leaves = "a node that is powered off",
     .loses = "all sessions of the node, their transactions in flight, and all writes that were not "
              "flushed to disk",
     .cost = COST_MEMBER_COPY,

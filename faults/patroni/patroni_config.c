@@ -213,6 +213,7 @@ const struct fault fault_patroni_config = {
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
+    .leaves = "the changed settings in Patroni's dynamic configuration",
     .loses = "whatever the setting protects, such as commits in a failover with synchronous_mode = "
              "false",
     .cost = COST_APPLICATION_DATA,

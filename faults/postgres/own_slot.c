@@ -114,8 +114,10 @@ enum status own_slot_prepare(const struct fault_context *context, bool logical,
     return STATUS_OK;
 }
 
-enum status own_slot_make(const struct slot_record *slot, int64_t deadline_ns, struct error *err)
+enum status own_slot_make(const struct fault_context *context, const struct slot_record *slot,
+                          struct error *err)
 {
+    int64_t deadline_ns = context->deadline_ns;
     const char *name = slot->name;
     const char *sql = slot->logical
                           ? "SELECT pg_create_logical_replication_slot($1, 'test_decoding')"
@@ -124,9 +126,9 @@ enum status own_slot_make(const struct slot_record *slot, int64_t deadline_ns, s
     const struct node_manager *manager = manager_of_record(&slot->managed, &change);
     OWNED_PG PGconn *connection = NULL;
 
+    TRY(before_change(context, local_server_connect(&slot->server, deadline_ns, &connection, err)));
     if (change != NULL)
         TRY(manager->apply(change, deadline_ns, err));
-    TRY(local_server_connect(&slot->server, deadline_ns, &connection, err));
     return pg_query_params(connection, sql, 1, &name, deadline_ns, NULL, err);
 }
 

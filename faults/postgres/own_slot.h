@@ -31,8 +31,8 @@ MUST_CHECK enum status own_slot_supported(const struct fault_context *context, b
 MUST_CHECK enum status own_slot_prepare(const struct fault_context *context, bool logical,
                                         struct slot_record *ret_slot, struct error *err);
 /* Make it, with the WAL of now reserved. */
-MUST_CHECK enum status own_slot_make(const struct slot_record *slot, int64_t deadline_ns,
-                                     struct error *err);
+MUST_CHECK enum status own_slot_make(const struct fault_context *context,
+                                     const struct slot_record *slot, struct error *err);
 /* Ends the slot's reader first. Succeeds if there is no slot. */
 MUST_CHECK enum status own_slot_drop(const struct slot_record *slot, int64_t deadline_ns,
                                      struct error *err);

@@ -22,7 +22,8 @@ static enum status supported(const struct fault_context *context, const struct f
                              struct error *err)
 {
     (void) params;
-    return needs_local_server(context, err);
+    TRY(needs_local_server(context, err));
+    return burden_supported(context, BURDEN_NODE, err);
 }
 
 static enum status prepare(const struct fault_context *context, const struct fault_params *params,
@@ -165,6 +166,7 @@ const struct fault fault_postgres_base_backup = {
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
+    .leaves = "a running base backup in the fault's cgroup",
     .loses = "nothing",
     .revision = 1,
     .excludes = "base-backup",

@@ -93,16 +93,21 @@ static enum status inject(const struct fault_context *context, const struct undo
 {
     const json_t *change = NULL;
     const struct node_manager *manager = manager_of_record(&record->slot.managed, &change);
+    const char *name = record->slot.name;
+    OWNED_PG PGconn *connection = NULL;
 
+    if (!choice_is(record->copies, "manager"))
+        TRY(before_change(context, local_server_connect(&record->slot.server, context->deadline_ns,
+                                                        &connection, err)));
     if (change != NULL)
         TRY(manager->apply(change, context->deadline_ns, err));
     KILL_POINT("inside-inject");
-    if (choice_is(record->copies, "manager"))
+    if (connection == NULL)
         return STATUS_OK;
-    return query(record,
-                 choice_is(record->copies, "native") ? CREATE_SLOT(", failover => true")
-                                                     : CREATE_SLOT(""),
-                 context->deadline_ns, NULL, err);
+    return pg_query_params(connection,
+                           choice_is(record->copies, "native") ? CREATE_SLOT(", failover => true")
+                                                               : CREATE_SLOT(""),
+                           1, &name, context->deadline_ns, NULL, err);
 }
 
 /* ---- observe ---- */
@@ -212,6 +217,8 @@ const struct fault fault_postgres_consumer_slot = {
     .revision = 1,
     .holds = true,
     .reversible = true,
+    .leaves =
+        "a replication slot that retains WAL, and its entry in the HA manager's configuration",
     .loses = "nothing, as long as the volume has space for the WAL",
     .excludes = "postgres-consumer-slot",
     FAULT_TABLES,

@@ -24,7 +24,8 @@ static enum status supported(const struct fault_context *context, const struct f
                              struct error *err)
 {
     (void) params;
-    return own_slot_supported(context, true, err);
+    TRY(own_slot_supported(context, true, err));
+    return burden_supported(context, BURDEN_NODE, err);
 }
 
 static enum status prepare(const struct fault_context *context, const struct fault_params *params,
@@ -95,7 +96,7 @@ static enum status inject(const struct fault_context *context, const struct undo
 {
     struct subscriber subscriber = {.slot = &record->slot, .behind = record->behind};
 
-    TRY(own_slot_make(&record->slot, context->deadline_ns, err));
+    TRY(own_slot_make(context, &record->slot, err));
     KILL_POINT("inside-inject");
     return burden_start(&record->burden, "postgres.logical-lag", subscribe, &subscriber,
                         context->deadline_ns, err);
@@ -152,6 +153,7 @@ const struct fault fault_postgres_logical_lag = {
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
+    .leaves = "a replication slot that retains WAL, and its reader in the fault's cgroup",
     .loses = "nothing, as long as the volume has space for the WAL",
     .excludes = "postgres-slot",
     FAULT_TABLES,

@@ -80,6 +80,7 @@ const struct fault fault_postgres_restart = {
     .executor = EXECUTE_NODE,
     .revision = 1,
     .restores = "the start",
+    .leaves = "a server that is stopped",
     .loses = "open transactions",
     FAULT_TABLES,
     .example = {.target = "n3"},

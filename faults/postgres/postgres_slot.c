@@ -37,7 +37,7 @@ static enum status inject(const struct fault_context *context, const struct undo
                           struct error *err)
 {
     KILL_POINT("inside-inject");
-    return own_slot_make(&record->slot, context->deadline_ns, err);
+    return own_slot_make(context, &record->slot, err);
 }
 
 static enum status undo(const struct fault_context *context, const struct undo_record *record,
@@ -74,6 +74,8 @@ const struct fault fault_postgres_slot = {
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
+    .leaves =
+        "a replication slot that retains WAL, and its entry in the HA manager's configuration",
     .loses = "nothing, as long as the volume has space for the WAL",
     .excludes = "postgres-slot",
     FAULT_TABLES,

@@ -212,7 +212,8 @@ static enum status inject(const struct fault_context *context, const struct undo
     OWNED_PG PGconn *connection = NULL;
     json_int_t signaled = 0;
 
-    TRY(local_server_connect(&record->server, context->deadline_ns, &connection, err));
+    TRY(before_change(
+        context, local_server_connect(&record->server, context->deadline_ns, &connection, err)));
     context_preparing(context, clock_boot_ns());
     TRY(ask(record, connection, end_them[cancels(record)], context->deadline_ns, &signaled, err));
     KILL_POINT("inside-inject");

@@ -118,7 +118,8 @@ enum status stress_supported(const struct fault_context *context, const struct f
     }
     if (pg_url_inherited() != NULL)
         TRY(check_catalogs(context->deadline_ns, err));
-    return storm_can_hold(&storm, err);
+    TRY(storm_can_hold(&storm, err));
+    return burden_supported(context, BURDEN_NODE, err);
 }
 
 /* --- the schema ------------------------------------------------------------------------------ */
@@ -241,9 +242,11 @@ static enum status make_schema(struct arena *arena, const struct fault_context *
     OWNED_PG PGconn *connection = server_enter(&watch, context->deadline_ns, &look);
 
     if (connection == NULL)
-        return error_set(err, STATUS_UNREACHABLE, "could not log in to a primary as %s%s%s",
-                         pg_url_inherited() != NULL ? database->workload.user : "the superuser",
-                         look.refusal[0] != '\0' ? ": " : "", look.refusal);
+        return before_change(
+            context,
+            error_set(err, STATUS_UNREACHABLE, "could not log in to a primary as %s%s%s",
+                      pg_url_inherited() != NULL ? database->workload.user : "the superuser",
+                      look.refusal[0] != '\0' ? ": " : "", look.refusal));
     /* by this name the undo finds it, too */
     TRY(stress_execute(connection,
                        arena_printf(arena, "SET application_name = 'ordeal %s'", context->uid),
@@ -607,7 +610,7 @@ enum status stress_inject(const struct fault_context *context, const struct undo
                               " SET application_name = 'ordeal %s'",
                               storm_if_we_die(arena, context->database->version, "SET ", "; "),
                               schema, context->uid)};
-    TRY(aim(arena, context, route, &target, &storm, err));
+    TRY(before_change(context, aim(arena, context, route, &target, &storm, err)));
     storm.retry_ms += stress.back_off_ms;
     TRY(make_schema(arena, context, &stress, err));
     TRY(burden_start(burden, stress.title, work, &job, context->deadline_ns, err));

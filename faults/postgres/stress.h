@@ -149,7 +149,8 @@ MUST_CHECK enum status stress_sweep(PGconn *connection, const char *prefix, int6
 #define STRESS_FAULT                                                                               \
     .abi = FAULT_ABI, .executor = EXECUTE_NODE, .holds = true, .reversible = true, FAULT_TABLES,   \
     .params_key = "params", .supported = supported, .prepare = stress_prepare, .inject = inject,   \
-    .observe = observe, .undo = stress_undo
+    .observe = observe, .undo = stress_undo,                                                       \
+    .leaves = "its schema, its prepared transactions, and its clients in the fault's cgroup"
 
 /* Gives the injection time for a `fill` that writes so much. */
 void stress_forecast_fill(int64_t bytes, struct forecast *forecast);

@@ -56,7 +56,7 @@ static enum status supported(const struct fault_context *context, const struct f
         error_hint(err, "Mount cgroup2 or the freezer hierarchy, or use method: signal.");
         return STATUS_UNSUPPORTED;
     }
-    return STATUS_OK;
+    return uses_cgroup(params) ? cgroup_writable_in("freezer", "", err) : STATUS_OK;
 }
 
 /* Also true when it has exited. */
@@ -338,6 +338,7 @@ const struct fault fault_process_freeze = {
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
+    .leaves = "processes that are stopped, or frozen in the fault's cgroup",
     .loses = "nothing directly; sessions may time out, and an HA manager may promote another node "
              "while this one still acts as the primary",
     .excludes = "process",

@@ -475,6 +475,7 @@ const struct fault fault_postgres_settings = {
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
+    .leaves = "the changed settings in postgresql.auto.conf or in the HA manager's configuration",
     .loses = "whatever the setting protects: commits with synchronous_commit = off, all data with "
              "fsync = off if the node fails",
     .cost = COST_APPLICATION_DATA,

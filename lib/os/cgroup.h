@@ -64,11 +64,17 @@ MUST_CHECK enum status cgroup_remove(const char *path, int64_t deadline_ns, stru
  */
 MUST_CHECK enum status cgroup_of_in(struct arena *arena, const char *controller, pid_t pid,
                                     const char **ret_path, struct error *err);
+/* Changes nothing. STATUS_UNSUPPORTED unless this process may write to that group. */
+MUST_CHECK enum status cgroup_writable_in(const char *controller, const char *path,
+                                          struct error *err);
 MUST_CHECK enum status cgroup_create_in(const char *controller, const char *path,
                                         struct error *err);
 MUST_CHECK enum status cgroup_join_in(const char *controller, const char *path, pid_t pid,
                                       struct error *err);
-/* Processes in the group itself; STATUS_NOT_FOUND when there is no such group. */
+/*
+ * Processes in the group itself; STATUS_NOT_FOUND when there is no such group. Where the hierarchy
+ * is not mounted, that means that no process is in the group; if one is, STATUS_UNSUPPORTED.
+ */
 MUST_CHECK enum status cgroup_members_in(struct arena *arena, const char *controller,
                                          const char *path, pid_t **ret_pids, size_t *ret_count,
                                          struct error *err);

@@ -6,10 +6,12 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <unistd.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/array.h"
+#include "lib/kernel/proc.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/cgroup_hierarchy.h"
 
@@ -83,6 +85,20 @@ static enum status begin_in(const char *controller, const char *path, struct hie
     return STATUS_OK;
 }
 
+enum status cgroup_writable_in(const char *controller, const char *path, struct error *err)
+{
+    struct hierarchies found;
+    char name[HIERARCHY_PATH * 2];
+
+    TRY(begin_in(controller, path, &found, err));
+    hierarchy_file(name, hierarchy_root(&found, controller), path, "");
+    if (access(name, W_OK) == 0)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED, "cgroup %s is not writable: %s", name, strerror(errno));
+    error_hint(err, "Mount the whole cgroup hierarchy read-write where the agent runs.");
+    return STATUS_UNSUPPORTED;
+}
+
 enum status cgroup_create_in(const char *controller, const char *path, struct error *err)
 {
     struct hierarchies found;
@@ -105,6 +121,20 @@ enum status cgroup_join_in(const char *controller, const char *path, pid_t pid, 
     return hierarchy_write(hierarchy_root(&found, controller), path, "cgroup.procs", text, err);
 }
 
+/* The kernel names the groups of a process even if their hierarchies are not mounted. */
+static bool has_process(const char *path)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_DIR DIR *proc = proc_open();
+    const char *ending = arena_printf(arena, ":/%s\n", path);
+    char text[16 * HIERARCHY_PATH];
+
+    for (pid_t pid; (pid = proc_next(proc)) != 0;)
+        if (proc_read(pid, "cgroup", text, sizeof text) > 0 && strstr(text, ending) != NULL)
+            return true;
+    return proc == NULL;
+}
+
 enum status cgroup_members_in(struct arena *arena, const char *controller, const char *path,
                               pid_t **ret_pids, size_t *ret_count, struct error *err)
 {
@@ -113,8 +143,11 @@ enum status cgroup_members_in(struct arena *arena, const char *controller, const
     pid_t *pids = NULL;
     size_t count = 0;
     int pid = 0;
+    enum status status = begin_in(controller, path, &found, err);
 
-    TRY(begin_in(controller, path, &found, err));
+    if (status == STATUS_UNSUPPORTED && !has_process(path))
+        return error_set(err, STATUS_NOT_FOUND, "no process is in cgroup %s", path);
+    TRY(status);
     hierarchy_file(name, hierarchy_root(&found, controller), path, "cgroup.procs");
     OWNED_FILE FILE *members = fopen(name, "re");
     if (members == NULL && errno == ENOENT)

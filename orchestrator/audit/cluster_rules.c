@@ -8,6 +8,7 @@
 #include "lib/rpc/tls.h"
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/promise.h"
+#include "orchestrator/base/hint.h"
 #include "topologies/file/topology_policy.h"
 
 /* ---- the topology ---- */
@@ -165,8 +166,9 @@ static void open_faults(const struct audit *audit)
         REPLY_OF(audit->facts->arena, fault_list, audit->fact->json);
 
     EACH (fault, list->faults)
-        audit_found(audit, "fault %s (%s) of run %s has not been undone", fault->fault, fault->uid,
-                    fault->run);
+        audit_found(audit, "fault %s (%s) of run %s has not been undone%s%s", fault->fault,
+                    fault->uid, fault->run, fault->text != NULL ? ": " : "",
+                    fault->text != NULL ? fault->text : "");
 }
 
 static const char no_connection[] = "Agents and orchestrator accept only valid certificates.";
@@ -287,7 +289,7 @@ const struct audit_rule cluster_rules[] = {
      .severity = AUDIT_REFUSAL,
      .preflight = true,
      .why = "Its effect would be attributed to the next run.",
-     .fix = "Run `ordeal recover` to undo it.",
+     .fix = "Run `ordeal recover` to undo it. " HINT_GIVE_UP,
      .check = open_faults},
     /* The preflight asks the same together with the scenario's faults. */
     {.id = "not-permitted",

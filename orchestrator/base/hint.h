@@ -8,6 +8,9 @@
 
 #include "lib/base/arena.h"
 
+/* Follows the cause of a fault's undo that has failed. */
+#define HINT_GIVE_UP "If the undo cannot succeed, give it up with `ordeal recover --accept`."
+
 /* Adds "-t FILE" to each such command in backquotes. Returns `text` if it or `file` is NULL. */
 const char *hint_with_topology(struct arena *arena, const char *text, const char *file);
 /* The same for the hint of an error. */

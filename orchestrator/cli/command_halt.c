@@ -11,6 +11,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "orchestrator/base/hint.h"
 #include "orchestrator/cli/files.h"
 #include "orchestrator/scenario/owners.h"
 
@@ -25,7 +26,7 @@ struct told {
 
 struct broadcast {
     struct arena *arena;
-    const char *method;
+    const char *method, *file; /* of the topology */
     const json_t *params;
     const char *(*words)(struct arena *arena, const json_t *result, bool *ret_done);
     struct cluster *cluster;
@@ -47,7 +48,7 @@ static const char *halt_words(struct arena *arena, const json_t *result, bool *r
     EACH (failure, reply->failed)
         words = arena_printf(arena, "%s; NOT undone yet: %s: %s", words, failure->uid,
                              failure->message);
-    return words;
+    return *ret_done ? words : arena_printf(arena, "%s. %s", words, HINT_GIVE_UP);
 }
 
 static const char *resume_words(struct arena *arena, const json_t *result, bool *ret_done)
@@ -73,7 +74,10 @@ static void on_answer(void *argument, enum status status, const json_t *result,
         told->error = *error;
         return;
     }
-    printf("%-12s %s\n", told->node, broadcast->words(broadcast->arena, result, &told->done));
+    printf("%-12s %s\n", told->node,
+           hint_with_topology(broadcast->arena,
+                              broadcast->words(broadcast->arena, result, &told->done),
+                              broadcast->file));
     fflush(stdout);
 }
 
@@ -150,6 +154,7 @@ static enum status move(struct broadcast *broadcast, const struct invocation *in
                                             .argument = broadcast};
 
     TRY(files_topology(broadcast->arena, invocation, &topology, err));
+    broadcast->file = topology->file;
     broadcast->count = topology->node_count;
     broadcast->nodes = arena_array(broadcast->arena, broadcast->count, sizeof *broadcast->nodes);
     for (size_t i = 0; i < broadcast->count; i++)

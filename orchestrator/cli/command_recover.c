@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "faults/fault.h"
 #include "lib/base/owned.h"
 #include "orchestrator/base/hint.h"
 #include "orchestrator/cli/access.h"
@@ -20,7 +21,7 @@ struct undoing {
     struct arena *arena;
     const struct topology *topology;
     struct cluster *cluster;
-    bool if_idle;
+    bool if_idle, accept;
 };
 
 static enum status spare_live_run(const struct undoing *self, struct error *err)
@@ -44,6 +45,31 @@ static enum status undo_faults(const struct undoing *self, const char *name,
     return CLUSTER_CALL(self->arena, self->cluster, name, recover, RECOVER_MS, ret_reply, err);
 }
 
+static const char *what_is_left(const char *name)
+{
+    const struct fault *fault = fault_find(name);
+
+    return fault != NULL && fault->leaves != NULL ? fault->leaves : "the effect of the fault";
+}
+
+/* Not beside a run, which would take the fault for undone. */
+static enum status give_up(const struct undoing *self, const char *name,
+                           const struct recover_reply **reply, struct error *err)
+{
+    struct undoing idle = *self;
+
+    idle.if_idle = true;
+    TRY(spare_live_run(&idle, err));
+    TRY(CLUSTER_CALL(self->arena, self->cluster, name, recover, RECOVER_MS, reply, err,
+                     .give_up = true));
+    EACH (fault, (*reply)->given_up) {
+        printf("%-12s gave up the undo of %s (%s): %s\n", name, fault->fault, fault->uid,
+               fault->text != NULL ? fault->text : fault->state);
+        printf("%-12s   may be left: %s\n", "", what_is_left(fault->fault));
+    }
+    return STATUS_OK;
+}
+
 /*
  * `boots`: only for the power node. An undo there starts a boot, and succeeds only once the booting
  * kernel answers.
@@ -63,8 +89,13 @@ static bool recover_node(const struct undoing *self, const char *name, struct bo
         return false;
     }
     printf("%-12s %zu undone, %zu failed\n", name, reply->undone.count, reply->failed.count);
+    if (self->accept && reply->failed.count > 0 && give_up(self, name, &reply, &error) != STATUS_OK)
+        printf("%-12s could NOT give up: %s\n", name, error.message);
     EACH (failure, reply->failed)
         printf("%-12s   %s: %s\n", name, failure->uid, failure->message);
+    if (reply->failed.count > 0 && !self->accept)
+        printf("%-12s   %s\n", name,
+               hint_with_topology(self->arena, HINT_GIVE_UP, self->topology->file));
     return reply->failed.count == 0;
 }
 
@@ -120,7 +151,8 @@ static enum status recover_nodes(struct arena *arena, const struct invocation *i
 
     TRY(files_look(arena, topology, "recover", &cluster, err));
     const struct undoing undoing = {arena, topology, cluster,
-                                    invocation_flag(invocation, "if-idle")};
+                                    invocation_flag(invocation, "if-idle"),
+                                    invocation_flag(invocation, "accept")};
     enum status status = spare_live_run(&undoing, err);
     bool clean = status == STATUS_OK && recover_each(&undoing);
     if (status == STATUS_OK)
@@ -280,8 +312,8 @@ static const struct command_option options[] = {
      .value = "NAME=COMMAND",
      .help = "shell command to run if the undo of that action is owed; may be repeated"},
     {.name = "accept",
-     .help = "accept the current state of the nodes; discard their saved earlier state and the "
-             "owed undos"},
+     .help = "accept the current state of the nodes; give up undos that keep failing, and discard "
+             "the saved earlier state and the owed undos"},
     {.name = "start-from",
      .value = "NODE",
      .help = "make the data that a run has kept on that node the primary, and rebuild the others"},
@@ -300,25 +332,27 @@ const struct command command_recover = {
     .minimum = 0,
     .maximum = 1,
     .summary = "undo all faults and report leftovers, or finish a dead run",
-    .text = "Without RUN, every agent undoes all faults in its journal, including those of a run "
-            "in progress unless --if-idle is given. If no run is in progress, Ordeal then "
-            "reconnects the standbys whose "
-            "replication an unfinished failover had disabled, compares every node with its state "
-            "before the last run that did not end clean, and prints the leftovers with the "
-            "commands that remove them. The exit code is 5 if a node did not answer, a fault could "
-            "not be undone, or there are leftovers.\n\n"
-            "RUN is the directory of a run whose orchestrator died, or of its profile or repeats. "
-            "Ordeal finishes that run: it "
-            "undoes the faults, completes a failover that was in progress (with `ha: manual`) or "
-            "waits for the cluster to recover, stops the workload, collects the ledgers, drops the "
-            "workload's tables and checks every node for leftovers. All of this is added to the "
-            "run's journal and reported. The exit code is 3 if every node is confirmed clean, and "
-            "5 otherwise.\n\n"
-            "If that run has finished with exit code 5, its verdict and its directory stay as they "
-            "are. "
-            "Ordeal drops its tables and otherwise acts as without RUN.\n\n"
-            "The exit code is also 5 while the undo of an action is owed, until --undo has run it "
-            "or --accept is given. For a connection string, Ordeal handles only these undos.",
+    .text =
+        "Without RUN, every agent undoes all faults in its journal, including those of a run "
+        "in progress unless --if-idle is given. If no run is in progress, Ordeal then "
+        "reconnects the standbys whose "
+        "replication an unfinished failover had disabled, compares every node with its state "
+        "before the last run that did not end clean, and prints the leftovers with the "
+        "commands that remove them. The exit code is 5 if a node did not answer, a fault could "
+        "not be undone, or there are leftovers. With --accept, an undo that fails twice is given "
+        "up, and Ordeal prints what it may have left.\n\n"
+        "RUN is the directory of a run whose orchestrator died, or of its profile or repeats. "
+        "Ordeal finishes that run: it "
+        "undoes the faults, completes a failover that was in progress (with `ha: manual`) or "
+        "waits for the cluster to recover, stops the workload, collects the ledgers, drops the "
+        "workload's tables and checks every node for leftovers. All of this is added to the "
+        "run's journal and reported. The exit code is 3 if every node is confirmed clean, and "
+        "5 otherwise.\n\n"
+        "If that run has finished with exit code 5, its verdict and its directory stay as they "
+        "are. "
+        "Ordeal drops its tables and otherwise acts as without RUN.\n\n"
+        "The exit code is also 5 while the undo of an action is owed, until --undo has run it "
+        "or --accept is given. For a connection string, Ordeal handles only these undos.",
     .options = options,
     .run = run_recover,
 };

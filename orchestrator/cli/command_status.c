@@ -7,6 +7,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/pg/pg.h"
+#include "orchestrator/base/hint.h"
 #include "orchestrator/cli/files.h"
 #include "orchestrator/scenario/owners.h"
 #include "topologies/ha/ha.h"
@@ -68,9 +69,13 @@ static void print_faults(struct arena *arena, const struct topology *topology,
         total += list->faults.count;
         if (list->halted != NULL)
             printf("%-12s %s\n", name, owners_halt_text(arena, list->halted));
-        EACH (fault, list->faults)
+        EACH (fault, list->faults) {
             printf("%-12s active: %s %s (run %s, %s)\n", name, fault->fault, fault->uid, fault->run,
                    fault->state);
+            if (fault->text != NULL)
+                printf("%-12s   %s\n%-12s   %s\n", "", fault->text, "",
+                       hint_with_topology(arena, HINT_GIVE_UP, topology->file));
+        }
     }
     if (asked < topology->node_count)
         printf("%zu of %zu nodes reported their faults; the other agents do not answer\n", asked,

@@ -160,7 +160,7 @@ static enum status inspect(struct deployment *deployment, struct error *err)
 {
     struct site *site = deployment->site;
 
-    deployment->inspections = inspection_of_all(site);
+    deployment->inspections = inspection_of_all(site, false);
     for (size_t i = 0; i < site->count; i++) {
         struct error error = {0};
 

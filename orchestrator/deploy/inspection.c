@@ -4,9 +4,12 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "lib/base/clock.h"
 #include "lib/base/embed.h"
 #include "lib/os/container.h"
 #include "lib/os/owner.h"
+#include "orchestrator/base/hint.h"
+#include "topologies/cluster/cluster.h"
 
 EMBED_TEXT(deploy_node_script, "orchestrator/deploy/node.sh");
 EMBED_TEXT(deploy_service_script, "orchestrator/deploy/service.sh");
@@ -68,11 +71,42 @@ bool inspection_has_file(struct arena *arena, const struct inspection *inspectio
                   arena_printf(arena, "\nfile %s  %s\n", file->sha256, file->path)) != NULL;
 }
 
-static void refuse_busy(struct arena *arena, const struct inspection *inspection, struct error *err)
+/* One of the node's faults, if the undo of each has failed. Only its agent knows that. */
+static const struct open_fault *stuck_fault(const struct site *site, const char *node)
 {
-    const char *fault = inspection_fact(arena, inspection, "fault", NULL);
+    enum { ASK_MS = 5000 };
+    const struct cluster_options options = {.run = "deploy", .no_session = true};
+    const struct fault_list_reply *list = NULL;
+    struct cluster *cluster = NULL;
+    struct error ignored = {0};
 
-    if (fault != NULL) {
+    if (cluster_new(site->topology, &options, &cluster, &ignored) != STATUS_OK)
+        return NULL;
+    bool listed =
+        cluster_wait_connected(cluster, node, deadline_in_ms(ASK_MS), &ignored) == STATUS_OK &&
+        CLUSTER_CALL(site->arena, cluster, node, fault_list, ASK_MS, &list, &ignored) == STATUS_OK;
+    cluster_free(cluster);
+    if (!listed || list->faults.count == 0)
+        return NULL;
+    EACH (fault, list->faults)
+        if (fault->text == NULL)
+            return NULL;
+    return list->faults.items;
+}
+
+static void refuse_busy(const struct site *site, const struct inspection *inspection, bool removes,
+                        struct site_host *host)
+{
+    const char *fault = inspection_fact(site->arena, inspection, "fault", NULL);
+    const struct open_fault *stuck = fault != NULL && inspection_has(inspection, "listening")
+                                         ? stuck_fault(site, host->node->name)
+                                         : NULL;
+    struct error *err = &host->error;
+
+    if (stuck != NULL && removes) {
+        error_set(err, STATUS_CONFLICT, "fault %s is active: %s", stuck->fault, stuck->text);
+        error_hint(err, HINT_GIVE_UP);
+    } else if (stuck == NULL && fault != NULL) {
         error_set(err, STATUS_CONFLICT, "fault %s is active", fault);
         if (inspection_has(inspection, "listening"))
             error_hint(err, "Wait until it ends, or undo it with `ordeal recover`.");
@@ -104,7 +138,7 @@ static void inspection_services(struct site *site, struct inspection *inspection
     }
 }
 
-struct inspection *inspection_of_all(struct site *site)
+struct inspection *inspection_of_all(struct site *site, bool removes)
 {
     struct arena *arena = site->arena;
     struct inspection *inspections = arena_array(arena, site->count, sizeof *inspections);
@@ -123,7 +157,7 @@ struct inspection *inspection_of_all(struct site *site)
             site_host_ok(&site->hosts[i])
                 ? arena_printf(arena, "%s%s", commands[i].output, inspections[i].facts)
                 : "";
-        refuse_busy(arena, &inspections[i], &site->hosts[i].error);
+        refuse_busy(site, &inspections[i], removes, &site->hosts[i]);
     }
     return inspections;
 }

@@ -21,9 +21,10 @@ struct remote_command service_command(struct arena *arena, const char *const *wo
 
 /*
  * One inspection for each host; changes nothing. A host on which a fault is active or a run is in
- * progress gets an error.
+ * progress gets an error. A fault whose undo keeps failing counts only if the caller `removes` the
+ * agent: a new agent takes it over, and may succeed.
  */
-struct inspection *inspection_of_all(struct site *site);
+struct inspection *inspection_of_all(struct site *site, bool removes);
 /* The value of the first line with this key, or `fallback`. */
 const char *inspection_fact(struct arena *arena, const struct inspection *inspection,
                             const char *key, const char *fallback);

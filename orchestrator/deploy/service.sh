@@ -224,7 +224,8 @@ status() {
 case ${1-}:$# in
 install:[12]) fail "install needs the path of ordeald and the data directory" ;;
 install:*) shift && "${kind}_install" "$@" ;;
-start:1 | stop:1 | remove:1) "${kind}_$1" ;;
+start:1 | remove:1) "${kind}_$1" ;;
+stop:1) "${kind}_stop" || ! "${kind}_running" ;; # the next agent takes over a failed undo
 restart:1)
     "${kind}_stop"
     "${kind}_start"

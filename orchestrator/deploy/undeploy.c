@@ -23,7 +23,7 @@ struct removal {
 
 static enum status inspect(struct removal *removal, struct error *err)
 {
-    removal->inspections = inspection_of_all(removal->site);
+    removal->inspections = inspection_of_all(removal->site, true);
     return site_report_unchanged(removal->site, STATUS_OK, err);
 }
 

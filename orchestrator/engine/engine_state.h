@@ -30,8 +30,9 @@ struct preflight {
     struct texts reasons; /* all such findings, with their hints */
     struct texts limits;  /* likewise, the missing needs that only limit a check */
     size_t refusals;
-    size_t refusals_of_scenario; /* those that would not hold for other scenarios */
-    size_t lacks;                /* those for what the topology or its HA driver lacks */
+    const struct ha_state *state; /* of the members, as the preflight has found them */
+    size_t refusals_of_scenario;  /* those that would not hold for other scenarios */
+    size_t lacks;                 /* those for what the topology or its HA driver lacks */
     struct capacity capacity;
     int64_t data_mib;  /* of the largest member */
     bool refused_lack; /* the run is refused for no other reason than such a lack */

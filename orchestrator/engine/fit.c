@@ -11,6 +11,7 @@
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/scenario/data_risk.h"
 #include "orchestrator/scenario/step_outlook.h"
+#include "orchestrator/scenario/step_possible.h"
 
 /* ---- before the preflight ---- */
 
@@ -201,6 +202,27 @@ static void refuse_missing_daemons(struct engine *engine)
     }
 }
 
+/* An optional step is skipped when its time comes. Each step asks again then. */
+static void refuse_unsupported(struct engine *engine)
+{
+    const struct scenario *scenario = engine->scenario;
+
+    for (size_t i = 0; i < scenario->step_count && engine->preflight.refusals == 0; i++) {
+        const struct step *step = &scenario->steps[i];
+        struct error error = {0};
+
+        if (step->kind != STEP_FAULT || step->optional)
+            continue;
+        const char *node =
+            step_ask_hosts(engine->arena, &engine->ha, engine->preflight.state, step, &error);
+        if (node == NULL || error.code != STATUS_UNSUPPORTED)
+            continue;
+        engine->preflight.refused_lack = true;
+        preflight_refuse(engine, "unsupported", node, error.hint, "step %s cannot inject %s: %s",
+                         step->name, step->fault->name, error.message);
+    }
+}
+
 /* "checks.recovery", "checks.recovery.max" ... */
 static struct texts given_keys(struct arena *arena, const struct scenario *scenario)
 {
@@ -260,5 +282,6 @@ enum status fit_settings(struct engine *engine, struct error *err)
     ask_outages(engine, scenario);
     ask_resets(engine);
     refuse_missing_daemons(engine);
+    refuse_unsupported(engine);
     return preflight_outcome(engine, err);
 }

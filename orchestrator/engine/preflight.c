@@ -279,6 +279,7 @@ static enum status check_cluster(struct inspection *inspection, struct error *er
     const struct ha_state *state = &inspection->facts->state;
 
     TRY(facts_ask_members(inspection->facts, err));
+    engine->preflight.state = state;
     engine_journal_members(engine, state, true);
     apply_rules(inspection, FACT_PAUSE);
     apply_rules(inspection, FACT_MEMBERS);
@@ -455,7 +456,7 @@ static void check_remote_apply(struct inspection *inspection)
 
 enum status preflight_run(struct engine *engine, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
+    struct arena *arena = engine->arena;
     struct inspection inspection = {
         .engine = engine, .arena = arena, .facts = facts_new(arena, &engine->ha)};
 

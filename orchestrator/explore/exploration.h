@@ -34,8 +34,8 @@ struct exploration {
     int64_t began_ns;
     size_t runs;                            /* also those for shrinking */
     size_t schedules, passed, inconclusive; /* of the search */
-    size_t risky_in_a_row;                  /* the last runs, if they lacked --risk-all-data */
-    struct finding found, minimal;          /* `check` is NULL until there is one */
+    size_t unfit_in_a_row;         /* the last runs, if waiting cannot lift their refusal */
+    struct finding found, minimal; /* `check` is NULL until there is one */
     int64_t found_ms;
     bool shrunk; /* no single fault can be removed from `minimal` */
     int64_t repeated, reproduced;

@@ -9,7 +9,7 @@
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/explore/health.h"
 
-enum { RISKY_IN_A_ROW_MAX = 20 };
+enum { UNFIT_IN_A_ROW_MAX = 20 };
 
 /* ---- its verdict ---- */
 
@@ -93,7 +93,8 @@ static enum status run_once(struct exploration *self, const struct schedule *sch
                       exploration_path(self, arena_printf(self->arena, "runs/%s", name)), ret_run,
                       &result, err);
     self->runs++;
-    self->risky_in_a_row = result.too_risky ? self->risky_in_a_row + 1 : 0;
+    bool unfit = result.too_risky || (result.unsupported && ret_run->exit_code == EXIT_REFUSED);
+    self->unfit_in_a_row = unfit ? self->unfit_in_a_row + 1 : 0;
     if (self->damage == NULL)
         self->damage = part_damage(self->arena, ret_run, 1);
     if (status == STATUS_OK)
@@ -103,7 +104,8 @@ static enum status run_once(struct exploration *self, const struct schedule *sch
 
 /*
  * The preflight asks more than health_await(), and may refuse for a while after a failover. Waiting
- * does not help a schedule that lacks --risk-all-data, so the exploration goes on without it.
+ * does not help a schedule that lacks --risk-all-data or has a fault that its node cannot inject,
+ * so the exploration goes on without it.
  */
 static bool run_when_ready(struct exploration *self, const struct schedule *schedule,
                            const char *purpose, struct part *ret_run)
@@ -112,12 +114,12 @@ static bool run_when_ready(struct exploration *self, const struct schedule *sche
     struct error error = {0};
 
     while (run_once(self, schedule, purpose, ret_run, &error) == STATUS_OK) {
-        bool risky = self->risky_in_a_row > 0;
+        bool unfit = self->unfit_in_a_row > 0;
 
         if (ret_run->exit_code != EXIT_REFUSED ||
-            (risky && self->risky_in_a_row < RISKY_IN_A_ROW_MAX))
+            (unfit && self->unfit_in_a_row < UNFIT_IN_A_ROW_MAX))
             return true;
-        if (risky || deadline_passed(deadline_ns)) {
+        if (unfit || deadline_passed(deadline_ns)) {
             error_set(&self->ending, STATUS_REFUSED, "%s", ret_run->reason);
             return false;
         }

@@ -7,6 +7,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "orchestrator/base/hint.h"
 #include "orchestrator/scenario/owners.h"
 
 enum { ASK_MS = 5000, INJECT_MS = 60000, BOOT_REPORT_MS = 15000 };
@@ -336,6 +337,10 @@ enum status injection_await_undo(struct injection *injection, struct error *err)
         return STATUS_OK;
     assert(injection->error.code != STATUS_OK);
     *err = injection->error;
+    if (err->code == STATUS_FAILED && injection->injector->topology->url == NULL) {
+        error_hint(err, HINT_GIVE_UP);
+        hint_add_topology(err, injection->injector->topology->file);
+    }
     return err->code;
 }
 

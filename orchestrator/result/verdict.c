@@ -127,7 +127,7 @@ static void add_unclean(struct result *result, const struct event_run_end *end)
 {
     EACH (cause, end->unclean)
         if (!is_stated(result, cause->text))
-            reasons_add(&result->reasons, "%s", cause->text);
+            add_whole(&result->reasons, cause->text);
     if (result->reasons.count == 0)
         reasons_add(&result->reasons, "the run ended without every node confirmed clean");
 }

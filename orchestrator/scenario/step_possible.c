@@ -34,28 +34,48 @@ static void note_refusal(void *argument, const struct owner_refusal *refusal)
         first->text = arena_printf(first->arena, "on %s, %s", refusal->node, refusal->text);
 }
 
-/* A node that does not answer is no obstacle of this step: the run reports it. */
-static const char *host_obstacle(struct arena *arena, const struct ha *ha, const struct step *step,
-                                 const struct target_scope *scope, const struct topology_node *node)
+/* STATUS_UNSUPPORTED if the agent says no; otherwise the question has failed. */
+static enum status ask_host(struct arena *arena, const struct ha *ha, const struct step *step,
+                            const struct target_scope *scope, const struct topology_node *node,
+                            struct error *err)
 {
+    const struct topology_node *agent =
+        step->fault->executor == EXECUTE_POWER ? topology_first(ha->topology, ROLE_POWER) : node;
     const struct fault_supported_reply *reply = NULL;
     OWNED_JSON json_t *params = NULL;
-    struct error error = {0};
 
-    if (outlook_params(arena, step, scope, &(struct target_nodes){.count = 1, .nodes = &node},
-                       &params, &error) != STATUS_OK)
+    if (agent == NULL ||
+        outlook_params(arena, step, scope, &(struct target_nodes){.count = 1, .nodes = &node},
+                       &params, err) != STATUS_OK)
+        return STATUS_OK;
+    if (step->fault->executor == EXECUTE_POWER)
+        json_object_set_new(params, "node", json_string(node->name));
+    TRY(CLUSTER_CALL(arena, ha->cluster, agent->name, fault_supported, ASK_MS, &reply, err,
+                     .fault = step->fault->name, .params = {params}));
+    if (reply->supported && reply->revision.value < step->fault->revision)
+        return error_set(err, STATUS_UNSUPPORTED, "%s needs a newer agent", step->fault->name);
+    return fault_check_answer(step->fault, reply->source.json, err);
+}
+
+const char *step_ask_hosts(struct arena *arena, const struct ha *ha, const struct ha_state *state,
+                           const struct step *step, struct error *err)
+{
+    uint64_t random = 0;
+    const struct target_scope scope = {.topology = ha->topology, .state = state, .random = &random};
+    struct target all = step->target;
+    struct target_nodes nodes = {0};
+
+    all.mode = TARGET_ALL;
+    if (target_resolve(arena, &all, &scope, &nodes, err) != STATUS_OK)
         return NULL;
-    enum status status =
-        CLUSTER_CALL(arena, ha->cluster, node->name, fault_supported, ASK_MS, &reply, &error,
-                     .fault = step->fault->name, .params = {params});
-    if (status == STATUS_OK && !reply->supported)
-        return arena_printf(arena, "on %s, %s", node->name, reply->reason);
-    if (status == STATUS_OK && reply->revision.value < step->fault->revision)
-        return arena_printf(arena, "on %s, %s needs a newer agent", node->name, step->fault->name);
-    /* An older agent does not know the fault, or one of its parameters. */
-    return status == STATUS_NOT_FOUND || status == STATUS_INVALID
-               ? arena_strdup(arena, error.message)
-               : NULL;
+    for (size_t i = 0; i < nodes.count; i++) {
+        enum status status = ask_host(arena, ha, step, &scope, nodes.nodes[i], err);
+
+        /* A node that does not answer is no obstacle of this step: the run reports it. */
+        if (status == STATUS_UNSUPPORTED || status == STATUS_NOT_FOUND || status == STATUS_INVALID)
+            return nodes.nodes[i]->name;
+    }
+    return NULL;
 }
 
 /* A daemon is chosen by use when the step starts, so it is enough that one node runs it. */
@@ -73,24 +93,19 @@ static const char *daemon_obstacle(struct arena *arena, const struct ha *ha,
     return "its daemon does not run on any node that it may hit";
 }
 
-/* By the roles as they are now. */
 static const char *target_obstacle(struct arena *arena, struct ha *ha, const struct step *step)
 {
     struct ha_state state = {0};
-    uint64_t random = 0;
-    const struct target_scope scope = {
-        .topology = ha->topology, .state = &state, .random = &random};
-    struct target_nodes nodes = {0};
-    struct error ignored;
-    const char *text = NULL;
+    struct error error = {0};
+    const char *node = ha_await(ha, arena, &state, &error) == STATUS_OK
+                           ? step_ask_hosts(arena, ha, &state, step, &error)
+                           : NULL;
 
-    if (step->fault->executor != EXECUTE_NODE ||
-        ha_await(ha, arena, &state, &ignored) != STATUS_OK ||
-        target_resolve(arena, &step->target, &scope, &nodes, &ignored) != STATUS_OK)
+    if (node == NULL)
         return NULL;
-    for (size_t i = 0; text == NULL && i < nodes.count; i++)
-        text = host_obstacle(arena, ha, step, &scope, nodes.nodes[i]);
-    return text;
+    /* An older agent does not know the fault, or one of its parameters. */
+    return error.code == STATUS_UNSUPPORTED ? arena_printf(arena, "on %s, %s", node, error.message)
+                                            : arena_strdup(arena, error.message);
 }
 
 const char *step_obstacle(struct arena *arena, struct ha *ha, struct step *step)

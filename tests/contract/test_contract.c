@@ -13,6 +13,7 @@
 #include <check.h>
 #include <ctype.h>
 #include <glob.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -33,6 +34,7 @@
 #include "tests/support/faults/fake_boot.h"
 #include "tests/support/faults/fake_power.h"
 #include "tests/support/faults/fault_drive.h"
+#include "tests/support/faults/host_lacks.h"
 #include "tests/support/faults/net_lab.h"
 #include "tests/support/faults/net_traffic.h"
 #include "tests/support/postgres/postgres_version.h"
@@ -120,6 +122,7 @@ static void teardown(void)
     drive_done();
     json_decref(back_up);
     PQfinish(busy);
+    busy = NULL;
     close(agent);
     net_node_down(&n2);
     disk_volume_down(&data);
@@ -233,6 +236,7 @@ START_TEST(the_descriptor_is_complete)
     ck_assert_ptr_eq(fault_find(fault->name), fault);
     ck_assert(is_line(fault->summary) && is_line(fault->loses));
     ck_assert_msg(fault->reversible || is_line(fault->restores), "what restores service?");
+    ck_assert_msg(!fault->holds || is_line(fault->leaves), "what is left without its undo?");
     ck_assert(fault->supported != NULL && fault->prepare != NULL && fault->inject != NULL &&
               fault->observe != NULL && fault->undo != NULL && fault->params != NULL);
     for (const struct param *param = fault->params; param->type != PARAM_END; param++)
@@ -484,12 +488,160 @@ START_TEST(a_witness_agrees)
 }
 END_TEST
 
-static void add_life(TCase *cases, int fault)
+/* --- an injection that fails ----------------------------------------------------------------- */
+
+static bool is_fast_tier(void)
 {
     const char *tier = getenv("TIER");
 
+    return tier != NULL && strcmp(tier, "fast") == 0;
+}
+
+static void lack_logins(bool lacks)
+{
+    static PGconn *connection;
+
+    if (lacks)
+        connection = throwaway_connect(&server);
+    PGresult *result =
+        PQexec(connection, lacks ? "ALTER ROLE postgres NOLOGIN" : "ALTER ROLE postgres LOGIN");
+    ck_assert(!lacks ||
+              PQresultStatus(result) == PGRES_COMMAND_OK); /* a fault may end the session */
+    PQclear(result);
+    if (!lacks)
+        PQfinish(connection);
+}
+
+/* What a node lacks for good. A server may refuse a login for a moment, so only inject() knows. */
+static const struct lack {
+    const char *name;
+    void (*set)(bool lacks);
+    bool foreseen; /* by supported() */
+} lacks[] = {{"cgroups", lack_cgroups, true},
+             {"writable cgroups", lack_writable_cgroups, true},
+             {"programs", lack_programs, true},
+             {"capabilities", lack_capabilities, true},
+             {"logins", lack_logins, false}};
+
+static enum status fail_to_restart(void *argument, int64_t deadline_ns, struct error *err)
+{
+    (void) argument, (void) deadline_ns;
+    return error_set(err, STATUS_FAILED, "the server may not be restarted");
+}
+
+/* As the guardian's helper does it; without its success the record stays open. */
+static void expect_undone(const struct fault *fault, const json_t *record, const char *lack)
+{
+    struct fault_record open = {.fault = fault, .record = record, .context = context};
+    bool must_go = fault->holds || fault->reversible;
+    struct observation seen = {0};
+    struct error err = {0};
+    enum status status = fault_call_undo(fault, &context, record, &err);
+
+    open.context.undone = true;
+    if (status == STATUS_OK)
+        status = fault_observe_until(&open, EFFECT_ABSENT, must_go ? context.deadline_ns : 0, NULL,
+                                     &seen, &err);
+    json_decref(seen.numbers);
+    ck_assert_msg(status == STATUS_OK && (!must_go || seen.effect == EFFECT_ABSENT),
+                  "%s is not undone without %s: %s%s", fault->name, lack, err.message, seen.text);
+}
+
+static void expect_clean(const struct fault *fault, const json_t *record)
+{
+    drive_expect(fault, &context, record, EFFECT_ABSENT);
+    PQfinish(throwaway_connect(&server));
+    must_shell("! find /sys/fs/cgroup -name ordeal-%s 2>/dev/null | grep .", context.uid);
+}
+
+/* It loses every means after prepare(), and has them again for its undo. */
+static void fail_at_once(const struct fault *fault)
+{
+    OWNED_JSON json_t *record = prepared(fault);
+    struct fault_context failing = context;
+    bool unchanged = false;
+
+    failing.ret_unchanged = &unchanged;
+    failing.restart = fail_to_restart;
+    power.broken = true;
+    lack_all_access(true);
+    enum status status = fault_call_inject(fault, &failing, record, &(struct error){0});
+    lack_all_access(false);
+    power.broken = false;
+    ck_assert_msg(status != STATUS_OK, "%s was injected without any means", fault->name);
+    if (!unchanged)
+        expect_undone(fault, record, "a change");
+    expect_clean(fault, record);
+}
+
+/* It is refused, or it works, or it fails and needs no more for its undo. True if it works. */
+static bool try_without(const struct fault *fault, const struct lack *lack)
+{
+    OWNED_JSON json_t *params = drive_params(fault, target_of(fault)), *record = NULL;
+    struct fault_context trying = context;
+    bool unchanged = false;
+    struct error err = {0};
+
+    trying.ret_unchanged = &unchanged;
+    lack->set(true);
+    enum status status = fault_call_supported(fault, &context, params, &err);
+    bool refused = status == STATUS_UNSUPPORTED && err.hint[0] != '\0';
+    if (status == STATUS_OK)
+        status = fault_call_prepare(fault, &context, params, &record, &err);
+    if (status == STATUS_OK && fault->reboots)
+        inject(fault, record);
+    else if (status == STATUS_OK)
+        status = fault_call_inject(fault, &trying, record, &err);
+    ck_assert_msg(status == STATUS_OK || refused || !lack->foreseen,
+                  "%s is not refused without %s: %s", fault->name, lack->name, err.message);
+    if (record != NULL && !unchanged)
+        expect_undone(fault, record, lack->name);
+    lack->set(false);
+    if (record != NULL && status != STATUS_OK)
+        expect_clean(fault, record);
+    return status == STATUS_OK;
+}
+
+START_TEST(an_injection_that_changes_nothing_leaves_the_node_clean)
+{
+    const struct fault *fault = fault_list()[_i];
+
+    if (lacks_something(fault))
+        return;
+    fail_at_once(fault);
+    if (is_fast_tier() || fault->executor == EXECUTE_POWER) /* that driver is the test's own */
+        return;
+    for (size_t i = 0; i < sizeof lacks / sizeof lacks[0]; i++) {
+        context.deadline_ns = deadline_in_ms(30000);
+        if (!try_without(fault, &lacks[i]) || fault->destroys == DESTROYS_NOTHING)
+            continue;
+        teardown();
+        setup();
+        provide_load(fault);
+    }
+}
+END_TEST
+
+static void setup_own_mounts(void)
+{
+    ck_assert_int_eq(unshare(CLONE_NEWNS), 0);
+    setup();
+}
+
+static TCase *failures(int first, int end)
+{
+    TCase *cases = tcase_create("failed injection");
+
+    tcase_add_checked_fixture(cases, setup_own_mounts, teardown);
+    tcase_set_timeout(cases, 120);
+    tcase_add_loop_test(cases, an_injection_that_changes_nothing_leaves_the_node_clean, first, end);
+    return cases;
+}
+
+static void add_life(TCase *cases, int fault)
+{
     tcase_add_loop_test(cases, it_bites_and_is_undone, fault, fault + 1);
-    if (tier != NULL && strcmp(tier, "fast") == 0) /* each case starts a server */
+    if (is_fast_tier()) /* each case starts a server */
         return;
     tcase_add_loop_test(cases, prepare_and_an_undo_without_inject_change_nothing, fault, fault + 1);
     tcase_add_loop_test(cases, undo_needs_only_the_record, fault, fault + 1);
@@ -531,6 +683,7 @@ static Suite *suite(const char *skip_reason, int first, int end)
         return result;
     }
     suite_add_tcase(result, lives("life", first, end, false));
+    suite_add_tcase(result, failures(first, end));
     suite_add_tcase(result, lives("life where memory ends", first, end, true));
     return result;
 }

@@ -16,7 +16,7 @@ until_ok 10 test -s "$work/tail"
 pid=$(on n1 pgrep -x tail)
 named="tail \(pid $pid\) holds $data/PG_VERSION"
 
-expect 2 "$ordeal" run disk-vanished -t "$topology" -o "$work/held"
+expect 4 "$ordeal" run disk-vanished -t "$topology" -o "$work/held"
 says "$named"
 expect 4 "$ordeal" inject node.erase --target n1 -t "$topology"
 says "$named"

@@ -406,7 +406,8 @@ void engine_undo(struct engine *engine, struct injection *injection)
     if (injection_await_undo(injection, &error) == STATUS_OK)
         return;
     engine_note_unclean(engine, injection->node->name, "could not undo %s on %s: %s",
-                        injection->uid, injection->node->name, error.message);
+                        injection->uid, injection->node->name,
+                        error_with_hint(engine->arena, &error));
 }
 
 void injections_undo_all(struct engine *engine)

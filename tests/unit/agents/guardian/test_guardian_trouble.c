@@ -204,6 +204,37 @@ START_TEST(a_failing_undo_is_visible_and_tried_until_it_succeeds)
 }
 END_TEST
 
+START_TEST(only_an_undo_that_has_failed_before_is_given_up)
+{
+    OWNED_GUARDIAN struct guardian_connection connection = rig_dial();
+    struct guardian_record record;
+
+    rig_inject(&connection, "f-1", LEASE_MS);
+    rig_write("fail", "", 0600);
+    ASK(&connection, "guardian: 1 not undone; f-1: it does not work", "give-up *");
+    ASK(&connection, "", "give-up another-run");
+    ck_assert(rig_listed("f-1", &record));
+    ASK(&connection, "", "give-up *");
+    ck_assert_str_eq(rig_await_end().state, "given-up");
+    rig_stop(SIGKILL);
+    rig_start();
+    ck_assert(!rig_listed("f-1", &record));
+}
+END_TEST
+
+START_TEST(an_undo_is_tried_once_more_before_it_is_given_up)
+{
+    OWNED_GUARDIAN struct guardian_connection connection = rig_dial();
+
+    rig_inject(&connection, "f-1", LEASE_MS);
+    rig_write("fail", "", 0600);
+    ASK(&connection, "guardian: it does not work", "undo f-1");
+    unlink(rig_path("fail"));
+    ASK(&connection, "", "give-up *");
+    ck_assert_str_eq(rig_await_end().state, "absent");
+}
+END_TEST
+
 START_TEST(an_undo_that_hangs_is_ended)
 {
     OWNED_GUARDIAN struct guardian_connection connection = rig_dial();
@@ -355,6 +386,7 @@ TEST_MAIN("guardian trouble", 40, rig_setup, rig_teardown, a_dead_agent_is_undon
           a_record_of_another_boot_is_undone, a_record_that_nobody_understands_stays_visible,
           a_long_history_is_dropped_when_nothing_is_open, sigterm_undoes_and_ends,
           a_second_guardian_is_refused, a_failing_undo_is_visible_and_tried_until_it_succeeds,
-          an_undo_that_hangs_is_ended, undo_all_is_of_one_run, a_dead_writer_is_replaced,
-          a_stopped_writer_holds_up_nobody_else, a_full_disk_refuses_the_fault,
-          a_boot_lease_delays_the_undo_until_it_runs_out)
+          only_an_undo_that_has_failed_before_is_given_up,
+          an_undo_is_tried_once_more_before_it_is_given_up, an_undo_that_hangs_is_ended,
+          undo_all_is_of_one_run, a_dead_writer_is_replaced, a_stopped_writer_holds_up_nobody_else,
+          a_full_disk_refuses_the_fault, a_boot_lease_delays_the_undo_until_it_runs_out)

@@ -176,11 +176,11 @@ START_TEST(members_that_lose_power_one_by_one_need_no_trial)
 }
 END_TEST
 
-START_TEST(a_cut_that_the_driver_lacks_is_still_only_skipped)
+START_TEST(a_cut_that_the_driver_lacks_is_unsupported)
 {
     sim_prepare("", METHOD_OF(CUT(ALL)));
     SIM_RULE(.method = "fault.supported", .reply = "{'supported':false, 'reason':'no cut'}");
-    ASSERT_RUN(EXIT_INCONCLUSIVE, "no cut");
+    ASSERT_RUN(EXIT_REFUSED, "no cut");
     ck_assert(sim_run.result.unsupported);
 }
 END_TEST
@@ -431,7 +431,7 @@ TEST_MAIN("data gate", 120, NULL, sim_remove, an_interrupted_trial_is_removed,
           only_a_disk_fault_needs_another_healthy_member,
           all_members_lose_power_only_after_one_has_kept_its_data,
           members_that_lose_power_one_by_one_need_no_trial,
-          a_cut_that_the_driver_lacks_is_still_only_skipped,
+          a_cut_that_the_driver_lacks_is_unsupported,
           a_replay_makes_its_own_trial_outside_the_schedule,
           an_optional_fault_without_consent_is_skipped,
           no_fault_costs_data_without_passing_the_gate,

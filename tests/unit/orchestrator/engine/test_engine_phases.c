@@ -74,12 +74,33 @@ START_TEST(a_fault_that_needs_a_newer_agent_is_refused_in_the_preflight)
 }
 END_TEST
 
-/* No node supports the fault, unless the `other` rule says so. */
+START_TEST(a_fault_that_a_possible_target_cannot_do_is_refused_in_the_preflight)
+{
+    static const char *const nodes[] = {"n2", "n3", "n1"};
+
+    for (size_t i = 0; i < 3; i++) {
+        sim_prepare("", "method: [{ fault: cpu.burn, target: { role: standby }, for: 2s }]\n");
+        SIM_RULE(.method = "fault.supported", .node = nodes[i],
+                 .reply = "{'supported':false, 'reason':'no cgroup', 'hint':'Mount one.'}");
+        if (i == 2) { /* the primary */
+            ASSERT_PASSES();
+            continue;
+        }
+        ASSERT_RUN(EXIT_REFUSED, "cannot inject cpu.burn: no cgroup");
+        ASSERT_SAYS("Mount one.");
+        ck_assert(sim_run.result.unsupported);
+        ASSERT_EVENTS(1, "run.end", "{'changed':false}");
+    }
+}
+END_TEST
+
+/* After the preflight, no node supports the fault, unless the `other` rule says so. */
 static bool is_unsupported(int exit_code, struct sim_rule other)
 {
     sim_prepare("",
                 "method: [{ fault: cpu.burn, target: { role: standby, mode: all }, for: 2s }]\n");
-    SIM_RULE(.method = "fault.supported", .reply = "{'supported':false, 'reason':'no cgroup'}");
+    SIM_RULE(.method = "fault.supported", .phase = "method",
+             .reply = "{'supported':false, 'reason':'no cgroup'}");
     sim_rule(&other);
     ASSERT_RUN(exit_code, "no cgroup");
     return sim_run.result.unsupported;
@@ -522,6 +543,7 @@ END_TEST
 
 TEST_MAIN("phases", 60, NULL, sim_remove, a_refused_run_changes_nothing,
           a_fault_that_needs_a_newer_agent_is_refused_in_the_preflight,
+          a_fault_that_a_possible_target_cannot_do_is_refused_in_the_preflight,
           a_run_is_unsupported_only_if_all_was_skipped_and_nothing_failed,
           optional_steps_are_skipped_for_what_the_topology_lacks,
           the_preflight_waits_a_few_cycles_for_the_manager,
