@@ -36,7 +36,7 @@ static void look(struct guardian *guardian)
 {
     if (faccessat(guardian->folder_fd, lever_name, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
         pull(guardian);
-    else if (guardian->halted)
+    else if (guardian->halted && errno == ENOENT)
         release(guardian);
 }
 

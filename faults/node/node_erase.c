@@ -258,6 +258,7 @@ const struct fault fault_node_erase = {
     .reversible = false,
     .restores = "rebuild of the node through the HA manager; other files return after it",
     .loses = "the member's relations and WAL on the volume, and all of its sessions",
+    .leaves = "the volume's files, in the directory " ERASED_PREFIX "UID at its top",
     .cost = COST_MEMBER_COPY,
     .application_data = "deletes the node's copy of all databases, and sets other files aside",
     .revision = 1,

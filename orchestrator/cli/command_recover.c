@@ -149,6 +149,9 @@ static enum status recover_nodes(struct arena *arena, const struct invocation *i
     struct cluster *cluster = NULL;
     const char *run = NULL;
 
+    /* First, because the undo of an erase waits for the members to be rebuilt. */
+    TRY(recover_kept_start(arena, topology, finished, invocation_option(invocation, "start-from"),
+                           invocation_flag(invocation, "risk-all-data"), err));
     TRY(files_look(arena, topology, "recover", &cluster, err));
     const struct undoing undoing = {arena, topology, cluster,
                                     invocation_flag(invocation, "if-idle"),
@@ -163,9 +166,6 @@ static enum status recover_nodes(struct arena *arena, const struct invocation *i
         printf("run %s is in progress; it checks its nodes for leftovers when it ends\n", run);
     } else {
         clean &= recover_undos(&(struct recover_actions){arena, invocation, topology, finished});
-        TRY(recover_kept_start(arena, topology, finished,
-                               invocation_option(invocation, "start-from"),
-                               invocation_flag(invocation, "risk-all-data"), err));
         clean &= !recover_kept_advise(arena, topology, finished) &&
                  recover_audit(arena, topology, finished != NULL ? finished->start : NULL,
                                invocation_flag(invocation, "accept"));

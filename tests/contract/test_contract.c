@@ -383,7 +383,9 @@ END_TEST
 /* An instant has no end: what it did is still seen after its (empty) undo. */
 static enum effect effect_after_undo(const struct fault *fault)
 {
-    return fault->holds || fault->undone_last ? EFFECT_ABSENT : EFFECT_ACTIVE;
+    bool returns_files = fault->undone_last && getenv("RELEASE_FAULTS") == NULL;
+
+    return fault->holds || returns_files ? EFFECT_ABSENT : EFFECT_ACTIVE;
 }
 
 /* This server has no write workload; the unit tests of such faults provide one. */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/engine/steps/last_undo.h"
 
+#include <string.h>
+
 #include "orchestrator/base/hint.h"
 #include "orchestrator/engine/engine_state.h"
 
@@ -33,6 +35,12 @@ static void journal_outcome(struct engine *engine, const struct last_undo *last)
         JOURNAL(engine->journal, fault_failed, .uid = injection->uid, .step = last->step,
                 .fault = injection->fault->name, .node = node,
                 .error = journal_error(&injection->error));
+    if (injection->run != NULL && injection->state == INJECTION_UNDONE &&
+        strcmp(injection->undo.by, "agent") != 0)
+        journal_warn(engine->journal,
+                     "the guardian of %s has put the files back early (%s), so the rebuild may "
+                     "have used them",
+                     node, injection->undo.by);
     if (values_int(injection->undo.numbers, "displaced_files").value > 0)
         journal_warn(engine->journal, "on %s, %s", node, injection->undo.text);
 }
