@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -38,7 +39,7 @@ static const char *join(const struct erased_volume *volume, const char *director
 
 static const char *own_name(const struct erased_volume *volume)
 {
-    return arena_printf(volume->context->arena, ERASED_PREFIX "%s", volume->context->uid);
+    return arena_printf(volume->context->arena, SET_ASIDE_PREFIX "%s", volume->context->uid);
 }
 
 const char *erased_volume_path(const struct erased_volume *volume, const char *path)
@@ -81,7 +82,7 @@ enum status erased_volume_survey(const struct fault_context *context, const char
     const char *data = context->data_directory;
     struct stat info;
 
-    if (data == NULL || file_is_absent(arena_printf(arena, "%s/PG_VERSION", data)))
+    if (data == NULL)
         return STATUS_OK;
     const char *links = arena_printf(arena, "%s/pg_tblspc", data);
     const char *const *oid = entry_names(arena, AT_FDCWD, links);
@@ -140,13 +141,20 @@ static bool is_data(const struct erased_volume *volume, const char *directory, c
                                            pg_is_data_entry(name) && !choice_is(member->wal, path));
 }
 
-bool erased_volume_has_member(const struct erased_volume *volume, bool replaced)
+/* The data directory is the last to be set aside. */
+bool erased_volume_has_member(const struct erased_volume *volume)
+{
+    const char *main = volume->member->data != NULL ? volume->member->data : volume->member->wal;
+
+    return main != NULL && !file_is_absent(erased_volume_path(volume, main));
+}
+
+bool erased_volume_is_refilled(const struct erased_volume *volume)
 {
     const struct texts all = directories_of(volume);
 
     EACH (directory, all)
-        if (!file_is_absent(erased_volume_path(volume, *directory)) &&
-            (!replaced || (!file_is_absent(*directory) && strcmp(*directory, volume->top) != 0)))
+        if (!file_is_absent(*directory) && strcmp(*directory, volume->top) != 0)
             return true;
     return false;
 }
@@ -214,21 +222,32 @@ enum status erased_volume_create(const struct erased_volume *volume, struct erro
 }
 
 /* An empty file system has lost+found too. An earlier erase of the run still needs its files. */
+static enum status set_aside(const struct erased_volume *volume, const struct opened *opened,
+                             const char *name, struct error *err)
+{
+    if (NAME_MATCHES(name, "lost+found", SET_ASIDE_PREFIX "*"))
+        return STATUS_OK;
+    if (renameat(opened->top, name, opened->files, name) != 0 && errno != ENOENT)
+        return error_system(err, "could not set %s aside", join(volume, volume->top, name));
+    KILL_POINT("inside-inject");
+    return STATUS_OK;
+}
+
+/* Until the data directory has gone, no HA manager rebuilds, and all can simply be put back. */
 enum status erased_volume_set_aside(const struct erased_volume *volume, struct error *err)
 {
+    const char *data = volume->member->data, *last = NULL;
     const char *const *name;
     OPENED(opened);
 
     TRY(open_all(volume, &opened, err));
     TRY(list(volume, opened.top, volume->top, &name, err));
-    for (; *name != NULL; name++) {
-        if (NAME_MATCHES(*name, "lost+found", ERASED_PREFIX "*"))
-            continue;
-        if (renameat(opened.top, *name, opened.files, *name) != 0 && errno != ENOENT)
-            return error_system(err, "could not set %s aside", join(volume, volume->top, *name));
-        KILL_POINT("inside-inject");
-    }
-    return STATUS_OK;
+    for (; *name != NULL; name++)
+        if (data != NULL && path_is_within(data, join(volume, volume->top, *name)))
+            last = *name;
+        else
+            TRY(set_aside(volume, &opened, *name, err));
+    return last != NULL ? set_aside(volume, &opened, last, err) : STATUS_OK;
 }
 
 bool erased_volume_is_final(const struct erased_volume *volume)
@@ -251,7 +270,7 @@ enum status erased_volume_make_final(const struct erased_volume *volume, struct 
 
 struct visit {
     const struct erased_volume *volume;
-    enum { MEASURE, DELETE_ALL, DELETE_REPLACED } task;
+    bool deletes; /* or only measures */
     int64_t bytes, removed, report_ns;
 };
 
@@ -273,10 +292,8 @@ static enum status visit_entry(struct visit *visit, int fd, const char *path, st
 {
     const struct erased_volume *volume = visit->volume;
 
-    if (visit->task == MEASURE)
+    if (!visit->deletes)
         visit->bytes += entry_bytes(fd, path_base(path));
-    else if (visit->task == DELETE_REPLACED && is_tablespace(volume, path) && file_is_absent(path))
-        return STATUS_OK; /* a server can stream without it */
     else if (!entry_remove(fd, path_base(path), count_removed, visit))
         return error_system(err, "could not delete %s", erased_volume_path(volume, path));
     return STATUS_OK;
@@ -305,30 +322,32 @@ static enum status visit_all(struct visit *visit, struct error *err)
     OPENED(opened);
 
     TRY(open_all(visit->volume, &opened, err));
-    if (visit->task != MEASURE)
+    if (visit->deletes)
         TRY(erased_volume_make_final(visit->volume, err));
     return visit_data(visit, opened.files, visit->volume->top, err);
 }
 
-/* The source of the rebuild goes on writing, so a quarter is added. */
+enum status erased_volume_delete_data(const struct erased_volume *volume, struct error *err)
+{
+    work_begin("deleting the member's old data", 0, "files");
+    return visit_all(&(struct visit){.volume = volume, .deletes = true}, err);
+}
+
+/* The source of the rebuild goes on writing, so a quarter of the old size stays free beyond it. */
 enum status erased_volume_make_room(const struct erased_volume *volume, struct error *err)
 {
-    struct visit visit = {.volume = volume, .task = MEASURE};
+    const char *data = volume->member->data;
+    int64_t copied = data != NULL ? entry_bytes(AT_FDCWD, data) : 0;
+    struct visit old = {.volume = volume};
     struct statvfs info;
 
     if (statvfs(volume->top, &info) != 0)
         return error_system(err, "could not read the free space of %s", volume->top);
-    TRY(visit_all(&visit, err));
-    if ((int64_t) (info.f_bavail * info.f_frsize) >= visit.bytes / 4 * 5)
-        return STATUS_OK;
-    work_begin("deleting the old data to make room for the rebuild", 0, "files");
-    visit.task = DELETE_ALL;
-    return visit_all(&visit, err);
-}
-
-enum status erased_volume_delete_replaced(const struct erased_volume *volume, struct error *err)
-{
-    return visit_all(&(struct visit){.volume = volume, .task = DELETE_REPLACED}, err);
+    TRY(visit_all(&old, err));
+    int64_t needed = MAX(old.bytes - copied, 0) + old.bytes / 4;
+    return (int64_t) (info.f_bavail * info.f_frsize) >= needed
+               ? STATUS_OK
+               : erased_volume_delete_data(volume, err);
 }
 
 /* ---- putting the files back ---- */
@@ -339,7 +358,7 @@ struct merge {
     enum erased_hold hold;
     const char *path;
     int from, to;
-    int own; /* the directory ordeal-erased.UID */
+    int own; /* the directory ordeal-aside.UID */
 };
 
 static enum status merge_entries(const struct merge *merge, struct error *err);
@@ -358,8 +377,7 @@ static bool stays_aside(const struct merge *merge, const char *name)
     const struct erased_volume *volume = merge->volume;
 
     if (merge->hold == HOLD_DIRECTORIES)
-        return is_filled_by_rebuild(volume, merge->path) ||
-               is_filled_by_rebuild(volume, join(volume, merge->path, name));
+        return is_filled_by_rebuild(volume, merge->path);
     return merge->hold == HOLD_DATA && is_data(volume, merge->path, name);
 }
 
@@ -411,6 +429,13 @@ static bool create_for_member(const struct merge *merge, const char *name)
             errno == EEXIST);
 }
 
+static bool have_one_owner(int one, int other)
+{
+    struct stat first, second;
+
+    return fstat(one, &first) == 0 && fstat(other, &second) == 0 && first.st_uid == second.st_uid;
+}
+
 static enum status put_back_entry(const struct merge *merge, const char *name, struct error *err)
 {
     const struct erased_volume *volume = merge->volume;
@@ -423,7 +448,7 @@ static enum status put_back_entry(const struct merge *merge, const char *name, s
         return error_system(err, "could not put %s back", path);
     OWNED_FD int from = entry_open_directory(merge->from, name);
     OWNED_FD int to = entry_open_directory(merge->to, name);
-    if (from < 0 || to < 0)
+    if (from < 0 || to < 0 || !(leads_to_member(volume, path) || have_one_owner(from, to)))
         return in_part || put_beside(merge, name)
                    ? STATUS_OK
                    : error_system(err, "could not put %s back", path);

@@ -3,8 +3,8 @@
  * The files of a volume that node.erase has set aside. They are only renamed, so at any instant
  * each has its content, owner and mode under exactly one name:
  *
- *     TOP/ordeal-erased.UID/files/   all that was in TOP
- *     TOP/ordeal-erased.UID/final    exists once the member's data may no longer return
+ *     TOP/ordeal-aside.UID/files/   all that was in TOP
+ *     TOP/ordeal-aside.UID/final    exists once the member's data may no longer return
  *
  * Only root can enter that directory. Every function can be interrupted and repeated.
  */
@@ -43,17 +43,17 @@ MUST_CHECK enum status erased_volume_set_aside(const struct erased_volume *volum
                                                struct error *err);
 MUST_CHECK enum status erased_volume_sync(const struct erased_volume *volume, struct error *err);
 
-/* Is some directory of the member set aside? With `replaced`: one whose place is taken? */
-bool erased_volume_has_member(const struct erased_volume *volume, bool replaced);
+bool erased_volume_has_member(const struct erased_volume *volume);
+/* Does some directory of the member exist in its old place? */
+bool erased_volume_is_refilled(const struct erased_volume *volume);
 bool erased_volume_is_final(const struct erased_volume *volume);
 MUST_CHECK enum status erased_volume_make_final(const struct erased_volume *volume,
                                                 struct error *err);
-/* Deletes the member's data, unless a second copy of it fits on the volume. */
+/* Deletes the member's data, unless the rest of its new copy fits on the volume. */
 MUST_CHECK enum status erased_volume_make_room(const struct erased_volume *volume,
                                                struct error *err);
-/* Deletes the member's data, which a rebuild has replaced. */
-MUST_CHECK enum status erased_volume_delete_replaced(const struct erased_volume *volume,
-                                                     struct error *err);
+MUST_CHECK enum status erased_volume_delete_data(const struct erased_volume *volume,
+                                                 struct error *err);
 /* With HOLD_NOTHING, it also removes the directory. Fine if there is none. */
 MUST_CHECK enum status erased_volume_put_back(const struct erased_volume *volume,
                                               enum erased_hold hold, struct error *err);

@@ -59,7 +59,37 @@ static bool streams(const struct fault_context *context)
            answer[0] == 't';
 }
 
+/* A base backup and a restore write pg_control last. */
+static bool has_complete_copy(const struct fault_context *context)
+{
+    return !file_is_absent(
+        arena_printf(context->arena, "%s/global/pg_control", context->data_directory));
+}
+
 /* ---- supported and prepare ---- */
+
+static enum status refuse(const char *volume, const char *why, const char *hint, struct error *err)
+{
+    error_set(err, STATUS_UNSUPPORTED, "volume %s cannot be erased, because %s", volume, why);
+    error_hint(err, "%s", hint);
+    return STATUS_UNSUPPORTED;
+}
+
+static enum status find_member(const struct fault_context *context, const struct disk_mount *mount,
+                               struct member_directories *member, struct error *err)
+{
+    if (context->data_directory != NULL && !has_complete_copy(context))
+        return refuse(mount->volume, "the member has no complete data directory",
+                      "Wait until it has been rebuilt.", err);
+    TRY(erased_volume_survey(context, mount->path, member, err));
+    if (choice_is(member->data, mount->path))
+        return refuse(mount->volume, "the data directory is its mount point",
+                      "Move the data directory into a subdirectory.", err);
+    if (member->data == NULL && member->tablespaces.count > 0)
+        return refuse(mount->volume, "the server would start without the tablespace on it",
+                      "Erase the volume of the data directory, or use disk.shutdown.", err);
+    return STATUS_OK;
+}
 
 static enum status prepare(const struct fault_context *context, const struct fault_params *params,
                            struct undo_record *record, struct error *err)
@@ -67,15 +97,7 @@ static enum status prepare(const struct fault_context *context, const struct fau
     struct erase *erase = arena_alloc(context->arena, sizeof *erase);
 
     TRY(disk_remount_prepare(context, params->volume, "erased", &record->mount, err));
-    TRY(erased_volume_survey(context, record->mount.path, &erase->member, err));
-    if (choice_is(erase->member.data, record->mount.path)) {
-        error_set(err, STATUS_UNSUPPORTED,
-                  "the data directory is the mount point of volume %s, so its files cannot be set "
-                  "aside on that volume",
-                  params->volume);
-        error_hint(err, "Move the data directory into a subdirectory of %s.", record->mount.path);
-        return STATUS_UNSUPPORTED;
-    }
+    TRY(find_member(context, &record->mount, &erase->member, err));
     TRY(erase_check_others(context, &record->mount, err));
     erase->rollback = params->rollback;
     erase->streamed = streams(context);
@@ -117,8 +139,9 @@ static enum status inject(const struct fault_context *context, const struct undo
     if (context->ret_effect_ns != NULL)
         *context->ret_effect_ns = clock_boot_ns();
     TRY(erased_volume_sync(&volume, err));
-    if (!record->erase->rollback)
-        TRY(erased_volume_make_final(&volume, err));
+    if (record->erase->rollback)
+        return STATUS_OK; /* the undo makes room if it finds a rebuild */
+    TRY(erased_volume_make_final(&volume, err));
     return erased_volume_make_room(&volume, err);
 }
 
@@ -132,30 +155,35 @@ static bool is_rebuilt(const struct fault_context *context, const struct erase *
     return erase->streamed ? streams(context) : pg_postmaster_is_up(context->data_directory);
 }
 
+static bool runs(const struct fault_context *context, const char *program)
+{
+    struct daemon_processes found;
+
+    return program != NULL &&
+           daemon_find(context->arena, program, &found, NULL) != STATUS_NOT_FOUND;
+}
+
 /* Patroni empties the data directory when a rebuild fails, also one that it has only just begun. */
 static bool may_roll_back(const struct erased_volume *volume)
 {
-    const struct fault_context *context = volume->context;
-    const char *data = volume->member->data;
-    struct daemon_processes manager;
-
-    if (erased_volume_is_final(volume) || erased_volume_has_member(volume, true))
-        return false;
-    return context->ha.process == NULL || data == NULL || access(data, F_OK) == 0 ||
-           daemon_find(context->arena, context->ha.process, &manager, NULL) == STATUS_NOT_FOUND;
+    return !erased_volume_is_final(volume) && !erased_volume_is_refilled(volume) &&
+           (volume->member->data == NULL || !runs(volume->context, volume->context->ha.process));
 }
 
-/* Ordeal's own rebuild spares the files that it finds. An HA manager needs empty directories. */
+/*
+ * Ordeal's own rebuild spares the files that it finds. That of an HA manager needs empty
+ * directories until its copy is complete; the server may then need a key of its own to start.
+ */
 static enum status await_rebuild(const struct erased_volume *volume, struct error *err)
 {
     const struct fault_context *context = volume->context;
-    bool spares_files = context->ha.may_restart;
+    bool spares_files =
+        context->ha.may_restart || (has_complete_copy(context) && !runs(context, "pg_basebackup"));
 
-    if (!erased_volume_has_member(volume, true)) /* the injection may have ended before that */
-        TRY(erased_volume_make_room(volume, err));
+    TRY(erased_volume_make_room(volume, err));
     TRY(erased_volume_put_back(volume, spares_files ? HOLD_DATA : HOLD_DIRECTORIES, err));
-    error_set(err, STATUS_CONFLICT, "%s is not streaming again, so its old %s in %s", context->node,
-              spares_files ? "data stays" : "data directory stays",
+    error_set(err, STATUS_CONFLICT, "%s is not streaming again, so its old %s stays in %s",
+              context->node, spares_files ? "data" : "data directory",
               erased_volume_path(volume, volume->top));
     error_hint(err, "Rebuild the member. The undo then finishes by itself.");
     return STATUS_CONFLICT;
@@ -172,9 +200,9 @@ static enum status undo(const struct fault_context *context, const struct undo_r
         return error_set(err, STATUS_CONFLICT, "another disk is mounted on %s", volume.top);
     TRY(end_server_aside(&volume, err));
     KILL_POINT("inside-undo");
-    if (erased_volume_has_member(&volume, false)) {
+    if (erased_volume_has_member(&volume)) {
         if (is_rebuilt(context, record->erase))
-            TRY(erased_volume_delete_replaced(&volume, err));
+            TRY(erased_volume_delete_data(&volume, err));
         else if (!may_roll_back(&volume))
             return await_rebuild(&volume, err);
     }
@@ -258,7 +286,7 @@ const struct fault fault_node_erase = {
     .reversible = false,
     .restores = "rebuild of the node through the HA manager; other files return after it",
     .loses = "the member's relations and WAL on the volume, and all of its sessions",
-    .leaves = "the volume's files, in the directory " ERASED_PREFIX "UID at its top",
+    .leaves = "the volume's files, in the directory " SET_ASIDE_PREFIX "UID at its top",
     .cost = COST_MEMBER_COPY,
     .application_data = "deletes the node's copy of all databases, and sets other files aside",
     .revision = 1,

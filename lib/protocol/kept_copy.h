@@ -8,8 +8,8 @@
 /* Follows the path of the data directory, in which symbolic links are resolved. */
 #define KEPT_COPY_SUFFIX ".ordeal-kept"
 #define KEPT_COPY_DESCRIPTION "ordeal-kept.json"
-/* Begins the name of the directory in which node.erase has set the files of a volume aside. */
-#define ERASED_PREFIX "ordeal-erased."
+/* Begins the name of a directory with files that an erase or a rewind has set aside. */
+#define SET_ASIDE_PREFIX "ordeal-aside."
 
 /*
  * Is that directory a complete copy? It gets its PG_VERSION last, and loses it first. One that

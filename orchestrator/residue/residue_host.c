@@ -340,26 +340,27 @@ static const char *sysctl_remedy(const struct residue_item *item)
 
 /* ---- files, records ---- */
 
-static bool holds_erased_files(const struct residue_item *item)
+static bool holds_files_set_aside(const struct residue_item *item)
 {
-    return strstr(item->key, "/" ERASED_PREFIX) != NULL;
+    return strstr(item->key, "/" SET_ASIDE_PREFIX) != NULL;
 }
 
 static const char *file_what(const struct residue_item *item)
 {
     return arena_printf(item->arena, "%s %s%s", residue_member(item, "kind"), item->key,
-                        holds_erased_files(item) ? ", with files that node.erase set aside" : "");
+                        holds_files_set_aside(item) ? ", with files that Ordeal has set aside"
+                                                    : "");
 }
 
 /* Such as a copy that was not finished: "main.ordeal-new". */
 static bool file_alone(const struct residue_item *item)
 {
-    return strstr(item->key, ".ordeal-") != NULL || holds_erased_files(item);
+    return strstr(item->key, ".ordeal-") != NULL || holds_files_set_aside(item);
 }
 
 static const char *file_remedy(const struct residue_item *item)
 {
-    if (holds_erased_files(item)) /* they may exist nowhere else */
+    if (holds_files_set_aside(item)) /* they may exist nowhere else */
         return NULL;
     return arena_printf(item->arena, "rm -r -- %s", quote_shell(item->arena, item->key));
 }

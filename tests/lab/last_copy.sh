@@ -67,7 +67,7 @@ case_damaged_page() {
 # No setting of that standby shows that the primary archives to its volume.
 case_archive_on_standby() {
     local node segment
-    node=$(for node in $members; do [ "$node" = "$(primary)" ] || echo "$node"; done | head -n 1)
+    node=$(for node in $members; do [ "$node" = "$(primary)" ] || echo "$node"; done | tail -n 1)
     sql "$(primary)" 'CREATE TABLE written (); DROP TABLE written'
     segment=$(sql "$(primary)" 'SELECT pg_walfile_name(pg_switch_wal())')
     until_ok 10 on c1 test -s "$files/wal_005/$segment.lz4"

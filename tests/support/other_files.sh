@@ -21,7 +21,7 @@ list_files() { # NODE
         { find "$@" -printf "%p %y %U %G %m\n"; find "$@" -type f -exec cksum {} +; } | sort' "$pg_data" "$1"
 }
 
-has_files() { list_files "$1" | diff "$work/files-of-$1" - && ! on "$1" sh -c 'ls -d "$0"/../../ordeal-erased.*' "$pg_data" 2>/dev/null; }
+has_files() { list_files "$1" | diff "$work/files-of-$1" - && ! on "$1" sh -c 'ls -d "$0"/../../ordeal-aside.*' "$pg_data" 2>/dev/null; }
 
 files_are_back() { # NODE...
     local node

@@ -120,9 +120,10 @@ enum status own_files_keep(const struct data_layout *layout, struct error *err)
         (erased && file_is_absent(saved_path(layout, "postgresql.auto.conf"))))
         return STATUS_OK;
     enum status status = postgres_files_create(layout->session, begun, err);
-    if (status == STATUS_OK)
-        status = erased ? keep_all_saved(layout, begun, err)
-                        : copy_named(layout, layout->files, begun, err);
+    if (status == STATUS_OK && erased)
+        status = keep_all_saved(layout, begun, err);
+    if (status == STATUS_OK) /* the undo of the erase may have brought them back */
+        status = copy_named(layout, layout->files, begun, err);
     if (status == STATUS_OK)
         status = copy_named(layout, layout->links, begun, err);
     if (status == STATUS_OK && rename(begun, kept) != 0)

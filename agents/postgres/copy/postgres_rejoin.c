@@ -12,6 +12,7 @@
 #include "agents/postgres/copy/backup_fetch.h"
 #include "agents/postgres/copy/backup_files.h"
 #include "agents/postgres/copy/clean_shutdown.h"
+#include "agents/postgres/copy/other_files.h"
 #include "agents/postgres/copy/own_files.h"
 #include "agents/postgres/copy/pending_wal.h"
 #include "agents/postgres/copy/replace.h"
@@ -134,6 +135,7 @@ static enum status begin(struct rejoin *rejoin, const char *source, struct opt_i
     work_begin("preparing the copy", 0, NULL);
     work_follow(getpid());
     TRY(data_layout_read(rejoin->arena, rejoin->session, &rejoin->layout, err));
+    TRY(other_files_put_back(&rejoin->layout, err));
     return own_files_keep(&rejoin->layout, err);
 }
 
@@ -225,8 +227,13 @@ static enum status run_rewind(struct rejoin *rejoin, struct error *err)
     TRY(clean_shutdown(rejoin->session, rejoin->stall_ms, rejoin->call->deadline_ns, err));
     work_begin("pg_rewind", 0, NULL);
     work_follow(getpid());
-    TRY(own_files_make_plain(&rejoin->layout, err));
-    return config != NULL ? run_with_config(rejoin, config, err) : run_pg_rewind(rejoin, err);
+    enum status status = other_files_set_aside(&rejoin->layout, err);
+    if (status == STATUS_OK)
+        status = own_files_make_plain(&rejoin->layout, err);
+    if (status == STATUS_OK)
+        status = config != NULL ? run_with_config(rejoin, config, err) : run_pg_rewind(rejoin, err);
+    TRY(other_files_put_back(&rejoin->layout, err));
+    return status;
 }
 
 static json_t *answer(const struct rejoin *rejoin, const char *how)

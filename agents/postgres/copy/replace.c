@@ -4,13 +4,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "agents/postgres/copy/other_files.h"
 #include "agents/postgres/copy/tree.h"
 #include "agents/postgres/postgres_files.h"
 #include "agents/postgres/postgres_local.h"
@@ -20,8 +19,6 @@
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/data/json.h"
-#include "lib/os/entries.h"
-#include "lib/os/work.h"
 
 #define MIB INT64_C(1048576)
 
@@ -350,47 +347,6 @@ static enum status prepare(struct work *work, struct error *err)
 
 /* ---- the copy ---- */
 
-/* Of what is not the server's, the member keeps its links, mounts, logs and tablespaces. */
-static bool stays(const struct work *work, const char *path)
-{
-    const char *name = path_base(path);
-
-    return tree_type(path) == S_IFLNK || tree_is_mount_point(path) ||
-           strncmp(name, STAGING_NAME, strlen(STAGING_NAME)) == 0 ||
-           (tree_type(path) == S_IFDIR &&
-            (strcmp(name, "log") == 0 || strcmp(name, "pg_log") == 0)) ||
-           data_layout_leads_to_data(work->layout, path);
-}
-
-/* No rebuild brings back a file that is not the server's, so one that differs stays beside it. */
-static enum status install_other(const struct work *work, const char *name, struct error *err)
-{
-    struct arena *arena = work->arena;
-    const char *from = tree_path(arena, work->parts[0].staging, name);
-    const char *to = tree_path(arena, work->layout->data, name);
-    const char *const *inner;
-
-    if (file_is_absent(to))
-        return tree_move(from, to, err);
-    if (stays(work, to) || json_object_get(work->layout->files, name) != NULL ||
-        entry_is_same(AT_FDCWD, from, AT_FDCWD, to))
-        return tree_remove(from, err);
-    if (tree_type(from) == S_IFDIR && tree_type(to) == S_IFDIR) {
-        TRY(tree_list(arena, from, &inner, err));
-        for (; *inner != NULL; inner++)
-            TRY(install_other(work, tree_path(arena, name, *inner), err));
-        return tree_remove(from, err);
-    }
-    const char *id = arena_printf(arena, "%lld", (long long) time(NULL));
-    const char *kept =
-        tree_path(arena, tree_parent(arena, to), entry_displaced_name(arena, path_base(to), id));
-    if (renameat2(AT_FDCWD, to, AT_FDCWD, kept, RENAME_NOREPLACE) != 0)
-        return error_system(err, "could not rename %s", to);
-    work_warn(
-        arena_printf(arena, "the rebuild has made another %s; the old one is %s", name, kept));
-    return tree_move(from, to, err);
-}
-
 static enum status install_entry(const struct work *work, const char *name, struct error *err)
 {
     const char *from = tree_path(work->arena, work->parts[0].staging, name);
@@ -401,7 +357,7 @@ static enum status install_entry(const struct work *work, const char *name, stru
                                           : tree_remove(from, err);
     if (pg_is_data_entry(name))
         return tree_move(from, to, err);
-    return stays(work, to) ? tree_remove(from, err) : install_other(work, name, err);
+    return other_files_install(work->layout, work->parts[0].staging, name, err);
 }
 
 static enum status link_tablespace(const struct work *work, const struct part *part,

@@ -269,8 +269,15 @@ void last_copy_resume(struct engine *engine, const struct record *record)
     const struct event_copy_released *released = RECORD_LAST(record, copy_released);
     const struct event_ha_restore *restore = RECORD_LAST(record, ha_restore);
 
-    if (kept == NULL || (released != NULL && released->head.seq > kept->head.seq))
+    if (kept == NULL)
         return;
+    if (released != NULL && released->head.seq > kept->head.seq) {
+        engine->method.copy_holder = topology_node(engine->topology, kept->node);
+        engine->ha.kept.is_aside = true;
+        if (RECORD_LAST(record, recovered) != NULL ||
+            (restore != NULL && restore->head.seq < released->head.seq))
+            return; /* otherwise the restore of a single member was never found complete */
+    }
     RECORD_EACH (record, fault_inject, sent) /* of a run of 1.3 */
         if (strcmp(sent->uid, kept->uid) == 0)
             return;

@@ -238,7 +238,8 @@ static bool needs_no_keeping(const struct runbook *runbook, const struct ha_stat
     const struct ha_kept *kept = &runbook->ha->kept;
 
     return (kept->restored == NULL && has_other_copy(runbook, state)) ||
-           (!kept->may_restore && (member->streaming || state->primary == member->node));
+           (!kept->may_restore && !kept->is_aside &&
+            (member->streaming || state->primary == member->node));
 }
 
 static enum status restore_beside_kept(struct runbook *runbook, const struct ha_state *state,

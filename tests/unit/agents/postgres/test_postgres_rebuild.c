@@ -238,13 +238,19 @@ static void has_own_files(void)
                  "test ! -w data/ca.crt");
 }
 
-START_TEST(a_rebuild_deletes_no_file_that_is_not_the_servers)
+START_TEST(no_copy_deletes_a_file_that_is_not_the_servers)
 {
-    as_owner(N1, "mkdir data/scripts; echo theirs >data/scripts/run");
-    as_owner(N2, "mkdir data/scripts; echo own >data/scripts/run; echo only >data/scripts/other");
-    call(N2, "postgres.stop", NULL);
-    call(N2, "postgres.rebuild", from(N1));
-    as_owner(N2, "cd data/scripts; grep -qx theirs run; grep -qx own run.before-*; test -s other");
+    static const char *const methods[] = {"postgres.rewind", "postgres.rebuild"};
+
+    as_owner(N2, "mkdir data/scripts; echo theirs >data/scripts/run");
+    fail_over();
+    for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
+        as_owner(N1, "cd data; rm -rf scripts; mkdir scripts; echo own >scripts/run;"
+                     "echo only >scripts/other; echo only >notes");
+        call(N1, methods[i], from(N2));
+        as_owner(N1, "cd data/scripts; grep -qx theirs run; grep -qx own run.before-*;"
+                     "test -s other; test -s ../notes; test ! -e ../../ordeal-aside.n1");
+    }
 }
 END_TEST
 
@@ -439,7 +445,7 @@ int main(void)
                                   links_come_back_on_an_erased_volume,
                                   pg_wal_as_a_mount_point,
                                   without_room_for_two_copies_it_checks_first,
-                                  a_rebuild_deletes_no_file_that_is_not_the_servers,
+                                  no_copy_deletes_a_file_that_is_not_the_servers,
                                   links_and_included_files_stay_the_nodes_own,
                                   a_killed_standby_is_rewound,
                                   a_rewind_with_the_configuration_elsewhere,

@@ -24,7 +24,7 @@
 
 #define TOP "/tmp/volume-xfs"
 #define DATA TOP "/15/main"
-#define ASIDE TOP "/ordeal-erased.test-erase/files"
+#define ASIDE TOP "/ordeal-aside.test-erase/files"
 #define AS_POSTGRES "setpriv --reuid postgres --regid postgres --init-groups "
 #define ON_PRIMARY "psql -qAt -h 127.0.0.2 -U postgres -c "
 #define UNTIL(test) "for i in $(seq 300); do " test " && break; sleep 0.1; done; " test
@@ -123,7 +123,7 @@ static json_t *erase(const char *params)
     drive_expect(fault, &context, record, EFFECT_ABSENT);
     drive_inject(fault, &context, record);
     drive_expect(fault, &context, record, EFFECT_ACTIVE);
-    must_shell("[ \"$(ls -A " TOP ")\" = ordeal-erased.test-erase ] && ! pg_isready -h 127.0.0.1");
+    must_shell("[ \"$(ls -A " TOP ")\" = ordeal-aside.test-erase ] && ! pg_isready -h 127.0.0.1");
     return record;
 }
 
@@ -142,7 +142,7 @@ static void expect_all_back(const json_t *record)
     for (int turn = 0; turn < 2; turn++) {
         drive_undo(fault, &context, record);
         drive_expect(fault, &context, record, EFFECT_ABSENT);
-        must_shell(INVENTORY " | diff /tmp/before - >&2 && test ! -e ordeal-erased.test-erase");
+        must_shell(INVENTORY " | diff /tmp/before - >&2 && test ! -e ordeal-aside.test-erase");
     }
 }
 
@@ -155,7 +155,7 @@ START_TEST(only_the_members_data_is_deleted_and_only_once_it_streams)
 
     copy_from_primary();
     expect_waiting(record);
-    must_shell("test -e " ASIDE "/15/main/base/old && test ! -e " DATA "/server.key");
+    must_shell("test -e " ASIDE "/15/main/base/old && test -s " DATA "/server.key");
     start_member();
     expect_all_back(record);
     must_shell("! find " TOP " -name 'old' -o -name '*F0' -o -name 'PG_VERSION.*' | grep . >&2");
@@ -214,7 +214,7 @@ START_TEST(the_data_goes_at_once_if_the_rebuild_needs_the_room)
 {
     must_shell("cd " TOP
                " && fallocate -l $(($(df -B1 --output=avail . | tail -n 1) - 20000000)) full");
-    OWNED_JSON json_t *record = erase("{'rollback': true}");
+    OWNED_JSON json_t *record = erase("{}");
 
     must_shell("test ! -e " ASIDE "/15/main/base && test -s " ASIDE "/15/main/server.key");
     copy_from_primary();
@@ -223,13 +223,15 @@ START_TEST(the_data_goes_at_once_if_the_rebuild_needs_the_room)
 }
 END_TEST
 
-START_TEST(a_link_in_the_place_of_a_directory_is_not_followed)
+START_TEST(no_file_returns_into_a_link_or_a_directory_of_another_user)
 {
     OWNED_JSON json_t *record = erase("{'rollback': true}");
 
     must_shell("rm -rf /tmp/victim; mkdir /tmp/victim && ln -s /tmp/victim " TOP "/home");
+    must_shell(AS_POSTGRES "mkdir " TOP "/old-archive");
     drive_undo(fault, &context, record);
-    must_shell("rmdir /tmp/victim && test -s " TOP "/home.before-test-erase/notes");
+    must_shell("rmdir /tmp/victim && test -s " TOP "/home.before-test-erase/notes && rmdir " TOP
+               "/old-archive");
 }
 END_TEST
 
@@ -276,11 +278,30 @@ START_TEST(an_archive_is_refused_only_while_it_is_in_use)
 }
 END_TEST
 
-START_TEST(a_data_directory_that_is_the_mount_point_is_refused)
+START_TEST(a_layout_that_could_not_be_set_aside_or_rebuilt_is_refused)
 {
-    must_shell("cd /tmp/volume-ext4 && mkdir -p pg_tblspc && echo 15 >PG_VERSION");
+    must_shell("cd /tmp/volume-ext4 && mkdir -p pg_tblspc global");
     context.data_directory = "/tmp/volume-ext4";
-    drive_expect_unsupported(fault, &context, "{'volume': 'spare'}", "is the mount point");
+    drive_expect_unsupported(fault, &context, "{'volume': 'spare'}", "no complete data directory");
+    must_shell("touch /tmp/volume-ext4/global/pg_control");
+    drive_expect_unsupported(fault, &context, "{'volume': 'spare'}", "is its mount point");
+    pg_ctl(DATA, "stop");
+    must_shell("ln -s " TOP "/space /tmp/volume-ext4/pg_tblspc/1");
+    drive_expect_unsupported(fault, &context, "{}", "without the tablespace");
+}
+END_TEST
+
+START_TEST(an_injection_that_stops_half_way_is_rolled_back)
+{
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
+
+    must_shell("touch " TOP "/zz && chattr +i " TOP "/zz");
+    enum status status = fault_call_inject(fault, &context, record, &(struct error){0});
+    must_shell("chattr -i " TOP "/zz");
+    ck_assert_int_eq(status, STATUS_SYSTEM);
+    drive_expect(fault, &context, record, EFFECT_PARTIAL);
+    expect_all_back(record);
+    start_member();
 }
 END_TEST
 
@@ -293,11 +314,12 @@ int main(void)
                                   a_rollback_gives_the_member_its_data_back,
                                   nothing_is_rolled_back_into_a_rebuild_that_has_begun,
                                   the_data_goes_at_once_if_the_rebuild_needs_the_room,
-                                  a_link_in_the_place_of_a_directory_is_not_followed,
+                                  no_file_returns_into_a_link_or_a_directory_of_another_user,
                                   a_volume_without_the_members_data_only_has_its_files_set_aside,
                                   another_running_server_is_refused_even_for_a_tablespace,
                                   an_archive_is_refused_only_while_it_is_in_use,
-                                  a_data_directory_that_is_the_mount_point_is_refused};
+                                  a_layout_that_could_not_be_set_aside_or_rebuilt_is_refused,
+                                  an_injection_that_stops_half_way_is_rolled_back};
 
     if (why == NULL) {
         disk_volume_make("xfs", &xfs);
