@@ -14,6 +14,7 @@
 #include "agents/postgres/copy/backup_fetch.h"
 #include "agents/postgres/copy/backup_files.h"
 #include "agents/postgres/copy/own_files.h"
+#include "agents/postgres/copy/pending_wal.h"
 #include "agents/postgres/copy/replace.h"
 #include "agents/postgres/copy/tree.h"
 #include "agents/postgres/copy/wal_fetch.h"
@@ -110,6 +111,8 @@ static enum status fetch(const struct method_call *call, const struct data_layou
     TRY(replace_data(&replacement, err));
     TRY(own_files_restore(layout, err));
     TRY(want_command(call, arena, err));
+    /* The recovery would replay a surviving segment, and then remove it without archiving it. */
+    TRY(pending_wal_save(arena, session, 0, call->deadline_ns, &(struct pending_wal){0}, err));
     TRY(wal_fetch_histories_of_backup(
         session, (struct fetch_command){request->restore_command, request->missing},
         call->deadline_ns, err));

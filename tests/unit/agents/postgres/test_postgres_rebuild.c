@@ -395,15 +395,18 @@ START_TEST(a_restore_keeps_alter_system_and_the_wal_volume)
 
     call(N1, "postgres.stop", NULL);
     back_up_with_pgbackrest(archiver, &use);
+    as_owner(N1, "mv backrest.conf away");
     query(N1, "INSERT INTO public.rows VALUES (7)");
+    query(N1, "SELECT pg_switch_wal()");
     call(N1, "postgres.preflight", NULL);
     call(N1, "postgres.fence", NULL);
-    as_owner(N1, "rm -r data");
+    as_owner(N1, "rm -r data; mv away backrest.conf; ls wal/archive_status/*.ready");
     must_shell("rm -f %s/.own-*",
                fixture->servers[N1].spool); /* only the backup has the settings */
     call(N1, "postgres.restore",
          json_pack("{s:o, s:s}", "argv", archiver_argv(archiver->fetch, &use), "restore_command",
                    archiver_text(fixture->arena, archiver->restore_command, &use)));
+    as_owner(N1, "! ls wal/archive_status/*.ready");
     call(N1, "postgres.start", NULL);
     postgres_fixture_wait(fixture, N1, "SELECT pg_is_in_recovery()", "f");
     ck_assert_str_eq(query(N1, "SHOW work_mem"), "13MB");
