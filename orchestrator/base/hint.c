@@ -8,8 +8,9 @@
 
 const char *hint_with_topology(struct arena *arena, const char *text, const char *file)
 {
-    static const char *const commands[] = {"recover", "recover --accept", "resume",  "status",
-                                           "doctor",  "deploy",           "undeploy"};
+    static const char *const commands[] = {"recover", "recover --accept", "recover --discard-copy",
+                                           "resume",  "status",           "doctor",
+                                           "deploy",  "undeploy"};
 
     if (text == NULL || file == NULL || file[0] == '\0')
         return text;

@@ -152,7 +152,8 @@ case_second_disaster() {
     grep -q "\"path\": *\"$data.ordeal-kept\"" "$work/first/result.json" || fail "result.json lacks the copy"
     on "$holder" find "$data.ordeal-kept" -type f -exec cksum {} + | sort >"$work/copy"
     run 4 second
-    says "$holder.* a copy of the data from before an erase is in .*--discard-copy"
+    says "$holder.* a copy of the data from before an erase is in "
+    says "ordeal recover --discard-copy -t $topology"
     sed "s/role: database, mode: all/node: $holder/; /^  archive:/d; /failover-time/d" "$work/scenario.yaml" >"$work/holder.yaml"
     expect 0 "$ordeal" run "$work/holder.yaml" -t "$topology" -o "$work/holder"
     on "$holder" find "$data.ordeal-kept" -type f -exec cksum {} + | sort | cmp - "$work/copy"

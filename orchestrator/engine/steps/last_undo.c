@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "orchestrator/base/hint.h"
-#include "orchestrator/engine/engine_state.h"
+#include "orchestrator/engine/parts/parts.h"
 
 struct last_undo {
     struct last_undo *next;
@@ -45,18 +45,31 @@ static void journal_outcome(struct engine *engine, const struct last_undo *last)
         journal_warn(engine->journal, "on %s, %s", node, injection->undo.text);
 }
 
-/* One attempt may be too short to delete a large member's old data. */
+/*
+ * The member may have gone down since the recovery, and one attempt may be too short to delete a
+ * large member's old data.
+ */
+static enum status undo(struct engine *engine, struct injection *injection, struct error *err)
+{
+    int64_t deadline_ns = deadline_in_ms(engine->scenario->recovery_ms);
+    enum status status = injection_undo_until(injection, 0, err);
+    struct error ignored = {0}; /* the undo says what is missing */
+
+    if (status == STATUS_OK || !engine->recovered || engine_hurried(engine) ||
+        !manager_has_begun(engine) ||
+        engine->ha.driver->recover(&engine->ha, deadline_ns, &ignored) != STATUS_OK)
+        return status;
+    return injection_undo_until(injection, deadline_ns, err);
+}
+
 void last_undo_all(struct engine *engine)
 {
-    int64_t deadline_ns = deadline_in_ms(engine->recovered ? engine->scenario->recovery_ms : 0);
-
     for (const struct last_undo *last = engine->method.last_undos; last != NULL;
          last = last->next) {
         struct injection *injection = last->injection;
         struct error error = {0};
 
-        if (injection_undo_until(injection, engine_hurried(engine) ? 0 : deadline_ns, &error) ==
-            STATUS_OK)
+        if (undo(engine, injection, &error) == STATUS_OK)
             journal_outcome(engine, last);
         else
             engine_note_unclean(engine, injection->node->name, "could not undo %s on %s: %s",

@@ -246,7 +246,7 @@ START_TEST(danger_to_application_data_is_named)
 
     ck_assert_int_eq(plan_text(arena, erase, &topology, &state, 1, &text, NULL), STATUS_OK);
     ck_assert_ptr_nonnull(
-        strstr(buffer_text(&text), "\n  caution  puts a node's data at risk: erases"));
+        strstr(buffer_text(&text), "\n  caution  puts a node's data at risk: deletes"));
     ck_assert_ptr_nonnull(strstr(buffer_text(&text), "\n  needs    another healthy member"));
     ck_assert_int_eq(
         plan_text(arena, load("  - { " KILL " }\n"), &topology, &state, 1, &harmless, NULL),
