@@ -30,7 +30,7 @@ static const struct {
     {"session.open", "power.off", "power"},
     {"session.open", "power.cut", "power"},
     {"session.open", "power.on", "power"},
-    {"session.open", "peers", ALLOW_LIST_MARK}, /* a name replaces {node} in those commands */
+    {"session.open", "peers", "power-node"}, /* a name replaces {node} in those commands */
     {"session.open", "archive.config", "archive-config"},
     {"session.open", "archive.files", "archive-directory"},
     {"session.open", "archive.wal", "archive-directory"},

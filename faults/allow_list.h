@@ -16,8 +16,6 @@
 
 /* In an argument of an entry, it stands for the name of any backup. */
 #define ALLOW_ANY_BACKUP "{backup}"
-/* A text that an ordeald contains only if it knows such lists. */
-#define ALLOW_LIST_MARK "power-node"
 
 /* Appends the entries that the request needs, except those that `list` already allows. */
 void allow_list_add(json_t *list, const char *method, const json_t *params);

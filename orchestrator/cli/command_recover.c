@@ -141,6 +141,17 @@ static enum status recover_url(const struct recover_actions *actions, int *ret_e
     return STATUS_OK;
 }
 
+static bool has_other_release(struct arena *arena, const struct topology *topology)
+{
+    struct cluster *look = NULL;
+    struct error error = {0};
+    bool other = files_look(arena, topology, "recover", &look, &error) == STATUS_OK &&
+                 cluster_check_releases(look, &error) != STATUS_OK;
+
+    cluster_free(look);
+    return other;
+}
+
 /* `finished`: a run whose tables are dropped too, or NULL. Its directory stays as it is. */
 static enum status recover_nodes(struct arena *arena, const struct invocation *invocation,
                                  const struct topology *topology, const struct record *finished,
@@ -247,6 +258,11 @@ static enum status recover_recorded(struct arena *arena, const struct invocation
     if (status == STATUS_OK && invocation_flag(invocation, "discard-copy")) {
         *ret_exit_code = EXIT_PASS;
         return recover_kept_discard(arena, topology, record, err);
+    }
+    if (status == STATUS_OK && !record->complete && has_other_release(arena, topology)) {
+        printf("run %s stays unfinished; repeat this command after the upgrade\n",
+               record->start->run);
+        return recover_nodes(arena, invocation, topology, NULL, ret_exit_code, err);
     }
     if (status == STATUS_OK && !ended_unclean(record) && !(record->complete && starts))
         status = recover_died(arena, invocation, topology, record, ret_exit_code, err);

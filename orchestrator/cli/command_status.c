@@ -106,6 +106,7 @@ static enum status show(struct arena *arena, const struct invocation *invocation
     struct topology *topology = NULL;
     struct cluster *look = NULL;
     const char *run = NULL;
+    struct error other = {0};
 
     TRY(files_topology(arena, invocation, &topology, err));
     TRY(files_look(arena, topology, "status", &look, err));
@@ -115,11 +116,15 @@ static enum status show(struct arena *arena, const struct invocation *invocation
         print_others(arena, topology, look);
         print_faults(arena, topology, look);
     }
+    bool is_current = cluster_check_releases(look, &other) == STATUS_OK;
     cluster_free(look);
     TRY(status);
-    if (run == NULL)
+    if (run != NULL)
+        printf("run %s is in progress\n", run);
+    else if (is_current)
         return show_members(arena, topology, err);
-    printf("run %s is in progress\n", run);
+    else
+        printf("the members were not examined: %s\n  hint: %s\n", other.message, other.hint);
     return STATUS_OK;
 }
 

@@ -271,8 +271,11 @@ enum status agents_confirm(struct site *site, const struct hello_policy **polici
                          &host->error, .protocol = RPC_PROTOCOL) == STATUS_OK)
             policies[i] = hello->policy;
     }
+    enum status status = cluster_check_releases(cluster, err);
+    if (status != STATUS_OK)
+        error_hint(err, "Give --agent a directory that this release has saved.");
     cluster_free(cluster);
-    return STATUS_OK;
+    return status;
 }
 
 static const char *api_problem(struct arena *arena, struct cluster *cluster, const char *node,

@@ -15,10 +15,15 @@
 
 struct database_plan;
 
-/* Changes nothing. Appends one line to `text` for each change that database_deploy() will make. */
+/*
+ * Changes nothing. Appends one line to `text` for each change that database_deploy() will make. For
+ * an upgrade, a server that is down is no error: see database_postponed().
+ */
 MUST_CHECK enum status database_plan_deploy(struct site *site, const struct deploy_options *options,
-                                            struct database_plan **ret_plan, struct buffer *text,
-                                            struct error *err);
+                                            bool is_upgrade, struct database_plan **ret_plan,
+                                            struct buffer *text, struct error *err);
+/* Why database_deploy() cannot be called now, or NULL. */
+const char *database_postponed(const struct database_plan *plan);
 /* A database of the cluster that is marked as production, or NULL. */
 const char *database_production(const struct database_plan *plan);
 /*

@@ -187,16 +187,10 @@ static bool is_target(const struct topology_node *node)
     return node->roles != ROLE_POWER;
 }
 
-/* For a new policy. NULL if --agent names an earlier release, which would reject the list. */
 static const json_t *new_list(const struct deployment *deployment, size_t index)
 {
     const struct site *site = deployment->site;
-    const struct payload *agent =
-        payloads_find(&deployment->bundle.files, SITE_PROGRAMS "/ordeald");
 
-    if (agent == NULL ||
-        memmem(agent->data, agent->size, ALLOW_LIST_MARK, strlen(ALLOW_LIST_MARK)) == NULL)
-        return NULL;
     return topology_unlisted(site->arena, site->topology, site->hosts[index].node, NULL);
 }
 
@@ -207,8 +201,7 @@ static bool needs_policy(const struct deployment *deployment, size_t index)
 
     if (inspection_has(inspection, "policy"))
         return false;
-    return is_target(deployment->site->hosts[index].node) ||
-           (!inspection_has(inspection, "started") && new_list(deployment, index) != NULL);
+    return is_target(deployment->site->hosts[index].node) || !inspection_has(inspection, "started");
 }
 
 /* A change of several lines; changes_print() ends the last one. */
@@ -233,9 +226,7 @@ static void plan_policy(const struct deployment *deployment, size_t index, struc
     if (database_production(deployment->database) != NULL)
         changes_add(arena, changes, node->name, "mark the node as production in " POLICY);
     add_with_list(arena, changes, node->name,
-                  list != NULL ? "let the agent run and read only this, as listed in " POLICY ":"
-                               : "let the orchestrator's key run ANY COMMAND as root",
-                  list);
+                  "let the agent run and read only this, as listed in " POLICY ":", list);
 }
 
 static void plan_host(const struct deployment *deployment, size_t index, struct changes *changes)
@@ -269,6 +260,15 @@ static void plan_host(const struct deployment *deployment, size_t index, struct 
         plan_policy(deployment, index, changes);
 }
 
+/* Only the programs and certificates can differ, so PostgreSQL is not needed. */
+static bool is_upgrade(const struct deployment *deployment)
+{
+    for (size_t i = 0; i < deployment->site->count; i++)
+        if (!inspection_has(&deployment->inspections[i], "started") || needs_policy(deployment, i))
+            return false;
+    return !deployment->options->renew;
+}
+
 static enum status plan(struct deployment *deployment, struct changes *changes, struct error *err)
 {
     struct site *site = deployment->site;
@@ -280,14 +280,15 @@ static enum status plan(struct deployment *deployment, struct changes *changes, 
     if (status == STATUS_OK)
         status = list_files(deployment, err);
     if (status == STATUS_OK)
-        status =
-            database_plan_deploy(site, deployment->options, &deployment->database, &database, err);
+        status = database_plan_deploy(site, deployment->options, is_upgrade(deployment),
+                                      &deployment->database, &database, err);
     TRY(site_report_unchanged(site, status, err));
     changes_add_lines(site->arena, changes, "This host", buffer_text(&local));
     for (size_t i = 0; i < site->count; i++)
         plan_host(deployment, i, changes);
     changes_add_lines(site->arena, changes, "PostgreSQL", buffer_text(&database));
-    if (changes->count > 0 && topology_first(site->topology, ROLE_DATABASE) != NULL)
+    if (changes->count > 0 && topology_first(site->topology, ROLE_DATABASE) != NULL &&
+        database_postponed(deployment->database) == NULL)
         changes_add(site->arena, changes, "PostgreSQL",
                     "log in from each node, and add a pg_hba rule for a login that needs one");
     return STATUS_OK;
@@ -342,8 +343,10 @@ static enum status apply(struct deployment *deployment, struct error *err)
     agents_copy(site, deployment->inspections, deployment->files);
     record_consent(deployment);
     agents_start(site, deployment->inspections, deployment->files);
-    fputs("preparing PostgreSQL and testing logins\n", stderr);
-    TRY(database_deploy(site, deployment->database, deployment->agreed, err));
+    if (database_postponed(deployment->database) == NULL) {
+        fputs("preparing PostgreSQL and testing logins\n", stderr);
+        TRY(database_deploy(site, deployment->database, deployment->agreed, err));
+    }
     return agents_confirm(site, deployment->policies, err);
 }
 
@@ -351,8 +354,6 @@ static enum status apply(struct deployment *deployment, struct error *err)
 static bool advise(const struct site *site, const struct topology_node *node,
                    const struct hello_policy *policy, struct changes *advice)
 {
-    if (policy == NULL) /* an earlier release */
-        return true;
     if (policy->error != NULL) {
         changes_add(site->arena, advice, node->name,
                     terminal_plain(arena_strdup(site->arena, policy->error)));
@@ -412,6 +413,7 @@ static void print_outcome(const struct deployment *deployment)
     const struct site *site = deployment->site;
     struct changes advice = {0};
     const bool *ready = find_ready(deployment, &advice);
+    const char *postponed = database_postponed(deployment->database);
 
     for (size_t i = 0; i < site->count; i++) {
         const char *policy =
@@ -420,9 +422,15 @@ static void print_outcome(const struct deployment *deployment)
         if (!site_host_ok(&site->hosts[i]))
             continue;
         printf("%s: %s%s\n", site->hosts[i].node->name,
-               ready[i] ? "ready" : "deployed, but not ready",
+               ready[i] && postponed == NULL ? "ready" : "deployed, but not ready",
                strcmp(policy, "other") == 0 ? "; its own policy was kept" : "");
     }
+    if (postponed != NULL)
+        changes_add(site->arena, &advice, "PostgreSQL",
+                    terminal_plain(arena_printf(site->arena,
+                                                "Roles and rules were not examined: %s. Run deploy "
+                                                "again when all members are running.",
+                                                postponed)));
     changes_print(&advice);
 }
 

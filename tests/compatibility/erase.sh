@@ -10,12 +10,11 @@
 . tests/support/kept_copy.sh
 
 build_release d7835ebb
-programs=$(mktemp -d /var/tmp/ordeal-erase.XXXXXX)
-trap 'status=$?; last_words $status; "$ordeal" lab down --name "$lab" >/dev/null 2>&1; rm -rf "$work" "$programs"; exit $status' EXIT
-chmod 755 "$programs"
-use_programs() { cp --remove-destination "$1"/ordeal{,d,-*} "$programs"; }
-use_programs "$release_tree/build"
-ordeal=$programs/ordeal
+current=$ordeal
+lab_programs=$work/programs
+install -d -m 755 "$lab_programs"
+install "$released"{,d,-*} "$lab_programs"
+ordeal=$lab_programs/ordeal
 
 lab_with_tables pgbackrest "$(command -v pgbackrest)"
 run 0 disaster
@@ -25,11 +24,9 @@ on "$erased" mount --bind /bin/false "$(command -v mkfs.xfs)"
 expect 5 "$ordeal" inject node.erase --target "$erased" -t "$topology"
 ! on "$erased" mountpoint -q /var/lib/postgresql || fail "the erase has finished"
 
-use_programs "$1"
-for node in c1 $members; do
-    expect 0 "$ordeal" lab power off "$node" --name "$lab"
-    expect 0 "$ordeal" lab power on "$node" --name "$lab"
-done
+ordeal=$current
+upgrade_lab_agents
+on "$erased" umount "$(command -v mkfs.xfs)"
 until_ok 30 on "$erased" mountpoint -q /var/lib/postgresql
 [ "$(on "$erased" stat -c %U /var/lib/postgresql)" = postgres ] || fail "the volume has another owner"
 

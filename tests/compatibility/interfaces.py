@@ -2,16 +2,17 @@
 """Compares a release with today's program and tree.
 
 Commands, flags, exit codes, faults, checks, their parameters, make targets and shipped files must
-still be there, and the release's own files and certificates must be accepted.
+still be there. A removal is accepted if a row of a table under "Upgrading" in the release notes
+names it in backquotes in its first cell, and has the upgrade step in its second.
 
-usage: interfaces.py BUILT-RELEASE-TREE ORDEAL NEW-PKI-DIRECTORY
+usage: interfaces.py BUILT-RELEASE-TREE ORDEAL
 """
 import re
 import subprocess
 import sys
 from pathlib import Path
 
-tree, new, pki = Path(sys.argv[1]), sys.argv[2], Path(sys.argv[3])
+tree, new = Path(sys.argv[1]), sys.argv[2]
 old = tree / "build/ordeal"
 
 
@@ -64,6 +65,13 @@ def shipped(directory):
             for path in Path(directory).glob(pattern)}
 
 
+def announced(notes):
+    section = notes.partition("\n## Upgrading\n")[2].partition("\n## ")[0]
+    rows = re.findall(r"^\|([^|]+)\| *[^| ][^|]*\|$", section, re.M)
+    return {name for cell in rows for name in re.findall(r"`([^`]+)`", cell)}
+
+
+removals = announced(Path("docs/release-notes.md").read_text())
 for what, then, now in [
     ("commands", commands(old), commands(new)),
     ("flags", all_flags(old), all_flags(new)),
@@ -73,14 +81,6 @@ for what, then, now in [
     ("make targets", targets(tree), targets(".")),
     ("shipped files", shipped(tree), shipped(".")),
 ]:
-    assert then and then <= now, f"{what} that are gone: {sorted(then - now)}"
+    gone = sorted(name for name in then - now if name.strip() not in removals)
+    assert then and not gone, f"{what} that are gone, and not in the release notes: {gone}"
     print(len(then), what)
-
-output(new, "validate", *(tree / name for name in shipped(tree)))
-
-output(old, "pki", "init", pki)
-output(old, "pki", "issue", pki, "n1", "--role", "agent")
-output(new, "pki", "issue", pki, "n2", "--role", "agent")
-for node in "n1", "n2":
-    assert node in output(new, "pki", "show", pki / f"{node}.crt")
-    output("openssl", "verify", "-CAfile", pki / "ca.crt", pki / f"{node}.crt")

@@ -8,26 +8,23 @@
 # usage: tests/compatibility/journal.sh BUILD [release:COMMIT...]
 . tests/support/lab.sh "$1" "t-journal-$$"
 . tests/support/releases.sh
-build=$1
 
 is_frozen() { on n2 sh -c 'cat /proc/[0-9]*/status 2>/dev/null | grep -q "^State:.*(stopped)"'; }
 
 case_release() { # COMMIT
-    local programs=$work/$1 injecting
+    local injecting
     build_release "$1"
-    install -d -m 755 "$programs" # the lab's nodes mount this directory
-    install "$released"{,d,-*} "$programs"
     sed "s/version: 15/version: $pg_version/" "$release_tree/topologies/lab-quorum.yaml" >"$work/lab.yaml"
-    local ordeal=$programs/ordeal
-    lab_up -t "$work/lab.yaml"
-    "$ordeal" inject process.freeze -t "$labs/$lab/topology.yaml" --target node=n2,process=everything \
+    released_lab_up "$work/lab.yaml"
+    "$released" inject process.freeze -t "$labs/$lab/topology.yaml" --target node=n2,process=everything \
         --for 10m >"$work/inject-$1" 2>&1 &
     injecting=$!
     until_ok 20 grep -q 'n2: process.freeze: active' "$work/inject-$1"
 
-    install "$build"/ordeal{d,-*} "$programs"
+    expect 0 "$ordeal" status -t "$labs/$lab/topology.yaml"
+    says 'n2 +active: process.freeze'
     is_frozen || fail "$1: the fault ended before the upgrade"
-    on n2 pkill -KILL -of 'ordeal-guardian .*--node n2' # the node's init starts today's
+    upgrade_lab_agents
     until_ok 20 on n2 grep -qE 'closed .* restart absent$' /var/lib/ordeal/agent/journal
     ! is_frozen || fail "$1: the record is closed, but the server is still frozen"
 

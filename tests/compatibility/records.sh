@@ -3,7 +3,7 @@
 # tier: full
 # takes: 210 s
 # A certificate of each release from 1.0 on is still genuine, and its run, with the files of a consumer and
-# of readers, still passes. So does the same run of today's orchestrator with that release's agents.
+# of readers, still passes. So does the same run of today's programs.
 # tests/fixtures has the runs and the certificate of the releases before 1.0.
 . tests/support/lab.sh "$1" "t-records-$$"
 . tests/support/consumers.sh
@@ -14,9 +14,10 @@ scenario='consumer-lag-and-primary-kill'
 installed postgresql-18
 for commit in "${releases_from_1_0[@]}"; do
     build_release "$commit"
-    ordeal=$released lab_up -t "$release_tree/topologies/lab-consumers.yaml"
+    released_lab_up "$release_tree/topologies/lab-consumers.yaml"
     profile "$scenario"
     ordeal=$released certify 2 --profile "$work/profile.yaml"
+    upgrade_lab_agents
     verify 2 -t "$topology"
     says 'the cluster is unchanged'
     evaluates_as_recorded "$certificate/runs/01-$scenario" durability change-stream reads

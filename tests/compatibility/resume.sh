@@ -4,7 +4,7 @@
 # takes: 950 s
 # limit: 1800 s
 # alone: it swaps, which other labs would take for their own lack of memory
-# A certification that an earlier release left unfinished resumes, with the agents of that release.
+# A certification that an earlier release left unfinished resumes after the upgrade of its agents.
 # Of the finished scenarios of the profile standard, it repeats only those that have changed.
 . tests/support/lab.sh "$1" "t-resume-$$"
 . tests/support/certificate.sh
@@ -21,14 +21,14 @@ case_from() { # RELEASE CHANGED-SCENARIO...
     rm -rf "$certificate" "$work/scenarios"
     build_release "$1"
     sed "s/version: 15/version: $pg_version/" "$release_tree/topologies/lab-archive.yaml" >"$work/lab.yaml"
-    ordeal=$released lab_up -t "$work/lab.yaml"
+    released_lab_up "$work/lab.yaml"
     install_scenarios "$release_tree"
 
     set -m # or the job would ignore SIGINT
     "$released" certify -t "$topology" -o "$certificate" "${standard[@]}" >"$work/released.log" 2>&1 &
     certifying=$!
     set +m
-    until grep -qs '"phase":"baseline"' "$certificate/runs/10-baseline/journal.ndjson"; do
+    until grep -qs '"phase":"baseline"' "$certificate"/runs/1?-baseline/journal.ndjson; do
         kill -0 "$certifying" || fail "it ended before its last scenario: $(<"$work/released.log")"
         sleep 0.2
     done
@@ -38,6 +38,7 @@ case_from() { # RELEASE CHANGED-SCENARIO...
     [ "$code" -eq 3 ] || fail "exit $code after SIGINT: $(<"$work/released.log")"
     (cd "$certificate/runs" && sha256sum 0*/journal.ndjson) >"$work/finished"
 
+    upgrade_lab_agents
     install_scenarios .
     certify 0 "${standard[@]}"
     for scenario in "${@:2}"; do

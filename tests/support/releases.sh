@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # shellcheck shell=bash disable=SC2154,SC2034
 # For tests against earlier releases, which are built from the history; sourced after lab.sh.
-releases=(a5febb8 6f6187e4 1db0f6c6 c409a125 85985b58 66b9e31f)
+releases=(a5febb8 6f6187e4 1db0f6c6 c409a125 85985b58 66b9e31f d7835ebb)
 # shellcheck disable=SC2034 # for the tests
 releases_from_1_0=("${releases[@]:2}")
 release_cache=${RELEASE_CACHE:-/var/cache/ordeal/releases}
@@ -13,6 +13,26 @@ build_release() { # COMMIT
     release_tree=$release_cache/$1
     released=$release_tree/build/ordeal
 }
+
+# A lab of that release, whose nodes run the programs in $lab_programs. Needs build_release.
+released_lab_up() { # LAB'S FILE
+    lab_programs=$work/programs
+    install -d -m 755 "$lab_programs"
+    install "$released"{,d,-*} "$lab_programs"
+    ordeal=$lab_programs/ordeal lab_up -t "$1"
+}
+
+# As an administrator who set them up by hand: each node's init starts today's guardian. PostgreSQL keeps running.
+upgrade_lab_agents() {
+    local node
+    install "$ordeal"{,d,-*} "$lab_programs"
+    for node in $(grep -oP '^  - \{ name: \K\w+' "$labs/$lab/topology.yaml"); do
+        on "$node" pkill -KILL -of "ordeal-guardian .*--node $node"
+    done
+    until_ok 30 has_current_agents
+}
+
+has_current_agents() { "$ordeal" status -t "$labs/$lab/topology.yaml" >"$work/status" && ! grep -E 'not answer|has release' "$work/status"; }
 
 # Today's evaluation of a run that passed has the recorded commits, and the recorded verdict of each
 # check that counts.

@@ -10,6 +10,8 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
+#include "lib/base/version.h"
 #include "lib/data/json.h"
 #include "lib/rpc/keyed_hash.h"
 #include "lib/rpc/tls.h"
@@ -233,17 +235,37 @@ static void on_session(void *argument, enum status status, const json_t *result,
     (void) result;
     if (link->state != LINK_OPENING)
         return;
-    if (status == STATUS_OK) {
+    if (status == STATUS_OK)
         link_ready(link);
-        return;
-    }
-    struct error cause = *error;
-    if (strstr(error->message, "container_data") != NULL) {
-        error_set(&cause, status,
-                  "the agent is too old for database.container-data; run `ordeal deploy`");
-        error_hint(&cause, "`ordeal deploy` upgrades the agents.");
-    }
-    link_lost(link, &cause);
+    else
+        link_lost(link, error);
+}
+
+/* Another commit of the same release is accepted. */
+static enum status check_release(const struct link *link, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct topology *topology = link->cluster->topology;
+    const char *release = arena_strndup(arena, link->version, strcspn(link->version, "+"));
+
+    if (strcmp(release, ORDEAL_VERSION) == 0)
+        return STATUS_OK;
+    error_set(err, STATUS_REFUSED, "the agent has release %s, and the orchestrator " ORDEAL_VERSION,
+              release);
+    error_hint(err, "Run `ordeal deploy%s%s` to install this release's agents.%s",
+               topology->file != NULL ? " -t " : "",
+               topology->file != NULL ? quote_shell(arena, topology->file) : "",
+               topology->control.network_namespace != NULL ? " A lab must be started again instead."
+                                                           : " PostgreSQL keeps running.");
+    return STATUS_REFUSED;
+}
+
+enum status cluster_check_releases(const struct cluster *cluster, struct error *err)
+{
+    for (const struct link *link = cluster->links; link < cluster->links + cluster->count; link++)
+        if (link->state == LINK_READY && check_release(link, err) != STATUS_OK)
+            return error_context(err, "%s", link->node->name);
+    return STATUS_OK;
 }
 
 static enum status check_hello(struct link *link, const json_t *result, struct error *err)
@@ -262,6 +284,8 @@ static enum status check_hello(struct link *link, const json_t *result, struct e
         error_hint(err, "Install the same version of ordeal and ordeald.");
         return STATUS_PROTOCOL;
     }
+    if (!link->cluster->options.no_session)
+        TRY(check_release(link, err));
     if (strcmp(boot_id, link->boot_id) != 0) {
         link->clock_known = false;
         link->silent_since_ns = 0; /* the node was away, not its agent slow */

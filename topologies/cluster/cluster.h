@@ -57,7 +57,8 @@ struct cluster_options {
     bool purge; /* closing a session removes its files on the node: no run will collect them */
     /*
      * Only to look and to undo (fault.list, recover), beside whatever run holds the nodes: no
-     * session is opened, nothing is renewed, other methods are refused by the agents.
+     * session is opened, nothing is renewed, other methods are refused by the agents. Only this
+     * works with agents of another release.
      */
     bool no_session;
     struct cluster_events events;
@@ -90,6 +91,8 @@ void cluster_explain_version(const struct cluster *cluster, const char *node, st
 /* By the version of the agent that was last connected; false if none has been. */
 bool cluster_agent_has(const struct cluster *cluster, const char *node,
                        enum agent_capability capability);
+/* STATUS_REFUSED if a connected agent has another release, and so would get no session. */
+MUST_CHECK enum status cluster_check_releases(const struct cluster *cluster, struct error *err);
 /* Has the control connection to this node gone through SSH, or can it go no other way? */
 bool cluster_uses_ssh(const struct cluster *cluster, const char *node);
 /* Why a node is not connected although SSH was tried; NULL if it is connected or SSH was not. */

@@ -17,21 +17,37 @@ const char *database_production(const struct database_plan *plan)
     return plan->primary != NULL ? json_text(plan->primary->server, "production", NULL) : NULL;
 }
 
-enum status database_plan_deploy(struct site *site, const struct deploy_options *options,
-                                 struct database_plan **ret_plan, struct buffer *text,
-                                 struct error *err)
+const char *database_postponed(const struct database_plan *plan)
 {
-    struct database_plan *plan = survey_cluster(site, true);
+    return plan->postponed;
+}
+
+enum status database_plan_deploy(struct site *site, const struct deploy_options *options,
+                                 bool is_upgrade, struct database_plan **ret_plan,
+                                 struct buffer *text, struct error *err)
+{
+    struct database_plan *plan = survey_cluster(site, !is_upgrade);
 
     *ret_plan = plan;
     plan->allow_passwords = options->allow_passwords;
     plan->renew = options->renew;
     if (!has_database(plan))
         return STATUS_OK;
-    TRY(survey_primary(plan, err));
+    enum status status = survey_primary(plan, err);
     const char *marked = database_production(plan);
     if (marked != NULL && !options->production)
         return pg_refuse_production(plan->primary->name, marked, err);
+    if (status != STATUS_OK && !is_upgrade)
+        return status;
+    if (status != STATUS_OK)
+        plan->postponed = arena_strdup(plan->arena, err->message);
+    FOR_EACH_HOST (plan, host)
+        if (host->server_error.code != STATUS_OK)
+            plan->postponed =
+                arena_printf(plan->arena, "on %s, %s", host->name, host->server_error.message);
+    error_clear(err);
+    if (plan->postponed != NULL)
+        return STATUS_OK;
     TRY(roles_plan(plan, err));
     standby_files_read(plan);
     TRY(passwords_plan(plan, err));

@@ -44,7 +44,7 @@ struct database_host {
     struct password_file files[ACCOUNT_COUNT];
     const char *passfile; /* the text of ordeal-NODE.pgpass, or NULL */
     json_t *server;       /* the result of the query in survey.c; NULL without a running server */
-    struct error server_error; /* undeploy: why `server` is NULL */
+    struct error server_error; /* undeploy and upgrades: why `server` is NULL */
     bool awaits_roles;         /* a delayed standby that has yet to replay them */
     const char *leftovers;     /* undeploy: the roles and databases that remain, and why; or NULL */
     struct pooler_file *pooler_files; /* the one that was read last comes first */
@@ -64,6 +64,7 @@ struct database_plan {
     size_t count;
     struct database_host *hosts;
     struct database_host *primary; /* undeploy: NULL if none runs and none is needed */
+    const char *postponed;         /* see database_postponed() */
     struct account accounts[ACCOUNT_COUNT];
     const char *database; /* the workload's */
     bool create_database;

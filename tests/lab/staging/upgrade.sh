@@ -12,7 +12,7 @@
 . tests/support/staging.sh "$1"
 . tests/support/releases.sh
 
-latest=85985b58
+latest=${releases[-1]}
 
 offer_tls() {
     local host key=/var/lib/postgresql/server.pem
@@ -41,6 +41,22 @@ certify_failover() {
         --without swap,oom,multixact,connection-storm,node-kill,archive
 }
 
+server_start() { staging sql 'SELECT pg_postmaster_start_time()'; }
+
+# A run is refused, and all that the upgrade needs works with the old agents.
+works_before_upgrade() {
+    expect 4 site run baseline -o refused
+    says 'the agent has release 1\.'
+    says 'Run `ordeal deploy -t [^ ]*topology.yaml`'
+    expect 0 site status
+    says 'no fault is active'
+    expect 0 site halt --reason upgrade
+    expect 0 site resume
+    expect 5 site recover
+    says 'pg-01 +0 undone, 0 failed'
+    started=$(server_start)
+}
+
 case_release() { # COMMIT
     local commit=$1 scenario=baseline host
     build_release "$commit"
@@ -56,6 +72,7 @@ case_release() { # COMMIT
     if [[ $commit == @(6f6187e4|1db0f6c6|c409a125) ]]; then # 1.2 corrected the owners and the rules
         (($(owned_by_workload) > 0 && $(rules_without_tls) > 0)) || fail "$commit left nothing to correct"
     fi
+    [ "$commit" != "$latest" ] || works_before_upgrade
     expect 0 site deploy --yes
     for host in "${hosts[@]}"; do
         says "$host: ready"
@@ -65,6 +82,7 @@ case_release() { # COMMIT
     [ "$(owned_by_workload)" = 0 ] || fail "the workload's role still owns something"
     [ "$(rules_without_tls)" = 0 ] || fail "a rule does not require TLS"
     if [ "$commit" = "$latest" ]; then
+        [ "$(server_start)" = "$started" ] || fail "the upgrade has restarted PostgreSQL"
         expect 0 site verify certificate
         evaluates_as_recorded "$root/runner/certificate/runs/01-primary-kill" durability failover-time
         expect 0 site deploy --yes --renew
@@ -80,4 +98,4 @@ case_release() { # COMMIT
 staging_up
 offer_tls
 snapshot before
-run_cases release:{6f6187e4,1db0f6c6,c409a125} "release:$latest" -- "${@:2}"
+run_cases release:{6f6187e4,1db0f6c6,c409a125,85985b58} "release:$latest" -- "${@:2}"

@@ -6,6 +6,7 @@
 #include <check.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/version.h"
 #include "lib/data/json.h"
 #include "lib/rpc/rpc.h"
 
@@ -18,8 +19,8 @@ struct fake {
     loop_handle watch;
     struct rpc *rpc;
     int connections, sessions, heartbeats, closed;
-    bool mute_heartbeats, refuse_session, is_first_release;
-    const char *hello_name, *boot_id;
+    bool mute_heartbeats, refuse_session;
+    const char *hello_name, *boot_id, *version;
     json_t *last_params; /* of the last request that is not of the session */
     json_t *session;     /* parameters of the last session.open */
     json_t *held;        /* request of method "hold", unanswered */
@@ -67,7 +68,8 @@ static inline bool serve_session(struct fake *fake, const char *method, const js
     if (strcmp(method, "hello") == 0) {
         answer(fake, message,
                json_pack("{s:s, s:s, s:i, s:s, s:I, s:I}", "node",
-                         fake->hello_name != NULL ? fake->hello_name : fake->name, "version", "1",
+                         fake->hello_name != NULL ? fake->hello_name : fake->name, "version",
+                         fake->version != NULL ? fake->version : ORDEAL_VERSION "+another",
                          "protocol", RPC_PROTOCOL, "boot_id",
                          fake->boot_id != NULL ? fake->boot_id : "b", "boot_ns",
                          (json_int_t) skewed_ns(), "wall_ns", (json_int_t) 0));
@@ -75,9 +77,7 @@ static inline bool serve_session(struct fake *fake, const char *method, const js
         fake->sessions++;
         json_decref(fake->session);
         fake->session = json_incref(json_object_get(message, "params"));
-        if (fake->is_first_release)
-            answer_code(fake, message, RPC_CODE_PARAMS, STATUS_INVALID, "unknown parameter 'ha'");
-        else if (fake->refuse_session)
+        if (fake->refuse_session)
             answer_failure(fake, message, STATUS_CONFLICT, "run x is active here");
         else
             answer(fake, message,

@@ -418,17 +418,17 @@ START_TEST(refusals_are_named_at_once)
 }
 END_TEST
 
-START_TEST(an_agent_that_is_too_old_is_named_with_both_versions)
+START_TEST(an_agent_of_another_release_gets_no_session)
 {
     struct error err = {0};
 
-    fakes[1].is_first_release = true;
+    fakes[1].version = ORDEAL_VERSION "1+another";
     start();
     ck_assert_int_eq(cluster_wait_connected(cluster, NULL, deadline_in_ms(WAIT_MS), &err),
-                     STATUS_INVALID);
-    ck_assert_ptr_nonnull(strstr(err.message, "the agent has version 1, and the orchestrator "));
-    ck_assert_ptr_nonnull(strstr(err.message, ordeal_version));
-    ck_assert_str_eq(err.hint, "Run `ordeal deploy` to upgrade the agents.");
+                     STATUS_REFUSED);
+    ck_assert_ptr_nonnull(strstr(err.message, "release " ORDEAL_VERSION "1, and the orchestrator"));
+    ck_assert_ptr_nonnull(strstr(err.hint, "`ordeal deploy"));
+    ck_assert_int_eq(fakes[1].sessions, 0);
     stop();
 }
 END_TEST
@@ -681,7 +681,7 @@ int main(void)
                                   silence_is_noticed,
                                   a_node_that_booted_was_not_silent,
                                   refusals_are_named_at_once,
-                                  an_agent_that_is_too_old_is_named_with_both_versions,
+                                  an_agent_of_another_release_gets_no_session,
                                   an_invalid_reply_fails_its_call_and_is_reported,
                                   another_node_behind_the_address,
                                   nobody_listens,
