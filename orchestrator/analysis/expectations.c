@@ -12,6 +12,11 @@ const struct run_step *step_named(const struct record *record, const char *name)
     return NULL;
 }
 
+const struct end_condition *step_ends(const struct record *record, const char *name)
+{
+    return end_condition_of(step_named(record, name));
+}
+
 struct run_expect step_expects(const struct record *record, const char *name)
 {
     const struct run_step *step = step_named(record, name);
@@ -27,9 +32,7 @@ struct run_expect step_expects(const struct record *record, const char *name)
 
 bool step_is_ramp(const struct record *record, const char *name)
 {
-    const struct run_step *step = step_named(record, name);
-
-    return step != NULL && step->ramp != NULL;
+    return step_ends(record, name) == &end_conditions[END_OF_RAMP];
 }
 
 bool scenario_has_expectations(const struct record *record)

@@ -3,10 +3,13 @@
 #ifndef ORDEAL_ORCHESTRATOR_ANALYSIS_EXPECTATIONS_H
 #define ORDEAL_ORCHESTRATOR_ANALYSIS_EXPECTATIONS_H
 
+#include "orchestrator/record/end_condition.h"
 #include "orchestrator/record/record.h"
 
 /* The step with that name, or NULL. */
 const struct run_step *step_named(const struct record *record, const char *name);
+/* END_AT_TIME for an unknown step. */
+const struct end_condition *step_ends(const struct record *record, const char *name);
 /* With `writes: auto` as it was resolved; `any` for an unknown step. */
 struct run_expect step_expects(const struct record *record, const char *name);
 /* Does any step expect anything of failover or writes? */

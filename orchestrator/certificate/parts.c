@@ -98,11 +98,13 @@ static unsigned worst_moment_of(unsigned conditions)
     return (conditions & CAUSES_OOM_KILL) != 0 ? TESTS_WORST_RESTART : TESTS_WORST_LOSS;
 }
 
-static unsigned stall_of(unsigned conditions, bool until_failover, int64_t hold_ms)
+static unsigned stall_of(unsigned conditions, const struct end_condition *end, int64_t hold_ms)
 {
     if ((conditions & CAUSES_BLOCKED_WRITES) == 0)
         return 0;
-    return until_failover ? TESTS_HUNG_DRIVE : hold_ms >= IO_TIMEOUT_MS ? TESTS_DRIVE_STALL : 0;
+    return end->awaits_failover       ? TESTS_HUNG_DRIVE
+           : hold_ms >= IO_TIMEOUT_MS ? TESTS_DRIVE_STALL
+                                      : 0;
 }
 
 /* The failure of a separate WAL volume says nothing about that of the data. */
@@ -119,7 +121,7 @@ static unsigned aimed_at_by_fault(const struct step *step)
 {
     unsigned conditions = conditions_of(step->fault, step->params, NULL);
 
-    conditions |= stall_of(conditions, step->until_failover, step->hold_ms);
+    conditions |= stall_of(conditions, step->end, step->hold_ms);
     if (step->risks_all_data && (conditions & CAUSES_POWER_LOSS) != 0)
         conditions |= TESTS_FLUSHES;
     return target_has_role(&step->target, "primary")
@@ -197,13 +199,13 @@ static unsigned tested_stall(const struct result *result, const struct injected 
                              unsigned conditions)
 {
     const struct run_step *step = step_named(result->analysis->record, fault->step);
+    const struct end_condition *end = end_condition_of(step);
 
-    if (step == NULL || (step->until_failover && passed_by_undo(result, fault)))
+    if (step == NULL || (end->awaits_failover && passed_by_undo(result, fault)))
         return 0;
-    return stall_of(conditions, step->until_failover,
-                    step->until != NULL || step->until_alert
-                        ? (fault->held_ns - fault->f0_ns) / NS_PER_MS
-                        : fault->hold_ms);
+    return stall_of(conditions, end,
+                    end->is_open_ended ? (fault->held_ns - fault->f0_ns) / NS_PER_MS
+                                       : fault->hold_ms);
 }
 
 static unsigned tested_by_fault(const struct result *result, const struct injected *injected)

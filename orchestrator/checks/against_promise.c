@@ -83,7 +83,7 @@ static void judge_return(struct analysis *analysis, struct promised part,
 static bool waits_for_condition(const struct record *record)
 {
     EACH (step, record->scenario->method)
-        if (step->until_alert)
+        if (end_condition_of(step)->awaits_alert)
             return true;
     return RECORD_FIRST(record, step_waited) != NULL;
 }

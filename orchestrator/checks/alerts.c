@@ -45,10 +45,8 @@ static const struct alert *active_before(const struct judging *j, const struct i
 
 static bool ended_early(const struct judging *j, const char *step, int64_t deadline_ns)
 {
-    const struct run_step *planned = step_named(j->analysis->record, step);
-
     EACH (fault, j->analysis->faults)
-        if (planned != NULL && planned->until_alert && strcmp(fault->step, step) == 0 &&
+        if (step_ends(j->analysis->record, step)->awaits_alert && strcmp(fault->step, step) == 0 &&
             (fault->reset || fault->held_ns < deadline_ns - INT64_C(2) * POLL_MS * NS_PER_MS))
             return true;
     return false;

@@ -84,8 +84,7 @@ static bool hung_until_undo(const struct failover *f, const struct incident *inc
     if (!lasted_until_undo(incident))
         return false;
     const struct fault *kind = fault_find(fault->fault);
-    const struct run_step *step = step_named(f->record, fault->step);
-    return kind != NULL && step != NULL && step->until_failover &&
+    return kind != NULL && step_ends(f->record, fault->step)->awaits_failover &&
            (fault_causes(kind, fault->params.json, NULL) & CAUSES_BLOCKED_WRITES) != 0;
 }
 

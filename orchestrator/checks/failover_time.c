@@ -65,8 +65,7 @@ int64_t failover_unexplained_ns(const struct incident *incident)
 static bool ended_its_fault(const struct failover *f, const struct incident *incident)
 {
     return incident->failover && incident->fault != NULL &&
-           (step_named(f->record, incident->fault->step) != NULL &&
-            step_named(f->record, incident->fault->step)->until_failover);
+           step_ends(f->record, incident->fault->step)->awaits_failover;
 }
 
 static bool may_stall(const struct failover *f, const struct incident *incident)

@@ -228,6 +228,7 @@ static enum status check_risk(struct inject *inject, struct error *err)
                               .kind = STEP_FAULT,
                               .fault = single->fault,
                               .params = inject->params,
+                              .end = &end_conditions[END_AT_TIME],
                               .hold_ms = single->hold_ms};
     OWNED_BUFFER struct buffer warnings = BUFFER(65536);
 

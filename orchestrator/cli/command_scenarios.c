@@ -52,7 +52,7 @@ static bool needs_agents(const struct step *step)
     if (step->kind == STEP_PAUSE || step->kind == STEP_ACTION)
         return false;
     OWNED_JSON json_t *params = json_deep_copy(step->params);
-    return step->fault == NULL || step->ramp.of != NULL || step->fault->fit_url == NULL ||
+    return step->fault == NULL || step->end->needs_agents != NULL || step->fault->fit_url == NULL ||
            fault_fit_url(step->fault, params, INT32_MAX, NULL) != STATUS_OK;
 }
 
@@ -117,8 +117,8 @@ static int64_t duration_ms(struct scenario *scenario)
 {
     for (struct step *step = scenario->steps; step < scenario->steps + scenario->step_count;
          step++) {
-        step->hold_ms = step->until_failover ? step->settle_ms : step->hold_ms;
-        step->pause_ms = step->until_healthy ? 0 : step->pause_ms;
+        step->hold_ms = step->end->ends_soon ? step->settle_ms : step->hold_ms;
+        step->pause_ms = step->end->ends_soon ? 0 : step->pause_ms;
     }
     return scenario->repeat * engine_expected_ms(scenario);
 }

@@ -172,6 +172,7 @@ static void ask_resets(struct engine *engine)
                               .kind = STEP_FAULT,
                               .fault = fault_find("node.reboot"),
                               .params = scenario_own(engine->arena, json_object()),
+                              .end = &end_conditions[END_AT_TIME],
                               .target = {.nodes = nodes}};
     }
     if (resets.step_count > 0)

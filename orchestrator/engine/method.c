@@ -18,23 +18,17 @@
 #include "orchestrator/scenario/step_outlook.h"
 
 enum { ATTEND_MS = 50, SURVEY_EVERY_MS = 1000, UNDER_WAY_MS = 1000 };
-enum { USUAL_WAIT_MS = 120000 };    /* a `wait-for` rarely lasts until its time limit */
-enum { USUAL_RECOVERY_MS = 10000 }; /* nor does a `pause: until-healthy` */
 
 /* ---- scheduling ---- */
 
 /* For `after`. A hold that was skipped still lasts until its `until` step, if that is under way. */
-static int64_t end_ns(const struct engine *engine, const struct step_run *run)
+static int64_t end_ns(const struct step_run *run)
 {
+    const struct step_run *last = step_until(run);
     bool skipped = run->ended_ns != 0 && run->effective_ns == 0;
 
-    for (size_t i = 0; skipped && run->step->until != NULL && i < engine->scenario->step_count;
-         i++) {
-        const struct step_run *last = &engine->method.steps[i];
-
-        if (strcmp(last->step->name, run->step->until) == 0 && last->state != STEP_IDLE)
-            return last->ended_ns == 0 ? 0 : MAX(last->ended_ns, run->ended_ns);
-    }
+    if (skipped && last != NULL && last->state != STEP_IDLE)
+        return last->ended_ns == 0 ? 0 : MAX(last->ended_ns, run->ended_ns);
     return run->ended_ns;
 }
 
@@ -53,7 +47,7 @@ static int64_t due_ns(const struct engine *engine, const struct step_run *run)
     if (step->timing == STEP_AT_START)
         return engine->method.started_ns + step->offset_ms * NS_PER_MS;
     if (step->timing == STEP_AFTER)
-        return end_ns(engine, other) == 0 ? 0 : end_ns(engine, other) + step->offset_ms * NS_PER_MS;
+        return end_ns(other) == 0 ? 0 : end_ns(other) + step->offset_ms * NS_PER_MS;
     /* so long into its effect: what has to be prepared first is not in it */
     int64_t from_ns =
         step->offset_ms == 0 || (other->state == STEP_ENDED && other->effective_ns == 0)
@@ -238,7 +232,7 @@ static int64_t failover_deadline_ns(const struct engine *engine)
 
     for (size_t i = 0; i < engine->scenario->step_count; i++) {
         const struct step_run *run = &engine->method.steps[i];
-        int64_t at_ns = run->step->until_failover ? run->effective_ns : run->ended_ns;
+        int64_t at_ns = run->step->end->awaits_failover ? run->effective_ns : run->ended_ns;
 
         if (at_ns > from_ns)
             from_ns = at_ns;
@@ -295,13 +289,11 @@ int64_t method_planned_ms(const struct scenario *scenario)
         struct step *step = &usual.steps[i];
 
         *step = scenario->steps[i];
-        if (step->wait.probe != NULL)
-            step->pause_ms =
-                step->expected_ms > 0 ? step->expected_ms : MIN(step->pause_ms, USUAL_WAIT_MS);
-        if (step->until_healthy)
-            step->pause_ms = MIN(step->pause_ms, USUAL_RECOVERY_MS);
-        if (step->until != NULL)
-            step->hold_ms = 0;
+        if (!step->end->usual_ms.known)
+            continue;
+        int64_t usual_ms = step->expected_ms > 0 ? step->expected_ms : step->end->usual_ms.value;
+        step->pause_ms = MIN(step->pause_ms, usual_ms);
+        step->hold_ms = MIN(step->hold_ms, usual_ms);
     }
     if (plan_spans(arena, &usual, &spans, NULL) != STATUS_OK)
         return 0; /* the preflight refuses such a scenario */
@@ -333,7 +325,7 @@ int64_t method_longest_ms(const struct engine *engine)
                                                             &engine->topology->nodes[j])
                                                      ->preparation_ms);
         const struct run_expect *expect = &scenario->steps[i].expect;
-        if (expect->alert != NULL && !scenario->steps[i].until_alert)
+        if (expect->alert != NULL && !scenario->steps[i].end->awaits_alert)
             longest += expect->alert_within_ms.known ? expect->alert_within_ms.value
                                                      : engine->limits.alert_ms;
         longest += preparation_ms;

@@ -38,7 +38,7 @@ static bool is_due(const struct engine *engine, const struct probe_use *use, int
 
     for (size_t i = 0; i < engine->scenario->step_count; i++)
         fixed |= engine->method.steps[i].state == STEP_RUNNING &&
-                 !engine->method.steps[i].step->until_healthy;
+                 !engine->method.steps[i].step->end->awaits_health;
     return fixed ? deadline_passed(due_ns) : ha_wait_over(&engine->ha, due_ns);
 }
 

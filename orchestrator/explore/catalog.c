@@ -44,6 +44,7 @@ static struct step step_of(struct arena *arena, const struct choice *choice, int
                          .fault = choice->fault,
                          .params = json_own(arena, json_deep_copy(choice->params)),
                          .target = {.role = choice->role, .as_of_start = true},
+                         .end = &end_conditions[END_AT_TIME],
                          .hold_ms = choice->fault->holds ? hold_ms : 0};
 }
 

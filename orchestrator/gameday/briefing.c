@@ -108,10 +108,9 @@ static void write_pauses(const struct briefing *briefing, struct buffer *text)
     const struct scenario *scenario = briefing->scenario;
 
     for (size_t i = briefing->index + 1; i < scenario->step_count && !group_asks(scenario, i); i++)
-        buffer_printf(
-            text, "  then     a pause %s %s (step %zu, %s)\n",
-            scenario->steps[i].until_healthy ? "until the cluster is healthy, at most" : "of",
-            duration_text(briefing, scenario->steps[i].pause_ms), i + 1, scenario->steps[i].name);
+        buffer_printf(text, "  then     a pause %s (step %zu, %s)\n",
+                      plan_length_text(briefing->arena, &scenario->steps[i], "of "), i + 1,
+                      scenario->steps[i].name);
 }
 
 /* ---- all of it ---- */

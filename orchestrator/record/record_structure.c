@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "orchestrator/record/end_condition.h"
 #include "orchestrator/record/record_loading.h"
 
 /* Is there an event of this kind whose member `key` is `value`? */
@@ -56,10 +57,8 @@ static void check_step(struct record *record, const struct run_step *step)
         record_defect(record, "journal.ndjson does not say what step %s expected of writes",
                       step->name);
     record->faults_unknown |= !resolved;
-    if (step->wait_for.json != NULL)
-        require(record, EVENT_step_waited, "step", step->name);
-    if (step->until_healthy)
-        require(record, EVENT_step_healthy, "step", step->name);
+    if (end_condition_of(step)->outcome != 0)
+        require(record, end_condition_of(step)->outcome, "step", step->name);
     if (step->action != NULL)
         record->faults_unknown |= !require(record, EVENT_action, "step", step->name);
     else if (step->switchover.json != NULL && !has(record, EVENT_action, "step", step->name))

@@ -325,10 +325,7 @@ static json_t *action_file(const struct replay *replay, const struct run_step *s
                            const struct event_step_start *event)
 {
     const struct values to = values_in(event->params, "to");
-    json_t *duration = NULL;
 
-    if (step->until_healthy)
-        return json_pack("{s:s}", "pause", "until-healthy");
     if (step->pause.known)
         return json_pack("{s:o, s:o*}", "pause", scenario_duration(step->pause.value), "wait-for",
                          step->wait_for.json != NULL ? scenario_use_file(step->wait_for.json)
@@ -344,10 +341,7 @@ static json_t *action_file(const struct replay *replay, const struct run_step *s
     json_t *target = names_now(replay, values_in(event->head.source, "targets"));
     if (step->fault == NULL)
         return json_pack("{s:o, s:s*}", "target", target, "power", step->power);
-    if (step->until_failover || step->until_alert)
-        duration = json_string(step->until_alert ? "until-alert" : "until-failover");
-    else if (step->for_ms.known)
-        duration = scenario_duration(step->for_ms.value);
+    json_t *duration = step->for_ms.known ? scenario_duration(step->for_ms.value) : NULL;
     return json_pack("{s:o, s:s, s:o, s:o*, s:s*, s:o*, s:s*}", "target", target, "fault",
                      step->fault, "with", with_file(replay, step, event->params), "for", duration,
                      "until", step->until, "ramp", ramp_file(step), "only-if", step->only_if);
@@ -358,6 +352,7 @@ static json_t *step_file(const struct replay *replay, const struct run_step *ste
 {
     const struct event_step_start *event = begun(replay, step->name);
     const char *other = step->at != NULL ? step->at : step->after;
+    const struct end_condition *end = end_condition_of(step);
     json_t *expect = JSON_FROM(run_expect, &step->expect);
     json_t *file = json_pack("{s:s, s:o, s:b}", "name", step->name, "expect", expect, "optional",
                              step->optional);
@@ -374,6 +369,8 @@ static json_t *step_file(const struct replay *replay, const struct run_step *ste
     if (step->hold_outage_ms.known)
         json_object_set_new(file, "hold-outage", scenario_duration(step->hold_outage_ms.value));
     json_object_update_new(file, action_file(replay, step, event));
+    if (end->value_of != NULL)
+        json_object_set_new(file, end->value_of, json_string(end->word));
     return file;
 }
 

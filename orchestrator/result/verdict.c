@@ -223,15 +223,9 @@ static void check_effect(const struct injected *fault, struct reasons *reasons)
                     fault->fault, fault->node, state, fault->effect->text);
 }
 
-/* With `until-failover`, `until-alert`, `until` or `ramp`, the duration is a maximum. */
 static bool ended_as_planned(const struct record *record, const struct injected *fault)
 {
-    const struct run_step *step = step_named(record, fault->step);
-
-    return step != NULL &&
-           (step->until_failover || step->until_alert || step->until != NULL ||
-            step->ramp != NULL) &&
-           fault->held_ns < fault->undone_ns;
+    return step_ends(record, fault->step)->is_open_ended && fault->held_ns < fault->undone_ns;
 }
 
 /* An undo by an operator, or an expired lease: the cluster was tested for less than was asked. */

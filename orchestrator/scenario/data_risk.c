@@ -139,7 +139,7 @@ static size_t copies_at_risk(const struct scenario *scenario, const struct plan_
     struct reach sum = reaches[index];
 
     for (size_t i = 0; i < scenario->step_count; i++)
-        if (scenario->steps[i].until_healthy && spans[i].end_ms <= start_ms)
+        if (scenario->steps[i].end->awaits_health && spans[i].end_ms <= start_ms)
             healthy_ms = MAX(healthy_ms, spans[i].start_ms + 1);
     for (size_t i = 0; i < scenario->step_count; i++) {
         bool begun = i < index ? spans[i].start_ms <= start_ms : spans[i].start_ms < start_ms;
@@ -221,6 +221,7 @@ static void add_trial(struct arena *arena, struct scenario *scenario, const stru
                              .at = step->at,
                              .target = {.role = "standby", .nth = 1},
                              .params = step->params,
+                             .end = &end_conditions[END_AT_TIME],
                              .hold_ms = MIN(step->hold_ms, TRIAL_HOLD_MS),
                              .cost = COST_MEMBER_COPY,
                              .of_trial = true,
@@ -230,7 +231,7 @@ static void add_trial(struct arena *arena, struct scenario *scenario, const stru
                              .kind = STEP_PAUSE,
                              .at = step->at,
                              .pause_ms = scenario->recovery_ms,
-                             .until_healthy = true,
+                             .end = &end_conditions[END_WHEN_HEALTHY],
                              .of_trial = true,
                              .expect = {.failover = FAILOVER_ANY, .writes = WRITES_ANY}};
     for (size_t i = 0; i < scenario->step_count; i++) {

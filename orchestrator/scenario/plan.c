@@ -290,6 +290,19 @@ static void write_forecasts(struct writing *writing, const struct step *step,
     }
 }
 
+const char *plan_length_text(struct arena *arena, const struct step *step, const char *plain)
+{
+    const char *const *text = step->end->text;
+    const char *name = step->wait.probe != NULL ? step->wait.probe->name : step->until;
+    char words[32];
+
+    units_duration_text(step->hold_ms + step->pause_ms, words, sizeof words);
+    if (text[0] == NULL)
+        return arena_printf(arena, "%s%s", plain, words);
+    return arena_printf(arena, "until %s%s%s, at most %s", text[0], name != NULL ? name : "",
+                        text[1], words);
+}
+
 static void write_ramp(struct buffer *text, const struct step *step)
 {
     const struct param *param = param_find(step->fault->params, step->ramp.of->param);
@@ -324,17 +337,10 @@ static void write_fault(struct writing *writing, const struct step *step,
 {
     const struct fault *fault = step->fault;
     struct buffer *text = writing->text;
-    char hold[32];
 
     buffer_printf(text, "  fault    %s", fault->name);
     if (step->hold_ms > 0)
-        buffer_printf(text, " %s %s",
-                      step->until_failover ? "until a failover, at most"
-                      : step->until_alert  ? "until an alert fires, at most"
-                      : step->until != NULL
-                          ? arena_printf(writing->arena, "until step %s ends, at most", step->until)
-                          : "for",
-                      units_duration_text(step->hold_ms, hold, sizeof hold));
+        buffer_printf(text, " %s", plan_length_text(writing->arena, step, "for "));
     buffer_puts(text, step->optional ? " (optional)\n  with     " : "\n  with     ");
     size_t before = text->length;
     write_params(writing, step);
@@ -369,16 +375,8 @@ static void write_switchover(struct writing *writing, const struct step *step,
 static void write_action(struct writing *writing, const struct step *step,
                          const struct target_nodes *nodes)
 {
-    char words[32];
-
     if (step->kind == STEP_PAUSE) {
-        buffer_printf(writing->text, "  pause    %s%s\n",
-                      step->until_healthy ? "until the cluster is healthy, at most "
-                      : step->wait.probe != NULL
-                          ? arena_printf(writing->arena, "until %s is within its limits, at most ",
-                                         step->wait.probe->name)
-                          : "",
-                      units_duration_text(step->pause_ms, words, sizeof words));
+        buffer_printf(writing->text, "  pause    %s\n", plan_length_text(writing->arena, step, ""));
         if (step->expected_ms > 0)
             buffer_printf(writing->text,
                           "  takes    about %" PRId64 " min, from a checkpoint at its start\n",

@@ -16,6 +16,8 @@ struct plan_span {
 /* STATUS_INVALID when steps wait for each other in a circle; the message names one of them. */
 MUST_CHECK enum status plan_spans(struct arena *arena, const struct scenario *scenario,
                                   struct plan_span **ret_spans, struct error *err);
+/* "until a failover, at most 1 min"; `plain` and the duration if there is no more to say. */
+const char *plan_length_text(struct arena *arena, const struct step *step, const char *plain);
 /* What is wrong with the steps taken together goes to `errors`. */
 void plan_check(struct arena *arena, const struct scenario *scenario, struct yaml_errors *errors);
 /*

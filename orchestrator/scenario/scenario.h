@@ -14,7 +14,7 @@
 #include "faults/fault.h"
 #include "lib/data/yaml.h"
 #include "orchestrator/prometheus/query.h"
-#include "orchestrator/record/events.h"
+#include "orchestrator/record/end_condition.h"
 #include "orchestrator/scenario/probe.h"
 #include "orchestrator/scenario/scenario_limits.h"
 #include "orchestrator/scenario/share.h"
@@ -55,22 +55,21 @@ struct step {
     json_t *shares;                   /* the texts of those that are relative, or NULL */
     json_t *without_swap;             /* the parameters for hosts without swap, or NULL */
     const struct forecast *forecasts; /* for each node of the topology; NULL: not asked */
-    struct step_ramp ramp;
     size_t node_count;
     struct step_nodes *nodes;
+    const struct end_condition *end; /* never NULL; the next three are arguments of one kind each */
+    const char *until;               /* the step with whose end the hold ends early, or NULL */
+    struct probe_use wait;
+    struct step_ramp ramp;
     int64_t hold_ms;         /* for: */
     int64_t pause_ms;        /* of a pause */
     struct limit_use length; /* of either */
     int64_t outage_ms;       /* hold-outage: at most so much longer, while commits have stopped */
     struct limit_use outage;
-    bool outage_refused;              /* by a policy, which allows only `for` */
-    bool until_failover, until_alert; /* hold_ms is the longest hold */
-    bool until_healthy;               /* pause_ms is the longest pause */
-    struct probe_use wait;            /* with a probe: likewise */
-    int64_t expected_ms;              /* of a wait for the WAL to replay; 0: unknown */
-    bool rolling;                     /* scenario_resolve() makes it one step for each standby */
-    const char *until;                /* the step with whose end the hold ends early, or NULL */
-    int64_t settle_ms;                /* that its fault needs to take effect */
+    bool outage_refused;  /* by a policy, which allows only `for` */
+    int64_t expected_ms;  /* of a wait for the WAL to replay; 0: unknown */
+    bool rolling;         /* scenario_resolve() makes it one step for each standby */
+    int64_t settle_ms;    /* that its fault needs to take effect */
     const char *only_if;  /* what scenario_resolve() decides: manager, recycled-wal ...; or NULL */
     bool risks_all_data;  /* only-if: data-kept */
     enum fault_cost cost; /* at worst, on this topology; set by scenario_resolve() */

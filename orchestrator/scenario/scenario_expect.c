@@ -47,6 +47,14 @@ static bool is_word(const struct yaml_node *node, const char *word)
     return node != NULL && node->kind == YAML_SCALAR && strcmp(node->text, word) == 0;
 }
 
+const struct end_condition *scenario_named_end(const struct step *step, const char *key)
+{
+    for (const struct end_condition *end = end_conditions; end < end_conditions + END_KINDS; end++)
+        if (choice_is(end->value_of, key) && is_word(yaml_get(step->at, key), end->word))
+            return end;
+    return &end_conditions[END_AT_TIME];
+}
+
 void scenario_read_expect(struct scenario_reading *reading, struct step *step)
 {
     const struct yaml_node *expect = yaml_get(step->at, "expect"),
@@ -57,8 +65,8 @@ void scenario_read_expect(struct scenario_reading *reading, struct step *step)
 
     if (expect != NULL)
         yaml_read(expect, scenario_expect_fields, &words, reading->errors);
-    step->until_alert = is_word(yaml_get(step->at, "for"), "until-alert");
-    if (words.alert == NULL && (step->until_alert || words.alert_ms > 0))
+    if (words.alert == NULL &&
+        (scenario_named_end(step, "for")->awaits_alert || words.alert_ms > 0))
         words.alert = ANY_ALERT;
     if (words.alert != NULL &&
         (yaml_get(step->at, "pause") != NULL || yaml_get(step->at, "power") != NULL))

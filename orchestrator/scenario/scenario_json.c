@@ -2,6 +2,7 @@
 /* A scenario as the journal records it: every default filled in, keys as in the file. */
 #include "orchestrator/scenario/scenario.h"
 
+#include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/scenario/scenario_reading.h"
 
@@ -38,80 +39,55 @@ static json_t *stops_json(const struct scenario *scenario)
     return list;
 }
 
-static void add_timing(json_t *json, const struct scenario *scenario, const struct step *step)
+/* The parameters of a fault or a switchover. */
+static json_t *with_nodes(struct arena *arena, const struct step *step)
 {
-    const char *other = scenario->steps[step->reference].name;
-
-    if (step->timing == STEP_AT_START || step->timing == STEP_AT_STEP || step->offset_ms > 0)
-        json_object_set_new(json, "offset", json_integer(step->offset_ms));
-    if (step->timing == STEP_AT_STEP)
-        json_object_set_new(json, "at", json_string(other));
-    if (step->timing == STEP_AFTER)
-        json_object_set_new(json, "after", json_string(other));
-    if (step->or_at != NULL)
-        json_object_set_new(json, "or-at", json_string(step->or_at));
-}
-
-static void add_fault(json_t *json, const struct step *step)
-{
-    const struct step_ramp *ramp = &step->ramp;
-    json_t *with = json_deep_copy(step->params);
+    json_t *with = step->params != NULL ? json_deep_copy(step->params) : json_object();
 
     for (size_t i = 0; i < step->node_count; i++)
         json_object_set_new(with, step->nodes[i].name, target_json(&step->nodes[i].target));
-    json_object_set_new(json, "fault", json_string(step->fault->name));
-    json_object_set_new(json, "with", with);
-    if (step->shares != NULL)
-        json_object_set(json, "shares", step->shares);
-    if (ramp->of != NULL)
-        json_object_set_new(json, "ramp",
-                            JSON_OF(run_ramp, .of = ramp->of->param, .to = ramp->to,
-                                    .last = ramp->last, .by = ramp->by_percent, .p99 = ramp->p99_ms,
-                                    .label = ramp->of->label, .unit = ramp->of->unit,
-                                    .latency = ramp->of->latency));
-    if (step->hold_ms > 0)
-        json_object_set_new(json, "for", json_integer(step->hold_ms));
-    if (step->outage_ms > 0)
-        json_object_set_new(json, "hold-outage", json_integer(step->outage_ms));
-    if (step->until_failover)
-        json_object_set_new(json, "until-failover", json_true());
-    if (step->until_alert)
-        json_object_set_new(json, "until-alert", json_true());
-    if (step->risks_all_data)
-        json_object_set_new(json, "only-if", json_string("data-kept"));
-}
-
-static json_t *switchover_json(const struct step *step)
-{
-    return step->node_count > 0 ? json_pack("{s:o}", "to", target_json(&step->nodes[0].target))
-                                : json_object();
+    return json_own(arena, with);
 }
 
 static json_t *step_json(const struct scenario *scenario, const struct step *step)
 {
-    json_t *json = json_pack("{s:s, s:b, s:o}", "name", step->name, "optional", step->optional,
-                             "expect", JSON_FROM(run_expect, &step->expect));
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct step_ramp *ramp = &step->ramp;
+    const char *other = scenario->steps[step->reference].name;
+    struct run_step recorded = {
+        .name = step->name,
+        .optional = step->optional,
+        .expect = step->expect,
+        .fault = step->kind == STEP_FAULT ? step->fault->name : NULL,
+        .action = step->kind == STEP_ACTION ? step->action : NULL,
+        .power = step->kind == STEP_POWER ? "on" : NULL,
+        .switchover = {step->kind == STEP_SWITCHOVER ? with_nodes(arena, step) : NULL},
+        .pause = {step->pause_ms, step->kind == STEP_PAUSE},
+        .with = {step->kind == STEP_FAULT ? with_nodes(arena, step) : NULL},
+        .shares = {step->shares},
+        .ramp = ramp->of == NULL ? NULL
+                                 : &(struct run_ramp){.of = ramp->of->param,
+                                                      .to = ramp->to,
+                                                      .last = ramp->last,
+                                                      .by = ramp->by_percent,
+                                                      .p99 = ramp->p99_ms,
+                                                      .label = ramp->of->label,
+                                                      .unit = ramp->of->unit,
+                                                      .latency = ramp->of->latency},
+        .for_ms = {step->hold_ms, step->hold_ms > 0},
+        .hold_outage_ms = {step->outage_ms, step->outage_ms > 0},
+        .only_if = step->risks_all_data ? "data-kept" : NULL,
+        .wait_for = {step->wait.probe != NULL ? json_own(arena, use_json(&step->wait)) : NULL},
+        .until = step->until,
+        .target = {step->kind != STEP_PAUSE ? json_own(arena, target_json(&step->target)) : NULL},
+        .offset = {step->offset_ms, step->timing == STEP_AT_START || step->timing == STEP_AT_STEP ||
+                                        step->offset_ms > 0},
+        .at = step->timing == STEP_AT_STEP ? other : NULL,
+        .after = step->timing == STEP_AFTER ? other : NULL,
+        .or_at = step->or_at};
 
-    if (step->kind == STEP_FAULT)
-        add_fault(json, step);
-    else if (step->kind == STEP_ACTION)
-        json_object_set_new(json, "action", json_string(step->action));
-    else if (step->kind == STEP_POWER)
-        json_object_set_new(json, "power", json_string("on"));
-    else if (step->kind == STEP_SWITCHOVER)
-        json_object_set_new(json, "switchover", switchover_json(step));
-    else
-        json_object_set_new(json, "pause", json_integer(step->pause_ms));
-    if (step->wait.probe != NULL)
-        json_object_set_new(json, "wait-for", use_json(&step->wait));
-    if (step->until_healthy)
-        json_object_set_new(json, "until-healthy", json_true());
-    if (step->until != NULL)
-        json_object_set_new(json, "until", json_string(step->until));
-    if (step->kind != STEP_PAUSE)
-        json_object_set_new(json, "target", target_json(&step->target));
-    add_timing(json, scenario, step);
-    return json;
+    end_condition_record(step->end, &recorded);
+    return JSON_FROM(run_step, &recorded);
 }
 
 static json_t *method_json(const struct scenario *scenario)
@@ -136,10 +112,8 @@ json_t *scenario_json(const struct scenario *scenario)
         stops_json(scenario), "manager-must", scenario->manager_must, "checks",
         json_deep_copy(scenario->checks));
 
-    if (scenario->description != NULL)
-        json_object_set_new(json, "description", json_string(scenario->description));
-    if (scenario->loads != NULL)
-        json_object_set_new(json, "loads", scenario_loads_redacted(scenario->loads));
+    schema_with(json, "description", json_string(scenario->description));
+    schema_with(json, "loads", scenario_loads_redacted(scenario->loads));
     if (scenario->needs_load)
         json_object_set_new(json, "needs-load", json_true());
     if (scenario->has_minimum_exposure)

@@ -42,7 +42,7 @@ static enum status check_ramp(const struct scenario *scenario, struct step *step
         return error_set(err, STATUS_INVALID, "of: %s needs kind: %s", param, kind);
     if (!values_has((struct values){step->params}, param))
         return error_set(err, STATUS_INVALID, "`with` must give the first level of %s", param);
-    if (step->hold_ms < LEVEL_MIN_MS || step->until_failover || step->until_alert)
+    if (step->hold_ms < LEVEL_MIN_MS || step->end->is_open_ended)
         return error_set(err, STATUS_INVALID, "`for` must be a duration of at least 3s");
     for (const struct step *other = scenario->steps; other < step; other++)
         if (other->ramp.of != NULL)
@@ -64,8 +64,10 @@ void scenario_read_ramp(struct scenario_reading *reading, const struct yaml_node
                                     .to = fields.to,
                                     .by_percent = fields.by,
                                     .p99_ms = fields.p99};
-    if (check_ramp(reading->scenario, step, fields.of, &error) == STATUS_OK)
+    if (check_ramp(reading->scenario, step, fields.of, &error) == STATUS_OK) {
+        step->end = &end_conditions[END_OF_RAMP];
         return;
+    }
     yaml_complain(reading->errors, node, "ramp: %s", error.message);
     step->ramp.of = NULL;
 }

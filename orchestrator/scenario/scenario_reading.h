@@ -14,6 +14,8 @@ struct scenario_reading {
     const struct topology *topology;
     struct scenario *scenario;
 };
+/* The end condition that the step names in place of the duration `key`, or END_AT_TIME. */
+const struct end_condition *scenario_named_end(const struct step *step, const char *key);
 void scenario_read_expect(struct scenario_reading *reading, struct step *step);
 void scenario_read_steps(struct scenario_reading *reading, const struct yaml_node *method);
 void scenario_read_ramp(struct scenario_reading *reading, const struct yaml_node *node,

@@ -100,7 +100,7 @@ static void add_rolling(struct arena *arena, const struct step *step, size_t sta
             .kind = STEP_PAUSE,
             .at = step->at,
             .length = {.name = LIMIT_RECOVERY},
-            .until_healthy = true,
+            .end = &end_conditions[END_WHEN_HEALTHY],
             .expect = {.failover = FAILOVER_ANY, .writes = WRITES_ANY}};
     }
 }
@@ -137,7 +137,7 @@ int64_t scenario_hold_ms(const struct step *step, const struct limits *limits)
 
     if (step->length.name == LIMIT_BUILD_UP)
         return step->settle_ms + MAX(hold_ms, SETTLED_MS);
-    if ((step->until_failover || step->until_alert) && hold_ms < step->settle_ms + SETTLED_MS)
+    if (step->end->limit != NULL && hold_ms < step->settle_ms + SETTLED_MS)
         return step->settle_ms + SETTLED_MS;
     return hold_ms;
 }

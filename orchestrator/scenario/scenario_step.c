@@ -203,7 +203,7 @@ enum status scenario_validate_fault(struct step *step, const struct limits *limi
     TRY(fault_validate(step->fault, params, err));
     step->settle_ms = fault_settle_ms(step->fault, params);
     step->hold_ms = scenario_hold_ms(step, limits);
-    if (step->ramp.of != NULL) /* each level settles before its `for` begins */
+    if (step->end->repeats) /* each level settles before its `for` begins */
         return STATUS_OK;
     return fault_check_settled(step->fault, params, step->hold_ms, err);
 }
@@ -239,23 +239,20 @@ static void validate_fault(struct scenario_reading *reading, struct step *step)
                       error.hint[0] != '\0' ? "; " : "", error.hint);
 }
 
-static void read_hold(struct scenario_reading *reading, struct step *step,
-                      const struct yaml_node *node)
+/* `for` or `pause`. The word of an end condition stands for the longest wait for it. */
+static int64_t read_length(struct scenario_reading *reading, struct step *step, const char *key,
+                           int64_t least_ms)
 {
-    static const struct limit_field field = {"for", HOLD_MIN_MS, HOLD_MAX_MS};
+    const struct limit_field field = {key, least_ms, HOLD_MAX_MS};
+    const struct yaml_node *node = yaml_get(step->at, key);
+    const struct opt_int within_ms = step->expect.alert_within_ms;
 
-    if (node == NULL)
-        return;
-    step->until_failover = node->kind == YAML_SCALAR && strcmp(node->text, "until-failover") == 0;
-    if (step->until_failover)
-        node = scalar_at(reading->arena, node, "failover-limit");
-    if (step->until_alert)
-        node = scalar_at(
-            reading->arena, node,
-            step->expect.alert_within_ms.known
-                ? arena_printf(reading->arena, "%" PRId64 "ms", step->expect.alert_within_ms.value)
-                : "alert-limit");
-    step->hold_ms = limit_read(node, &field, reading->topology, reading->errors, &step->length);
+    step->end = scenario_named_end(step, key);
+    const char *limit = step->end->awaits_alert && within_ms.known
+                            ? arena_printf(reading->arena, "%" PRId64 "ms", within_ms.value)
+                            : step->end->limit;
+    return limit_read(limit != NULL ? scalar_at(reading->arena, node, limit) : node, &field,
+                      reading->topology, reading->errors, &step->length);
 }
 
 static void check_hold(struct scenario_reading *reading, const struct step *step)
@@ -278,7 +275,8 @@ static void read_fault_step(struct scenario_reading *reading, struct step *step,
         yaml_complain(reading->errors, step->at, "step %s has no target", step->name);
     else
         target_read(fields->target, reading->topology, TARGET_ONE, reading->errors, &step->target);
-    read_hold(reading, step, fields->hold);
+    if (fields->hold != NULL)
+        step->hold_ms = read_length(reading, step, "for", HOLD_MIN_MS);
     if (step->fault == NULL)
         return;
     const struct yaml_node *with =
@@ -325,20 +323,12 @@ static void read_power_step(struct scenario_reading *reading, struct step *step,
         target_read(fields->target, reading->topology, TARGET_ONE, reading->errors, &step->target);
 }
 
-static void read_pause_step(struct scenario_reading *reading, struct step *step,
-                            const struct step_fields *fields)
+static void read_pause_step(struct scenario_reading *reading, struct step *step)
 {
-    static const struct limit_field field = {"pause", 1, HOLD_MAX_MS};
-
     refuse_extra(reading, step, "target");
     refuse_extra(reading, step, "with");
     refuse_extra(reading, step, "for");
-    step->until_healthy =
-        fields->pause->kind == YAML_SCALAR && strcmp(fields->pause->text, "until-healthy") == 0;
-    step->pause_ms =
-        limit_read(step->until_healthy ? scalar_at(reading->arena, fields->pause, "recovery-limit")
-                                       : fields->pause,
-                   &field, reading->topology, reading->errors, &step->length);
+    step->pause_ms = read_length(reading, step, "pause", 1);
 }
 
 static bool is_one_node(const struct target *target)
@@ -488,8 +478,10 @@ static void read_until(struct scenario_reading *reading, struct step *step, cons
     refer(reading, step, "until", name);
     step->reference = start;
     step->until = name;
-    if (step->hold_ms == 0 || step->until_failover || step->until_alert)
+    if (step->hold_ms == 0 || step->end->value_of != NULL)
         yaml_complain(reading->errors, step->at, "until needs a fault with a duration in `for`");
+    else
+        step->end = &end_conditions[END_WITH_STEP];
 }
 
 static void read_outage(struct scenario_reading *reading, struct step *step,
@@ -499,7 +491,7 @@ static void read_outage(struct scenario_reading *reading, struct step *step,
 
     step->outage_ms =
         limit_read(fields->outage, &field, reading->topology, reading->errors, &step->outage);
-    if (fields->hold == NULL || step->until_failover || fields->ramp != NULL)
+    if (fields->hold == NULL || step->end->awaits_failover || fields->ramp != NULL)
         yaml_complain(reading->errors, fields->outage,
                       "hold-outage needs a fault with a duration in `for`, and without ramp");
 }
@@ -601,12 +593,14 @@ static void read_step(struct scenario_reading *reading, struct step *step,
         read_switchover_step(reading, step, fields->switchover);
     } else {
         step->kind = STEP_PAUSE;
-        read_pause_step(reading, step, fields);
+        read_pause_step(reading, step);
     }
-    if (step->kind != STEP_PAUSE || step->until_healthy)
+    if (step->kind != STEP_PAUSE || step->end->is_open_ended) {
         refuse_extra(reading, step, "wait-for");
-    else if (fields->wait != NULL)
+    } else if (fields->wait != NULL) {
+        step->end = &end_conditions[END_BY_PROBE];
         scenario_read_use(reading, fields->wait, false, &step->wait);
+    }
     if (fields->until != NULL)
         read_until(reading, step, fields->until);
     if (fields->outage != NULL)
@@ -637,6 +631,7 @@ void scenario_read_steps(struct scenario_reading *reading, const struct yaml_nod
         struct step *step = &scenario->steps[i];
 
         step->at = method->items[i];
+        step->end = &end_conditions[END_AT_TIME];
         yaml_read(step->at, scenario_step_fields, &fields[i], reading->errors);
         step->name = fields[i].name != NULL ? fields[i].name
                                             : arena_printf(reading->arena, "step-%zu", i + 1);

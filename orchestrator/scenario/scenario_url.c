@@ -87,8 +87,8 @@ static void fit_fault(struct arena *arena, struct scenario *scenario, struct ste
     if (step->fault->fit_url == NULL) {
         step->lack =
             arena_printf(arena, "%s needs agents on the database hosts", step->fault->name);
-    } else if (step->ramp.of != NULL) {
-        step->lack = "a ramp needs agents, since it aims at overloading the server";
+    } else if (step->end->needs_agents != NULL) {
+        step->lack = step->end->needs_agents;
     } else if (fault_fit_url(step->fault, params, connections, &why) != STATUS_OK) {
         step->lack = error_with_hint(arena, &why);
     } else {

@@ -50,7 +50,7 @@ static double step_wal(const struct step *step, const struct topology *topology,
     unsigned backlog = step->wait.probe != NULL ? step->wait.probe->backlog : 0;
     const char *max_wal =
         primary != NULL ? values_text(primary->server.settings, "max_wal_size") : NULL;
-    int64_t ms = step->pause_ms + (step->until != NULL || step->until_failover ? 0 : step->hold_ms);
+    int64_t ms = step->pause_ms + (step->end->ends_soon ? 0 : step->hold_ms);
     double most = (double) INFINITY;
 
     if (backlog == 0 && isinf(rate))

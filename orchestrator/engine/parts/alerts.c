@@ -302,7 +302,7 @@ static void poll_volumes(struct engine *engine)
     bool holding = false;
 
     for (size_t i = 0; engine->method.steps != NULL && i < engine->scenario->step_count; i++)
-        holding = holding || (engine->method.steps[i].step->until_alert &&
+        holding = holding || (engine->method.steps[i].step->end->awaits_alert &&
                               engine->method.steps[i].state == STEP_RUNNING);
     for (size_t i = 0; holding && topology->url == NULL && i < topology->node_count; i++)
         if ((topology->nodes[i].roles & ROLE_DATABASE) != 0)

@@ -47,10 +47,8 @@ static bool is_relative(const struct step_run *run)
 
     if (other == NULL)
         return false;
-    bool open_ended = other->step->ramp.of != NULL || other->step->until_failover ||
-                      other->step->until_alert || other->step->until_healthy ||
-                      other->step->wait.probe != NULL || other->step->until != NULL ||
-                      other->step->kind == STEP_SWITCHOVER || other->step->kind == STEP_ACTION;
+    bool open_ended = other->step->end->is_open_ended || other->step->kind == STEP_SWITCHOVER ||
+                      other->step->kind == STEP_ACTION;
     return (open_ended && run->step->timing != STEP_AT_STEP) || is_relative(other);
 }
 
@@ -302,14 +300,7 @@ static void inject_all(struct step_run *run, const struct target_nodes *nodes, j
             (outlook_impact(run->step) & outlook_impact(other->run->step) & IMPACT_DCS) != 0)
             run->unused = NULL;
     announce(run, nodes, params, state);
-    if (run->step->ramp.of != NULL) {
-        ramp_inject(run, nodes->nodes[0], state);
-        return;
-    }
-    run->open = run->asking = nodes->count;
-    for (size_t i = 0; i < nodes->count; i++)
-        injection_start(run, nodes->nodes[i], target_without_self(params, nodes->nodes[i]),
-                        run->step->hold_ms, state);
+    step_end_driver(run)->inject(run, nodes, params, state);
 }
 
 static void switch_over(struct step_run *run, const struct target_nodes *nodes,
@@ -508,7 +499,7 @@ void step_surveyed(void *argument, const struct ha_state *state)
     }
     const char *obstacle = takeover_obstacle(run, &scope);
     if (run->ramp != NULL) { /* its later levels stay on the node of the first */
-        ramp_inject(run, NULL, state);
+        ramp_inject(run, NULL, NULL, state);
     } else if (run->step->kind == STEP_ACTION && !outlook_has_own_target(run->step)) {
         act(run, NULL, state);
     } else if (obstacle != NULL) {
@@ -535,11 +526,6 @@ void step_surveyed(void *argument, const struct ha_state *state)
     } else {
         inject_if_safe(run, &nodes, params, &scope);
     }
-}
-
-static void on_pause_over(void *argument)
-{
-    step_ended(argument);
 }
 
 /* Else one fault after the other would take every member down. */
@@ -572,11 +558,8 @@ void step_begin(void *argument)
 
         journal_begin(run, NULL, NULL, NULL);
         schedule(run, "-", params);
-        if (run->step->wait.probe != NULL)
-            wait_begin(run);
-        else if (!run->step->until_healthy) /* healthy_attend() ends that */
-            run->timer = loop_at(cluster_loop(engine->cluster), deadline_in_ms(run->step->pause_ms),
-                                 on_pause_over, run);
+        if (step_end_driver(run)->pause != NULL)
+            step_end_driver(run)->pause(run);
     } else if (lack != NULL) {
         skip_whole(run, lack);
     } else {

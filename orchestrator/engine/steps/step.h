@@ -133,6 +133,19 @@ void action_watch_end(struct engine *engine); /* before the load ends */
 void connections_begin(struct engine *engine);
 void connections_refresh(struct engine *engine);
 
+/* ---- step_end.c ---- */
+
+/* Each function may be NULL, except that a condition for a fault needs `inject`. */
+struct end_driver {
+    void (*inject)(struct step_run *run, const struct target_nodes *nodes, const json_t *params,
+                   const struct ha_state *state);
+    bool (*has_ended)(const struct step_run *run); /* polled during a hold, which then ends */
+    void (*pause)(struct step_run *run);           /* begins a pause, and later ends the step */
+};
+
+const struct end_driver *step_end_driver(const struct step_run *run);
+const struct step_run *step_until(const struct step_run *run); /* that `until` names, or NULL */
+
 /* ---- wait_for.c ---- */
 
 void wait_begin(struct step_run *run);
@@ -142,8 +155,8 @@ void waits_poll(struct engine *engine, const struct ha_state *state); /* `state`
 
 bool ramp_has_measured(const struct step_run *run); /* then the hold of the level ends */
 void ramp_note_failure(struct step_run *run, const struct error *error); /* of fault.inject */
-/* Injects the next level. The step ends when commits have recovered from the last one. */
-void ramp_inject(struct step_run *run, const struct topology_node *node,
+/* Injects the next level; only the first has `nodes`. The step ends when commits have recovered. */
+void ramp_inject(struct step_run *run, const struct target_nodes *nodes, const json_t *first,
                  const struct ha_state *state);
 
 /* ---- until_healthy.c ---- */

@@ -29,7 +29,7 @@ static void finish(struct injection *injection)
         return;
     injection->over = true;
     assert(run->open > 0);
-    if (--run->open == 0 && run->ramp == NULL)
+    if (--run->open == 0 && !run->step->end->repeats)
         step_ended(run);
 }
 

@@ -167,20 +167,12 @@ static void observe_last(void *argument)
 
 static bool may_end_early(const struct step_run *run)
 {
-    const struct engine *engine = run->engine;
+    const struct end_driver *driver = step_end_driver(run);
 
-    if (run->ramp != NULL)
-        return ramp_has_measured(run);
-    if (guard_releases(run) || (run->step->until_alert && !alerts_are_awaited(run)))
-        return true;
-    for (size_t i = 0; run->step->until != NULL && i < engine->scenario->step_count; i++)
-        if (strcmp(engine->method.steps[i].step->name, run->step->until) == 0)
-            return engine->method.steps[i].state == STEP_ENDED;
-    return run->step->until_failover && load_left(engine, &run->writer);
+    return guard_releases(run) || (driver->has_ended != NULL && driver->has_ended(run));
 }
 
-/* `for: until-failover`, `until-alert`, `until` and `ramp`. The undo follows the last observation
- * at once. */
+/* When a hold ends early, the undo follows the last observation at once. */
 static void poll_end(void *argument)
 {
     struct injection *injection = argument;
@@ -202,9 +194,7 @@ void hold_begin(struct injection *injection)
 {
     injection->since_ns = clock_boot_ns();
     injection->timer =
-        injection->run->step->until_failover || injection->run->step->until_alert ||
-                injection->run->step->until != NULL || injection->run->ramp != NULL ||
-                guard_watches(injection->run)
+        step_end_driver(injection->run)->has_ended != NULL || guard_watches(injection->run)
             ? later(injection, POLL_MS, poll_end)
             : later(injection, injection->hold_ms - lead_ms(injection), observe_last);
 }

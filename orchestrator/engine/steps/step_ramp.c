@@ -216,17 +216,17 @@ static void poll_level(void *argument)
             loop_at(cluster_loop(engine->cluster), deadline_in_ms(POLL_MS), poll_level, run);
 }
 
-void ramp_inject(struct step_run *run, const struct topology_node *node,
+void ramp_inject(struct step_run *run, const struct target_nodes *nodes, const json_t *first,
                  const struct ha_state *state)
 {
     struct engine *engine = run->engine;
 
+    (void) first; /* scenario_level() gives the parameters of each level */
     if (run->ramp == NULL)
         run->ramp = arena_alloc(engine->arena, sizeof *run->ramp);
     struct ramp_run *self = run->ramp;
     json_t *params = scenario_level(run->step, self->index);
-    if (self->injection != NULL)
-        node = self->injection->node;
+    const struct topology_node *node = nodes != NULL ? nodes->nodes[0] : self->injection->node;
     run->open = run->asking = 1;
     *self = (struct ramp_run){.index = self->index,
                               .first = self->first,

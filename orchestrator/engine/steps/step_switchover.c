@@ -83,7 +83,7 @@ static bool is_sure_candidate(const struct step_run *run, const struct topology_
     const struct engine *engine = run->engine;
     const struct ha_member *member = ha_member_of(state, to);
     bool waited =
-        run->index > 0 && run->step->timing == STEP_IN_TURN && run[-1].step->until_healthy;
+        run->index > 0 && run->step->timing == STEP_IN_TURN && run[-1].step->end->awaits_health;
 
     EACH_INJECTION (other, engine)
         if (!waited || (!other->over && other->node->roles != ROLE_CLIENT))

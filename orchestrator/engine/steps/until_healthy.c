@@ -123,7 +123,7 @@ static enum status await_step(struct step_run *run, struct error *err)
 enum status healthy_attend(struct engine *engine, struct error *err)
 {
     for (size_t i = 0; i < engine->scenario->step_count; i++)
-        if (engine->method.steps[i].step->until_healthy &&
+        if (engine->method.steps[i].step->end->awaits_health &&
             engine->method.steps[i].state == STEP_RUNNING)
             TRY(await_step(&engine->method.steps[i], err));
     return STATUS_OK;

@@ -20,7 +20,10 @@ static void teardown(void)
 
 static struct rebuild_obstacle obstacle_of(const char *fault, int64_t recovery_ms)
 {
-    struct step step = {.name = "it", .kind = STEP_FAULT, .fault = fault_find(fault)};
+    struct step step = {.name = "it",
+                        .kind = STEP_FAULT,
+                        .fault = fault_find(fault),
+                        .end = &end_conditions[END_AT_TIME]};
     const struct scenario scenario = {.step_count = 1, .steps = &step, .recovery_ms = recovery_ms};
 
     ck_assert_ptr_nonnull(step.fault);
@@ -59,7 +62,10 @@ END_TEST
 
 START_TEST(a_disk_fault_needs_a_layout_that_the_manager_can_rebuild)
 {
-    struct step step = {.name = "it", .kind = STEP_FAULT, .fault = fault_find("disk.shutdown")};
+    struct step step = {.name = "it",
+                        .kind = STEP_FAULT,
+                        .fault = fault_find("disk.shutdown"),
+                        .end = &end_conditions[END_AT_TIME]};
     const struct scenario scenario = {.step_count = 1, .steps = &step, .recovery_ms = 60000};
 
     ck_assert_uint_eq(rebuild_warnings(facts, &scenario).count, 0);

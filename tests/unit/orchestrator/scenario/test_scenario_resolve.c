@@ -102,7 +102,7 @@ START_TEST(limits_follow_the_promise_and_the_settings)
         "stop-conditions: [{ probe: writes.available, false-for: failover-limit + 30s }]\n"
         "checks: { recovery: { max: recovery-limit }, failover-time: { max: promise + 30s } }");
     const struct scenario *scenario = scenario_resolve(arena, written, &topology, &slow);
-    ck_assert(scenario->steps[0].until_failover);
+    ck_assert(scenario->steps[0].end->awaits_failover);
     ck_assert_int_eq(scenario->steps[0].hold_ms, 55000);
     ck_assert_int_eq(scenario->steps[1].hold_ms, 21000);
     ck_assert_int_eq(scenario->steps[2].pause_ms, 57000);
@@ -355,7 +355,7 @@ START_TEST(a_rolling_step_waits_after_each_standby)
     for (size_t i = 0; i < 6; i++)
         ck_assert_str_eq(steps[i].name, names[i]);
     ck_assert(steps[0].target.nth == 1 && steps[2].target.nth == 2 && steps[2].target.as_of_start);
-    ck_assert(steps[1].until_healthy && steps[3].pause_ms == limits.recovery_ms);
+    ck_assert(steps[1].end->awaits_health && steps[3].pause_ms == limits.recovery_ms);
     ck_assert(steps[4].reference == 3 && steps[5].reference == 0);
 }
 END_TEST
