@@ -6,6 +6,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
 #include "lib/data/wrap.h"
+#include "orchestrator/scenario/plan.h"
 #include "orchestrator/scenario/step_outlook.h"
 #include "topologies/ha/role_text.h"
 

@@ -69,18 +69,6 @@ json_t *prometheus_query_json(const struct prometheus_query *query)
                      (json_int_t) query->no_answer_for_ms);
 }
 
-json_t *prometheus_query_file(const json_t *recorded)
-{
-    json_t *file = json_deep_copy(recorded);
-
-    for (const struct yaml_field *key = prometheus_query_fields; key->type != YAML_END; key++)
-        if (key->type == YAML_DURATION)
-            json_object_set_new(
-                file, key->name,
-                json_sprintf("%lldms", (long long) json_number(recorded, key->name, 0)));
-    return file;
-}
-
 void prometheus_query_text(const struct prometheus_query *query, struct buffer *text)
 {
     char words[32];

@@ -25,7 +25,6 @@ struct prometheus_query prometheus_query_read(const struct yaml_node *mapping, c
                                               struct yaml_errors *errors);
 /* As the journal records it; and such a record as a scenario file has it. New references. */
 json_t *prometheus_query_json(const struct prometheus_query *query);
-json_t *prometheus_query_file(const json_t *recorded);
 /* One phrase, for plans. */
 void prometheus_query_text(const struct prometheus_query *query, struct buffer *text);
 

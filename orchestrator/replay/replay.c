@@ -321,56 +321,49 @@ static json_t *ramp_file(const struct run_step *step)
                      json_sprintf("%g%%", ramp->by), "p99", scenario_duration(ramp->p99));
 }
 
-static json_t *action_file(const struct replay *replay, const struct run_step *step,
-                           const struct event_step_start *event)
+/* Replaces the roles and relative sizes of a step with what they were resolved to. */
+static void pin_action(const struct replay *replay, const struct run_step *step,
+                       const struct event_step_start *event, json_t *file)
 {
     const struct values to = values_in(event->params, "to");
 
-    if (step->pause.known)
-        return json_pack("{s:o, s:o*}", "pause", scenario_duration(step->pause.value), "wait-for",
-                         step->wait_for.json != NULL ? scenario_use_file(step->wait_for.json)
-                                                     : NULL);
-    if (step->action != NULL)
-        return json_pack("{s:s, s:o*}", "action", step->action, "target",
-                         event->targets.count > 0
-                             ? names_now(replay, values_in(event->head.source, "targets"))
-                             : NULL);
+    if (step->fault != NULL)
+        json_object_set_new(file, "with", with_file(replay, step, event->params));
     if (step->switchover.json != NULL)
-        return json_pack("{s:{s:o*}}", "switchover", "to",
-                         to.json != NULL ? names_now(replay, to) : NULL);
-    json_t *target = names_now(replay, values_in(event->head.source, "targets"));
-    if (step->fault == NULL)
-        return json_pack("{s:o, s:s*}", "target", target, "power", step->power);
-    json_t *duration = step->for_ms.known ? scenario_duration(step->for_ms.value) : NULL;
-    return json_pack("{s:o, s:s, s:o, s:o*, s:s*, s:o*, s:s*}", "target", target, "fault",
-                     step->fault, "with", with_file(replay, step, event->params), "for", duration,
-                     "until", step->until, "ramp", ramp_file(step), "only-if", step->only_if);
+        json_object_set_new(
+            file, "switchover",
+            json_pack("{s:o*}", "to", to.json != NULL ? names_now(replay, to) : NULL));
+    else if (step->fault != NULL || step->power != NULL || event->targets.count > 0)
+        json_object_set_new(file, "target",
+                            names_now(replay, values_in(event->head.source, "targets")));
+    schema_with(file, "ramp", ramp_file(step));
 }
 
 /* A step that waited for a failover or a switchover waits for it again. */
 static json_t *step_file(const struct replay *replay, const struct run_step *step)
 {
+    static const char *const pinned[] = {"target", "shares", "ramp", "offset",
+                                         "at",     "after",  "or-at"};
     const struct event_step_start *event = begun(replay, step->name);
-    const char *other = step->at != NULL ? step->at : step->after;
     const struct end_condition *end = end_condition_of(step);
-    json_t *expect = JSON_FROM(run_expect, &step->expect);
-    json_t *file = json_pack("{s:s, s:o, s:b}", "name", step->name, "expect", expect, "optional",
-                             step->optional);
+    const char *other = step->at != NULL ? step->at : step->after;
+    json_t *file = JSON_FROM(run_step, step);
 
     assert(event != NULL); /* replay_check() has refused such a run */
+    for (size_t i = 0; i < sizeof pinned / sizeof pinned[0]; i++)
+        json_object_del(file, pinned[i]);
+    scenario_times_file(run_step_schema(), file);
+    scenario_use_file(json_object_get(file, "wait-for"));
+    pin_action(replay, step, event, file);
     if (!event->relative)
         json_object_set_new(file, "at", scenario_duration(event->offset_ms));
     else if (other != NULL)
         json_object_set_new(file, step->at != NULL ? "at" : "after",
                             json_sprintf("%s + %lldms", other, (long long) step->offset.value));
-    if (step->expect.alert_within_ms.known)
-        json_object_set_new(expect, "alert-within",
-                            scenario_duration(step->expect.alert_within_ms.value));
-    if (step->hold_outage_ms.known)
-        json_object_set_new(file, "hold-outage", scenario_duration(step->hold_outage_ms.value));
-    json_object_update_new(file, action_file(replay, step, event));
-    if (end->value_of != NULL)
+    if (end->value_of != NULL) {
+        json_object_del(file, end->word);
         json_object_set_new(file, end->value_of, json_string(end->word));
+    }
     return file;
 }
 

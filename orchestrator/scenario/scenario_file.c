@@ -23,6 +23,18 @@ json_t *scenario_duration(int64_t ms)
     return json_sprintf("%lldms", (long long) ms);
 }
 
+void scenario_times_file(const struct schema *schema, json_t *object)
+{
+    for (const struct schema_field *field = schema->fields; field->key != NULL; field++) {
+        json_t *value = json_object_get(object, field->key);
+
+        if (field->most == SCHEMA_MOST_MS && json_is_integer(value))
+            json_object_set_new(object, field->key, scenario_duration(json_integer_value(value)));
+        else if (field->type == SCHEMA_A)
+            scenario_times_file(field->of(), value);
+    }
+}
+
 /* Every value by its table; what the table does not know stays as it is, for the reader to refuse.
  */
 static json_t *params_file(const struct param *params, const json_t *values)
@@ -65,40 +77,38 @@ static json_t *load_probes_file(const json_t *probes)
 }
 
 /* A probe that is yes or no takes no bound in a file, but one is recorded. */
-static void add_bound(json_t *file, const json_t *use, const char *key)
+static void bound_file(json_t *use, const char *key)
 {
     const struct probe *probe = probe_find(json_text(use, "probe", ""));
     const json_t *value = json_object_get(use, key);
 
-    if (value == NULL || probe == NULL || probe->bound == PARAM_BOOLEAN)
+    if (value == NULL || probe == NULL || probe->bound == PARAM_BOOLEAN) {
+        json_object_del(use, key);
         return;
+    }
     OWNED_JSON json_t *whole = json_integer((json_int_t) json_number_value(value));
     bool real = probe->bound == PARAM_RATE || probe->bound == PARAM_PERCENTAGE;
     struct param param = {.name = key, .type = probe->bound};
-    json_object_set_new(file, key, text_of(&param, real ? value : whole));
+    json_object_set_new(use, key, text_of(&param, real ? value : whole));
 }
 
-json_t *scenario_use_file(const json_t *use)
+void scenario_use_file(json_t *use)
 {
-    const json_t *query = json_object_get(use, PROMETHEUS_KEY);
-
-    if (query != NULL)
-        return json_pack("{s:o}", PROMETHEUS_KEY, prometheus_query_file(query));
-    json_t *file = json_pack("{s:s}", "probe", json_text(use, "probe", ""));
-    add_bound(file, use, "at-least");
-    add_bound(file, use, "at-most");
-    if (json_object_get(use, "false-for") != NULL)
-        json_object_set_new(file, "false-for", scenario_duration(json_number(use, "false-for", 0)));
-    return file;
+    if (json_object_get(use, PROMETHEUS_KEY) != NULL)
+        json_object_del(use, "probe");
+    bound_file(use, "at-least");
+    bound_file(use, "at-most");
+    scenario_times_file(run_condition_schema(), use);
 }
 
-static json_t *uses_file(const json_t *uses)
+static void uses_file(json_t *file, const char *key)
 {
-    json_t *list = json_array();
+    const json_t *uses = json_object_get(file, key);
 
     for (size_t i = 0; i < json_array_size(uses); i++)
-        json_array_append_new(list, scenario_use_file(json_array_get(uses, i)));
-    return list;
+        scenario_use_file(json_array_get(uses, i));
+    if (json_array_size(uses) == 0)
+        json_object_del(file, key);
 }
 
 static json_t *checks_file(const json_t *checks)
@@ -118,39 +128,21 @@ static json_t *checks_file(const json_t *checks)
     return file;
 }
 
-static void add_lists(json_t *file, const json_t *recorded)
-{
-    static const char *const lists[] = {"steady-state", "stop-conditions"};
-
-    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
-        if (json_array_size(json_object_get(recorded, lists[i])) > 0)
-            json_object_set_new(file, lists[i], uses_file(json_object_get(recorded, lists[i])));
-    if (json_object_get(recorded, "minimum-exposure") != NULL)
-        json_object_set(file, "minimum-exposure", json_object_get(recorded, "minimum-exposure"));
-    if (json_object_get(recorded, "loads") != NULL)
-        json_object_set_new(file, "loads", scenario_loads_file(json_object_get(recorded, "loads")));
-    if (json_flag(recorded, "needs-load", false))
-        json_object_set_new(file, "needs-load", json_true());
-    if (json_flag(recorded, "manager-must", false))
-        json_object_set_new(file, "ha", json_pack("{s:s}", "acts", "no"));
-}
-
 json_t *scenario_file_json(const json_t *recorded)
 {
-    const json_t *baseline = json_object_get(recorded, "baseline");
-    const json_t *recovery = json_object_get(recorded, "recovery");
-    json_t *file =
-        json_pack("{s:s, s:s, s:o, s:o, s:{s:o}, s:{s:o, s:o}, s:o}", "schema", "ordeal/scenario-1",
-                  "title", json_text(recorded, "title", ""), "workload",
-                  workload_file(json_object_get(recorded, "workload")), "probes",
-                  load_probes_file(json_object_get(recorded, "probes")), "baseline", "for",
-                  scenario_duration(json_number(baseline, "for", 0)), "recovery", "timeout",
-                  scenario_duration(json_number(recovery, "timeout", 0)), "settle",
-                  scenario_duration(json_number(recovery, "settle", 0)), "checks",
-                  checks_file(json_object_get(recorded, "checks")));
+    static const char *const left_out[] = {"name", "repeat", "method", "manager-must"};
+    json_t *file = json_deep_copy(recorded);
 
-    if (json_object_get(recorded, "description") != NULL)
-        json_object_set(file, "description", json_object_get(recorded, "description"));
-    add_lists(file, recorded);
+    for (size_t i = 0; i < sizeof left_out / sizeof left_out[0]; i++)
+        json_object_del(file, left_out[i]);
+    json_object_set_new(file, "workload", workload_file(json_object_get(recorded, "workload")));
+    json_object_set_new(file, "probes", load_probes_file(json_object_get(recorded, "probes")));
+    json_object_set_new(file, "checks", checks_file(json_object_get(recorded, "checks")));
+    schema_with(file, "loads", scenario_loads_file(json_object_get(recorded, "loads")));
+    uses_file(file, "steady-state");
+    uses_file(file, "stop-conditions");
+    if (json_flag(recorded, "manager-must", false))
+        json_object_set_new(file, "ha", json_pack("{s:s}", "acts", "no"));
+    scenario_times_file(run_scenario_schema(), file);
     return file;
 }

@@ -241,12 +241,10 @@ static const char *method = "method:\n"
                             "      target: { role: primary }, with: { peers: others },\n"
                             "      expect: { failover: yes, writes: stall } }\n";
 
-/* The run of that method: n2 and n4 were drawn; the last step followed the first. */
-static void record_run(void)
+static void record_start(const struct scenario *written)
 {
-    write_text(folder, "s.yaml",
-               arena_printf(arena, "schema: ordeal/scenario-1\ntitle: T\n%s", method));
-    json_t *scenario = scenario_json(load(arena_printf(arena, "%s/s.yaml", folder)));
+    json_t *scenario = scenario_json(written);
+
     json_array_append_new(events, json_pack("{s:i, s:s, s:s, s:s, s:o, s:I, s:{s:s, s:{s:i}, "
                                             "s:{s:s}, s:{s:s, s:s}, s:[{},{},{},{},{}]}}",
                                             "version", 1, "event", "run.start", "run", "R1",
@@ -255,6 +253,14 @@ static void record_run(void)
                                             "version", 15, "promise", "durability", "quorum", "ha",
                                             "manager", "manual", "fence", "control", "nodes"));
     record_members();
+}
+
+/* The run of that method: n2 and n4 were drawn; the last step followed the first. */
+static void record_run(void)
+{
+    write_text(folder, "s.yaml",
+               arena_printf(arena, "schema: ordeal/scenario-1\ntitle: T\n%s", method));
+    record_start(load(arena_printf(arena, "%s/s.yaml", folder)));
     record_step("lot", 0, list("n2", "n4"),
                 json_pack("{s:s, s:s}", "process", "walreceiver", "method", "signal"));
     record_step("rest", 911, json_array(), json_object());
@@ -360,6 +366,63 @@ START_TEST(every_kind_of_step_is_pinned)
     ck_assert_str_eq(values_text(values_at(pins, 2), "for"), "until-failover");
     ck_assert_str_eq(values_text(values_at(pins, 2), "after"), "lot + 5ms");
     ck_assert_str_eq(values_text(values_at(pins, 2), "with.peers"), "dcs");
+}
+END_TEST
+
+#define FREEZE "fault: process.freeze, target: { role: primary, process: postmaster }, "
+
+/* The recorded members are those of release 1.4, on which a certificate's digest depends. */
+static const struct {
+    const char *written, *recorded;
+} endings[END_KINDS] = {
+    [END_AT_TIME] = {FREEZE "for: 2s, hold-outage: 3s",
+                     "\"for\":2000,\"hold-outage\":3000,\"target\""},
+    [END_AT_FAILOVER] = {FREEZE "for: until-failover", "\"until-failover\":true,\"target\""},
+    [END_AT_ALERT] = {FREEZE "for: until-alert, expect: { alert-within: 7s }",
+                      "\"for\":7000,\"until-alert\":true,\"target\""},
+    [END_WITH_STEP] = {FREEZE "for: 2s, until: b", "\"for\":2000,\"until\":\"b\",\"target\""},
+    [END_OF_RAMP] = {"fault: postgres.connect-storm, target: { role: primary }, for: 4s, "
+                     "with: { kind: hold, clients: 10 }, ramp: { of: clients, to: 20 }",
+                     "},\"ramp\":{\"of\":\"clients\",\"to\":\"20\",\"last\":20.0,"},
+    [END_WHEN_HEALTHY] = {"pause: until-healthy", "\"until-healthy\":true,\"offset\""},
+    [END_BY_PROBE] = {"pause: 2s, wait-for: { probe: writes.p99, at-most: 5ms }",
+                      "\"pause\":2000,\"wait-for\":{\"probe\":\"writes.p99\",\"at-most\":5.0}"},
+};
+
+static void expect_replayed_ending(enum end_kind kind)
+{
+    ck_assert_msg(endings[kind].written != NULL, "end condition %d has no example", kind);
+    write_text(folder, "s.yaml",
+               arena_printf(arena,
+                            "schema: ordeal/scenario-1\ntitle: T\nmethod:\n"
+                            "  - { name: a, at: 0s, %s }\n  - { name: b, pause: 1s, at: 1s }\n",
+                            endings[kind].written));
+    const struct scenario *written = load(arena_printf(arena, "%s/s.yaml", folder));
+    OWNED_JSON json_t *recorded = scenario_json(written);
+    OWNED_MEMORY char *text = json_dumps(recorded, JSON_COMPACT);
+    ck_assert_ptr_eq(written->steps[0].end, &end_conditions[kind]);
+    ck_assert_msg(strstr(text, endings[kind].recorded) != NULL, "%s", text);
+
+    json_array_clear(events);
+    record_start(written);
+    const json_t *params = written->steps[0].params;
+    record_step("a", 0, params != NULL ? list("n1", NULL) : json_array(),
+                params != NULL ? json_deep_copy(params) : json_object());
+    record_step("b", 1000, json_array(), json_object());
+    load_record();
+    ck_assert_ptr_eq(end_condition_of(replay.record->scenario->method.items),
+                     &end_conditions[kind]);
+    const struct step *again = pinned(false)->steps;
+    ck_assert_ptr_eq(again->end, &end_conditions[kind]);
+    ck_assert_int_eq(again->hold_ms, written->steps[0].hold_ms);
+    ck_assert_int_eq(again->pause_ms, written->steps[0].pause_ms);
+    ck_assert_int_eq(again->outage_ms, written->steps[0].outage_ms);
+}
+
+START_TEST(every_end_condition_is_recorded_and_replayed)
+{
+    for (enum end_kind kind = 0; kind < END_KINDS; kind++)
+        expect_replayed_ending(kind);
 }
 END_TEST
 
@@ -552,7 +615,8 @@ END_TEST
 
 TEST_MAIN("replay", 20, setup, teardown, every_shipped_scenario_reads_back_as_itself,
           every_key_reads_back, a_seed_gives_one_sequence_of_targets, nothing_is_left_open,
-          every_kind_of_step_is_pinned, what_an_earlier_version_accepted_is_repeated,
-          roles_are_followed_when_asked, a_member_that_is_down_is_no_replay,
-          what_cannot_be_repeated_is_refused, what_may_change_the_outcome_is_said,
-          schedules_are_compared_line_by_line, nodes_that_are_named_otherwise_now_are_translated)
+          every_kind_of_step_is_pinned, every_end_condition_is_recorded_and_replayed,
+          what_an_earlier_version_accepted_is_repeated, roles_are_followed_when_asked,
+          a_member_that_is_down_is_no_replay, what_cannot_be_repeated_is_refused,
+          what_may_change_the_outcome_is_said, schedules_are_compared_line_by_line,
+          nodes_that_are_named_otherwise_now_are_translated)
