@@ -342,28 +342,17 @@ static void pin_action(const struct replay *replay, const struct run_step *step,
 /* A step that waited for a failover or a switchover waits for it again. */
 static json_t *step_file(const struct replay *replay, const struct run_step *step)
 {
-    static const char *const pinned[] = {"target", "shares", "ramp", "offset",
-                                         "at",     "after",  "or-at"};
     const struct event_step_start *event = begun(replay, step->name);
-    const struct end_condition *end = end_condition_of(step);
     const char *other = step->at != NULL ? step->at : step->after;
-    json_t *file = JSON_FROM(run_step, step);
+    json_t *file = scenario_step_file(step);
 
     assert(event != NULL); /* replay_check() has refused such a run */
-    for (size_t i = 0; i < sizeof pinned / sizeof pinned[0]; i++)
-        json_object_del(file, pinned[i]);
-    scenario_times_file(run_step_schema(), file);
-    scenario_use_file(json_object_get(file, "wait-for"));
     pin_action(replay, step, event, file);
     if (!event->relative)
         json_object_set_new(file, "at", scenario_duration(event->offset_ms));
     else if (other != NULL)
         json_object_set_new(file, step->at != NULL ? "at" : "after",
                             json_sprintf("%s + %lldms", other, (long long) step->offset.value));
-    if (end->value_of != NULL) {
-        json_object_del(file, end->word);
-        json_object_set_new(file, end->value_of, json_string(end->word));
-    }
     return file;
 }
 

@@ -172,10 +172,8 @@ json_t *scenario_json(const struct scenario *scenario);
 json_t *scenario_file_json(const json_t *recorded);
 /* A duration as a scenario file has it. New reference. */
 json_t *scenario_duration(int64_t ms);
-/* Gives each time in a recorded object its unit, as a scenario file has it. */
-void scenario_times_file(const struct schema *schema, json_t *object);
-/* Turns a recorded use of a probe, which may be NULL, into that of a file. */
-void scenario_use_file(json_t *use);
+/* A recorded step as a scenario file has it, apart from nodes, sizes and timing. New reference. */
+json_t *scenario_step_file(const struct run_step *step);
 /* A recorded rate as a scenario file has it. New reference. */
 json_t *scenario_rate(const json_t *rate);
 /* Recorded `loads` as a scenario file has them, with their scripts inline. New reference. */

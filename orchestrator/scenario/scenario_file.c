@@ -23,7 +23,8 @@ json_t *scenario_duration(int64_t ms)
     return json_sprintf("%lldms", (long long) ms);
 }
 
-void scenario_times_file(const struct schema *schema, json_t *object)
+/* Gives each time in a recorded object its unit. */
+static void times_file(const struct schema *schema, json_t *object)
 {
     for (const struct schema_field *field = schema->fields; field->key != NULL; field++) {
         json_t *value = json_object_get(object, field->key);
@@ -31,7 +32,7 @@ void scenario_times_file(const struct schema *schema, json_t *object)
         if (field->most == SCHEMA_MOST_MS && json_is_integer(value))
             json_object_set_new(object, field->key, scenario_duration(json_integer_value(value)));
         else if (field->type == SCHEMA_A)
-            scenario_times_file(field->of(), value);
+            times_file(field->of(), value);
     }
 }
 
@@ -92,13 +93,14 @@ static void bound_file(json_t *use, const char *key)
     json_object_set_new(use, key, text_of(&param, real ? value : whole));
 }
 
-void scenario_use_file(json_t *use)
+/* `use` may be NULL. */
+static void use_file(json_t *use)
 {
     if (json_object_get(use, PROMETHEUS_KEY) != NULL)
         json_object_del(use, "probe");
     bound_file(use, "at-least");
     bound_file(use, "at-most");
-    scenario_times_file(run_condition_schema(), use);
+    times_file(run_condition_schema(), use);
 }
 
 static void uses_file(json_t *file, const char *key)
@@ -106,7 +108,7 @@ static void uses_file(json_t *file, const char *key)
     const json_t *uses = json_object_get(file, key);
 
     for (size_t i = 0; i < json_array_size(uses); i++)
-        scenario_use_file(json_array_get(uses, i));
+        use_file(json_array_get(uses, i));
     if (json_array_size(uses) == 0)
         json_object_del(file, key);
 }
@@ -128,6 +130,24 @@ static json_t *checks_file(const json_t *checks)
     return file;
 }
 
+json_t *scenario_step_file(const struct run_step *step)
+{
+    static const char *const left_out[] = {"target", "shares", "ramp", "offset",
+                                           "at",     "after",  "or-at"};
+    const struct end_condition *end = end_condition_of(step);
+    json_t *file = JSON_FROM(run_step, step);
+
+    for (size_t i = 0; i < sizeof left_out / sizeof left_out[0]; i++)
+        json_object_del(file, left_out[i]);
+    times_file(run_step_schema(), file);
+    use_file(json_object_get(file, "wait-for"));
+    if (end->value_of != NULL) {
+        json_object_del(file, end->word);
+        json_object_set_new(file, end->value_of, json_string(end->word));
+    }
+    return file;
+}
+
 json_t *scenario_file_json(const json_t *recorded)
 {
     static const char *const left_out[] = {"name", "repeat", "method", "manager-must"};
@@ -143,6 +163,6 @@ json_t *scenario_file_json(const json_t *recorded)
     uses_file(file, "stop-conditions");
     if (json_flag(recorded, "manager-must", false))
         json_object_set_new(file, "ha", json_pack("{s:s}", "acts", "no"));
-    scenario_times_file(run_scenario_schema(), file);
+    times_file(run_scenario_schema(), file);
     return file;
 }

@@ -11,6 +11,7 @@
 #include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/engine/steps/data_gate.h"
 #include "orchestrator/engine/steps/last_copy.h"
+#include "orchestrator/engine/steps/step_end.h"
 #include "orchestrator/scenario/step_outlook.h"
 #include "topologies/ha/blast_radius.h"
 

@@ -133,19 +133,6 @@ void action_watch_end(struct engine *engine); /* before the load ends */
 void connections_begin(struct engine *engine);
 void connections_refresh(struct engine *engine);
 
-/* ---- step_end.c ---- */
-
-/* Each function may be NULL, except that a condition for a fault needs `inject`. */
-struct end_driver {
-    void (*inject)(struct step_run *run, const struct target_nodes *nodes, const json_t *params,
-                   const struct ha_state *state);
-    bool (*has_ended)(const struct step_run *run); /* polled during a hold, which then ends */
-    void (*pause)(struct step_run *run);           /* begins a pause, and later ends the step */
-};
-
-const struct end_driver *step_end_driver(const struct step_run *run);
-const struct step_run *step_until(const struct step_run *run); /* that `until` names, or NULL */
-
 /* ---- wait_for.c ---- */
 
 void wait_begin(struct step_run *run);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* How the engine brings a step to its end, for each condition of record/end_condition.h. */
+#include "orchestrator/engine/steps/step_end.h"
+
 #include <string.h>
 
 #include "orchestrator/engine/parts/parts.h"

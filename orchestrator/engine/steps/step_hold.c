@@ -7,6 +7,7 @@
 
 #include "lib/data/json.h"
 #include "orchestrator/engine/parts/parts.h"
+#include "orchestrator/engine/steps/step_end.h"
 #include "orchestrator/scenario/step_outlook.h"
 
 enum { LEAD_MS = 400, LEAD_MOST_MS = 1500, PATIENCE_MS = 1000, AGAIN_MS = 200 };
