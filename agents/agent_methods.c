@@ -32,7 +32,6 @@ static enum status hello(const struct method_call *call, json_t **ret_result, st
                   ordeal_version, "protocol", RPC_PROTOCOL, "boot_id", agent->boot_id, "boot_ns",
                   (json_int_t) clock_boot_ns(), "wall_ns", (json_int_t) clock_wall_ns());
     json_object_set_new(*ret_result, "policy", policy_summary(call->state_folder));
-    json_object_set_new(*ret_result, "reports_progress", json_true());
     json_object_set_new(*ret_result, "cores",
                         json_integer((json_int_t) ceil(cores_usable_by(getpid()))));
     if (pem_days_left(SSL_CTX_get0_certificate(agent->tls), &days))

@@ -317,22 +317,15 @@ enum status fault_call_undo(const struct fault *fault, const struct fault_contex
 
 /* --- answers and effects --------------------------------------------------------------------- */
 
-enum status fault_check_answer(const struct fault *fault, const json_t *answer, struct error *err)
+enum status fault_check_answer(const json_t *answer, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct fault_supported_reply *reply = REPLY_OF(arena, fault_supported, answer);
 
-    if (!reply->supported) {
-        error_set(err, STATUS_UNSUPPORTED, "%s", reply->reason);
-        error_hint(err, "%s", reply->hint);
-        return STATUS_UNSUPPORTED;
-    }
-    if (reply->revision.value >= fault->revision)
+    if (reply->supported)
         return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED,
-              "the agent is from an earlier release, whose %s can damage the application's data",
-              fault->name);
-    error_hint(err, "Run `ordeal deploy` to upgrade the agents.");
+    error_set(err, STATUS_UNSUPPORTED, "%s", reply->reason);
+    error_hint(err, "%s", reply->hint);
     return STATUS_UNSUPPORTED;
 }
 

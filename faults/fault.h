@@ -94,8 +94,6 @@ struct fault {
     enum fault_cost cost;
     unsigned paths; /* enum fault_paths; the application's data or the archive go with their cost */
     const char *application_data; /* how it can come to that cost; docs/safety.md has each */
-    /* Raise it when agents of earlier releases must not run the fault; a new fault starts at 1. */
-    int revision;
     const char *excludes; /* group: two active faults of one group on one target are refused */
     const char *secret;   /* member of its record that may hold one, and so stays on the node */
     const struct param *params; /* FAULT_TABLES sets these three */
@@ -174,8 +172,7 @@ const struct fault *const *fault_list(void);
 /* Parameters complete and valid (param_complete(), then validate()). */
 MUST_CHECK enum status fault_validate(const struct fault *fault, json_t *params, struct error *err);
 /* An agent's answer to fault.supported: STATUS_UNSUPPORTED unless it may inject the fault. */
-MUST_CHECK enum status fault_check_answer(const struct fault *fault, const json_t *answer,
-                                          struct error *err);
+MUST_CHECK enum status fault_check_answer(const json_t *answer, struct error *err);
 /* A record as others than its node may see it; the caller owns that. */
 json_t *fault_public_record(const struct fault *fault, const json_t *record);
 /* These and fault_impact() also take the incomplete parameters of a plan or an older run. */

@@ -135,6 +135,6 @@ enum status archive_trial(const struct method_call *call, json_t **ret_result, s
     *ret_result =
         JSON_OF(archive_trial_reply, .history = {reply->history.count, reply->history.items},
                 .unchecked = reply->unchecked, .archiver_error = reply->archiver_error,
-                .blocks = values_int(reply->source, "blocks"));
+                .blocks = values_int(reply->source, "blocks").value);
     return STATUS_OK;
 }

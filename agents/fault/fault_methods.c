@@ -106,8 +106,7 @@ static enum status fault_supported(const struct method_call *call, json_t **ret_
         return status;
     *ret_result =
         status == STATUS_OK
-            ? json_pack("{s:b, s:s, s:s, s:i}", "supported", 1, "reason", "", "hint", "",
-                        "revision", candidate.fault->revision)
+            ? json_pack("{s:b, s:s, s:s}", "supported", 1, "reason", "", "hint", "")
             : json_pack("{s:b, s:o, s:o}", "supported", 0, "reason",
                         json_lossy_string(err->message), "hint", json_lossy_string(err->hint));
     return STATUS_OK;

@@ -59,7 +59,6 @@ enum status postgres_control(struct arena *arena, const struct session *session,
                                        NULL, 10),
                     (uint32_t) strtoul(recovery_timeline, NULL, 10)),
         .lsn = checkpoint > recovery ? checkpoint : recovery,
-        .checksums = strtoul(line_value(arena, output, "Data page checksum version"), NULL, 10) > 0,
         .block_bytes = strtol(line_value(arena, output, "Database block size"), NULL, 10),
         .relation_segment_blocks =
             strtol(line_value(arena, output, "Blocks per segment of large relation"), NULL, 10),

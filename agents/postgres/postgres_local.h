@@ -97,7 +97,6 @@ struct postgres_control {
     const char *state, *system_identifier; /* "in production" */
     uint32_t timeline;                     /* greater of checkpoint and minimum recovery end */
     uint64_t lsn;                          /* greater of the same two positions */
-    bool checksums;
     long block_bytes, relation_segment_blocks;
     long segment_bytes, max_prepared_transactions, max_locks_per_transaction;
 };

@@ -42,8 +42,6 @@ POSTGRES_METHOD(postgres_quorum_wait);
 POSTGRES_METHOD(postgres_checkpoint);
 POSTGRES_METHOD(postgres_pages);
 POSTGRES_METHOD(postgres_relation_files);
-POSTGRES_METHOD(postgres_verify);
-POSTGRES_METHOD(postgres_checksums);
 POSTGRES_METHOD(postgres_prepare);
 
 /*

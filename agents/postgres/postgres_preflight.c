@@ -48,7 +48,6 @@ static const char server_query[] =
     " WHERE split_part(c, '=', 1) IN (" OWN_SETTINGS ")),"
     "'prepared_transactions', (SELECT coalesce(json_agg(json_build_object('gid', gid,"
     " 'database', database, 'owner', owner) ORDER BY gid), '[]') FROM pg_prepared_xacts),"
-    "'databases', (SELECT coalesce(json_object_agg(datname, oid::bigint), '{}') FROM pg_database),"
     "'wal_segment_bytes', pg_size_bytes(current_setting('wal_segment_size')),"
     "'sessions', (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'"
     " AND pid <> pg_backend_pid()))"
@@ -276,16 +275,6 @@ static void add_volumes(const struct session *session, json_t *facts)
     json_object_set_new(facts, "volumes", volumes);
 }
 
-/* Kept for a check of one database's files while the server is down. */
-static enum status keep_databases(const struct session *session, const json_t *facts,
-                                  struct error *err)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-
-    return json_write_file(arena_printf(arena, "%s/databases.json", session->spool),
-                           json_object_get(facts, "databases"), err);
-}
-
 static enum status ask_through_url(const struct method_call *call, json_t **ret_facts,
                                    struct error *err)
 {
@@ -322,8 +311,6 @@ enum status postgres_preflight(const struct method_call *call, json_t **ret_resu
         return STATUS_OK;
     }
     enum status status = ask_server(call, &facts, err);
-    if (status == STATUS_OK)
-        status = keep_databases(call->session, facts, err);
     if (status == STATUS_OK)
         status = postgres_record_layout(call, &layout, err);
     if (status != STATUS_OK)

@@ -48,9 +48,6 @@ enum status postgres_schema_check_owner(PGconn *connection, const char *name, in
     TRY(pg_query_params(connection, sql, 1, &name, deadline_ns, &trusted, err));
     if (PQntuples(trusted) == 1)
         return STATUS_OK;
-    error_set(err, STATUS_REFUSED,
-              "schema %s or its table belongs to a role that is not a superuser", name);
-    error_hint(err,
-               "Agents up to 1.1 create it that way. Upgrade all agents with `ordeal deploy`.");
-    return STATUS_REFUSED;
+    return error_set(err, STATUS_REFUSED,
+                     "schema %s or its table belongs to a role that is not a superuser", name);
 }

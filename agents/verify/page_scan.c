@@ -328,9 +328,7 @@ static bool is_oid(const char *name)
 
 static enum status scan_database(const struct reader *reader, const char *path, struct error *err)
 {
-    const char *name = path_base(path), *only = reader->scan->database;
-
-    if (only != NULL ? strcmp(name, only) != 0 : !is_oid(name))
+    if (!is_oid(path_base(path)))
         return STATUS_OK;
     return scan_entries(reader, path, scan_file, err);
 }
@@ -389,8 +387,7 @@ enum status page_scan_run(struct page_scan *scan, struct error *err)
     TRY(scan_entries(&reader, tree_path(arena, data, "pg_tblspc"), scan_tablespace, err));
     if (scan->blocks == 0)
         return error_set(err, STATUS_NOT_FOUND, "found no files of a database in %s", data);
-    if (scan->database == NULL)
-        TRY(scan_entries(&reader, tree_path(arena, data, "global"), scan_file, err));
+    TRY(scan_entries(&reader, tree_path(arena, data, "global"), scan_file, err));
     /* A container that ends takes its mounts along, and all files then look dropped. */
     if (type_of(&reader, tree_path(arena, data, "base")) == 0)
         return error_set(err, STATUS_NOT_FOUND, "%s disappeared during the check", data);

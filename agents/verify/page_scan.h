@@ -8,8 +8,7 @@
 
 struct page_scan {
     const struct session *session;
-    PGconn *connection;   /* of a superuser; NULL: the server is stopped */
-    const char *database; /* its OID; NULL: all, and the shared catalogs */
+    PGconn *connection; /* of a superuser; NULL: the files are taken as they are */
     struct data_page_rules rules;
     uint32_t segment_blocks;
     int64_t deadline_ns;

@@ -149,7 +149,7 @@ static enum status count_checksum_failures(struct relation_check *check, struct 
     TRY(pg_query_text(check->control,
                       "SELECT coalesce(sum(checksum_failures), 0) FROM pg_stat_database",
                       check->call->deadline_ns, count, sizeof count, err));
-    check->reply.checksum_failures = (struct opt_int) KNOWN(strtoll(count, NULL, 10));
+    check->reply.checksum_failures = strtoll(count, NULL, 10);
     return STATUS_OK;
 }
 

@@ -140,7 +140,6 @@ const struct fault fault_memory_cache = {
     .reversible = true,
     .leaves = "a memory limit on PostgreSQL's cgroup, and a helper process in the fault's cgroup",
     .loses = "the page cache, so PostgreSQL reads more from disk",
-    .revision = 1,
     .excludes = "memory",
     FAULT_TABLES,
     .example = {.target = "n3", .with = "keep=128MiB", .hold_ms = 3000},

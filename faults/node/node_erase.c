@@ -289,7 +289,6 @@ const struct fault fault_node_erase = {
     .leaves = "the volume's files, in the directory " SET_ASIDE_PREFIX "UID at its top",
     .cost = COST_MEMBER_COPY,
     .application_data = "deletes the node's copy of all databases, and sets other files aside",
-    .revision = 1,
     .excludes = "disk",
     FAULT_TABLES,
     .example = {.target = "n3"},

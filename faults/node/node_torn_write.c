@@ -460,7 +460,6 @@ const struct fault fault_node_torn_write = {
     .is_harmless = is_harmless,
     .application_data =
         "with `irreparable: yes`, the node's copy of all databases may have to be rebuilt",
-    .revision = 1, /* before, it tore a page of any table */
     FAULT_TABLES,
     .limitation = "only one page is torn, and its lost half reads as zeros instead of its previous "
                   "contents; all other writes survive",

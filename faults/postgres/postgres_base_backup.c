@@ -168,7 +168,6 @@ const struct fault fault_postgres_base_backup = {
     .reversible = true,
     .leaves = "a running base backup in the fault's cgroup",
     .loses = "nothing",
-    .revision = 1,
     .excludes = "base-backup",
     FAULT_TABLES,
     .example = {.target = "n1", .hold_ms = 5000},

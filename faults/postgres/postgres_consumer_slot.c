@@ -214,7 +214,6 @@ const struct fault fault_postgres_consumer_slot = {
     .summary =
         "create a pgoutput slot that can survive a failover, as the check change-stream does",
     .executor = EXECUTE_NODE,
-    .revision = 1,
     .holds = true,
     .reversible = true,
     .leaves =

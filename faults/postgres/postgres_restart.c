@@ -78,7 +78,6 @@ const struct fault fault_postgres_restart = {
     .name = "postgres.restart",
     .summary = "shut PostgreSQL down cleanly, and start it again",
     .executor = EXECUTE_NODE,
-    .revision = 1,
     .restores = "the start",
     .leaves = "a server that is stopped",
     .loses = "open transactions",

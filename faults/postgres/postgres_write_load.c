@@ -30,7 +30,6 @@ PARAMS(
             .help = "size of the table, with its index"),
     DEFAULT(INTEGER, clients, "4", .minimum = 1, .maximum = LANES,
             .help = "sessions that update the table"),
-    /* A default would be sent to agents of 1.1, which refuse it. */
     OPTIONAL(BOOLEAN, keep,
              .help = "leave the table for the next injection; `ordeal recover` drops it"),
     STORM_TARGET_PARAMS);
@@ -221,7 +220,6 @@ const struct fault fault_postgres_write_load = {
     .name = "postgres.write-load",
     .summary = "update random pages so that the server writes WAL at a set rate",
     .loses = "nothing; the server stops if the WAL volume fills up",
-    .revision = 1,
     .forecast = forecast,
     .excludes = "postgres-write-load",
     .settle_ms = SETTLE_MS,

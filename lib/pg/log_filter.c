@@ -379,8 +379,6 @@ static enum writer put_plain(struct log_filter *filter, struct tag tag, enum wri
     }
     if (!is_label(text, colon))
         return omit(filter, output);
-    if (filter->again)
-        return show(filter, WROTE_SHOWN, output);
     if (tag.part > 1) { /* it may begin within a value, so what looks like a prefix is none */
         if (!ends_in(text, colon, WORDS("DETAIL")))
             return omit(filter, output);
@@ -413,9 +411,7 @@ static void put_line(struct log_filter *filter, struct buffer *output)
     bool json = tag.part == 0 && strstr(text, "\"error_severity\":") != NULL;
 
     filter->tagged = filter->tagged || tag.length > 0;
-    if (filter->again && (csv || (json && *text == '{') || starts(line, "[ordeal] "))) {
-        *writer = show(filter, WROTE_SHOWN, output);
-    } else if (csv) {
+    if (csv) {
         filter->csv = true;
         put_csv(output, text);
     } else if (filter->csv || before == WROTE_PART) {

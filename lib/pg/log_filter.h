@@ -18,7 +18,6 @@ enum { LOG_FILTER_LINE_BYTES = 8192, LOG_FILTER_WRITERS = 4096 };
 struct log_filter {
     bool csv;        /* set it for csvlog that may begin within a record */
     bool of_manager; /* set it for an HA manager's log, whose format the user chooses */
-    bool again;      /* set it for what an agent has filtered: its notes and labeled lines stay */
     bool marked;     /* the last line of the output stands for omitted lines */
     bool tagged;     /* lines came through journald or syslog */
     size_t length;   /* of the current line, whose start is in `line` */

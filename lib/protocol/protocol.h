@@ -58,7 +58,7 @@ MUST_CHECK enum status protocol_read_request(struct arena *arena,
  */
 const struct schema *protocol_reply_schema(const struct protocol_method *method, const json_t *json,
                                            size_t index);
-/* STATUS_PROTOCOL names the member. Unless `strict`, those of a later agent are ignored. */
+/* STATUS_PROTOCOL names the member. Unless `strict`, unknown members are ignored. */
 MUST_CHECK enum status protocol_check_reply(const struct protocol_method *method,
                                             const json_t *json, bool strict, struct error *err);
 

@@ -55,7 +55,7 @@ static void add_primary(const struct postgres_preflight_reply *server,
     lower(&of[SHARE_FREE_CONNECTIONS], slots.known, fmax((double) (slots.value - taken), 0));
     lower(&of[SHARE_SHARED_BUFFERS], pages.known, (double) pages.value * PAGE_BYTES);
     lower_to(&of[SHARE_RECYCLED_WAL], server->recycled_wal_bytes);
-    lower_to(&of[SHARE_WAL_SEGMENT], server->wal_segment_bytes);
+    lower(&of[SHARE_WAL_SEGMENT], true, (double) server->wal_segment_bytes);
 }
 
 static void add_checkpoints(const struct postgres_preflight_reply *server,

@@ -116,12 +116,6 @@ static void agent_version(const struct audit *audit)
                     ordeal_version);
 }
 
-/* Agents that were released before PostgreSQL 19 accept it, and misread its files. */
-static bool needs_current_agents(const struct facts *facts)
-{
-    return facts->topology->database.version >= 19;
-}
-
 /* Agents of earlier releases know no list, and do not report their policy. */
 static void no_allow_list(const struct audit *audit)
 {
@@ -255,15 +249,6 @@ const struct audit_rule cluster_rules[] = {
      .source = FACT_GREETING,
      .why = "The two may know different faults, parameters and requests.",
      .fix = "Run `ordeal deploy`, which installs the orchestrator's version.",
-     .check = agent_version},
-    {.id = "agent-upgrade",
-     .access = WITH_EITHER,
-     .source = FACT_GREETING,
-     .severity = AUDIT_REFUSAL,
-     .preflight = true,
-     .why = "An agent of another version may misread the files of this version of PostgreSQL.",
-     .fix = "Run `ordeal deploy` to upgrade the agents; PostgreSQL 19 and later require that.",
-     .applies = needs_current_agents,
      .check = agent_version},
     {.id = "no-allow-list",
      .source = FACT_GREETING,

@@ -2,7 +2,7 @@
 /* Rules about logical slots: would one survive a failover, and what could its consumer get? */
 #include "orchestrator/audit/audit.h"
 
-/* An agent of an earlier release does not report all of these settings. */
+/* Not every version of PostgreSQL has all of these settings. */
 static bool is(const char *setting, const char *value)
 {
     return setting != NULL && strcmp(setting, value) == 0;
@@ -55,8 +55,6 @@ static void slot_failover(const struct audit *audit)
 
     if (obstacle != NULL)
         audit_found(audit, "%s", obstacle);
-    else if (audit->server->settings.hot_standby_feedback == NULL)
-        audit_unchecked(audit, "the agent is too old to report the settings");
 }
 
 static void slot_phantoms(const struct audit *audit)

@@ -345,7 +345,7 @@ void facts_ask_restorer(struct facts *facts)
     facts->facts[FACT_RESTORER] = fact_of_status(facts->arena, status, &error);
     if (status == STATUS_OK)
         facts->facts[FACT_RESTORER].json = reply->source.json;
-    else if (status != STATUS_UNSUPPORTED) /* only that says that the agent is too old */
+    else
         facts->facts[FACT_RESTORER].state = FACT_NOT_ASKED;
 }
 

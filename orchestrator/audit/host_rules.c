@@ -113,15 +113,10 @@ static void write_cache(const struct audit *audit)
 static void drive_health(const struct audit *audit)
 {
     const struct node_facts_reply *host = host_of(audit);
-    struct arena *arena = audit->facts->arena;
-    struct nvme_sample names = {0}; /* all that agents up to 1.0 tell */
 
-    EACH (mount, host->mounts)
-        EACH (drive, mount->drives)
-            if (strncmp(drive->name, "nvme", strlen("nvme")) == 0)
-                LIST_ADD(arena, names.drives, .name = drive->name);
-    const struct drive_findings findings =
-        drive_health_now(arena, host->health != NULL ? host->health : &names);
+    if (host->health == NULL)
+        return;
+    const struct drive_findings findings = drive_health_now(audit->facts->arena, host->health);
     EACH (finding, findings)
         (finding->checked ? audit_found : audit_unchecked)(audit, "%s", finding->text);
 }

@@ -65,11 +65,6 @@ static void take_needs(struct facts *facts, const struct cluster_request *reques
     }
 }
 
-static bool lacks_method(enum status status)
-{
-    return status == STATUS_UNSUPPORTED;
-}
-
 /* The members share the databases. If one of them cannot take part, the others do it again. */
 static enum status ask_needs(struct facts *facts, struct texts nodes, json_t *needs,
                              struct error *err)
@@ -124,17 +119,10 @@ void members_ask(struct facts *facts)
         return;
     }
     enum status status = ask_needs(facts, leaders, needs, &error);
-    facts->facts[FACT_SERVERS] =
-        fact_of_status(facts->arena, lacks_method(status) ? STATUS_OK : status, &error);
+    facts->facts[FACT_SERVERS] = fact_of_status(facts->arena, status, &error);
     if (facts->facts[FACT_SERVERS].state == FACT_KNOWN)
         facts_ask_nodes_with(facts, FACT_MEMBER, "postgres.describe",
                              describe_request(facts, secret, leaders, (struct values){needs}));
-}
-
-bool member_agent_is_old(const struct node_facts *node)
-{
-    return node->facts[FACT_MEMBER].state == FACT_FAILED &&
-           lacks_method(node->facts[FACT_MEMBER].failure);
 }
 
 /* A load without a user or a database has Ordeal's own login, which the preflight tries. */

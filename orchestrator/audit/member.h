@@ -18,7 +18,6 @@ bool member_may_lead(const struct ha_member *member);
 void members_ask(struct facts *facts);
 /* After facts_ask_members(): FACT_APPLICATION. */
 void members_ask_application(struct facts *facts);
-bool member_agent_is_old(const struct node_facts *node);
 /* Empty if it is unknown. */
 struct values member_description(const struct facts *facts, const struct node_facts *node);
 /* Descriptions can be compared in their hidden values only if this is the same. */

@@ -37,7 +37,7 @@ static void read_log(const struct facts *facts, const char *node, const char *so
     if (log == NULL ||
         CLUSTER_CALL(facts->arena, cluster, node, logs_collect, CALL_MS, &reply, &error,
                      .run = cluster_run(cluster), .source = source) != STATUS_OK ||
-        reply->file == NULL || reply->policy == NULL || /* older agents do not filter their logs */
+        reply->file == NULL ||
         cluster_read_file(cluster, node, reply->file, fileno(log), source, &error) != STATUS_OK ||
         fseek(log, 0, SEEK_SET) != 0)
         return;

@@ -174,11 +174,7 @@ static void not_compared(const struct audit *audit)
         const struct node_facts *node = &facts->nodes[i];
         const struct ha_member *member = ha_member_of(&facts->state, node->node);
 
-        if (member_agent_is_old(node))
-            audit_found_with(audit, node->node, "Run `ordeal deploy` to upgrade the agents.",
-                             "the agent is too old, so the member's settings, rules for logins, "
-                             "libraries, collations and archiver were not compared");
-        else if (node->facts[FACT_MEMBER].state == FACT_FAILED && member != NULL && member->running)
+        if (node->facts[FACT_MEMBER].state == FACT_FAILED && member != NULL && member->running)
             audit_found_with(audit, node->node, NULL, "the member was not compared: %s",
                              node->facts[FACT_MEMBER].problem);
     }

@@ -125,15 +125,6 @@ static bool is_among(const char *name, struct texts names)
     return false;
 }
 
-static void old_agents(const struct audit *audit)
-{
-    const struct postgres_preflight_reply *server = primary_of(audit);
-
-    if (audit->fact->state == FACT_FAILED || (server != NULL && server->locales.items == NULL))
-        audit_found(
-            audit, "the agents are too old to check the programs and locales that a restore needs");
-}
-
 static void no_programs(const struct audit *audit)
 {
     const struct topology_node *node = archiver_reader(audit->topology);
@@ -279,14 +270,6 @@ const struct audit_rule need_rules[] = {
      .why = "The tables and indexes of the restored server cannot be checked.",
      .fix = install_contrib,
      .check = no_amcheck_for_restore,
-     .applies = has_archive},
-    {.id = "restore-agents",
-     .source = FACT_RESTORER,
-     .need = &for_complete_restore,
-     .of_failure = true,
-     .why = "What the restoring node lacks shows only at the end of a run.",
-     .fix = "Run `ordeal deploy` to upgrade the agents.",
-     .check = old_agents,
      .applies = has_archive},
     {0},
 };

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Tuning advice about a server's memory and its MultiXact member space. Agents up to 1.2 do not
- * report these values. Nodes with the same text share a fix, so a text has all that its fix depends
- * on.
+ * Tuning advice about a server's memory and its MultiXact member space. Nodes with the same text
+ * share a fix, so a text has all that its fix depends on.
  */
 #include <inttypes.h>
 #include <stdlib.h>

@@ -81,7 +81,7 @@ static double segment_rate(const struct postgres_preflight_reply *server, double
 {
     double timeout_s = number_of(server->settings.archive_timeout);
 
-    return timeout_s > 0 ? fmax(rate, (double) server->wal_segment_bytes.value / timeout_s) : rate;
+    return timeout_s > 0 ? fmax(rate, (double) server->wal_segment_bytes / timeout_s) : rate;
 }
 
 /* ---- one member ---- */
@@ -100,10 +100,9 @@ static double room_of(const struct postgres_preflight_reply *server)
     const struct preflight_volume *volume = wal_volume_of(server);
     double reusable = server->wal != NULL ? (double) server->wal->bytes
                                           : (double) server->recycled_wal_bytes.value;
-    double waiting =
-        server->archiver != NULL && !server->in_recovery
-            ? (double) server->archiver->waiting * (double) server->wal_segment_bytes.value
-            : 0;
+    double waiting = server->archiver != NULL && !server->in_recovery
+                         ? (double) server->archiver->waiting * (double) server->wal_segment_bytes
+                         : 0;
 
     return (volume != NULL ? (double) volume->free_bytes : 0) + fmax(reusable - waiting, 0);
 }

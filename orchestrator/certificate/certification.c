@@ -171,18 +171,6 @@ static const char *refused_risk(const struct certification *self, size_t index)
         topology, self->options->risk_all_data);
 }
 
-static bool agents_are_upgraded(const struct facts *facts)
-{
-    for (size_t i = 0; i < facts->topology->node_count; i++) {
-        const char *version =
-            values_text((struct values){facts->nodes[i].facts[FACT_GREETING].json}, "version");
-
-        if (version == NULL || strcmp(version, ordeal_version) != 0)
-            return false;
-    }
-    return true;
-}
-
 /* A failure stays, whatever has changed, and so does a run that cannot be repeated yet. */
 static enum status set_aside_outdated(struct certification *self, struct error *err)
 {
@@ -198,8 +186,6 @@ static enum status set_aside_outdated(struct certification *self, struct error *
             TRY(dry_run(self, i, &now, err));
         if (!entry->old_page_check && upgrade_same_scenario(entry->recorded, now.scenario))
             continue;
-        if (entry->old_page_check && !agents_are_upgraded(self->facts))
-            now.obstacle = "the new check of the pages needs `ordeal deploy`";
         if (now.obstacle == NULL)
             now.obstacle = refused_risk(self, i);
         if (now.obstacle != NULL) {

@@ -58,7 +58,7 @@ static json_t *drives_json(struct arena *arena, const struct host_mount *mount,
     return count > 0 ? json_from_argv(texts) : NULL;
 }
 
-/* What the drives or this version of the agent do not report is left out. */
+/* What the drives do not report is left out. */
 static json_t *volume_json(struct arena *arena, const struct host_mount *mount)
 {
     json_t *drives = drives_json(arena, mount, drive_text);
@@ -170,10 +170,8 @@ static json_t *node_json(const struct facts *facts, const struct node_facts *of)
     if ((node->roles & ROLE_DATABASE) != 0) {
         json_object_set_new(json, "host", host_json(facts->arena, &of->facts[FACT_HOST]));
         json_object_set_new(json, "postgresql", server_json(facts, &of->facts[FACT_SERVER]));
-        if (!member_agent_is_old(of))
-            json_object_set_new(
-                json, "member",
-                member_json(facts, of, values_in((struct values){json}, "postgresql")));
+        json_object_set_new(json, "member",
+                            member_json(facts, of, values_in((struct values){json}, "postgresql")));
     }
     return json;
 }

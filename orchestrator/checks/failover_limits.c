@@ -282,8 +282,8 @@ static void judge_connections(struct failover *f, const struct connection_gap *i
         return;
     if (f->max_ns != 0 && item->own && was_cut_short(f, &logins))
         reasons_add(&f->doubtful,
-                    "%s, until the stress was undone; holding it for longer needs `ordeal deploy`, "
-                    "and a policy that allows the sum of `for` and `hold-outage`",
+                    "%s, until the stress was undone; holding it for longer needs a policy that "
+                    "allows the sum of `for` and `hold-outage`",
                     connections_text(f, item));
     if (continues &&
         !judge_connection_limit(f, item, range, hitch_ns, "longer than `writes: continue` allows"))

@@ -64,11 +64,9 @@ static enum status print_plan(struct arena *arena, const struct scenario *writte
     struct scenario *scenario =
         scenario_resolve_for(arena, written, ha.topology, &ha.settings, &capacity);
 
-    const char *warning = outlook_ask_hosts(arena, &ha, scenario);
+    outlook_ask_hosts(arena, &ha, scenario);
     enum status status = plan_text(arena, scenario, ha.topology, state, seed, &text, err);
 
-    if (warning != NULL)
-        buffer_printf(&text, "warning: %s\n", warning);
     ha.driver = ha_of(ha.topology, scenario->manager_must);
     if (status == STATUS_OK)
         plan_outlook(arena, scenario, &ha, state, seed, &text);

@@ -44,18 +44,16 @@ bool recover_kept_advise(struct arena *arena, const struct topology *topology,
     return kept != NULL;
 }
 
-/* An older agent has made no copy, and a newer one may have an incomplete one. */
+/* A member that reports no copy may have an incomplete one. */
 static enum status discard_on(struct arena *arena, struct cluster *cluster,
                               const struct ha_member *member, size_t *count, struct error *err)
 {
     enum { DISCARD_MS = 3600 * 1000, ANSWER_MS = 5000 };
     const struct postgres_discard_copy_reply *reply = NULL;
-    enum status status = CLUSTER_CALL(arena, cluster, member->node->name, postgres_discard_copy,
-                                      DISCARD_MS + ANSWER_MS, &reply, err,
-                                      .run = cluster_run(cluster), .timeout_ms = KNOWN(DISCARD_MS));
 
-    if (status != STATUS_OK)
-        return status == STATUS_UNSUPPORTED ? STATUS_OK : status;
+    TRY(CLUSTER_CALL(arena, cluster, member->node->name, postgres_discard_copy,
+                     DISCARD_MS + ANSWER_MS, &reply, err, .run = cluster_run(cluster),
+                     .timeout_ms = KNOWN(DISCARD_MS)));
     if (reply->path != NULL)
         printf("%-12s discarded %s\n", member->node->name, reply->path);
     *count += reply->path != NULL;

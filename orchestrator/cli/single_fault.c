@@ -31,7 +31,6 @@ static void print_effect(const struct injection *injection, const char *what, co
 
 /* ---- before ---- */
 
-/* An older agent knows neither method. */
 static void ask_host(const struct single_fault *single, struct single_node *on)
 {
     const struct injection *injection = on->injection;

@@ -58,7 +58,6 @@ static void adapt(const struct fault *fault, const struct topology_node *node, j
 struct question {
     struct support *support;
     const char *node, *method;
-    const struct fault *fault;
     struct arena *arena;
     size_t *open;
 };
@@ -95,7 +94,7 @@ static void on_answer(void *argument, enum status status, const json_t *result,
                without_context(question, error->message), error->hint);
     else if ((strcmp(question->method, "node.permits") == 0
                   ? owners_answer(result, &refusal)
-                  : fault_check_answer(question->fault, result, &refusal)) != STATUS_OK)
+                  : fault_check_answer(result, &refusal)) != STATUS_OK)
         settle(question, SUPPORT_UNAVAILABLE, refusal.message, refusal.hint);
 }
 
@@ -184,7 +183,6 @@ void diagnosis_ask_faults(struct diagnosis *diagnosis)
             ask(facts, &facts->nodes[node], fault_list()[fault],
                 (struct question){.support = diagnosis_support(diagnosis, node, fault),
                                   .node = facts->nodes[node].node->name,
-                                  .fault = fault_list()[fault],
                                   .arena = facts->arena,
                                   .open = open});
         /* one agent answers for all nodes about a fault of the power driver */

@@ -102,7 +102,7 @@ struct job_limits {
 };
 /*
  * Lets a job run until the user's limit or, if that is 0, until it makes no progress for stall_ms.
- * Agents up to 1.0 get the limit of engine_data_limit_ms() instead.
+ * Each report of progress restarts call_ms.
  */
 struct job_limits engine_job_limits(const struct engine *engine, int64_t stall_ms,
                                     int64_t user_limit_ms);
@@ -185,7 +185,6 @@ void preflight_refuse(struct engine *engine, const char *finding, const char *no
                       const char *hint, const char *format, ...) PRINTF_LIKE(5, 6);
 /* STATUS_REFUSED with the first refusal, if there has been one. */
 MUST_CHECK enum status preflight_outcome(const struct engine *engine, struct error *err);
-void preflight_check_revisions(struct engine *engine); /* refuses faults that need a newer agent */
 /* For owners_ask(); `argument` is the engine. An optional step only causes a warning. */
 void preflight_not_permitted(void *argument, const struct owner_refusal *refusal);
 /* The HA driver and the steady state ask for no synchronous standby. The checks still do. */

@@ -268,9 +268,7 @@ enum status fit_settings(struct engine *engine, struct error *err)
     struct scenario *scenario =
         scenario_resolve_for(engine->arena, engine->options->scenario, engine->topology,
                              &engine->ha.settings, &engine->preflight.capacity);
-    const char *fallback = outlook_ask_hosts(engine->arena, &engine->ha, scenario);
-    if (fallback != NULL)
-        preflight_warn(engine, "old-agent", NULL, fallback, NULL);
+    outlook_ask_hosts(engine->arena, &engine->ha, scenario);
     const char *stays_down = outlook_stays_down(engine->arena, scenario, engine->topology);
     if (stays_down != NULL)
         preflight_warn(engine, "manager-stays-down", NULL, stays_down, NULL);

@@ -22,7 +22,6 @@
 #include "orchestrator/scenario/plan.h"
 
 enum { LOCAL_MIB_MIN = 64 }; /* under the run directory */
-enum { ASK_MS = 15000 };
 
 #define MIB INT64_C(1048576)
 
@@ -233,44 +232,6 @@ void preflight_not_permitted(void *argument, const struct owner_refusal *refusal
     preflight_refuse(engine, "not-permitted", refusal->node, refusal->hint, "%s", text);
 }
 
-/* Has the node's agent an earlier revision of the step's fault, or none? */
-static bool is_too_old(struct engine *engine, const struct step *step, const char *node)
-{
-    const struct fault_supported_reply *reply;
-    struct error error = {0};
-    enum status status =
-        CLUSTER_CALL(engine->arena, engine->cluster, node, fault_supported, ASK_MS, &reply, &error,
-                     .fault = step->fault->name, .params = {step->params});
-
-    if (status != STATUS_OK)
-        return status == STATUS_NOT_FOUND;
-    return reply->supported && reply->revision.value < step->fault->revision;
-}
-
-void preflight_check_revisions(struct engine *engine)
-{
-    for (size_t i = 0; i < engine->scenario->step_count; i++) {
-        const struct step *step = &engine->scenario->steps[i];
-
-        if (step->kind != STEP_FAULT || step->fault->revision == 0)
-            continue;
-        for (size_t j = 0; j < engine->topology->node_count; j++) {
-            const struct topology_node *node = &engine->topology->nodes[j];
-            struct error old = {0};
-
-            if (!target_may_be(&step->target, node) || !is_too_old(engine, step, node->name))
-                continue;
-            error_set(&old, STATUS_UNSUPPORTED, "%s needs a newer agent", step->fault->name);
-            cluster_explain_version(engine->cluster, node->name, &old);
-            preflight_not_permitted(
-                engine, &(struct owner_refusal){node->name, old.message, old.hint, step});
-            if (step->optional) /* an agent that lacks the fault would fail the step */
-                LIST_ADD(engine->arena, engine->method.vetoes, .step = step->name,
-                         .reason = arena_printf(engine->arena, "%s: %s", node->name, old.message));
-        }
-    }
-}
-
 /* ---- the cluster ---- */
 
 static enum status check_cluster(struct inspection *inspection, struct error *err)
@@ -311,7 +272,7 @@ static void journal_sizes(const struct inspection *inspection)
                 .memory_limit_bytes = if_positive(server->memory_limit_bytes.value),
                 .superuser_reserved_connections = server->settings.superuser_reserved_connections,
                 .workload_is_superuser = server->workload != NULL && server->workload->superuser,
-                .wal_segment_bytes = if_positive(server->wal_segment_bytes.value));
+                .wal_segment_bytes = if_positive(server->wal_segment_bytes));
     }
 }
 
@@ -405,27 +366,7 @@ static void check_rebuild(struct inspection *inspection)
         preflight_warn(engine, warning->id, warning->node, warning->text, warning->hint);
 }
 
-/* ---- checks that read all data ---- */
-
-/* An older agent would refuse the request only at the end of the run. */
-static void check_scopes(struct engine *engine)
-{
-    const struct values checks = {engine->scenario->checks};
-    const char *scope = values_text(checks, "integrity.scope");
-
-    if (!values_has(checks, "restore.scope") && (scope == NULL || strcmp(scope, "all") != 0))
-        return;
-    for (size_t i = 0; i < engine->topology->node_count; i++) {
-        const char *node = engine->topology->nodes[i].name;
-
-        if (cluster_connected(engine->cluster, node) &&
-            !cluster_agent_has(engine->cluster, node, AGENT_CHECK_SCOPE))
-            preflight_refuse(engine, "old-agent", node,
-                             "Run `ordeal deploy` to upgrade the agents.",
-                             "the scope of the check restore or integrity needs %s",
-                             capability_requirement(AGENT_CHECK_SCOPE));
-    }
-}
+/* ---- the whole preflight ---- */
 
 /* A node whose policy lacks an entry would refuse nearly every further question. */
 static enum status check_policies(const struct inspection *inspection, struct error *err)
@@ -468,7 +409,6 @@ enum status preflight_run(struct engine *engine, struct error *err)
     TRY(inspect_manager(&inspection, err));
     facts_ask_nodes(inspection.facts, FACT_FAULTS, "fault.list");
     apply_rules(&inspection, FACT_FAULTS);
-    preflight_check_revisions(engine);
     owners_ask(arena, engine->cluster, engine->topology, engine->scenario, preflight_not_permitted,
                engine);
     TRY(check_cluster(&inspection, err));
@@ -485,7 +425,6 @@ enum status preflight_run(struct engine *engine, struct error *err)
     engine->preflight.data_mib = rebuild_largest_mib(inspection.facts);
     EACH_PART_WITH (part, engine, check)
         part->check(engine, inspection.facts);
-    check_scopes(engine);
     if (engine->preflight.lacks == 0) /* otherwise the scenario could not run with them either */
         check_needs(&inspection);
     if (engine->preflight.refusals == 0)

@@ -81,17 +81,12 @@ static void on_supported(void *argument, enum status status, const json_t *resul
 {
     struct injection *injection = argument;
 
-    if (status != STATUS_OK) {
-        injection->error = *error;
-        if (status == STATUS_INVALID) /* the parameters are valid for this version */
-            cluster_explain_version(injection->injector->cluster, injection->agent->name,
-                                    &injection->error);
-        move(injection, ON_QUESTION_ERROR);
-    } else if (fault_check_answer(injection->fault, result, &injection->error) != STATUS_OK) {
+    if (status != STATUS_OK)
+        injection_fail(injection, ON_QUESTION_ERROR, error);
+    else if (fault_check_answer(result, &injection->error) != STATUS_OK)
         move(injection, ON_REFUSAL);
-    } else {
+    else
         move(injection, ON_CONSENT);
-    }
 }
 
 static void on_permitted(void *argument, enum status status, const json_t *result,

@@ -78,7 +78,8 @@ enum status scenario_resolve_ramp(struct step *step, const struct capacity *capa
     struct step_ramp *ramp = &step->ramp;
 
     if (ramp->of->leaves_memory && !capacity->of[SHARE_MEMORY].known)
-        return error_set(err, STATUS_UNSUPPORTED, "a ramp of memory needs agents newer than 1.0");
+        return error_set(err, STATUS_UNSUPPORTED,
+                         "a ramp of memory needs the memory size of the members");
     ramp->memory_bytes = capacity->of[SHARE_MEMORY].value;
     return share_resolve(param_find(step->fault->params, ramp->of->param), ramp->to, capacity,
                          &ramp->last, err);

@@ -101,7 +101,7 @@ static enum status resolve_one(const struct param *param, const char *text,
                          param->name, size.unknown,
                          size.unknown == base_names[SHARE_PROMISED_LOGINS]
                              ? "promise.logins in the topology"
-                             : "agents newer than 1.0");
+                             : "an agent's report of it");
     double value = floor(size.unknown != NULL ? least.value : fmax(size.value, least.value));
     double most = param->maximum > 0 ? fmin((double) param->maximum, 0x1p53) : 0x1p53;
     *ret_value = fmin(fmax(value, (double) param->minimum), most);

@@ -19,11 +19,9 @@ const char *outlook_state_lack(const struct step *step, const struct ha_state *s
 unsigned outlook_impact(const struct step *step);
 /*
  * Asks the hosts what each step of a resolved scenario would do there. If its target lacks the swap
- * that a step needs, the step gets its parameters `without-swap`, and expects nothing. If an agent
- * is too old for a parameter that has an older form, it gets that. Returns a warning that says so,
- * or NULL.
+ * that a step needs, the step gets its parameters `without-swap`, and expects nothing.
  */
-const char *outlook_ask_hosts(struct arena *arena, struct ha *ha, struct scenario *scenario);
+void outlook_ask_hosts(struct arena *arena, struct ha *ha, struct scenario *scenario);
 /* That answer; an empty one if there is none. */
 const struct forecast *outlook_on(const struct step *step, const struct topology *topology,
                                   const struct topology_node *node);

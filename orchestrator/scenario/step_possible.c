@@ -52,9 +52,7 @@ static enum status ask_host(struct arena *arena, const struct ha *ha, const stru
         json_object_set_new(params, "node", json_string(node->name));
     TRY(CLUSTER_CALL(arena, ha->cluster, agent->name, fault_supported, ASK_MS, &reply, err,
                      .fault = step->fault->name, .params = {params}));
-    if (reply->supported && reply->revision.value < step->fault->revision)
-        return error_set(err, STATUS_UNSUPPORTED, "%s needs a newer agent", step->fault->name);
-    return fault_check_answer(step->fault, reply->source.json, err);
+    return fault_check_answer(reply->source.json, err);
 }
 
 const char *step_ask_hosts(struct arena *arena, const struct ha *ha, const struct ha_state *state,
@@ -103,7 +101,7 @@ static const char *target_obstacle(struct arena *arena, struct ha *ha, const str
 
     if (node == NULL)
         return NULL;
-    /* An older agent does not know the fault, or one of its parameters. */
+    /* The error of a request names the node already. */
     return error.code == STATUS_UNSUPPORTED ? arena_printf(arena, "on %s, %s", node, error.message)
                                             : arena_strdup(arena, error.message);
 }

@@ -7,7 +7,7 @@
 
 /*
  * Asks each node that the fault step may hit with the roles of `state`. Returns the first that
- * cannot do it (STATUS_UNSUPPORTED in `err`) or does not know what it is asked for; or NULL.
+ * cannot do it (STATUS_UNSUPPORTED in `err`) or rejects the parameters; or NULL.
  */
 const char *step_ask_hosts(struct arena *arena, const struct ha *ha, const struct ha_state *state,
                            const struct step *step, struct error *err);

@@ -73,8 +73,8 @@ void survey_start(const struct ha *ha, int64_t timeout_ms, survey_done *done, vo
 
         *question = (struct question){.survey = survey, .member = &survey->state.members[i]};
         cluster_post(ha->cluster, node, "postgres.state",
-                     ha_state_params(ha, node, pace_reply_ms(ha->pace, 0)), survey->timeout_ms,
-                     on_state, question);
+                     ha_state_params(pace_reply_ms(ha->pace, 0)), survey->timeout_ms, on_state,
+                     question);
     }
 }
 

@@ -111,7 +111,7 @@ enum { USAGE_NO_DAEMON = -2, USAGE_IDLE = -1, USAGE_UNKNOWN = 0 };
 
 /* Does the target mean a proxy, a pooler or a DCS member, by its role or its process? */
 bool usage_matters(const struct target *target);
-/* Asks all nodes; the arena owns the result. An older agent has no entry. */
+/* Asks all nodes; the arena owns the result. One that does not answer has no entry. */
 json_t *usage_ask(struct arena *arena, struct cluster *cluster, const struct topology *topology);
 /* How much that daemon on the node is used. */
 int64_t usage_of(const struct target *target, const struct target_scope *scope,

@@ -232,6 +232,5 @@ const char *usage_lack(const struct target *target, const struct target_scope *s
         return "no connection of the clients led through it";
     return nodes->count >= all || target->nodes != NULL
                ? NULL
-               : "its agent did not report whether the clients use it; upgrade the agents, or name "
-                 "the node";
+               : "its agent did not report whether the clients use it; name the node";
 }

@@ -144,12 +144,6 @@ static void come_back(void)
     do_call("n1", "postgres.start", run_params());
     wait_streaming("n1", 2);
     do_call("n3", "postgres.stop", scoped("mode", "fast"));
-    OWNED_JSON json_t *sums = call("n3", "postgres.checksums", scoped("scope", "all"));
-    ck_assert_int_gt(json_number(sums, "blocks", 0), 0);
-    ck_assert_int_eq(json_number(sums, "bad", -1), 0);
-    OWNED_JSON json_t *one = call("n3", "postgres.checksums", scoped("scope", "ordeal"));
-    ck_assert_int_gt(json_number(one, "blocks", 0), 0);
-    ck_assert_int_lt(json_number(one, "blocks", 0), json_number(sums, "blocks", 0));
     do_call("n3", "postgres.rebuild", from("n2"));
     do_call("n3", "postgres.start", run_params());
     wait_streaming("n3", 2);
@@ -163,8 +157,8 @@ static void examine(void)
         OWNED_JSON json_t *tokens = call(nodes[i], "postgres.tokens", run_params());
         ck_assert(json_flag(tokens, "agree", false));
     }
-    OWNED_JSON json_t *verified = call("n2", "postgres.verify", run_params());
-    ck_assert(json_flag(verified, "ok", false));
+    OWNED_JSON json_t *verified = call("n2", "postgres.pages", run_params());
+    ck_assert_int_eq(json_number(verified, "bad", -1), 0);
     OWNED_JSON json_t *relations = call("n2", "postgres.amcheck", scoped("database", "ordeal"));
     ck_assert_int_gt(json_number(relations, "relations", 0), 0);
     ck_assert_uint_eq(json_array_size(json_object_get(relations, "problems")), 0);

@@ -20,7 +20,6 @@
 
 #include "lib/base/error.h"
 #include "lib/os/loop.h"
-#include "lib/protocol/capability.h"
 #include "lib/protocol/protocol.h"
 #include "topologies/topology.h"
 
@@ -86,11 +85,6 @@ const char *cluster_run(const struct cluster *cluster);
 MUST_CHECK enum status cluster_wait_connected(struct cluster *cluster, const char *node,
                                               int64_t deadline_ns, struct error *err);
 bool cluster_connected(const struct cluster *cluster, const char *node);
-/* If the node's agent has another version: adds both versions to `err`, and how to upgrade. */
-void cluster_explain_version(const struct cluster *cluster, const char *node, struct error *err);
-/* By the version of the agent that was last connected; false if none has been. */
-bool cluster_agent_has(const struct cluster *cluster, const char *node,
-                       enum agent_capability capability);
 /* STATUS_REFUSED if a connected agent has another release, and so would get no session. */
 MUST_CHECK enum status cluster_check_releases(const struct cluster *cluster, struct error *err);
 /* Has the control connection to this node gone through SSH, or can it go no other way? */

@@ -11,7 +11,6 @@
 #include "lib/base/owned.h"
 #include "lib/base/redact.h"
 #include "lib/base/utf8.h"
-#include "lib/base/version.h"
 #include "lib/data/json.h"
 #include "lib/pg/setting_secrets.h"
 #include "topologies/cluster/cluster_link.h"
@@ -86,8 +85,6 @@ void link_request(struct link *link, const char *method, json_t *params, int64_t
     pending->argument = argument;
     if (params == NULL)
         params = json_object();
-    if (!capability_in_version(AGENT_JOB_PROGRESS, link->version))
-        json_object_del(params, "stall_ms"); /* then timeout_ms limits the whole job */
     if (link->rpc == NULL) {
         json_decref(params);
         pending->unsent = true;
@@ -127,18 +124,6 @@ static struct pending *find_pending(const struct link *link, int64_t id, int64_t
     return NULL;
 }
 
-void cluster_explain_version(const struct cluster *cluster, const char *node, struct error *err)
-{
-    const char *version = cluster_link(cluster, node)->version;
-
-    if (version[0] == '\0' || strcmp(version, ordeal_version) == 0)
-        return;
-    const struct error cause = *err;
-    error_set(err, cause.code, "%s; the agent has version %s, and the orchestrator %s",
-              cause.message, version, ordeal_version);
-    error_hint(err, "Run `ordeal deploy` to upgrade the agents.");
-}
-
 static void redact_in_place(char *text, size_t size)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -147,10 +132,9 @@ static void redact_in_place(char *text, size_t size)
 }
 
 /* Of a response, whose `data` has the error, or of job.done. */
-static struct error read_error(const struct link *link, const json_t *carrier)
+static struct error read_error(const json_t *carrier)
 {
     const json_t *data = json_object_get(carrier, "data");
-    int64_t code = json_number(carrier, "code", 0);
     struct error error = {0};
 
     json_to_error(json_is_object(data) ? data : carrier, &error);
@@ -158,8 +142,6 @@ static struct error read_error(const struct link *link, const json_t *carrier)
     redact_in_place(error.detail, sizeof error.detail);
     if (error.code == STATUS_OK)
         error.code = STATUS_PROTOCOL;
-    if (code == RPC_CODE_METHOD || code == RPC_CODE_PARAMS)
-        cluster_explain_version(link->cluster, link->node->name, &error);
     return error;
 }
 
@@ -173,7 +155,6 @@ static enum status check_reply(const struct link *link, const char *name, json_t
     setting_secrets_hide(reply, link->cluster->digest_key);
     if (method == NULL || protocol_check_reply(method, reply, false, err) == STATUS_OK)
         return STATUS_OK;
-    cluster_explain_version(link->cluster, link->node->name, err);
     error_context(err, "%s: %s", link->node->name, name);
     if (options->events.invalid_reply != NULL)
         options->events.invalid_reply(options->argument, err);
@@ -190,7 +171,7 @@ static void answer(struct pending *pending, const json_t *outcome)
     if (pending == NULL)
         return;
     if (failure != NULL) {
-        error = read_error(pending->link, failure);
+        error = read_error(failure);
         fail(pending, &error);
     } else if (pending->job == 0 && json_object_size(result) == 1 &&
                json_number(result, "job", 0) != 0) {
@@ -200,12 +181,6 @@ static void answer(struct pending *pending, const json_t *outcome)
     } else {
         finish(pending, STATUS_OK, result, NULL);
     }
-}
-
-bool cluster_agent_has(const struct cluster *cluster, const char *node,
-                       enum agent_capability capability)
-{
-    return capability_in_version(capability, cluster_link(cluster, node)->version);
 }
 
 static void restart_deadline(struct pending *pending)
@@ -227,7 +202,7 @@ void link_receive(struct link *link, const json_t *message)
 
     if (method == NULL && json_is_null(json_object_get(message, "id"))) {
         /* The agent says why it closes the connection. */
-        error = read_error(link, json_object_get(message, "error"));
+        error = read_error(json_object_get(message, "error"));
         link_lost(link, &error);
         return;
     }

@@ -180,11 +180,9 @@ static int64_t patience_ms(const struct ha *ha)
 }
 
 /* The agent waits for its server for half of timeout_ms. */
-json_t *ha_state_params(const struct ha *ha, const char *node, int64_t wait_ms)
+json_t *ha_state_params(int64_t wait_ms)
 {
-    return wait_ms == 0 || !cluster_agent_has(ha->cluster, node, AGENT_STATE_TIMEOUT)
-               ? NULL
-               : JSON_OF(postgres_state_request, .timeout_ms = KNOWN(2 * wait_ms));
+    return wait_ms == 0 ? NULL : JSON_OF(postgres_state_request, .timeout_ms = KNOWN(2 * wait_ms));
 }
 
 /* A connection that is known to be lost is not waited for. */
@@ -201,11 +199,10 @@ static enum status ask_all(struct ha *ha, struct arena *arena, struct ha_state *
         member->problem = "agent is not connected";
         if (!cluster_connected(ha->cluster, member->node->name))
             continue;
-        requests[count] = (struct cluster_request){
-            .node = member->node->name,
-            .method = "postgres.state",
-            .params = ha_state_params(ha, member->node->name, patience_ms(ha)),
-            .timeout_ms = ASK_TIMEOUT_MS + patience_ms(ha)};
+        requests[count] = (struct cluster_request){.node = member->node->name,
+                                                   .method = "postgres.state",
+                                                   .params = ha_state_params(patience_ms(ha)),
+                                                   .timeout_ms = ASK_TIMEOUT_MS + patience_ms(ha)};
         asked[count++] = member;
     }
     if (count > 0)
@@ -269,7 +266,7 @@ enum status ha_ask(struct ha *ha, struct arena *arena, struct ha_state *ret_stat
     return STATUS_OK;
 }
 
-/* Agents of every version report a timeout of the login or of the query in these words. */
+/* The agent reports a timeout of the login or of the query in these words. */
 bool ha_late(const struct ha_member *member)
 {
     const char *error = member->server.error;

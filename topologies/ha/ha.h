@@ -155,7 +155,7 @@ MUST_CHECK enum status ha_inspect(struct ha *ha, struct arena *arena, struct err
 const char *const *ha_names(void);
 const char *ha_names_text(void); /* separated by commas */
 /* The parameters of postgres.state for a server that may take so long; NULL for 0. */
-json_t *ha_state_params(const struct ha *ha, const char *node, int64_t wait_ms);
+json_t *ha_state_params(int64_t wait_ms);
 /* The common way to ask: postgres.state on all database nodes at once. Drivers use it for state. */
 MUST_CHECK enum status ha_ask(struct ha *ha, struct arena *arena, struct ha_state *ret_state,
                               struct error *err);

@@ -351,9 +351,8 @@ static enum status take_backup(struct engine *engine, const struct archiver *arc
     enum status status =
         CLUSTER_CALL(engine->arena, engine->cluster, node, archive_backup, limits.call_ms, &reply,
                      err, .run = engine->run, .argv = argv, .busy = KNOWN(archiver->busy),
-                     .full = archive_needs_trial(engine) &&
-                             cluster_agent_has(engine->cluster, node, AGENT_GUARDED_ERASE),
-                     .timeout_ms = limits.timeout_ms, .stall_ms = limits.stall_ms);
+                     .full = archive_needs_trial(engine), .timeout_ms = limits.timeout_ms,
+                     .stall_ms = limits.stall_ms);
     if (status == STATUS_FAILED && archiver->advise != NULL)
         archiver->advise(err);
     if (status != STATUS_OK)
@@ -630,8 +629,7 @@ static enum status ask_restore(struct engine *engine, const struct ha_member *pr
         engine_job_limits(engine, RESTORE_STALL_MS, engine->topology->archive.restore_ms).stall_ms;
     request.within_ms = archive_restore_ms(engine);
     request.target = target->at != NULL ? target : NULL;
-    request.last_segment =
-        cluster_agent_has(engine->cluster, node, AGENT_RESTORE_SPACE) ? last : NULL;
+    request.last_segment = last;
     request.examine = values_is_true(check, "examine");
     request.scope = values_text(check, "scope");
     request.rate = values_int(check, "rate");
@@ -641,16 +639,6 @@ static enum status ask_restore(struct engine *engine, const struct ha_member *pr
                      timeout_ms + ARCHIVE_ANSWER_MS, &result, err));
     *ret_reply = REPLY_OF(engine->arena, archive_restore, result);
     return archive_check_restored(*ret_reply, request.examine, request.rate.known, err);
-}
-
-static json_t *unchecked_by_old_agent(struct engine *engine, const char *node)
-{
-    const char *text = arena_printf(engine->arena,
-                                    "the files of the backup and of its relations were not "
-                                    "checked: the agent on %s is too old; run `ordeal deploy`",
-                                    node);
-
-    return json_from_argv((const char *const[]){text, NULL});
 }
 
 /* False, and nothing is journaled, if `may_repeat` and it may have overtaken the archiver. */
@@ -684,8 +672,6 @@ static bool try_restore(struct engine *engine, const struct ha_member *primary, 
         status = error.code = STATUS_UNREACHABLE;
     json_t *result = status == STATUS_OK ? values_json(reply->source) : json_object();
     json_object_update_missing(result, server);
-    if (status == STATUS_OK && reply->unchecked.items == NULL)
-        schema_with(result, "unchecked", unchecked_by_old_agent(engine, node));
     if (target.at != NULL)
         schema_with(result, "target", JSON_FROM(restore_target, &target));
     archive_journal(engine, EVENT_restore, node, status, result, &error);

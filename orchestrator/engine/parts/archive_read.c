@@ -172,9 +172,8 @@ static uint32_t timeline_at(const struct ha_member *primary, uint64_t end_lsn)
     return primary->timeline;
 }
 
-/* With `ranges`, the segments of each timeline are one item. `files` grows by their number. */
-static struct texts names_of(struct arena *arena, const struct range *range, bool ranges,
-                             int64_t *files)
+/* The segments of each timeline are one item. `files` grows by their number. */
+static struct texts names_of(struct arena *arena, const struct range *range, int64_t *files)
 {
     const struct ha_member *primary = range->primary;
     const struct server_timeline *history = primary->server.history.items;
@@ -190,12 +189,10 @@ static struct texts names_of(struct arena *arena, const struct range *range, boo
 
         timeline = timeline_at(primary, lsn + bytes);
         wal_name(timeline, lsn, bytes, name);
-        for (++*files; ranges && lsn < last && timeline_at(primary, lsn + 2 * bytes) == timeline;
-             ++*files)
+        for (++*files; lsn < last && timeline_at(primary, lsn + 2 * bytes) == timeline; ++*files)
             lsn += bytes;
         wal_name(timeline, lsn, bytes, end);
-        LIST_ADD(arena, names,
-                 ranges ? arena_printf(arena, "%s-%s", name, end) : arena_strdup(arena, name));
+        LIST_ADD(arena, names, arena_printf(arena, "%s-%s", name, end));
     }
     for (size_t i = 0, count = primary->server.history.count; i < count; i++) {
         int64_t next = i + 1 < count ? history[i + 1].timeline : primary->timeline;
@@ -241,9 +238,7 @@ static struct reading scan(struct engine *engine, const char *node, const struct
     request.stall_ms = limits.stall_ms;
     request.segment_bytes = range->segment_bytes;
     request.first = range->first;
-    request.names =
-        names_of(engine->arena, range,
-                 cluster_agent_has(engine->cluster, node, AGENT_SEGMENT_RANGES), &reading.files);
+    request.names = names_of(engine->arena, range, &reading.files);
     request.wait_ms = MAX(left_ms, SETTLE_MS);
     request.sums = range->sums;
     reading.status = cluster_call(engine->cluster, node, "archive.scan",

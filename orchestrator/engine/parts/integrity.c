@@ -11,8 +11,6 @@
 #include "orchestrator/checks/check.h"
 #include "orchestrator/engine/parts/parts.h"
 
-#define NEEDS_UPGRADE "the check needs newer agents; run `ordeal deploy`"
-
 enum { STALL_MS = 120000 };
 
 struct examination {
@@ -37,8 +35,7 @@ static struct finding begin(const struct examination *all, const char *node,
                             .began_ns = clock_boot_ns()};
 
     found.event.budget_ms = all->limits.timeout_ms.value;
-    if (cluster_agent_has(all->engine->cluster, node, AGENT_JOB_PROGRESS))
-        found.event.stall_ms = all->limits.stall_ms;
+    found.event.stall_ms = all->limits.stall_ms;
     return found;
 }
 
@@ -65,8 +62,7 @@ static void amcheck(const struct examination *all, const char *node)
     struct finding found = begin(all, node, INTEGRITY_AMCHECK, everywhere ? scope : database);
     const struct postgres_amcheck_reply *reply = NULL;
 
-    found.event.own_tables =
-        all->own_tables && cluster_agent_has(engine->cluster, node, AGENT_CHECK_SCOPE);
+    found.event.own_tables = all->own_tables;
     found.status =
         CLUSTER_CALL(engine->arena, engine->cluster, node, postgres_amcheck, all->limits.call_ms,
                      &reply, &found.error, .run = engine->run, .timeout_ms = all->limits.timeout_ms,
@@ -88,7 +84,7 @@ static void skip_pages(const struct examination *all, const char *node, const ch
             .skipped = reason);
 }
 
-/* It is unsupported with agents up to 1.1, and if the agent does not know the format of pages. */
+/* It is unsupported if the agent does not know the format of pages. */
 static void check_pages(const struct examination *all, const char *node)
 {
     struct arena *arena = all->engine->arena;
@@ -100,7 +96,7 @@ static void check_pages(const struct examination *all, const char *node)
                      &found.error, .run = all->engine->run, .timeout_ms = all->limits.timeout_ms,
                      .stall_ms = all->limits.stall_ms);
     if (found.status == STATUS_UNSUPPORTED) {
-        skip_pages(all, node, arena_printf(arena, NEEDS_UPGRADE " (%s)", found.error.message));
+        skip_pages(all, node, found.error.message);
         return;
     }
     if (found.status == STATUS_OK) {
@@ -123,8 +119,6 @@ static enum status replay_checkpoint(const struct examination *all, const char *
     struct engine *engine = all->engine;
     const struct postgres_checkpoint_reply *reply = NULL;
 
-    if (!cluster_agent_has(engine->cluster, primary, AGENT_CHECKPOINT))
-        return STATUS_OK;
     TRY(CLUSTER_CALL(engine->arena, engine->cluster, primary, postgres_checkpoint,
                      all->limits.call_ms, &reply, err, .run = engine->run,
                      .timeout_ms = all->limits.timeout_ms, .stall_ms = all->limits.stall_ms));
@@ -155,8 +149,6 @@ static void check_standbys(const struct examination *all, const char *primary)
         else if (!member->running)
             journal_note(engine->journal, "could not verify the pages of %s: it does not answer",
                          node);
-        else if (!cluster_agent_has(engine->cluster, primary, AGENT_CHECKPOINT))
-            skip_pages(all, node, NEEDS_UPGRADE);
         else
             check_pages(all, node);
     }

@@ -16,7 +16,6 @@
 #include "lib/base/redact.h"
 #include "lib/data/json.h"
 #include "lib/os/program_output.h"
-#include "lib/pg/log_filter.h"
 #include "orchestrator/engine/parts/user_loads.h"
 
 enum { MARK_MS = 4000, COLLECT_MS = 12000, STALL_MS = 10000, OUTPUT_BYTES = 16 * 1024 * 1024 };
@@ -79,7 +78,6 @@ static enum status logs_begin(struct engine *engine, struct error *err)
     return STATUS_OK;
 }
 
-/* Agents redact their logs, but those of earlier releases know fewer secrets. */
 static enum status write_redacted(const char *path, int flags, const char *text, size_t length,
                                   struct error *err)
 {
@@ -96,7 +94,7 @@ static enum status write_redacted(const char *path, int flags, const char *text,
 
 /* Through memory, so that the run directory never holds the text as it came. */
 static enum status collect_log(struct engine *engine, const char *node, const char *name,
-                               const char *path, struct log_filter *filter, struct error *err)
+                               const char *path, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_FD int fd = memfd_create("log", MFD_CLOEXEC);
@@ -108,16 +106,11 @@ static enum status collect_log(struct engine *engine, const char *node, const ch
     char *text = arena_alloc(arena, (size_t) length + 1);
     if (length < 0 || pread(fd, text, (size_t) length, 0) != length)
         return error_system(err, "could not buffer %s", name);
-    if (filter == NULL)
-        return write_redacted(path, O_TRUNC, text, (size_t) length, err);
-    OWNED_BUFFER struct buffer shown = BUFFER(((size_t) length + 1) * sizeof LOG_OMITTED);
-    log_filter_add(filter, text, (size_t) length, &shown);
-    log_filter_end(filter, &shown);
-    return write_redacted(path, O_TRUNC, buffer_text(&shown), shown.length, err);
+    return write_redacted(path, O_TRUNC, text, (size_t) length, err);
 }
 
 /* The name is built here: an agent does not choose what is written into the run directory. */
-static enum status fetch(struct engine *engine, const char *node, const char *source, bool filtered,
+static enum status fetch(struct engine *engine, const char *node, const char *source,
                          struct error *err)
 {
     const char *folder = arena_printf(engine->arena, "%s/logs", engine->options->folder);
@@ -127,34 +120,26 @@ static enum status fetch(struct engine *engine, const char *node, const char *so
     if (mkdir(folder, 0755) != 0 && errno != EEXIST)
         return error_system(err, "could not create %s", folder);
     const char *name = arena_printf(engine->arena, "%s-%s.log", node, source);
-    /* the filter of 1.2's agents keeps lines of unknown forms */
-    struct log_filter filter = {.again = true, .of_manager = strcmp(source, "postgresql") != 0};
-    return collect_log(engine, node, name, arena_printf(engine->arena, "%s/%s", folder, name),
-                       filtered ? &filter : NULL, err);
-}
-
-static bool is_filtered(const char *source, const struct logs_collect_reply *reply)
-{
-    return strcmp(source, "kernel") != 0 && reply->policy != NULL &&
-           strcmp(reply->policy, POLICY_LOGS_FILTERED) == 0;
+    return collect_log(engine, node, name, arena_printf(engine->arena, "%s/%s", folder, name), err);
 }
 
 /* Returns whether there was something to say about the node. */
 static bool warn_of_policy(struct engine *engine, const char *node, const char *source,
                            const struct logs_collect_reply *reply)
 {
-    if (reply->policy != NULL && strcmp(reply->policy, POLICY_LOGS_NOTHING) == 0) {
+    if (choice_is(reply->policy, POLICY_LOGS_NOTHING)) {
         journal_missing(engine, node, "all", "withheld by the node's policy");
         journal_warn(engine->journal, "%s withheld its logs: its policy says \"logs: nothing\"",
                      node);
         return true;
     }
-    if (reply->file == NULL || strcmp(source, "kernel") == 0 || is_filtered(source, reply))
+    if (reply->file == NULL || strcmp(source, "kernel") == 0 ||
+        !choice_is(reply->policy, POLICY_LOGS_EVERYTHING))
         return false;
-    journal_warn(engine->journal, "the logs of %s may hold applications' statements and values: %s",
-                 node,
-                 reply->policy != NULL ? "its policy says \"logs: everything\""
-                                       : "only agents newer than 1.1 filter them");
+    journal_warn(engine->journal,
+                 "the logs of %s may hold applications' statements and values: its policy says "
+                 "\"logs: everything\"",
+                 node);
     return true;
 }
 
@@ -174,7 +159,7 @@ static void logs_fetch(struct engine *engine)
         if (reply != NULL && node != warned && warn_of_policy(engine, node, source, reply))
             warned = node;
         if (reply != NULL && reply->file != NULL &&
-            fetch(engine, node, source, is_filtered(source, reply), &error) != STATUS_OK)
+            fetch(engine, node, source, &error) != STATUS_OK)
             journal_missing(engine, node, source, error.message);
         else if (reply != NULL && reply->cut_bytes.value > 0)
             journal_warn(engine->journal,
@@ -185,7 +170,7 @@ static void logs_fetch(struct engine *engine)
         const char *source = arena_printf(engine->arena, "load-%s", load->name);
         struct error error = {0};
 
-        if (load->started && fetch(engine, load->node, source, false, &error) != STATUS_OK)
+        if (load->started && fetch(engine, load->node, source, &error) != STATUS_OK)
             journal_missing(engine, load->node, source, error.message);
     }
 }

@@ -87,7 +87,6 @@ static enum status samples_begin(struct engine *engine, struct error *err)
     return STATUS_OK;
 }
 
-/* Agents up to 1.0 refuse it. What they cut instead is reported when the run is evaluated. */
 static void send_step_times(struct engine *engine, const char *node)
 {
     const struct samples_run *self = state_of(engine);

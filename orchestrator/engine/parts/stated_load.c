@@ -17,7 +17,7 @@
 
 enum { POLL_MS = 500, CALL_MS = 10000, FILL_MS = 600000, RELEASE_MS = 2000 };
 enum { FILL_SLOWDOWN_MAX = 10, FILL_MAX_MS = 12 * 3600000 };
-enum { CLIENT_RATE = 4 << 20, CLIENTS_MIN = 4, CLIENTS_MAX = 64, OLD_CLIENTS_MAX = 16 };
+enum { CLIENT_RATE = 4 << 20, CLIENTS_MIN = 4, CLIENTS_MAX = 64 };
 
 struct backlog_poll {
     struct engine *engine;
@@ -57,20 +57,18 @@ int64_t stated_load_build_ms(const struct engine *engine)
     return stated_load_new_table(engine).build_ms;
 }
 
-/* An `old` agent, of release 1.1, refuses the parameter `keep`. */
-static bool ask_generator(struct engine *engine, const struct topology_node *client, bool old,
+static bool ask_generator(struct engine *engine, const struct topology_node *client,
                           int64_t hold_ms, struct error *err)
 {
     struct stated_load *self = stated_load_of(engine);
     int64_t rate = engine->topology->load.wal_rate;
     int64_t clients = MAX(CLIENTS_MIN, rate / CLIENT_RATE);
 
-    self->keeps_table = !old && engine->options->kept_table_bytes != NULL;
-    json_t *params =
-        json_pack("{s:o*, s:I, s:I, s:s, s:o*}", "rate", rate > 0 ? json_integer(rate) : NULL,
-                  "size", (json_int_t) self->table_bytes, "clients",
-                  (json_int_t) MIN(old ? OLD_CLIENTS_MAX : CLIENTS_MAX, clients), "tls", "topology",
-                  "keep", old ? NULL : json_boolean(self->keeps_table));
+    self->keeps_table = engine->options->kept_table_bytes != NULL;
+    json_t *params = json_pack(
+        "{s:o*, s:I, s:I, s:s, s:b}", "rate", rate > 0 ? json_integer(rate) : NULL, "size",
+        (json_int_t) self->table_bytes, "clients", (json_int_t) MIN(CLIENTS_MAX, clients), "tls",
+        "topology", "keep", self->keeps_table);
     struct injection *generator = injection_new(
         engine_injector(engine), fault_find("postgres.write-load"),
         arena_printf(engine->arena, "%s-load", engine->prefix), client, params, hold_ms);
@@ -93,19 +91,8 @@ static void prepare_generator(struct engine *engine, const struct topology_node 
     stated_load_of(engine)->table_bytes =
         kept_bytes(engine) > 0 ? kept_bytes(engine)
                                : load_table_of(engine->topology, &engine->preflight.capacity).bytes;
-    if (ask_generator(engine, client, false, wanted_ms, &error) ||
-        ask_generator(engine, client, false, needed_ms, &error))
-        return;
-    /* an old agent fills its table in every run, in one transaction */
-    stated_load_of(engine)->table_bytes =
-        load_table_of(engine->topology, &(struct capacity){0}).bytes;
-    if (ask_generator(engine, client, true, wanted_ms, &error) ||
-        ask_generator(engine, client, true, needed_ms, &error))
-        journal_warn(engine->journal,
-                     "the agent on %s is of release 1.1, whose load replays faster than an "
-                     "application's, so an outage can be longer than measured; run `ordeal deploy`",
-                     client->name);
-    else
+    if (!ask_generator(engine, client, wanted_ms, &error) &&
+        !ask_generator(engine, client, needed_ms, &error))
         preflight_refuse(engine, "load", client->name, error.hint,
                          "the load needs the fault %s: %s",
                          stated_load_of(engine)->generator->fault->name, error.message);
@@ -127,14 +114,6 @@ static void stated_load_check(struct engine *engine, struct facts *facts)
     if (!stated_load_is_needed(engine))
         return;
     stated_load_of(engine)->measured = true;
-    for (size_t i = 0; i < topology->node_count; i++) {
-        const struct topology_node *node = &topology->nodes[i];
-
-        if ((node->roles & (ROLE_DATABASE | ROLE_CLIENT)) != 0 &&
-            !cluster_agent_has(engine->cluster, node->name, AGENT_WAL_RATE))
-            preflight_refuse(engine, "load", node->name, "Run `ordeal deploy`.",
-                             "measuring the WAL needs %s", capability_requirement(AGENT_WAL_RATE));
-    }
     if (engine->preflight.refusals == 0 && client != NULL &&
         scenario_generates_wal(scenario, topology))
         prepare_generator(engine, client);

@@ -71,7 +71,7 @@ static void poll_units(void *argument)
     }
 }
 
-/* An agent that is too old for this, or whose policy allows no change, watches nothing. */
+/* An agent whose policy allows no change watches nothing. */
 static void units_watch(struct engine *engine)
 {
     size_t count = engine->topology->node_count;

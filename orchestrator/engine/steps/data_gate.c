@@ -86,10 +86,10 @@ static const char *trial_failure(const struct step_run *run)
         if (trial->fault != fault || !is_trial(trial, run))
             continue;
         if (ha_member_of(engine->method.at_start, trial->node)->server.birth_times == NULL)
-            return arena_printf(engine->arena,
-                                "to show that it kept its data, %s needs an agent newer than "
-                                "1.0 and file systems with birth times",
-                                trial->node->name);
+            return arena_printf(
+                engine->arena,
+                "to show that it kept its data, %s needs file systems with birth times",
+                trial->node->name);
         if (!trial->kept_data)
             return arena_printf(engine->arena,
                                 "%s has not returned from %s with its own data directory",

@@ -28,12 +28,7 @@ void pooler_fit_load(struct engine *engine)
     if (CLUSTER_CALL(engine->arena, engine->cluster, load_first_node(engine), load_pool, ASK_MS,
                      &pool, &error, .run = engine->run) != STATUS_OK) {
         self->may_yield = true; /* the pool may be full already */
-        engine_routine_note(
-            engine, "could not look for a pooler%s: %s",
-            cluster_agent_has(engine->cluster, load_first_node(engine), AGENT_POOLER)
-                ? ""
-                : ", which needs a newer agent",
-            error.message);
+        engine_routine_note(engine, "could not look for a pooler: %s", error.message);
         return;
     }
     self->may_yield = pool->pooler;

@@ -32,7 +32,7 @@ static void take_speed(struct slowest *slowest, const char *node, bool primary,
         load_fit_login_ms(login_ms - TRIPS_PER_LOGIN * speed->trip_ms.value, speed->statement_us);
 }
 
-/* An older agent cannot measure, and a client node may not reach the members directly. */
+/* A client node may not reach the members directly. */
 static struct slowest measure_members(struct engine *engine, const char *primary)
 {
     size_t nodes = engine->topology->node_count, count = 0;

@@ -134,8 +134,8 @@ static void take_status(struct engine *engine, struct load_node *load,
     load->rate = status->rate;
     load->p50_us = status->p50_us;
     load->p99_us = status->p99_us;
-    load->failed_ns = status->failed_ns.value;
-    load->login_ns = status->login_ns.value;
+    load->failed_ns = status->failed_ns;
+    load->login_ns = status->login_ns;
     if (status->messages.count > 0)
         utf8_print(load->refusal, sizeof load->refusal, "%s", status->messages.items[0].message);
     if (load->last_ack_ns != 0 &&
@@ -589,25 +589,12 @@ enum status load_baseline(struct engine *engine, struct error *err)
 
 /* ---- end ---- */
 
-static bool has_old_agent(const struct engine *engine)
-{
-    const struct workload_run *self = workload_of(engine);
-
-    for (size_t i = 0; i < self->count; i++)
-        if (self->nodes[i].reported_ns != 0 &&
-            !cluster_agent_has(engine->cluster, self->nodes[i].node->name, AGENT_FIRST_ATTEMPTS))
-            return true;
-    return false;
-}
-
 /* When the last failure that matters is too old for the verdict; 0 without one. */
 static int64_t failures_expire_ns(const struct engine *engine, int64_t since_ns)
 {
     const struct workload_run *self = workload_of(engine);
     int64_t expire_ns = 0;
 
-    if (has_old_agent(engine) && engine->topology->endpoint.address != NULL)
-        return INT64_MAX;
     for (size_t i = 0; i < self->count; i++) {
         const struct load_node *load = &self->nodes[i];
         int64_t failed_ns = load->failed_ns, own_ns = failed_ns + load->reported_ns - load->now_ns;
@@ -622,7 +609,7 @@ static int64_t failures_expire_ns(const struct engine *engine, int64_t since_ns)
 enum status load_watch_failures(struct engine *engine, int64_t since_ns, struct error *err)
 {
     struct workload_run *self = workload_of(engine);
-    int limit_ms = (has_old_agent(engine) ? 1 : 3) * ATTEMPTS_LAST_MS;
+    int limit_ms = 3 * ATTEMPTS_LAST_MS;
     int64_t limit_ns = deadline_in_ms(limit_ms);
     int64_t until_ns = failures_expire_ns(engine, since_ns);
     struct load_node *first = &self->nodes[0];
@@ -668,7 +655,6 @@ static void journal_load_end(struct engine *engine)
             workers += self->nodes[i].workers;
         complete = complete && self->nodes[i].ended && self->nodes[i].complete;
     }
-    self->attempts.old_agent = has_old_agent(engine);
     self->end.node = load_first_node(engine);
     self->end.workers = workers;
     self->end.complete = complete;

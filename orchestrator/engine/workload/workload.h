@@ -37,7 +37,7 @@ MUST_CHECK enum status load_watch_failures(struct engine *engine, int64_t since_
                                            struct error *err);
 int64_t load_last_ack_ns(const struct engine *engine); /* orchestrator's clock, 0: none */
 int64_t load_acked_last_second(const struct engine *engine);
-/* For how long no new connection has written; 0 if the agent does not tell. */
+/* For how long no new connection has written; 0 before the first one. */
 int64_t load_no_login_ms(const struct engine *engine);
 double load_rate(const struct engine *engine);
 struct probe_view load_view(const struct engine *engine, const struct ha_state *state);

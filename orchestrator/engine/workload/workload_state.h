@@ -18,7 +18,7 @@ struct load_node {
     int64_t stalled_ms;  /* for which a worker did not run, so far */
     int64_t weak;        /* the weak commits among them */
     int64_t failed_ns;   /* of load.status; 0: none */
-    int64_t login_ns;    /* of load.status; 0: unknown */
+    int64_t login_ns;    /* of load.status; 0: none yet */
     int64_t returned_ns; /* the end of the last outage, on the same clock */
     char refusal[200];   /* an error of the server, from before the first write */
     double rate;

@@ -6,7 +6,8 @@
 /* JSON with single quotes. */
 static const char preflight_reply[] =
     "{'version': '17.2', 'version_number': 170002, 'in_recovery': false, 'sessions': 0,"
-    "'replay_pause': null, 'superuser': true, 'data_bytes': 100, 'databases': {}, 'locales': [],"
+    "'replay_pause': null, 'superuser': true, 'data_bytes': 100, 'locales': [],"
+    "'wal_segment_bytes': 16777216,"
     "'setting_sources': {}, 'own_settings': [], 'prepared_transactions': [], 'logins': [],"
     "'settings': {'fsync': 'on', 'full_page_writes': 'on', 'data_checksums': 'on',"
     " 'synchronous_commit': 'on', 'synchronous_standby_names': 'ANY 1 (n2, n3)',"

@@ -535,9 +535,7 @@ const struct sim_method sim_postgres_methods[] = {
     {"postgres.backlog", SIM_SERVER, .serve = report_backlog},
     {"postgres.amcheck", SIM_PRIMARY, .reply = "{'relations':12, 'unchecked_databases':[]}"},
     {"postgres.pages", SIM_SERVER, .reply = "{'blocks':4000, 'bad':0, 'checksums':true}"},
-    {.name = "postgres.verify"},
     {"postgres.checkpoint", .serve = checkpoint},
-    {.name = "postgres.checksums"},
     {.name = "postgres.promoted"},
     {0},
 };

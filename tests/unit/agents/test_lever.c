@@ -288,7 +288,7 @@ START_TEST(service_comes_back_on_a_halted_node)
     json_decref(agent_call(peer, "file.list", json_pack("{s:s}", "run", "run-1")));
     expect_refused("load.prepare", json_pack("{s:s, s:b}", "run", "run-1", "drop", 0),
                    "the emergency stop is active");
-    expect_refused("postgres.checksums", json_pack("{s:s, s:s}", "run", "run-1", "scope", "all"),
+    expect_refused("postgres.pages", json_pack("{s:s}", "run", "run-1"),
                    "the emergency stop is active");
 }
 END_TEST

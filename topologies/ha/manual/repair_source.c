@@ -24,21 +24,18 @@ static enum status verify_pages(const struct repair_step *step, struct error *er
     return STATUS_OK;
 }
 
-/* Agents up to 1.2 cannot look for missing files. */
 static enum status require_files(const struct repair_step *source, int64_t *ret_failures,
                                  struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *json = NULL;
-    enum status status = repair_call_copy(
-        source, REQUEST_OF(postgres_relation_files, .run = runbook_run(source->runbook)), &json,
-        err);
 
-    if (status != STATUS_OK)
-        return status == STATUS_UNSUPPORTED ? STATUS_OK : status;
+    TRY(repair_call_copy(source,
+                         REQUEST_OF(postgres_relation_files, .run = runbook_run(source->runbook)),
+                         &json, err));
     const struct postgres_relation_files_reply *files =
         REPLY_OF(arena, postgres_relation_files, json);
-    *ret_failures = files->checksum_failures.value;
+    *ret_failures = files->checksum_failures;
     if (files->problems.count > 0)
         return error_set(err, STATUS_CONFLICT, "%s is incomplete: %s", source->node->name,
                          files->problems.items[0]);
@@ -63,7 +60,7 @@ static enum status examine(const struct repair_step *step, struct error *err)
         return STATUS_OK;
     enum status status = verify_pages(&source, err);
     *verified_at = (struct opt_int){failures, status == STATUS_OK};
-    return status == STATUS_UNSUPPORTED ? STATUS_OK : status;
+    return status == STATUS_UNSUPPORTED ? STATUS_OK : status; /* an unknown format of pages */
 }
 
 enum status repair_check_source(const struct repair_step *step, struct error *err)

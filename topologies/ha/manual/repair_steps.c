@@ -107,11 +107,6 @@ static void warn_of_copy(const struct repair_step *step, const json_t *json)
         ha_report_text(step->runbook->ha, "warning", node, NULL,
                        "%s has WAL that could not be archived; it is kept in %s", node,
                        reply->kept_in);
-    else if (reply->not_archived > 0)
-        ha_report_text(step->runbook->ha, "warning", node, NULL,
-                       "the agent of %s discarded %d unarchived WAL files; take a base backup, and "
-                       "upgrade the agents",
-                       node, (int) reply->not_archived);
     if (strcmp(reply->how, "rewind") != 0)
         ha_report_text(step->runbook->ha, "warning", node, NULL,
                        "Ordeal rebuilt %s from a base backup", node);

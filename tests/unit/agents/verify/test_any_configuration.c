@@ -121,7 +121,7 @@ START_TEST(sessions_tables_and_programs_ignore_the_settings)
                          server == 1);
         ck_assert(json_flag(call(server, "postgres.tokens", NULL), "agree", false));
     }
-    ck_assert(json_flag(call(0, "postgres.verify", NULL), "ok", false));
+    ck_assert_int_eq(json_number(call(0, "postgres.pages", NULL), "bad", -1), 0);
     const json_t *checked = call(0, "postgres.amcheck", json_pack("{s:s}", "database", "ordeal"));
     ck_assert_uint_eq(count(checked, "problems"), 0);
     ck_assert_uint_eq(count(checked, "omitted"), fixture->version < 14);
@@ -285,21 +285,9 @@ START_TEST(the_pages_of_a_tablespace_are_verified)
 {
     const char *path = move_to_a_tablespace();
 
-    ck_assert(json_flag(call(0, "postgres.verify", NULL), "ok", false));
+    ck_assert_int_eq(json_number(call(0, "postgres.pages", NULL), "bad", -1), 0);
     damage(path);
-    ck_assert(!json_flag(call(0, "postgres.verify", NULL), "ok", true));
-}
-END_TEST
-
-START_TEST(the_checksums_of_a_database_cover_its_tablespaces)
-{
-    const char *path = move_to_a_tablespace();
-
-    call(0, "postgres.preflight", NULL);
-    postgres_fixture_stop(fixture, 0, "fast");
-    damage(path);
-    const json_t *result = call(0, "postgres.checksums", json_pack("{s:s}", "scope", "ordeal"));
-    ck_assert_int_eq(json_number(result, "bad", 0), 1);
+    ck_assert_int_eq(json_number(call(0, "postgres.pages", NULL), "bad", -1), 1);
 }
 END_TEST
 
@@ -312,8 +300,7 @@ int main(void)
                                   another_collation_version_is_damage_only_in_the_cluster,
                                   an_installed_amcheck_is_not_used,
                                   the_superuser_reads_no_table_of_an_ordinary_role,
-                                  the_pages_of_a_tablespace_are_verified,
-                                  the_checksums_of_a_database_cover_its_tablespaces};
+                                  the_pages_of_a_tablespace_are_verified};
 
     postgres_fixture_reap();
     return run_suite("any configuration", 120, up, down, tests, sizeof tests / sizeof tests[0]);

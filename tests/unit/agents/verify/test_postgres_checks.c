@@ -289,9 +289,9 @@ END_TEST
 START_TEST(test_verify_of_sound_data)
 {
     for (size_t server = 0; server < 2; server++) {
-        OWNED_JSON json_t *result = call(server, "postgres.verify", NULL);
-        ck_assert(json_flag(result, "ok", false));
-        ck_assert_int_gt(json_number(result, "files", 0), 100);
+        OWNED_JSON json_t *result = call(server, "postgres.pages", NULL);
+        ck_assert_int_eq(json_number(result, "bad", -1), 0);
+        ck_assert_int_gt(json_number(result, "blocks", 0), 100);
     }
 }
 END_TEST
@@ -303,7 +303,7 @@ START_TEST(test_verify_gives_up_on_a_stuck_server)
     struct error err = {0};
 
     must_shell("kill -STOP %s", checkpointer);
-    enum status status = try(0, "postgres.verify", json_pack("{s:i}", "timeout_ms", 2000), &err);
+    enum status status = try(0, "postgres.pages", json_pack("{s:i}", "timeout_ms", 2000), &err);
     must_shell("kill -CONT %s", checkpointer);
     ck_assert_int_eq(status, STATUS_TIMEOUT);
 }
@@ -344,35 +344,15 @@ START_TEST(test_verify_finds_a_rotten_page)
 
     query(0, "CHECKPOINT");
     bend(0, relation);
-    OWNED_JSON json_t *result = call(0, "postgres.verify", NULL);
+    OWNED_JSON json_t *result = call(0, "postgres.pages", NULL);
     bend(0, relation);
-    ck_assert(!json_flag(result, "ok", true));
-    ck_assert_ptr_nonnull(strstr(json_text(result, "text", ""), relation));
+    ck_assert_int_eq(json_number(result, "bad", -1), 1);
+    const char *problem = json_string_value(json_array_get(json_object_get(result, "problems"), 0));
+    ck_assert_ptr_nonnull(strstr(problem, relation));
 }
 END_TEST
 
-static json_t *checksums(const char *scope)
-{
-    return call(1, "postgres.checksums", json_pack("{s:s}", "scope", scope));
-}
-
-static void check_checksums(int64_t bad)
-{
-    static const char *const scopes[] = {"all", "ordeal"};
-    int64_t blocks[2] = {0};
-
-    for (size_t i = 0; i < 2; i++) {
-        OWNED_JSON json_t *result = checksums(scopes[i]);
-        blocks[i] = json_number(result, "blocks", 0);
-        const json_t *problems = json_object_get(result, "problems");
-        ck_assert_int_eq(json_number(result, "bad", -1), bad);
-        ck_assert_uint_eq(json_array_size(problems), (size_t) bad);
-    }
-    ck_assert_int_gt(blocks[1], 500);
-    ck_assert_int_gt(blocks[0], 2 * blocks[1]); /* four databases and the shared relations */
-}
-
-static void expect_unknown_pages_refused(void)
+START_TEST(test_verify_refuses_an_unknown_format)
 {
     struct session newer = *postgres_fixture_session(fixture, 1);
     OWNED_JSON json_t *result = NULL;
@@ -381,31 +361,6 @@ static void expect_unknown_pages_refused(void)
     newer.database.version = PG_NEWEST_FORMAT + 1;
     ck_assert_int_eq(postgres_pages(&(struct method_call){.session = &newer}, &result, &err),
                      STATUS_UNSUPPORTED);
-}
-
-START_TEST(test_checksums_of_a_stopped_standby)
-{
-    struct error err = {0};
-    const char *relation = query(0, "SELECT pg_relation_filepath('public.things')");
-    OWNED_JSON json_t *facts = call(1, "postgres.preflight", NULL);
-
-    ck_assert_int_eq(try(1, "postgres.checksums", json_pack("{s:s}", "scope", "all"), &err),
-                     STATUS_REFUSED);
-    wait_replayed();
-    query(1, "CHECKPOINT");
-    OWNED_JSON json_t *stopped = call(1, "postgres.stop", NULL);
-    check_checksums(0);
-    bend(1, relation);
-    check_checksums(1);
-    OWNED_JSON json_t *result = checksums("ordeal");
-    const char *problem = json_string_value(json_array_get(json_object_get(result, "problems"), 0));
-    ck_assert_ptr_nonnull(strstr(problem, "block 1"));
-    ck_assert_ptr_nonnull(strstr(problem, strrchr(relation, '/') + 1));
-    bend(1, relation);
-    ck_assert_int_eq(try(1, "postgres.checksums", json_pack("{s:s}", "scope", "nowhere"), &err),
-                     STATUS_NOT_FOUND);
-    expect_unknown_pages_refused();
-    OWNED_JSON json_t *started = call(1, "postgres.start", NULL);
 }
 END_TEST
 
@@ -429,7 +384,7 @@ int main(void)
     tcase_add_test(servers, test_verify_gives_up_on_a_stuck_server);
     tcase_add_test(servers, test_state_has_what_a_checkpoint_wrote);
     tcase_add_test(servers, test_verify_finds_a_rotten_page);
-    tcase_add_test(servers, test_checksums_of_a_stopped_standby);
+    tcase_add_test(servers, test_verify_refuses_an_unknown_format);
     suite_add_tcase(suite, servers);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);

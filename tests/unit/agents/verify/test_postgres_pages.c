@@ -437,12 +437,9 @@ START_TEST(a_crash_during_vacuum_full_leaves_no_damage)
     must_shell("kill -KILL %d %s", PQbackendPID(vacuum), writer);
     postgres_fixture_stop(fixture, 0, "immediate");
     postgres_fixture_start(fixture, 0);
-    expect(0, 0, "");
+    ck_assert_uint_gt(json_array_size(json_object_get(expect(0, 0, ""), "orphans")), 0);
     postgres_fixture_stop(fixture, 0, "fast");
     must_shell("%s/pg_checksums %s", fixture->bin, fixture->servers[0].data);
-    /* a stopped server cannot be asked, which shows that the file is there */
-    OWNED_JSON json_t *stopped = postgres_fixture_call(fixture, 0, "postgres.checksums", NULL);
-    ck_assert_int_gt(json_number(stopped, "bad", 0), 0);
 }
 END_TEST
 

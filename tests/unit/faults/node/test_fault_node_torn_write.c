@@ -383,20 +383,6 @@ START_TEST(pages_of_an_unknown_version_are_not_torn)
 }
 END_TEST
 
-START_TEST(an_earlier_agent_is_not_asked_to_tear)
-{
-    OWNED_JSON json_t *answer =
-        json_pack("{s:b, s:s, s:s}", "supported", 1, "reason", "", "hint", "");
-    struct error err = {0};
-
-    ck_assert_int_eq(fault_check_answer(fault_find("process.kill"), answer, &err), STATUS_OK);
-    ck_assert_int_eq(fault_check_answer(fault, answer, &err), STATUS_UNSUPPORTED);
-    ck_assert_ptr_nonnull(strstr(err.hint, "ordeal deploy"));
-    json_object_set_new(answer, "revision", json_integer(1));
-    ck_assert_int_eq(fault_check_answer(fault, answer, &err), STATUS_OK);
-}
-END_TEST
-
 int main(void)
 {
     const char *why = throwaway_isolate();
@@ -412,7 +398,6 @@ int main(void)
                                   without_the_workload_nothing_is_torn,
                                   a_table_that_is_only_in_memory_is_checkpointed_first,
                                   the_application_is_intact_after_twenty_torn_writes,
-                                  an_earlier_agent_is_not_asked_to_tear,
                                   a_standby_gets_its_page_from_a_checkpoint_of_the_primary};
 
     return run_suite_unless(why, "fault node.torn-write", 60, setup, teardown, tests,

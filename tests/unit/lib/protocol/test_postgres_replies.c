@@ -12,13 +12,15 @@ static const struct example {
     const char *method, *reply; /* JSON with single quotes */
     const char *keys[11];       /* of the reply or its settings */
 } examples[] = {
-    {"postgres.checksums",
-     "{'blocks': 9, 'bad': 0, 'scope': 'all', 'problems': []}",
-     {"bad", "blocks"}},
+    {"postgres.pages",
+     "{'blocks': 9, 'bad': 0, 'checksums': true, 'problems': [], 'orphans': []}",
+     {"bad", "blocks", "orphans"}},
     {"postgres.amcheck",
-     "{'relations': 9, 'problems': [], 'omitted': []}",
-     {"problems", "omitted"}},
-    {"postgres.verify", "{'files': 9, 'ok': true, 'text': null, 'problems': []}", {"ok", "files"}},
+     "{'relations': 9, 'problems': [], 'omitted': [], 'unchecked_databases': []}",
+     {"problems", "omitted", "unchecked_databases"}},
+    {"postgres.relation-files",
+     "{'relations': 9, 'problems': [], 'unchecked': [], 'checksum_failures': 0}",
+     {"problems", "checksum_failures"}},
     {"postgres.tokens",
      "{'file': 'f', 'tokens': 1, 'rows': 1, 'odd': 0, 'agree': true}",
      {"agree", "tokens", "file"}},

@@ -321,12 +321,6 @@ static void outdated_topology(bool bad)
     answer(PRIMARY, FACT_SERVER, "{'version_number': 190000}");
 }
 
-static void outdated_agent(bool bad)
-{
-    topology.database.version = bad ? 19 : 18;
-    answer(CLIENT, FACT_GREETING, "{'version': '0.0.1'}");
-}
-
 static void no_create_privilege(bool bad)
 {
     use_url(true);
@@ -519,7 +513,6 @@ static const struct example {
      "{'version': '17.9', 'settings': {'sync_replication_slots': 'off'}}"},
     {"untested-version", "PostgreSQL 19 is newer", .change = newer_server_by_url},
     {"topology-version", "the topology says 18", .change = outdated_topology},
-    {"agent-upgrade", "the agent has version 0.0.1", .change = outdated_agent},
     {"overcommit", "= 1", NULL, STANDBY, FACT_SERVER, OVERCOMMIT(1, 4096), OVERCOMMIT(2, 4096)},
     {"overcommit", "cgroup", NULL, STANDBY, FACT_SERVER, OVERCOMMIT(2, 4095), OVERCOMMIT(2, null)},
     {"oom-postmaster", "adj 0", NULL, STANDBY, FACT_SERVER, OOM(0, 0, true), OOM(-1, -1, true)},
@@ -630,12 +623,10 @@ START_TEST(without_facts_nothing_is_fine)
 }
 END_TEST
 
-START_TEST(an_older_agent_hides_only_what_it_does_not_report)
+START_TEST(a_missing_answer_hides_only_its_own_rules)
 {
     answer(STANDBY, FACT_GREETING,
            "{'version': '0.0.1', 'certificate_days': null, 'policy': null}");
-    answer(PRIMARY, FACT_HOST, MOUNT("rw", "'volatile_cache': false"));
-    ck_assert_ptr_nonnull(strstr(find("drive-health", false)->text, "newer than 1.0"));
     spoil_if(true, &facts->nodes[STANDBY].facts[FACT_HOST]);
     set(STANDBY, "fsync", "off");
     ck_assert_str_eq(find("write-cache", false)->node, "n2");
@@ -745,7 +736,7 @@ END_TEST
 TEST_MAIN("audit", 20, setup, teardown, a_healthy_cluster_has_no_findings,
           each_example_raises_its_rule_and_the_near_one_does_not,
           each_rule_has_an_example_and_a_row_in_the_docs, without_facts_nothing_is_fine,
-          an_older_agent_hides_only_what_it_does_not_report, parts_of_answers_can_be_unknown,
+          a_missing_answer_hides_only_its_own_rules, parts_of_answers_can_be_unknown,
           a_newer_server_is_a_warning_of_each_run, without_a_primary_the_standbys_show_the_roles,
           the_preflight_applies_only_its_own_rules,
 

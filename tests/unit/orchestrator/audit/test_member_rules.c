@@ -132,8 +132,8 @@ START_TEST(what_could_not_be_read_is_no_difference)
     answer(STANDBY, FACT_MEMBER, "{'facts': {'library.x': null}}");
     ck_assert_str_eq(found(), "none");
     facts->nodes[STANDBY].facts[FACT_MEMBER] =
-        (struct fact){.state = FACT_FAILED, .failure = STATUS_UNSUPPORTED};
-    ck_assert_ptr_nonnull(strstr(found(), "member-not-compared n2: the agent is too old"));
+        (struct fact){.state = FACT_FAILED, .problem = "timed out"};
+    ck_assert_ptr_nonnull(strstr(found(), "member-not-compared n2: the member was not compared"));
 }
 END_TEST
 

@@ -69,15 +69,6 @@ START_TEST(only_what_prevents_a_restore_stops_it)
 }
 END_TEST
 
-START_TEST(an_older_agent_gives_a_warning)
-{
-    ck_assert_ptr_null(find("restore-agents"));
-    facts->facts[FACT_RESTORER] = fact_of_status(arena, STATUS_UNSUPPORTED, &(struct error){0});
-    ck_assert(!find("restore-agents")->stops);
-    ck_assert_ptr_nonnull(strstr(find("restore-agents")->fix, "ordeal deploy"));
-}
-END_TEST
-
 START_TEST(only_the_built_in_failover_always_needs_the_replication_login)
 {
     topology.database.replication_user = "rep";
@@ -90,5 +81,4 @@ END_TEST
 
 TEST_MAIN("need rules", 20, setup, teardown, the_fix_of_a_need_fits_the_packages,
           a_slow_listing_stops_no_scenario, only_what_prevents_a_restore_stops_it,
-          an_older_agent_gives_a_warning,
           only_the_built_in_failover_always_needs_the_replication_login)

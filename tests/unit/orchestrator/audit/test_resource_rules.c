@@ -94,7 +94,7 @@ START_TEST(advice_is_no_error_and_no_warning_of_a_run)
 }
 END_TEST
 
-START_TEST(an_older_agent_gives_no_finding)
+START_TEST(unknown_pages_give_no_finding)
 {
     after(PAGES(1000, false));
     ck_assert_uint_eq(after("{'pages': null, 'memory_limit_bytes': 1024}").count, 0);
@@ -174,5 +174,5 @@ END_TEST
 
 TEST_MAIN("resource rules", 20, setup, teardown, no_fix_names_what_is_in_force,
           page_tables_depend_on_the_cgroup_and_the_page_size,
-          advice_is_no_error_and_no_warning_of_a_run, an_older_agent_gives_no_finding,
+          advice_is_no_error_and_no_warning_of_a_run, unknown_pages_give_no_finding,
           only_a_recorded_sysctl_or_limit_can_be_a_change, a_certificate_repeats_only_the_warnings)

@@ -211,18 +211,6 @@ struct loop *cluster_loop(struct cluster *cluster)
     return loop;
 }
 
-void cluster_explain_version(const struct cluster *cluster, const char *node, struct error *err)
-{
-    (void) cluster, (void) node, (void) err;
-}
-
-bool cluster_agent_has(const struct cluster *cluster, const char *node,
-                       enum agent_capability capability)
-{
-    (void) cluster, (void) node, (void) capability;
-    return true;
-}
-
 bool cluster_connected(const struct cluster *cluster, const char *node)
 {
     (void) cluster;
@@ -329,17 +317,6 @@ START_TEST(nothing_begins_when_one_cannot)
 }
 END_TEST
 
-/* These agents answer as the released ones do. */
-START_TEST(an_agent_whose_fault_does_harm_is_refused)
-{
-    struct error err = {0};
-
-    ck_assert_int_eq(carry_out("node.torn-write", 1, &err), STATUS_UNSUPPORTED);
-    ck_assert_ptr_nonnull(strstr(err.message, "n1: the agent is from an earlier release"));
-    ck_assert_str_eq(log_text, "");
-}
-END_TEST
-
 START_TEST(one_that_fails_ends_all)
 {
     struct error err = {0};
@@ -420,8 +397,7 @@ END_TEST
 
 TEST_MAIN("single fault", 10, NULL, NULL, all_begin_at_one_instant,
           a_node_has_its_boot_time_to_return, the_undo_is_repeated_after_a_watchdog_reset,
-          one_alone_does_not_wait, nothing_begins_when_one_cannot,
-          an_agent_whose_fault_does_harm_is_refused, one_that_fails_ends_all,
+          one_alone_does_not_wait, nothing_begins_when_one_cannot, one_that_fails_ends_all,
           undone_after_what_is_on_its_way, nothing_is_sent_after_a_signal,
           an_injected_fault_without_a_record_is_unclean, the_next_boot_reports_a_reboot,
           one_that_cannot_be_undone, one_that_does_not_bite)

@@ -53,8 +53,6 @@ START_TEST(a_failed_restore_is_followed_by_no_erase)
         const char *reason;
     } cases[] = {
         {{.method = "archive.trial", .status = STATUS_FAILED, .error = "no key"}, "no key"},
-        {{.method = "archive.trial", .status = STATUS_NOT_FOUND, .error = "unknown method"},
-         "unknown method"},
         {{.method = "archive.trial", .reply = "{'history':[{'timeline':1, 'lsn':'0/10'}]}"},
          "it ended at 0/10"},
         {{.method = "archive.trial", .reply = "{'history':[{'timeline':7, 'lsn':'F/0'}]}"},

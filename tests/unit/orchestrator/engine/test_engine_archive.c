@@ -48,9 +48,6 @@ END_TEST
 START_TEST(what_a_restore_did_not_check_is_a_warning)
 {
     sim_prepare(WITH_ARCHIVE, RESTORE(""));
-    SIM_RULE(.method = "archive.restore", .reply = "{'unchecked':null}");
-    ASSERT_RUN(EXIT_PASS, "is too old; run `ordeal deploy`");
-    sim_prepare(WITH_ARCHIVE, RESTORE(""));
     SIM_RULE(.method = "archive.restore", .reply = "{'unchecked':['it has no list of files']}");
     ASSERT_RUN(EXIT_PASS, "it has no list of files");
 }

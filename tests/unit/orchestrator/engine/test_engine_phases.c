@@ -9,7 +9,6 @@
 
 #define PAUSE "method: [{ pause: 1s }]\n"
 #define NO_POWER OBSERVED "power:\n" SIM_NODES("")
-#define OLD_AGENT "{'version':'1'}"
 #define LATE "{'accepting':false, 'error':'could not connect: timed out'}"
 #define DOWN "{'accepting':false, 'running':false}"
 
@@ -37,9 +36,6 @@ static const struct refusal {
      PAUSE "checks: { change-stream: {} }\n", "fault.supported", "{'supported':false}"},
     {"needs the fault postgres.write-load", false, WITH_LOAD, PAUSE, "fault.supported",
      "{'supported':false}"},
-    {"measuring the WAL needs an agent of 1.1", false, WITH_LOAD, PAUSE, "hello", OLD_AGENT},
-    {"needs an agent of 1.1", false, "", PAUSE "checks: { integrity: { scope: all } }\n", "hello",
-     OLD_AGENT},
     {"identifies itself as", false, "", PAUSE, "hello", "{'node':'other'}"},
     {"PostgreSQL is down", false, "", PAUSE, "postgres.state", DOWN},
     {"`loads` need agents", true, BY_URL, PAUSE USER_LOAD, NULL, NULL},
@@ -61,16 +57,6 @@ START_TEST(a_refused_run_changes_nothing)
         ASSERT_EVENTS(1, "run.end", "{'changed':false}");
         ASSERT_SENT(0, "load.prepare", NULL);
     }
-}
-END_TEST
-
-START_TEST(a_fault_that_needs_a_newer_agent_is_refused_in_the_preflight)
-{
-    sim_prepare("", "method: [{ fault: node.torn-write, target: n2 }]\n");
-    SIM_RULE(.method = "hello", .reply = OLD_AGENT);
-    SIM_RULE(.method = "fault.supported", .reply = "{'revision':null}");
-    ASSERT_RUN(EXIT_REFUSED, "needs a newer agent; the agent has version 1, and the orchestrator ");
-    ASSERT_SAYS("ordeal deploy");
 }
 END_TEST
 
@@ -430,7 +416,7 @@ START_TEST(logs_are_redacted_whatever_the_agent_sends)
     char text[64];
 
     sim_prepare("", PAUSE);
-    model[0].log = "LOG:  SET a.b = 'sesame'";
+    model[0].log = "LOG:  SET a.b = 'sesame'\n";
     SIM_RULE(.method = "logs.collect", .times = 1, .reply = "{'cut_bytes':2097152}");
     ASSERT_RUN(EXIT_PASS, "logs/n1-postgresql.log exceeds its size limit: 2.0 MiB were omitted");
     ck_assert_int_gt(file_read_text("run/logs/n1-postgresql.log", text, sizeof text), 0);
@@ -438,25 +424,12 @@ START_TEST(logs_are_redacted_whatever_the_agent_sends)
 }
 END_TEST
 
-START_TEST(unknown_lines_are_omitted_whatever_the_agent_keeps)
-{
-    char text[128];
-
-    sim_prepare("", PAUSE);
-    model[0].log =
-        "[ordeal] a note\n  CachedPlan: 8 total in 1 blocks: alice\nERROR:  out of memory\n";
-    ASSERT_RUN(EXIT_PASS, "all 2 checks passed");
-    ck_assert_int_gt(file_read_text("run/logs/n1-postgresql.log", text, sizeof text), 0);
-    ck_assert_str_eq(text, "[ordeal] a note\n[omitted]\nERROR:  out of memory\n");
-}
-END_TEST
-
-START_TEST(an_agent_that_does_not_filter_is_named)
+START_TEST(a_policy_that_does_not_filter_is_named)
 {
     sim_prepare("", PAUSE);
     model[0].log = "STATEMENT:  SELECT 1";
-    SIM_RULE(.method = "logs.collect", .times = 1, .reply = "{'policy':null}");
-    ASSERT_RUN(EXIT_PASS, "only agents newer than 1.1 filter them");
+    SIM_RULE(.method = "logs.collect", .times = 1, .reply = "{'policy':'everything'}");
+    ASSERT_RUN(EXIT_PASS, "the logs of n1 may hold applications' statements and values");
 }
 END_TEST
 
@@ -503,17 +476,6 @@ START_TEST(pages_that_were_not_verified_are_named)
 }
 END_TEST
 
-START_TEST(old_agents_get_no_new_requests)
-{
-    sim_prepare("", PAUSE "checks: { durability: {}, integrity: {} }\n");
-    SIM_RULE(.method = "hello", .reply = OLD_AGENT);
-    sim_execute();
-    ASSERT_SENT(0, "postgres.checkpoint", NULL);
-    ASSERT_SENT(1, "postgres.pages", NULL);
-    ck_assert(!values_has((struct values){sim_sent("postgres.pages", NULL)}, "params.stall_ms"));
-}
-END_TEST
-
 static void expect_repair(const char *log, const char *state, const char *event)
 {
     sim_prepare(OBSERVED, SHORT_FAULT);
@@ -542,7 +504,6 @@ START_TEST(a_member_with_sound_data_is_not_to_be_rebuilt)
 END_TEST
 
 TEST_MAIN("phases", 60, NULL, sim_remove, a_refused_run_changes_nothing,
-          a_fault_that_needs_a_newer_agent_is_refused_in_the_preflight,
           a_fault_that_a_possible_target_cannot_do_is_refused_in_the_preflight,
           a_run_is_unsupported_only_if_all_was_skipped_and_nothing_failed,
           optional_steps_are_skipped_for_what_the_topology_lacks,
@@ -561,9 +522,7 @@ TEST_MAIN("phases", 60, NULL, sim_remove, a_refused_run_changes_nothing,
           the_time_to_react_counts_from_the_end_of_the_fault,
           a_second_signal_ends_the_wait_for_a_demotion,
           the_load_stops_when_late_answers_hold_up_the_driver_or_the_recovery,
-          logs_are_redacted_whatever_the_agent_sends,
-          unknown_lines_are_omitted_whatever_the_agent_keeps,
-          an_agent_that_does_not_filter_is_named, missing_evidence_is_no_pass,
-          a_damaged_page_on_a_standby_fails_the_run, a_damaged_file_of_no_relation_is_a_warning,
-          pages_that_were_not_verified_are_named, old_agents_get_no_new_requests,
+          logs_are_redacted_whatever_the_agent_sends, a_policy_that_does_not_filter_is_named,
+          missing_evidence_is_no_pass, a_damaged_page_on_a_standby_fails_the_run,
+          a_damaged_file_of_no_relation_is_a_warning, pages_that_were_not_verified_are_named,
           a_member_with_sound_data_is_not_to_be_rebuilt)

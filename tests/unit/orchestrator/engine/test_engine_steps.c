@@ -422,7 +422,7 @@ START_TEST(all_data_is_risked_only_on_request_and_after_a_trial)
 
     prepare_trial(true);
     SIM_RULE(.method = "postgres.state", .reply = "{'birth_times':null}");
-    ASSERT_RUN(EXIT_INCONCLUSIVE, "needs an agent newer than 1.0");
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "needs file systems with birth times");
     ASSERT_SENT(1, "fault.inject", NULL);
 }
 END_TEST
@@ -448,19 +448,12 @@ END_TEST
 
 START_TEST(a_step_finds_a_primary_that_was_measured_as_slow)
 {
-    for (int old_agent = 0; old_agent < 2; old_agent++) {
-        prepare("method: [{ fault: cpu.burn, target: { role: primary }, for: 5s }]\n");
-        SIM_RULE(.method = "load.measure", .reply = "{'login_ms':800}");
-        SIM_RULE(.method = "postgres.state", .phase = "method", .node = "n1", .delay_ms = 4500);
-        if (old_agent) {
-            SIM_RULE(.method = "hello", .reply = "{'version':'0.1'}");
-            SIM_RULE(.method = "postgres.state", .params = "{'timeout_ms':8000}",
-                     .status = STATUS_INVALID);
-        }
-        ASSERT_PASSES();
-        ASSERT_SENT(1, "fault.inject", NULL);
-        ASSERT_EVENTS(0, "member", "{'role':'unknown'}");
-    }
+    prepare("method: [{ fault: cpu.burn, target: { role: primary }, for: 5s }]\n");
+    SIM_RULE(.method = "load.measure", .reply = "{'login_ms':800}");
+    SIM_RULE(.method = "postgres.state", .phase = "method", .node = "n1", .delay_ms = 4500);
+    ASSERT_PASSES();
+    ASSERT_SENT(1, "fault.inject", NULL);
+    ASSERT_EVENTS(0, "member", "{'role':'unknown'}");
 }
 END_TEST
 

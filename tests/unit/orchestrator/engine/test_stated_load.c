@@ -60,15 +60,6 @@ START_TEST(a_rare_program_is_not_judged)
 }
 END_TEST
 
-START_TEST(an_older_generator_runs_with_a_warning)
-{
-    sim_prepare(WITH_LOAD, SHORT_FAULT);
-    SIM_RULE(.method = "fault.supported", .params = "{'params':{'keep':false}}",
-             .status = STATUS_INVALID);
-    ASSERT_RUN(EXIT_PASS, "whose load replays faster");
-}
-END_TEST
-
 static int64_t table_mib(int64_t stated, double buffers, double room)
 {
     const struct topology topology = {.load.table_bytes = stated << 20};
@@ -92,4 +83,4 @@ TEST_MAIN("stated load", 60, NULL, sim_remove,
           a_load_that_ends_at_the_first_fault_is_missed_at_the_second,
           a_late_member_does_not_hide_a_missed_load, a_pause_lasts_until_the_load_is_judged,
           a_step_without_a_pause_keeps_its_time, a_rare_program_is_not_judged,
-          an_older_generator_runs_with_a_warning, the_table_fits_the_server)
+          the_table_fits_the_server)

@@ -139,18 +139,6 @@ enum status cluster_wait_connected(struct cluster *cluster, const char *node, in
     return choose(3) == 0 ? error_set(err, STATUS_UNREACHABLE, "not connected") : STATUS_OK;
 }
 
-void cluster_explain_version(const struct cluster *cluster, const char *node, struct error *err)
-{
-    (void) cluster, (void) node, (void) err;
-}
-
-bool cluster_agent_has(const struct cluster *cluster, const char *node,
-                       enum agent_capability capability)
-{
-    (void) cluster, (void) node, (void) capability;
-    return true;
-}
-
 bool cluster_connected(const struct cluster *cluster, const char *node)
 {
     (void) cluster, (void) node;

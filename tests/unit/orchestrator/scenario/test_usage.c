@@ -104,7 +104,7 @@ START_TEST(behind_a_load_balancer_that_is_no_node)
 }
 END_TEST
 
-START_TEST(older_agents_do_not_show_which_proxy_is_used)
+START_TEST(silent_agents_do_not_show_which_proxy_is_used)
 {
     json_object_del(connections, "lb");
     json_object_clear(inside(connections, "n3"));
@@ -139,7 +139,7 @@ START_TEST(the_server_behind_a_consul_agent)
 }
 END_TEST
 
-TEST_MAIN("usage", 10, setup, teardown, older_agents_do_not_show_which_proxy_is_used,
+TEST_MAIN("usage", 10, setup, teardown, silent_agents_do_not_show_which_proxy_is_used,
           the_clients_proxy_and_the_primarys_pooler, an_endpoint_that_bypasses_every_proxy,
           behind_a_load_balancer_that_is_no_node, the_etcd_member_of_the_primary,
           the_server_behind_a_consul_agent)

@@ -157,13 +157,6 @@ const char *cluster_address(const struct cluster *cluster, const char *node)
     return topology_node(&topology, node)->address;
 }
 
-bool cluster_agent_has(const struct cluster *cluster, const char *node,
-                       enum agent_capability capability)
-{
-    (void) cluster, (void) node, (void) capability;
-    return true;
-}
-
 bool cluster_connected(const struct cluster *cluster, const char *node)
 {
     (void) cluster;
