@@ -7,8 +7,9 @@
 enum { FACTS_MS = 15000 };
 
 /*
- * The HA manager does not miss one member, but the next schedule would count on it. If no node has
- * a member that its agent recognizes, the DCS is of an unknown kind.
+ * The DCS keeps its quorum with one member down, so the HA manager reports no problem, but the next
+ * schedule needs all members. If no agent finds a member, the DCS is of an unknown kind, and it is
+ * not checked.
  */
 static enum status look_at_dcs(const struct ha *ha, struct error *err)
 {

@@ -149,7 +149,10 @@ static const char *primary_then(const struct replay *replay)
     return NULL;
 }
 
-/* Both ways, so that no node is meant twice. */
+/*
+ * Maps the recorded primary to the current one. The reverse is mapped too, since otherwise two
+ * recorded nodes would both stand for the current primary.
+ */
 static enum status swap_primary(struct replay *replay, const struct ha_state *state,
                                 struct error *err)
 {

@@ -66,7 +66,10 @@ static enum status check_empty(const struct data_layout *layout, struct error *e
     return STATUS_OK;
 }
 
-/* Without one it does not even start to recover; who has none gets it for good. */
+/*
+ * Archive recovery does not start without a restore_command. If the server has none, the one of the
+ * request is written to postgresql.auto.conf, where it stays after the restore.
+ */
 static enum status want_command(const struct method_call *call, struct arena *arena,
                                 struct error *err)
 {
