@@ -13,6 +13,7 @@
 #include "agents/postgres/copy/data_layout.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
+#include "lib/base/owned.h"
 #include "lib/base/version.h"
 #include "lib/data/json.h"
 #include "lib/os/cores.h"
@@ -27,35 +28,28 @@ static enum status hello(const struct method_call *call, json_t **ret_result, st
     int64_t days = 0;
 
     TRY(session_check_protocol(request->protocol, err));
+    bool has_days = pem_days_left(SSL_CTX_get0_certificate(agent->tls), &days);
     *ret_result =
-        json_pack("{s:s, s:s, s:i, s:s, s:I, s:I}", "node", agent->options->node, "version",
-                  ordeal_version, "protocol", RPC_PROTOCOL, "boot_id", agent->boot_id, "boot_ns",
-                  (json_int_t) clock_boot_ns(), "wall_ns", (json_int_t) clock_wall_ns());
-    json_object_set_new(*ret_result, "policy", policy_summary(call->state_folder));
-    json_object_set_new(*ret_result, "cores",
-                        json_integer((json_int_t) ceil(cores_usable_by(getpid()))));
-    if (pem_days_left(SSL_CTX_get0_certificate(agent->tls), &days))
-        json_object_set_new(*ret_result, "certificate_days", json_integer(days));
+        JSON_OF(hello_reply, .node = agent->options->node, .version = ordeal_version,
+                .protocol = RPC_PROTOCOL, .boot_id = agent->boot_id, .boot_ns = clock_boot_ns(),
+                .wall_ns = clock_wall_ns(), .certificate_days = {days, has_days},
+                .cores = KNOWN((int64_t) ceil(cores_usable_by(getpid()))));
+    schema_with(*ret_result, "policy", policy_summary(call->state_folder));
     return STATUS_OK;
-}
-
-static json_t *open_uids(const struct agent *agent)
-{
-    json_t *uids = json_array();
-
-    for (size_t i = 0; i < guardian_link_count(agent->guardian); i++)
-        json_array_append_new(uids, json_string(guardian_link_record(agent->guardian, i)->uid));
-    return uids;
 }
 
 static enum status session_open(const struct method_call *call, json_t **ret_result,
                                 struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     struct agent *agent = call->agent;
+    struct texts open = {0};
 
     TRY(agent_open_session(agent, call, err));
-    *ret_result = json_pack("{s:s, s:s, s:s, s:o}", "node", agent->options->node, "version",
-                            ordeal_version, "boot_id", agent->boot_id, "open", open_uids(agent));
+    for (size_t i = 0; i < guardian_link_count(agent->guardian); i++)
+        LIST_ADD(arena, open, guardian_link_record(agent->guardian, i)->uid);
+    *ret_result = JSON_OF(session_open_reply, .node = agent->options->node,
+                          .version = ordeal_version, .boot_id = agent->boot_id, .open = open);
     return STATUS_OK;
 }
 
@@ -96,21 +90,9 @@ static enum status session_tunnels(const struct method_call *call, json_t **ret_
     return STATUS_OK;
 }
 
-static json_t *faults_of_run(const struct agent *agent, const char *run)
-{
-    json_t *faults = json_array();
-
-    for (size_t i = 0; i < guardian_link_count(agent->guardian); i++) {
-        const struct guardian_record *record = guardian_link_record(agent->guardian, i);
-        if (strcmp(record->run, run) == 0)
-            json_array_append_new(faults, json_pack("{s:s, s:s, s:s}", "uid", record->uid, "fault",
-                                                    record->fault, "state", record->state));
-    }
-    return faults;
-}
-
 static enum status heartbeat(const struct method_call *call, json_t **ret_result, struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     struct agent *agent = call->agent;
     const struct heartbeat_request *request = call->request;
     int64_t lease_ms = request->lease_ms.known ? request->lease_ms.value : call->session->lease_ms;
@@ -119,11 +101,19 @@ static enum status heartbeat(const struct method_call *call, json_t **ret_result
         return error_set(err, STATUS_INVALID, "lease_ms: %lld is not between %d and %d",
                          (long long) lease_ms, LEASE_MIN_MS, LEASE_MAX_MS);
     guardian_link_renew(agent->guardian, call->session->run, lease_ms);
+    struct heartbeat_reply reply = {.boot_ns = clock_boot_ns(),
+                                    .wall_ns = clock_wall_ns(),
+                                    .boot_id = agent->boot_id,
+                                    .guardian_ns = guardian_link_slowest_ns(agent->guardian)};
+    for (size_t i = 0; i < guardian_link_count(agent->guardian); i++) {
+        const struct guardian_record *record = guardian_link_record(agent->guardian, i);
+
+        if (strcmp(record->run, call->session->run) == 0)
+            LIST_ADD(arena, reply.faults, .uid = record->uid, .fault = record->fault,
+                     .state = record->state);
+    }
     *ret_result =
-        json_pack("{s:I, s:I, s:s, s:o, s:O?, s:I}", "boot_ns", (json_int_t) clock_boot_ns(),
-                  "wall_ns", (json_int_t) clock_wall_ns(), "boot_id", agent->boot_id, "faults",
-                  faults_of_run(agent, call->session->run), "halted", agent->halted, "guardian_ns",
-                  (json_int_t) guardian_link_slowest_ns(agent->guardian));
+        schema_with(JSON_FROM(heartbeat_reply, &reply), "halted", json_incref(agent->halted));
     return STATUS_OK;
 }
 
@@ -133,7 +123,7 @@ static enum status power(const struct method_call *call, json_t **ret_result, st
     struct power power = power_of_session(call->session);
 
     TRY(power_call(&power, request->word, request->node, call->deadline_ns, err));
-    *ret_result = json_pack("{s:I}", "done_ns", (json_int_t) clock_boot_ns());
+    *ret_result = JSON_OF(power_reply, .done_ns = clock_boot_ns());
     return STATUS_OK;
 }
 

@@ -56,7 +56,7 @@ static enum status watchdog(const struct method_call *call, json_t **ret_result,
             TRY(status);
     }
     TRY(clock_boot_id(boot_id, err));
-    *ret_result = json_pack("{s:s?, s:s}", "device", device, "boot_id", boot_id);
+    *ret_result = JSON_OF(ha_watchdog_reply, .device = device, .boot_id = boot_id);
     return STATUS_OK;
 }
 

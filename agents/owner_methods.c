@@ -8,7 +8,6 @@
 #include "agents/core/permission.h"
 #include "agents/fault/fault_record.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 enum {
     ASK_MS = 10000,
@@ -22,11 +21,8 @@ enum {
 /* `index`: which of the faults that were asked for; -1: the node refuses the run itself. */
 static void add_refusal(json_t *refusals, int64_t index, const struct error *err)
 {
-    json_t *refusal = json_pack("{s:s, s:s}", "message", err->message, "hint", err->hint);
-
-    if (index >= 0)
-        json_object_set_new(refusal, "fault", json_integer(index));
-    json_array_append_new(refusals, refusal);
+    json_array_append_new(refusals, JSON_OF(node_refusal, .message = err->message,
+                                            .hint = err->hint, .fault = {index, index >= 0}));
 }
 
 static enum status node_permits(const struct method_call *call, json_t **ret_result,
@@ -145,9 +141,8 @@ static enum status recovery_end(const struct recovery *recovery, json_t **ret_re
             json_array_append_new(undone, json_string(uid));
         else
             json_array_append_new(
-                failed,
-                json_pack("{s:s, s:o}", "uid", uid, "message",
-                          json_lossy_string(left->text[0] != '\0' ? left->text : left->state)));
+                failed, JSON_OF(undo_failure, .uid = uid,
+                                .message = left->text[0] != '\0' ? left->text : left->state));
     }
     *ret_result = json_pack("{s:o, s:o}", "undone", undone, "failed", failed);
     if (recovery->give_up)

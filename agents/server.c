@@ -430,8 +430,7 @@ static void on_fault_closed(void *argument, const char *uid, const char *by, con
     /* an injection that still looks whether it bites would look for what is gone */
     jobs_call_off(agent, "fault.inject", uid);
     agent_notify(agent, "fault.undone",
-                 json_pack("{s:s, s:s, s:s, s:I}", "uid", uid, "by", by, "state", state, "at_ns",
-                           (json_int_t) at_ns));
+                 JSON_OF(fault_undone_reply, .uid = uid, .by = by, .state = state, .at_ns = at_ns));
 }
 
 /* Told at once when its text is whole; else the next heartbeat tells it. */

@@ -41,7 +41,7 @@ struct summary {
     struct arena *arena;
     int64_t since_s;
     void *timelines; /* a tree of tsearch() */
-    json_t *files;
+    struct archive_list_reply reply;
 };
 
 /* Without the archiver's suffixes; 0 unless it is a complete segment or a history file. */
@@ -105,23 +105,23 @@ static void consider(struct summary *summary, const char *object, int64_t writte
         timeline->highest = file;
 }
 
-static void append(json_t *files, const struct wal_file *file)
+static void append(struct summary *summary, const struct wal_file *file)
 {
     if (file->name[0] != '\0')
-        json_array_append_new(
-            files, JSON_OF(listed_wal, .name = file->name, .written_s = file->written_s));
+        LIST_ADD(summary->arena, summary->reply.files, .name = file->name,
+                 .written_s = file->written_s);
 }
 
 static void append_timeline(const void *node, VISIT visit, void *argument)
 {
     const struct timeline *timeline = *(struct timeline *const *) node;
-    const struct summary *summary = argument;
+    struct summary *summary = argument;
 
     if ((visit != postorder && visit != leaf) || timeline->newest.written_s < summary->since_s)
         return;
-    append(summary->files, &timeline->oldest);
-    append(summary->files, &timeline->newest);
-    append(summary->files, &timeline->highest);
+    append(summary, &timeline->oldest);
+    append(summary, &timeline->newest);
+    append(summary, &timeline->highest);
 }
 
 /* --- a program's listing ---------------------------------------------------------------------- */
@@ -252,8 +252,7 @@ enum status archive_list(const struct method_call *call, json_t **ret_result, st
         TRY(list_directory(request->folder, &summary, err));
     else
         return error_set(err, STATUS_INVALID, "archive.list: argv, store or folder is required");
-    summary.files = json_array();
     twalk_r(summary.timelines, append_timeline, &summary);
-    *ret_result = json_pack("{s:o}", "files", summary.files);
+    *ret_result = JSON_FROM(archive_list_reply, &summary.reply);
     return STATUS_OK;
 }

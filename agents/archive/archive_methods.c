@@ -65,7 +65,7 @@ static enum status backlog(const struct method_call *call, json_t **ret_result, 
         TRY(ask_server(call, sql, oldest, err));
     while (waits && oldest[0] != '\0' && compare_positions(oldest, request->last) <= 0 &&
            wait_more(until_ns, BACKLOG_POLL_MS));
-    *ret_result = json_pack("{s:s}", "oldest", oldest);
+    *ret_result = JSON_OF(archive_backlog_reply, .oldest = oldest);
     return STATUS_OK;
 }
 
@@ -224,7 +224,7 @@ static enum status back_up(const struct method_call *call, json_t **ret_result, 
     if (status != STATUS_OK)
         return error_context(err, "could not take a base backup of %s", call->session->node);
     *ret_result =
-        json_pack("{s:I}", "took_ms", (json_int_t) ((clock_boot_ns() - begun_ns) / NS_PER_MS));
+        JSON_OF(archive_backup_reply, .took_ms = (clock_boot_ns() - begun_ns) / NS_PER_MS);
     return STATUS_OK;
 }
 
@@ -270,7 +270,7 @@ static enum status room(const struct method_call *call, json_t **ret_result, str
         return err->code = STATUS_FAILED;
     }
     *ret_result =
-        json_pack("{s:I}", "free_bytes", (json_int_t) info.f_bavail * (json_int_t) info.f_frsize);
+        JSON_OF(archive_room_reply, .free_bytes = (int64_t) (info.f_bavail * info.f_frsize));
     return STATUS_OK;
 }
 

@@ -406,9 +406,8 @@ static void add_check(const struct restore *restore, json_t *check)
 static void add_result(const struct restore *restore, const char *method, int64_t count,
                        struct texts problems)
 {
-    add_check(restore,
-              json_pack("{s:s, s:b, s:I, s:o}", "method", method, "ok", problems.count == 0,
-                        "count", (json_int_t) count, "problems", json_from_argv(problems.items)));
+    add_check(restore, JSON_OF(restore_check, .method = method, .ok = problems.count == 0,
+                               .count = count, .problems = problems));
 }
 
 static void add_error(const struct restore *restore, const char *method, struct error *error)
@@ -482,7 +481,7 @@ static enum status check_running(const struct restore *restore, struct error *er
 
     TRY(write_once(restore, err));
     json_object_set_new(restore->reply, "examined", json_array());
-    add_result(restore, "write", 1, (struct texts){0, (const char *const[]){NULL}});
+    add_result(restore, "write", 1, (struct texts){0});
     if (postgres_check_relations(restore->session, scope_of(restore), restore->deadline_ns, &json,
                                  &error) != STATUS_OK) {
         add_error(restore, "amcheck", &error);

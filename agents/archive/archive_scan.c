@@ -236,22 +236,21 @@ static enum status scan_all(struct scan *scan, json_t **ret_result, struct error
     static const char name[] = "archive.jsonl";
     OWNED_ARENA struct arena *arena = arena_new();
     const char *path = arena_printf(arena, "%s/%s", scan->call->session->spool, name);
-    int64_t waited_ms = -1;
     OWNED_FILE FILE *file = fopen(path, "we");
 
     if (file == NULL)
         return error_system(err, "could not create %s", path);
     scan->content = arena_alloc(arena, scan->segment_bytes);
+    scan->reply = (struct archive_scan_reply){.file = name, .waited_ms = -1};
     scan->file = file;
     scan->arena = arena;
     scan->intact = json_own(arena, json_object());
-    TRY((scan->request->fetch != NULL ? scan_fetch_all : read_folder)(scan, &waited_ms, err));
+    TRY((scan->request->fetch != NULL ? scan_fetch_all : read_folder)(scan, &scan->reply.waited_ms,
+                                                                      err));
     if (fflush(file) != 0)
         return error_system(err, "could not write %s", path);
-    *ret_result = json_pack(
-        "{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "file", name, "segments", scan->segments,
-        "histories", scan->histories, "wrong", scan->wrong, "foreign", scan->foreign, "bytes",
-        scan->bytes, "waited_ms", waited_ms, "intact", scan_intact(scan), "damaged", scan->damaged);
+    scan->reply.intact = scan_intact(scan);
+    *ret_result = JSON_FROM(archive_scan_reply, &scan->reply);
     return STATUS_OK;
 }
 

@@ -74,7 +74,7 @@ static enum status read_object(struct scan *scan, const char *object, size_t roo
     ssize_t length = packed == NULL ? -1 : read(fd, packed, (size_t) info.st_size);
     if (length != info.st_size)
         return error_system(err, "could not read %s", path);
-    scan->bytes += length;
+    scan->reply.bytes += length;
     return unpack(object, packed, (size_t) length, scan->content, room, ret_length, err);
 }
 
@@ -227,14 +227,14 @@ void scan_put(struct scan *scan, json_t *line)
     const char *name = json_text(line, "name", "");
 
     fprintf(scan->file, "%s\n", text != NULL ? text : "{}");
-    scan->histories += is_history(name);
-    scan->segments += !is_history(name);
-    scan->wrong += json_object_get(line, "problem") != NULL;
-    scan->foreign += json_flag(line, "foreign", false);
-    scan->damaged += is_damaged(scan, line);
+    scan->reply.histories += is_history(name);
+    scan->reply.segments += !is_history(name);
+    scan->reply.wrong += json_object_get(line, "problem") != NULL;
+    scan->reply.foreign += json_flag(line, "foreign", false);
+    scan->reply.damaged += is_damaged(scan, line);
     note_intact(scan, line, name);
     json_decref(line);
-    work_reached(scan->segments + scan->histories);
+    work_reached(scan->reply.segments + scan->reply.histories);
 }
 
 int64_t scan_intact(const struct scan *scan)

@@ -17,8 +17,7 @@ struct scan {
     size_t segment_bytes;
     unsigned char *content;
     FILE *file;
-    int64_t segments, histories, wrong, foreign, bytes;
-    int64_t damaged;   /* wrong ones that the caller named, and that are not foreign */
+    struct archive_scan_reply reply;
     json_t *intact;    /* by name: true, or false if any object of that name is wrong */
     int64_t settle_ns; /* until then a wrong object is read again; 0 before the first one */
     struct arena *arena;

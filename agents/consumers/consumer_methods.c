@@ -7,7 +7,6 @@
 #include "agents/load/descriptors.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/os/process.h"
 
 enum { CHILDREN_MAX = 2 * LEDGER_NODES_MAX + 1 }; /* the first is the consumer */
@@ -103,10 +102,10 @@ static enum status poll_children(const struct method_call *call, json_t **ret_re
         if (i > 0 && !statuses[i].working && statuses[i].problem[0] != '\0')
             reader_problem = statuses[i].problem;
     }
-    *ret_result = json_pack("{s:b, s:b, s:o, s:o}", "running", running, "streaming",
-                            statuses != NULL && statuses[0].working, "problem",
-                            json_lossy_string(statuses != NULL ? statuses[0].problem : ""),
-                            "reader_problem", json_lossy_string(reader_problem));
+    *ret_result = JSON_OF(consumers_poll_reply, .running = running,
+                          .streaming = statuses != NULL && statuses[0].working,
+                          .problem = statuses != NULL ? statuses[0].problem : "",
+                          .reader_problem = reader_problem);
     return STATUS_OK;
 }
 

@@ -14,7 +14,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
+#include "lib/protocol/protocol.h"
 
 enum { RECORDS_MAX = 64, INPUT_MAX = 1024 * 1024, CHUNK = 4096 };
 
@@ -239,13 +239,9 @@ bool guardian_record_parse(const char *line, struct guardian_record *ret_record)
 
 json_t *guardian_record_json(const struct guardian_record *record)
 {
-    json_t *json = json_pack("{s:s, s:s, s:s, s:s, s:I}", "uid", record->uid, "run", record->run,
-                             "fault", record->fault, "state", record->state, "deadline_ns",
-                             (json_int_t) record->deadline_ns);
-
-    if (record->text[0] != '\0')
-        json_object_set_new(json, "text", json_lossy_string(record->text));
-    return json;
+    return JSON_OF(open_fault, .uid = record->uid, .run = record->run, .fault = record->fault,
+                   .state = record->state, .deadline_ns = record->deadline_ns,
+                   .text = record->text[0] != '\0' ? record->text : NULL);
 }
 
 /* --- for the poll loop ----------------------------------------------------------------------- */

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "lib/base/owned.h"
+#include "lib/protocol/protocol.h"
 
 static const char file_name[] = "halt";
 
@@ -76,8 +77,7 @@ bool halt_read(const char *state_folder, struct halt *ret_halt)
 
 json_t *halt_json(const struct halt *halt)
 {
-    return json_pack("{s:s, s:s, s:s}", "reason", halt->reason, "by", halt->by, "since",
-                     halt->since);
+    return JSON_OF(emergency_stop, .reason = halt->reason, .by = halt->by, .since = halt->since);
 }
 
 /* --- writing --------------------------------------------------------------------------------- */

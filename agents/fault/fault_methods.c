@@ -104,11 +104,9 @@ static enum status fault_supported(const struct method_call *call, json_t **ret_
         status = check_candidate(call, &candidate, 0, err);
     if (status != STATUS_OK && status != STATUS_UNSUPPORTED && status != STATUS_REFUSED)
         return status;
-    *ret_result =
-        status == STATUS_OK
-            ? json_pack("{s:b, s:s, s:s}", "supported", 1, "reason", "", "hint", "")
-            : json_pack("{s:b, s:o, s:o}", "supported", 0, "reason",
-                        json_lossy_string(err->message), "hint", json_lossy_string(err->hint));
+    *ret_result = status == STATUS_OK
+                      ? JSON_OF(fault_supported_reply, .supported = true, .reason = "", .hint = "")
+                      : JSON_OF(fault_supported_reply, .reason = err->message, .hint = err->hint);
     return STATUS_OK;
 }
 
@@ -285,11 +283,6 @@ static enum status inject_and_observe(const struct fault_order *order, struct fa
                                &timing->f1_ns, ret_observation, err);
 }
 
-static json_t *time_json(int64_t ns)
-{
-    return ns == 0 ? json_null() : json_integer(ns);
-}
-
 /* The record is open. After a failure, the guardian undoes what may have been changed. */
 static enum status inject_recorded(const struct fault_order *order, struct fault_record *record,
                                    json_t **ret_result, struct error *err)
@@ -313,12 +306,12 @@ static enum status inject_recorded(const struct fault_order *order, struct fault
         timing.silenced_ns = 0;
     else if (timing.effect_ns != 0)
         timing.f1_ns = timing.effect_ns;
-    *ret_result = json_pack("{s:s, s:o, s:I, s:o, s:o, s:O}", "uid", order->uid, "record",
-                            fault_public_record(record->fault, record->record), "f0_ns",
-                            (json_int_t) timing.f0_ns, "f1_ns", time_json(timing.f1_ns),
-                            "silenced_ns", time_json(timing.silenced_ns), "effect", effect);
-    if (timing.onset_ns != 0)
-        json_object_set_new(*ret_result, "onset_ns", json_integer(timing.onset_ns));
+    *ret_result = JSON_OF(fault_inject_reply, .uid = order->uid, .f0_ns = timing.f0_ns,
+                          .f1_ns = {timing.f1_ns, timing.f1_ns != 0},
+                          .silenced_ns = {timing.silenced_ns, timing.silenced_ns != 0},
+                          .onset_ns = {timing.onset_ns, timing.onset_ns != 0});
+    schema_with(*ret_result, "record", fault_public_record(record->fault, record->record));
+    schema_with(*ret_result, "effect", json_incref(effect));
     return STATUS_OK;
 }
 

@@ -6,7 +6,7 @@
 #include "agents/host/host_facts.h"
 #include "faults/common/daemons.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
+#include "lib/protocol/protocol.h"
 #include "lib/schema/values.h"
 
 static const struct store {
@@ -61,6 +61,5 @@ json_t *host_dcs_facts(const struct mount_entry *mounts, size_t count)
     }
     if (search.name == NULL)
         return json_null();
-    return json_pack("{s:s, s:o*}", "program", search.name, "shared_mount",
-                     search.shared_mount != NULL ? json_lossy_string(search.shared_mount) : NULL);
+    return JSON_OF(host_dcs, .program = search.name, .shared_mount = search.shared_mount);
 }

@@ -13,7 +13,6 @@
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
-#include "lib/data/json.h"
 #include "lib/protocol/protocol.h"
 
 enum { VALUE_SIZE = 64, DEVICES_MAX = 256 };
@@ -25,7 +24,7 @@ struct device {
 
 struct walk {
     struct arena *arena;
-    json_t *facts;
+    struct host_mount facts;
     size_t count;
     struct device devices[DEVICES_MAX];
 };
@@ -44,11 +43,6 @@ const char *host_attribute(struct arena *arena, const char *directory, const cha
     return arena_strndup(arena, text, length);
 }
 
-static void set_unknown(const struct walk *walk, const char *reason)
-{
-    json_object_set_new(walk->facts, "unknown", json_lossy_string(reason));
-}
-
 /* A partition has no queue, and lies in the directory of its disk. */
 static void add_device(struct walk *walk, const char *link, const char *write_through)
 {
@@ -65,7 +59,7 @@ static void add_device(struct walk *walk, const char *link, const char *write_th
     if (walk->count < DEVICES_MAX)
         walk->devices[walk->count++] = (struct device){directory, write_through};
     else
-        set_unknown(walk, "the file system lies on too many block devices");
+        walk->facts.unknown = "the file system lies on too many block devices";
 }
 
 /* False when there is none: the device is a drive. */
@@ -85,36 +79,29 @@ static bool add_lower_devices(struct walk *walk, struct device device)
     return any;
 }
 
-static json_t *drive_facts(struct arena *arena, struct device device, bool cache)
+static void add_drive(struct walk *walk, struct device device)
 {
     enum { SECTOR_BYTES = 512 }; /* the unit of `size`, whatever the drive's sectors are */
-    const char *directory = device.directory;
+    struct arena *arena = walk->arena;
+    const char *directory = device.directory, *name = path_base(directory);
+    const char *mode = host_attribute(arena, directory, "queue/write_cache");
+    const char *fua = host_attribute(arena, directory, "queue/fua");
+    bool cache = strcmp(mode, "write back") == 0 || strcmp(fua, "1") == 0;
     const char *firmware = host_attribute(arena, directory, "device/{firmware_rev,rev}");
     /* Under NVMe's native multipath only the paths have a timeout. */
     const char *timeout =
         host_attribute(arena, directory, "{.,device/nvme*/nvme*c*}/queue/io_timeout");
-
-    return JSON_OF(host_drive, .name = path_base(directory),
-                   .model = host_attribute(arena, directory, "device/model"),
-                   .bytes =
-                       strtoll(host_attribute(arena, directory, "size"), NULL, 10) * SECTOR_BYTES,
-                   .volatile_cache = cache, .write_through = device.write_through,
-                   .firmware = firmware[0] != '\0' ? firmware : NULL,
-                   .io_timeout_ms = {strtoll(timeout, NULL, 10), timeout[0] != '\0'});
-}
-
-static void add_drive(const struct walk *walk, struct device device)
-{
-    const char *name = path_base(device.directory);
-    const char *mode = host_attribute(walk->arena, device.directory, "queue/write_cache");
-    const char *fua = host_attribute(walk->arena, device.directory, "queue/fua");
-    bool cache = strcmp(mode, "write back") == 0 || strcmp(fua, "1") == 0;
+    int64_t sectors = strtoll(host_attribute(arena, directory, "size"), NULL, 10);
 
     if (!cache && (mode[0] == '\0' || fua[0] == '\0'))
-        set_unknown(walk, arena_printf(walk->arena, "sysfs does not show the cache of %s", name));
+        walk->facts.unknown = arena_printf(arena, "sysfs does not show the cache of %s", name);
     else
-        json_array_append_new(json_object_get(walk->facts, "drives"),
-                              drive_facts(walk->arena, device, cache));
+        LIST_ADD(arena, walk->facts.drives, .name = name,
+                 .model = host_attribute(arena, directory, "device/model"),
+                 .bytes = sectors * SECTOR_BYTES, .volatile_cache = cache,
+                 .write_through = device.write_through,
+                 .firmware = firmware[0] != '\0' ? firmware : NULL,
+                 .io_timeout_ms = {strtoll(timeout, NULL, 10), timeout[0] != '\0'});
 }
 
 static const struct walk *walk_down(struct arena *arena, const char *root,
@@ -125,25 +112,22 @@ static const struct walk *walk_down(struct arena *arena, const char *root,
 
     walk->arena = arena;
     walk->facts =
-        json_pack("{s:o, s:s?, s:o, s:[]}", "point", json_lossy_string(mount->point), "type",
-                  mount->type, "options", json_lossy_string(mount->super), "drives");
+        (struct host_mount){.point = mount->point, .type = mount->type, .options = mount->super};
     if (disk_device_directory(arena_printf(arena, "%s/sys", root), mount->device, directory))
         add_device(walk, arena_strdup(arena, directory), NULL);
     else
-        set_unknown(walk, arena_printf(arena, "sysfs shows no block device for %s (%s)",
-                                       mount->point, mount->type));
+        walk->facts.unknown = arena_printf(arena, "sysfs shows no block device for %s (%s)",
+                                           mount->point, mount->type);
     for (size_t i = 0; i < walk->count; i++)
         if (!add_lower_devices(walk, walk->devices[i]))
             add_drive(walk, walk->devices[i]);
-    json_own(arena, walk->facts);
     return walk;
 }
 
-json_t *host_mount_facts(const char *root, const struct mount_entry *mount)
+struct host_mount host_mount_facts(struct arena *arena, const char *root,
+                                   const struct mount_entry *mount)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-
-    return json_incref(walk_down(arena, root, mount)->facts);
+    return walk_down(arena, root, mount)->facts;
 }
 
 struct texts host_mount_devices(struct arena *arena, const char *root,

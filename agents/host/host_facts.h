@@ -9,14 +9,15 @@
 #include <jansson.h>
 
 #include "faults/disk/disk.h"
-#include "lib/schema/schema.h"
+#include "lib/protocol/protocol.h"
 
 /* The line in the first file that matches, without padding; "" when it cannot be read. */
 const char *host_attribute(struct arena *arena, const char *directory, const char *pattern);
 /* The directories in sysfs of all block devices below a file system. */
 struct texts host_mount_devices(struct arena *arena, const char *root,
                                 const struct mount_entry *mount);
-json_t *host_mount_facts(const char *root, const struct mount_entry *mount);
+struct host_mount host_mount_facts(struct arena *arena, const char *root,
+                                   const struct mount_entry *mount);
 /* Of the agent that this process belongs to. */
 json_t *host_boot_facts(const char *root, const char *state, pid_t pid);
 /* Of a DCS member on this host, or null. `mounts` are PostgreSQL's. */

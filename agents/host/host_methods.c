@@ -11,21 +11,19 @@
 #include "faults/common/tcp_probe.h"
 #include "faults/common/tcp_table.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/kernel/kmsg.h"
 #include "lib/os/container.h"
 
 enum { FACTS_MS = 10000 };
 
 /* "Linux 6.1.0-18-amd64 x86_64" */
-static json_t *kernel_facts(struct arena *arena)
+static const char *kernel_name(struct arena *arena)
 {
     struct utsname name;
 
     if (uname(&name) != 0)
-        return json_null();
-    return json_lossy_string(
-        arena_printf(arena, "%s %s %s", name.sysname, name.release, name.machine));
+        return NULL;
+    return arena_printf(arena, "%s %s %s", name.sysname, name.release, name.machine);
 }
 
 static json_t *health_facts(struct arena *arena, const struct session *session)
@@ -54,15 +52,15 @@ static enum status node_facts(const struct method_call *call, json_t **ret_resul
         TRY(disk_find_mount(arena, wal != NULL ? wal : data, &mounts[1], err));
         count = strcmp(mounts[0].point, mounts[1].point) == 0 ? 1 : 2;
     }
-    json_t *facts = json_array();
+    struct host_mount facts[2];
     for (size_t i = 0; i < count; i++)
-        json_array_append_new(facts, host_mount_facts("", &mounts[i]));
-    *ret_result =
-        json_pack("{s:o, s:o, s:o, s:o, s:o}", "units", host_unit_facts(call->session), "kernel",
-                  kernel_facts(arena), "mounts", facts, "dcs", host_dcs_facts(mounts, count),
-                  "boot", host_boot_facts("", call->state_folder, getpid()));
+        facts[i] = host_mount_facts(arena, "", &mounts[i]);
+    *ret_result = JSON_OF(node_facts_reply, .kernel = kernel_name(arena), .mounts = {count, facts});
+    schema_with(*ret_result, "units", host_unit_facts(call->session));
+    schema_with(*ret_result, "dcs", host_dcs_facts(mounts, count));
+    schema_with(*ret_result, "boot", host_boot_facts("", call->state_folder, getpid()));
     if (host_health_applies("", call->session))
-        json_object_set_new(*ret_result, "health", health_facts(arena, call->session));
+        schema_with(*ret_result, "health", health_facts(arena, call->session));
     return STATUS_OK;
 }
 

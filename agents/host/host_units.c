@@ -32,11 +32,12 @@ static json_t *service_json(struct arena *arena, const struct service *service)
 {
     const struct unit *unit = &service->unit;
 
-    return json_pack("{s:s, s:s, s:b, s:s, s:s, s:s, s:s, s:s, s:s}", "name", unit->name, "program",
-                     service->program, "has_postgres", service->has_postgres, "restart",
-                     unit->restart, "oom_policy", unit->oom_policy, "kill_mode", unit->kill_mode,
-                     "start_limit_burst", unit->start_limit_burst, "start_limit_interval",
-                     unit->start_limit_interval, "advice", service_advice(arena, service));
+    return JSON_OF(host_unit, .name = unit->name, .program = service->program,
+                   .has_postgres = service->has_postgres, .restart = unit->restart,
+                   .oom_policy = unit->oom_policy, .kill_mode = unit->kill_mode,
+                   .start_limit_burst = unit->start_limit_burst,
+                   .start_limit_interval = unit->start_limit_interval,
+                   .advice = service_advice(arena, service));
 }
 
 static enum status list_units(const struct session *session, bool with_postgres, json_t *units,
@@ -147,11 +148,10 @@ static enum status start_one(const struct starting *starting, const struct host_
     log_line(LOG_WARNING, "starting %s, which systemd has not restarted", name);
     TRY(unit_start(name, err));
     json_object_set_new(entry, "started_ns", json_integer(clock_boot_ns()));
-    json_array_append_new(
-        started,
-        json_pack("{s:s, s:o}", "unit", name, "why",
-                  json_sprintf("which systemd left down (Result=%s, Restart=%s); %s", unit.result,
-                               unit.restart, remedy_for(starting->arena, &unit))));
+    const char *why =
+        arena_printf(starting->arena, "which systemd left down (Result=%s, Restart=%s); %s",
+                     unit.result, unit.restart, remedy_for(starting->arena, &unit));
+    json_array_append_new(started, JSON_OF(started_unit, .unit = name, .why = why));
     return STATUS_OK;
 }
 
@@ -167,7 +167,7 @@ static enum status start_units(const struct session *session, bool all, bool fau
     enum status status = STATUS_OK;
 
     if (lock < 0 || access(path, F_OK) != 0) {
-        *ret_state = json_pack("{s:[], s:[]}", "units", "started");
+        *ret_state = JSON_OF(units_start_reply, .units = {0});
         return STATUS_OK;
     }
     if (flock(lock, LOCK_EX) != 0)

@@ -18,7 +18,6 @@
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
-#include "lib/data/json.h"
 #include "lib/os/process.h"
 
 enum {
@@ -145,14 +144,36 @@ static const char *writer_name(const struct load_plan *plan, uint64_t writer)
     return plan->nodes[node].name;
 }
 
-static json_t *status_params(struct load *load)
+/* Returns the number of the error messages that the workers have kept. `load` may be NULL. */
+static size_t list_errors(struct arena *arena, const struct load *load,
+                          const struct endpoint_error **ret_items)
 {
+    struct load_ended_reply found = {.errors.items = schema_no_items};
+
+    for (size_t i = 0; load != NULL && i < load->started; i++) {
+        const struct load_message *messages = load->shared->workers[i].messages;
+
+        for (size_t j = 0; j < LOAD_MESSAGES_MAX && messages[j].sqlstate[0] != '\0'; j++)
+            LIST_ADD(arena, found.errors, messages[j].sqlstate, messages[j].text);
+    }
+    *ret_items = found.errors.items;
+    return found.errors.count;
+}
+
+static void tell_status(void *argument)
+{
+    struct load *load = argument;
+
+    if (load->orphan)
+        return;
+    OWNED_ARENA struct arena *arena = arena_new();
     const struct load_state *now = take_state(load);
     const struct load_state *before = &load->states[0];
     struct load_sums sums = sum_up(load);
     double seconds = (double) (now->at_ns - before->at_ns) / (double) NS_PER_SECOND;
     double rate = seconds > 0 ? (double) (now->acked - before->acked) / seconds : 0;
     struct histogram window = now->latency;
+    bool pool_full = pool_is_full(&load->plan, load->shared, sums.writer, sums.last_ack_ns);
 
     /* While old sessions still write to a former primary, its successor rarely has the last write.
      */
@@ -162,48 +183,26 @@ static json_t *status_params(struct load *load)
         if ((uint32_t) newest > (uint32_t) sums.writer)
             sums.writer = newest;
     }
-    const char *writer = writer_name(&load->plan, sums.writer);
     histogram_subtract(&window, &before->latency);
-    return json_pack("{s:I, s:I, s:f, s:I, s:I, s:I, s:s?, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}",
-                     "now_ns", (json_int_t) now->at_ns, "acked", (json_int_t) now->acked, "rate",
-                     rate, "p50_us", (json_int_t) histogram_percentile(&window, 50), "p99_us",
-                     (json_int_t) histogram_percentile(&window, 99), "last_ack_ns",
-                     (json_int_t) sums.last_ack_ns, "writer", writer, "timeline",
-                     (json_int_t) (sums.writer & UINT32_MAX), "in_flight",
-                     (json_int_t) sums.in_flight, "errors", (json_int_t) sums.errors, "weak",
-                     (json_int_t) sums.weak, "workers_alive", (json_int_t) load->alive, "blind_ms",
-                     (json_int_t) (sums.blind_ns / NS_PER_MS), "failed_ns",
-                     (json_int_t) sums.failed_ns, "login_ns", (json_int_t) sums.login_ns);
-}
-
-static json_t *errors_json(const struct load *load)
-{
-    json_t *list = json_array();
-
-    for (size_t i = 0; load != NULL && i < load->started; i++) {
-        const struct load_message *messages = load->shared->workers[i].messages;
-
-        for (size_t j = 0; j < LOAD_MESSAGES_MAX && messages[j].sqlstate[0] != '\0'; j++)
-            json_array_append_new(list, json_pack("{s:o, s:o}", "sqlstate",
-                                                  json_lossy_string(messages[j].sqlstate),
-                                                  "message", json_lossy_string(messages[j].text)));
-    }
-    return list;
-}
-
-static void tell_status(void *argument)
-{
-    struct load *load = argument;
-
-    if (load->orphan)
-        return;
-    json_t *status = status_params(load);
-    struct load_sums sums = sum_up(load);
-    if (pool_is_full(&load->plan, load->shared, sums.writer, sums.last_ack_ns))
-        json_object_set_new(status, "pool_full", json_true());
+    struct load_status_reply status = {.now_ns = now->at_ns,
+                                       .acked = (int64_t) now->acked,
+                                       .in_flight = sums.in_flight,
+                                       .rate = rate,
+                                       .pool_full = pool_full,
+                                       .p50_us = (int64_t) histogram_percentile(&window, 50),
+                                       .p99_us = (int64_t) histogram_percentile(&window, 99),
+                                       .last_ack_ns = sums.last_ack_ns,
+                                       .timeline = (uint32_t) sums.writer,
+                                       .writer = writer_name(&load->plan, sums.writer),
+                                       .errors = (int64_t) sums.errors,
+                                       .weak = (int64_t) sums.weak,
+                                       .failed_ns = sums.failed_ns,
+                                       .login_ns = sums.login_ns,
+                                       .workers_alive = (int64_t) load->alive,
+                                       .blind_ms = sums.blind_ns / NS_PER_MS};
     if (sums.last_ack_ns == 0)
-        json_object_set_new(status, "messages", errors_json(load));
-    agent_notify(load->agent, "load.status", status);
+        status.messages.count = list_errors(arena, load, &status.messages.items);
+    agent_notify(load->agent, "load.status", JSON_FROM(load_status_reply, &status));
 }
 
 /* --- load.ended ------------------------------------------------------------------------------ */
@@ -229,28 +228,25 @@ static const struct load_counters *own_worker(const struct load *load, unsigned 
     return NULL;
 }
 
-static json_t *primaries_json(const struct load_shared *shared)
+static void add_primaries(struct arena *arena, const struct load_shared *shared,
+                          struct load_ended_reply *ended)
 {
-    json_t *list = json_array();
-
+    ended->servers.items = schema_no_items;
     for (size_t i = 0; i < LOAD_PRIMARIES_MAX && shared->primaries[i].identity != 0; i++)
-        json_array_append_new(
-            list, json_pack("{s:o, s:s}", "started",
-                            json_sprintf("%" PRIu64, atomic_load(&shared->primaries[i].identity)),
-                            "address", shared->primaries[i].address));
-    return list;
+        LIST_ADD(arena, ended->servers, .address = shared->primaries[i].address,
+                 .started =
+                     arena_printf(arena, "%" PRIu64, atomic_load(&shared->primaries[i].identity)));
 }
 
 json_t *load_ended(const struct load *load, const char *spool, const char *client_node)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    json_t *ledgers = json_array();
     unsigned last = load_last_worker(spool, client_node);
 
     /* a worker that died before it made its ledger is missed, too */
     if (load != NULL && load->started > 0 && load->plan.workers[load->started - 1].number > last)
         last = load->plan.workers[load->started - 1].number;
-    bool all = last > 0;
+    struct load_ended_reply ended = {.workers = last, .complete = last > 0};
 
     for (unsigned number = 1; number <= last; number++) {
         const struct load_counters *counters = own_worker(load, number);
@@ -262,14 +258,14 @@ json_t *load_ended(const struct load *load, const char *spool, const char *clien
             problem = file_problem(arena_printf(arena, "%s/%s", spool, name), &error);
         else if (!atomic_load(&counters->complete))
             problem = counters->error[0] != '\0' ? counters->error : "the worker was killed";
-        all = all && problem == NULL;
-        json_array_append_new(
-            ledgers, json_pack("{s:s, s:b, s:o?}", "file", name, "complete", problem == NULL,
-                               "error", problem == NULL ? NULL : json_lossy_string(problem)));
+        ended.complete &= problem == NULL;
+        LIST_ADD(arena, ended.ledgers, .file = name, .complete = problem == NULL,
+                 .error = problem != NULL ? arena_strdup(arena, problem) : NULL);
     }
-    return json_pack("{s:i, s:b, s:o, s:o, s:o*}", "workers", (int) json_array_size(ledgers),
-                     "complete", all, "ledgers", ledgers, "errors", errors_json(load), "servers",
-                     load != NULL && load->plan.by_url ? primaries_json(load->shared) : NULL);
+    ended.errors.count = list_errors(arena, load, &ended.errors.items);
+    if (load != NULL && load->plan.by_url)
+        add_primaries(arena, load->shared, &ended);
+    return JSON_FROM(load_ended_reply, &ended);
 }
 
 /* --- workers --------------------------------------------------------------------------------- */

@@ -187,10 +187,9 @@ static enum status measure(const struct method_call *call, json_t **ret_result, 
     struct pg_target target = session_target(call->session, peer->address, SESSION_WORKLOAD);
     for (int i = 0; i < ROUNDS && (i == 0 || !deadline_passed(enough_ns)); i++)
         TRY(measure_once(call->session->url, &target, call->deadline_ns, &best, err));
-    *ret_result = json_pack("{s:I, s:I}", "login_ms", (json_int_t) (best.login_ns / NS_PER_MS),
-                            "statement_us", (json_int_t) (best.statement_ns / 1000));
-    if (call->session->url != NULL)
-        json_object_set_new(*ret_result, "trip_ms", json_integer(best.trip_ns / NS_PER_MS));
+    *ret_result = JSON_OF(load_measure_reply, .login_ms = best.login_ns / NS_PER_MS,
+                          .trip_ms = {best.trip_ns / NS_PER_MS, call->session->url != NULL},
+                          .statement_us = best.statement_ns / 1000);
     return STATUS_OK;
 }
 
@@ -234,8 +233,8 @@ static enum status find_pool(const struct method_call *call, json_t **ret_result
         target.port = session->endpoint_port;
     TRY(pg_connect(&target, call->deadline_ns, &connection, err));
     bool pooler = pg_has_pooler(connection, call->deadline_ns);
-    *ret_result = json_pack("{s:b, s:b}", "pooler", pooler, "by_session",
-                            pooler && !shares_backends(&target, connection));
+    *ret_result = JSON_OF(load_pool_reply, .pooler = pooler,
+                          .by_session = pooler && !shares_backends(&target, connection));
     return STATUS_OK;
 }
 
@@ -275,9 +274,8 @@ static enum status find_proxy_limit(const struct method_call *call, json_t **ret
         count += status == STATUS_OK;
         patience_ms = MAX(patience_ms, LOGIN_FACTOR * (clock_boot_ns() - begun_ns) / NS_PER_MS);
     }
-    *ret_result = status == STATUS_UNREACHABLE && count > 0 && backend_of(open[0]) != 0
-                      ? json_pack("{s:I}", "admitted", (json_int_t) count)
-                      : json_object();
+    bool is_full = status == STATUS_UNREACHABLE && count > 0 && backend_of(open[0]) != 0;
+    *ret_result = JSON_OF(load_proxy_reply, .admitted = {count, is_full});
     while (count > 0)
         PQfinish(open[--count]);
     return STATUS_OK;

@@ -149,8 +149,8 @@ static enum status write_log(struct arena *arena, const struct session *session,
     redact_write(buffer_text(&text), text.length, session_secrets(arena, session), file);
     if (fflush(file) != 0 || ferror(file))
         return error_system(err, "could not write %s", path);
-    *ret_result = json_pack("{s:s, s:s, s:I}", "file", name, "policy", log->policy, "cut_bytes",
-                            (json_int_t) excerpt->cut_bytes);
+    *ret_result = JSON_OF(logs_collect_reply, .file = name, .policy = log->policy,
+                          .cut_bytes = KNOWN((int64_t) excerpt->cut_bytes));
     return STATUS_OK;
 }
 
@@ -172,7 +172,7 @@ static enum status logs_collect(const struct method_call *call, json_t **ret_res
     TRY(policy_load(arena, call->state_folder, &policy, err));
     log.policy = policy.logs;
     if (strcmp(log.policy, POLICY_LOGS_NOTHING) == 0) {
-        *ret_result = json_pack("{s:s}", "policy", log.policy);
+        *ret_result = JSON_OF(logs_collect_reply, .policy = log.policy);
         return STATUS_OK;
     }
     if (!log.of_kernel && strcmp(log.policy, POLICY_LOGS_EVERYTHING) != 0) {

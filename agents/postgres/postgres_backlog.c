@@ -69,11 +69,10 @@ static void add_volume(json_t *volumes, const char *path)
     struct statvfs info;
 
     if (path != NULL && statvfs(path, &info) == 0 && info.f_blocks > 0)
-        json_array_append_new(
-            volumes,
-            json_pack("{s:o, s:I, s:I}", "path", json_lossy_string(path), "free_bytes",
-                      (json_int_t) info.f_bavail * (json_int_t) info.f_frsize, "total_bytes",
-                      (json_int_t) info.f_blocks * (json_int_t) info.f_frsize));
+        json_array_append_new(volumes,
+                              JSON_OF(preflight_volume, .path = path,
+                                      .free_bytes = (int64_t) (info.f_bavail * info.f_frsize),
+                                      .total_bytes = (int64_t) (info.f_blocks * info.f_frsize)));
 }
 
 enum status postgres_backlog(const struct method_call *call, json_t **ret_result, struct error *err)

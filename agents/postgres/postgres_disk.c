@@ -76,7 +76,8 @@ enum status postgres_control(struct arena *arena, const struct session *session,
 }
 
 /* "1\t0/3000148\tno recovery target specified"; comments and empty lines have no such fields. */
-static void add_history_line(json_t *history, const char *line)
+static void add_history_line(struct arena *arena, struct postgres_history *history,
+                             const char *line)
 {
     char *end = NULL;
     unsigned long parent = strtoul(line, &end, 10);
@@ -89,20 +90,19 @@ static void add_history_line(json_t *history, const char *line)
     memcpy(lsn, text, length);
     lsn[length] = '\0';
     if (pg_lsn_parse(lsn) != 0)
-        json_array_append_new(history,
-                              json_pack("{s:I, s:s}", "timeline", (json_int_t) parent, "lsn", lsn));
+        LIST_ADD(arena, *history, .timeline = (int64_t) parent, .lsn = pg_lsn_parse(lsn));
 }
 
-json_t *postgres_history(const struct session *session, uint32_t timeline)
+struct postgres_history postgres_history(struct arena *arena, const struct session *session,
+                                         uint32_t timeline)
 {
-    json_t *history = json_array();
-    OWNED_ARENA struct arena *arena = arena_new();
+    struct postgres_history history = {0};
     const char *path =
         postgres_path(arena, session, arena_printf(arena, "pg_wal/%08X.history", timeline));
     char line[1024];
 
     for (int i = 1; timeline > 1 && postgres_file_line(path, i, line, sizeof line); i++)
-        add_history_line(history, line);
+        add_history_line(arena, &history, line);
     return history;
 }
 

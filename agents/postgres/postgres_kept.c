@@ -47,7 +47,7 @@ static int64_t modified_ns(const struct session *session, const char *name)
 struct opt_int postgres_kept_timeline(const struct session *session)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *own = postgres_incarnation(session);
+    const char *own = postgres_incarnation(arena, session);
     char line[128], *rest;
 
     if (own == NULL || !postgres_file_line(in_data(arena, session, mark), 1, line, sizeof line) ||
@@ -55,7 +55,7 @@ struct opt_int postgres_kept_timeline(const struct session *session)
         return (struct opt_int){0};
     uint32_t timeline = (uint32_t) strtoul(line, &rest, 10);
     /* A base backup copies the mark of a server that was started by hand. */
-    if (strcmp(rest + strspn(rest, " "), json_string_value(own)) != 0)
+    if (strcmp(rest + strspn(rest, " "), own) != 0)
         return (struct opt_int){0};
     return (struct opt_int) KNOWN(timeline);
 }
@@ -69,13 +69,13 @@ int64_t postgres_kept_since(const struct session *session)
 enum status postgres_kept_mark(const struct session *session, uint32_t timeline, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *own = postgres_incarnation(session);
+    const char *own = postgres_incarnation(arena, session);
 
     if (own == NULL)
         return error_set(err, STATUS_NOT_FOUND, "%s has no data to keep", session->node);
     const char *text =
         arena_printf(arena, "%u %s\nRun %s has %s this data. See `ordeal recover`.\n", timeline,
-                     json_string_value(own), session->run, timeline > 0 ? "kept" : "restored");
+                     own, session->run, timeline > 0 ? "kept" : "restored");
     return postgres_write_file(session, in_data(arena, session, mark), text, strlen(text), err);
 }
 
@@ -124,16 +124,17 @@ enum status postgres_kept_description(struct arena *arena, const char *path,
                        ret_description, err);
 }
 
-json_t *postgres_kept_copy(const struct session *session)
+const struct server_copy *postgres_kept_copy(struct arena *arena, const struct session *session)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    const char *path = postgres_kept_path(arena, session);
+    struct server_copy *copy = arena_alloc(arena, sizeof *copy);
     struct kept_description found = {0};
 
-    if (!kept_copy_is_at(path))
+    copy->path = postgres_kept_path(arena, session);
+    if (!kept_copy_is_at(copy->path))
         return NULL;
-    if (postgres_kept_description(arena, path, &found, NULL) != STATUS_OK)
-        return JSON_OF(server_copy, .path = path);
-    return JSON_OF(server_copy, .path = path, .bytes = KNOWN(found.bytes),
-                   .age_s = KNOWN(MAX(time(NULL) - found.stopped_s, 0)));
+    if (postgres_kept_description(arena, copy->path, &found, NULL) == STATUS_OK) {
+        copy->bytes = (struct opt_int) KNOWN(found.bytes);
+        copy->age_s = (struct opt_int) KNOWN(MAX(time(NULL) - found.stopped_s, 0));
+    }
+    return copy;
 }

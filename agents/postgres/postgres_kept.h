@@ -6,7 +6,7 @@
 #include "agents/core/method.h"
 
 /* postgres_state.c: identifies the data directory among its copies; NULL if there is none. */
-json_t *postgres_incarnation(const struct session *session);
+const char *postgres_incarnation(struct arena *arena, const struct session *session);
 
 /* The timeline on which the data was kept, or 0 for a restore; unknown without a valid mark. */
 struct opt_int postgres_kept_timeline(const struct session *session);
@@ -21,7 +21,7 @@ const char *postgres_kept_path(struct arena *arena, const struct session *sessio
 MUST_CHECK enum status postgres_kept_description(struct arena *arena, const char *path,
                                                  struct kept_description *ret_description,
                                                  struct error *err);
-/* As struct server_copy; NULL unless there is a complete one. */
-json_t *postgres_kept_copy(const struct session *session);
+/* NULL unless there is a complete one. */
+const struct server_copy *postgres_kept_copy(struct arena *arena, const struct session *session);
 
 #endif

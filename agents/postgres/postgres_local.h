@@ -103,8 +103,13 @@ struct postgres_control {
 MUST_CHECK enum status postgres_control(struct arena *arena, const struct session *session,
                                         int64_t deadline_ns, struct postgres_control *ret_control,
                                         struct error *err);
-/* History of a timeline from pg_wal: [{timeline, lsn}], empty for the first or an absent file. */
-json_t *postgres_history(const struct session *session, uint32_t timeline);
+struct postgres_history {
+    size_t count;
+    const struct server_timeline *items;
+};
+/* The history of a timeline from pg_wal; empty for the first one, or without its file. */
+struct postgres_history postgres_history(struct arena *arena, const struct session *session,
+                                         uint32_t timeline);
 /*
  * Highest timeline of which pg_wal has the segment that ends at or holds `lsn`; 0 when there is
  * none.

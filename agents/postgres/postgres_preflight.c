@@ -228,10 +228,9 @@ static void add_login(const struct method_call *call, enum session_user user, co
 
     if (view != NULL)
         json_object_set_new(facts, "workload", view);
-    json_array_append_new(
-        json_object_get(facts, "logins"),
-        json_pack("{s:s, s:b, s:o}", "user", name, "ok", status == STATUS_OK, "error",
-                  status == STATUS_OK ? json_null() : json_lossy_string(err.message)));
+    json_array_append_new(json_object_get(facts, "logins"),
+                          JSON_OF(preflight_login, .user = name, .ok = status == STATUS_OK,
+                                  .error = status == STATUS_OK ? NULL : err.message));
 }
 
 static void add_logins(const struct method_call *call, json_t *facts)
@@ -252,10 +251,9 @@ static void add_volume(json_t *volumes, const char *path)
 
     if (statvfs(path, &info) == 0)
         json_array_append_new(volumes,
-                              json_pack("{s:s, s:I, s:I}", "path", path, "free_bytes",
-                                        (json_int_t) info.f_bavail * (json_int_t) info.f_frsize,
-                                        "total_bytes",
-                                        (json_int_t) info.f_blocks * (json_int_t) info.f_frsize));
+                              JSON_OF(preflight_volume, .path = path,
+                                      .free_bytes = (int64_t) (info.f_bavail * info.f_frsize),
+                                      .total_bytes = (int64_t) (info.f_blocks * info.f_frsize)));
 }
 
 /* The WAL counts apart only where it has a volume of its own. */

@@ -109,10 +109,9 @@ static enum status make(PGconn *connection, const struct method_call *call, json
     TRY(look(connection, call, &schema, err));
     if (!schema.of_this_run)
         TRY(create(connection, call, "ordeal", &schema, err));
-    *ret_result = json_pack("{s:b, s:b}", "existed", schema.exists, "dropped", 0);
-    if (schema.exists && !schema.of_this_run)
-        json_object_set_new(*ret_result, "kept",
-                            json_pack("{s:s, s:s}", "schema", schema.aside, "run", schema.run));
+    const struct kept_schema kept = {.schema = schema.aside, .run = schema.run};
+    *ret_result = JSON_OF(load_prepare_reply, .existed = schema.exists,
+                          .kept = schema.exists && !schema.of_this_run ? &kept : NULL);
     return STATUS_OK;
 }
 
@@ -150,7 +149,7 @@ static enum status drop(PGconn *connection, const struct method_call *call, json
     }
     if (status != STATUS_OK && status != STATUS_NOT_FOUND)
         return status;
-    *ret_result = json_pack("{s:b, s:b}", "existed", exists, "dropped", exists);
+    *ret_result = JSON_OF(load_prepare_reply, .existed = exists, .dropped = exists);
     return STATUS_OK;
 }
 
@@ -191,7 +190,7 @@ static enum status prepare_through_url(const struct method_call *call, json_t **
                    err));
         TRY(pg_query(connection, "COMMIT", call->deadline_ns, NULL, err));
     }
-    *ret_result = json_pack("{s:b, s:b}", "existed", existed, "dropped", existed);
+    *ret_result = JSON_OF(load_prepare_reply, .existed = existed, .dropped = existed);
     return STATUS_OK;
 }
 

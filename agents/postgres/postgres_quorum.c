@@ -16,7 +16,6 @@
 #include "agents/postgres/postgres_methods.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 enum { EAGER_MS = 50, MARGIN_MS = 300 };
 
@@ -118,7 +117,8 @@ static enum status watch(struct commit *commit, int64_t deadline_ns, struct erro
 }
 
 /* Members of the sync set whose flushed position lies behind the commit's. */
-static enum status confirmed(struct commit *commit, json_t **ret_names, struct error *err)
+static enum status confirmed(struct arena *arena, struct commit *commit, struct texts *names,
+                             struct error *err)
 {
     const char *values[] = {commit->message_lsn};
     OWNED_PG_RESULT PGresult *result = NULL;
@@ -130,33 +130,27 @@ static enum status confirmed(struct commit *commit, json_t **ret_names, struct e
 
     if (status != STATUS_OK)
         return status;
-    *ret_names = json_array();
     for (int i = 0; i < PQntuples(result); i++)
-        json_array_append_new(*ret_names, json_string(PQgetvalue(result, i, 0)));
+        LIST_ADD(arena, *names, arena_strdup(arena, PQgetvalue(result, i, 0)));
     return STATUS_OK;
 }
 
 static enum status conclude(struct commit *commit, json_t **ret_result, struct error *err)
 {
-    OWNED_JSON json_t *names = json_array();
-    OWNED_JSON json_t *found = NULL;
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct texts names = {0};
     char sync_set[1024];
-    enum status status = pg_query_text(commit->watcher, "SHOW synchronous_standby_names",
-                                       commit->deadline_ns, sync_set, sizeof sync_set, err);
 
-    if (status == STATUS_OK && commit->ack_ns != 0)
-        status = confirmed(commit, &found, err);
-    if (status != STATUS_OK)
-        return status;
-    if (found != NULL)
-        json_array_extend(names, found);
+    TRY(pg_query_text(commit->watcher, "SHOW synchronous_standby_names", commit->deadline_ns,
+                      sync_set, sizeof sync_set, err));
+    if (commit->ack_ns != 0)
+        TRY(confirmed(arena, commit, &names, err));
     int needed = needed_standbys(sync_set);
-    bool held = commit->ack_ns != 0 && needed > 0 && json_array_size(names) >= (size_t) needed;
-    *ret_result =
-        json_pack("{s:b, s:b, s:s, s:o, s:O, s:s, s:i}", "waited", commit->seen_waiting || held,
-                  "seen_waiting", commit->seen_waiting, "event", commit->event, "ack_ns",
-                  commit->ack_ns != 0 ? json_integer((json_int_t) commit->ack_ns) : json_null(),
-                  "standbys", names, "sync_set", sync_set, "needed", needed);
+    bool held = commit->ack_ns != 0 && needed > 0 && names.count >= (size_t) needed;
+    *ret_result = JSON_OF(postgres_quorum_wait_reply, .waited = commit->seen_waiting || held,
+                          .seen_waiting = commit->seen_waiting, .event = commit->event,
+                          .ack_ns = {commit->ack_ns, commit->ack_ns != 0}, .standbys = names,
+                          .sync_set = sync_set, .needed = needed);
     return STATUS_OK;
 }
 

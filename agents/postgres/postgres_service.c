@@ -232,11 +232,6 @@ static enum status wait_accepting(const struct session *session, int64_t deadlin
                      session->node, last.message);
 }
 
-static json_t *since(const char *name, bool already)
-{
-    return json_pack("{s:I, s:b}", name, (json_int_t) clock_boot_ns(), "already", already);
-}
-
 static enum status start_stopped(const struct session *session, int64_t deadline_ns,
                                  struct error *err)
 {
@@ -279,7 +274,7 @@ enum status postgres_start(const struct method_call *call, json_t **ret_result, 
         postgres_kept_unmark(session);
     if (status != STATUS_OK)
         return error_context(err, "could not start PostgreSQL on %s", session->node);
-    *ret_result = since("started_ns", already);
+    *ret_result = JSON_OF(postgres_start_reply, .started_ns = clock_boot_ns(), .already = already);
     return STATUS_OK;
 }
 
@@ -343,7 +338,7 @@ enum status postgres_stop(const struct method_call *call, json_t **ret_result, s
         status = wait_all_gone(session, call->deadline_ns, err);
     if (status != STATUS_OK)
         return error_context(err, "could not stop PostgreSQL on %s (%s)", session->node, mode);
-    *ret_result = since("stopped_ns", already);
+    *ret_result = JSON_OF(postgres_stop_reply, .stopped_ns = clock_boot_ns(), .already = already);
     return STATUS_OK;
 }
 
@@ -510,7 +505,7 @@ enum status postgres_fence(const struct method_call *call, json_t **ret_result, 
         status = wait_port_closed(session, call->deadline_ns, err);
     if (status != STATUS_OK)
         return error_context(err, "could not fence PostgreSQL on %s", session->node);
-    *ret_result = json_pack("{s:I, s:I, s:I}", "fenced_ns", (json_int_t) clock_boot_ns(), "killed",
-                            killed, "hanging", hanging);
+    *ret_result = JSON_OF(postgres_fence_reply, .fenced_ns = clock_boot_ns(), .killed = killed,
+                          .hanging = hanging);
     return STATUS_OK;
 }

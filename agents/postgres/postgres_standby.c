@@ -20,7 +20,6 @@
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
-#include "lib/data/json.h"
 #include "lib/pg/wal_segment.h"
 
 enum { STILL_MS = 150, SHORT_MS = 2000, CONNINFO_SIZE = 4096 };
@@ -241,14 +240,6 @@ static enum status wait_promoted(PGconn *connection, int64_t deadline_ns, struct
                      "promotion was requested, but the server is still in recovery");
 }
 
-/* Where the timeline before ended: the last line of the new history. */
-static const char *fork_lsn(const json_t *history)
-{
-    size_t count = json_array_size(history);
-
-    return count == 0 ? "" : json_text(json_array_get(history, count - 1), "lsn", "");
-}
-
 /*
  * Sent and not waited for: the server carries it out after we are gone. Until it is done the
  * control file names the old timeline, and pg_rewind from this server would see nothing to do.
@@ -266,7 +257,7 @@ static void checkpoint_behind(PGconn *connection)
  * marked now, as that checkpoint would (XLogArchiveCheckDone).
  */
 static enum status mark_last_segment(const struct method_call *call, PGconn *connection,
-                                     const json_t *history, struct error *err)
+                                     const struct server_timeline *fork, struct error *err)
 {
     static const char unmarked[] =
         "SELECT name FROM pg_ls_waldir() AS wal WHERE current_setting('archive_mode') <> 'off'"
@@ -275,12 +266,11 @@ static enum status mark_last_segment(const struct method_call *call, PGconn *con
         " mark.name !~ 'backup')";
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_PG_RESULT PGresult *names = NULL;
-    const json_t *fork = json_array_get(history, json_array_size(history) - 1);
     char last_byte[PG_LSN_TEXT_SIZE];
-    const char *const values[] = {
-        arena_printf(arena, "%08X", (unsigned) json_number(fork, "timeline", 0)), last_byte};
+    const char *const values[] = {arena_printf(arena, "%08X", (unsigned) fork->timeline),
+                                  last_byte};
 
-    pg_lsn_text(pg_lsn_parse(fork_lsn(history)) - 1, last_byte);
+    pg_lsn_text(fork->lsn - 1, last_byte);
     TRY(pg_query_params(connection, unmarked, 2, values, call->deadline_ns, &names, err));
     if (PQntuples(names) == 0)
         return STATUS_OK;
@@ -307,13 +297,16 @@ static void restore_conninfo(const struct method_call *call, PGconn *connection)
 }
 
 /* Returns the history of its timeline. */
-static json_t *follow_up(const struct method_call *call, PGconn *connection, uint32_t timeline)
+static struct postgres_history follow_up(struct arena *arena, const struct method_call *call,
+                                         PGconn *connection, uint32_t timeline)
 {
-    json_t *history = postgres_history(call->session, timeline);
+    const struct postgres_history history = postgres_history(arena, call->session, timeline);
+    const struct server_timeline *fork =
+        history.count > 0 ? &history.items[history.count - 1] : NULL;
     struct error unmarked = {0}; /* it leads all the same */
 
-    if (json_array_size(history) > 0 && pg_lsn_parse(fork_lsn(history)) % WAL_SEGMENT_LEAST == 0 &&
-        mark_last_segment(call, connection, history, &unmarked) != STATUS_OK)
+    if (fork != NULL && fork->lsn % WAL_SEGMENT_LEAST == 0 &&
+        mark_last_segment(call, connection, fork, &unmarked) != STATUS_OK)
         log_error(&unmarked);
     restore_conninfo(call, connection);
     checkpoint_behind(connection);
@@ -323,12 +316,13 @@ static json_t *follow_up(const struct method_call *call, PGconn *connection, uin
 enum status postgres_promoted(const struct method_call *call, json_t **ret_result,
                               struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     OWNED_PG PGconn *connection = NULL;
     uint32_t timeline = 0;
 
     TRY(postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err));
     TRY(current_timeline(connection, call->deadline_ns, &timeline, err));
-    json_decref(follow_up(call, connection, timeline));
+    follow_up(arena, call, connection, timeline);
     *ret_result = json_object();
     return STATUS_OK;
 }
@@ -337,7 +331,7 @@ enum status postgres_promote(const struct method_call *call, json_t **ret_result
 {
     const struct session *session = call->session;
     OWNED_PG PGconn *connection = NULL;
-    OWNED_JSON json_t *history = NULL;
+    OWNED_ARENA struct arena *arena = arena_new();
     uint32_t timeline = 0;
     enum status status = postgres_connect(session, NULL, NULL, call->deadline_ns, &connection, err);
 
@@ -352,12 +346,12 @@ enum status postgres_promote(const struct method_call *call, json_t **ret_result
         status = current_timeline(connection, call->deadline_ns, &timeline, err);
     if (status != STATUS_OK)
         return error_context(err, "could not promote %s", session->node);
-    history = follow_up(call, connection, timeline);
-    if (fork_lsn(history)[0] == '\0')
+    const struct postgres_history history = follow_up(arena, call, connection, timeline);
+    if (history.count == 0)
         return error_set(err, STATUS_FAILED, "%s was promoted, but timeline %u has no history file",
                          session->node, timeline);
-    *ret_result =
-        json_pack("{s:I, s:I, s:s, s:O}", "promoted_ns", (json_int_t) promoted_ns, "timeline",
-                  (json_int_t) timeline, "fork_lsn", fork_lsn(history), "history", history);
+    *ret_result = JSON_OF(postgres_promote_reply, .promoted_ns = promoted_ns, .timeline = timeline,
+                          .fork_lsn = history.items[history.count - 1].lsn,
+                          .history = {history.count, history.items});
     return STATUS_OK;
 }

@@ -87,13 +87,8 @@ static const char state_query[] =
     " 'wal_log_hints', 'wal_receiver_timeout', 'wal_sender_timeout')))"
     " FROM (SELECT pg_is_in_recovery() AS r) AS recovery";
 
-static void set(json_t *object, const char *key, json_t *value)
-{
-    json_object_set_new(object, key, value);
-}
-
 /* Birth time and inode of PG_VERSION: a restart and a rewind keep the file, a rebuild does not. */
-json_t *postgres_incarnation(const struct session *session)
+const char *postgres_incarnation(struct arena *arena, const struct session *session)
 {
     char path[4096];
     struct statx info;
@@ -103,14 +98,13 @@ json_t *postgres_incarnation(const struct session *session)
         return NULL;
     int64_t born_s = info.stx_mask & STATX_BTIME ? info.stx_btime.tv_sec : 0;
     unsigned born_ns = info.stx_mask & STATX_BTIME ? info.stx_btime.tv_nsec : 0;
-    return json_sprintf("%lld.%09u-%llu", (long long) born_s, born_ns,
+    return arena_printf(arena, "%lld.%09u-%llu", (long long) born_s, born_ns,
                         (unsigned long long) info.stx_ino);
 }
 
 /* WAL and tablespaces may be on drives of their own. NULL unless all have a birth time. */
-static json_t *birth_times(const struct session *session)
+static const char *birth_times(struct arena *arena, const struct session *session)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     const char *text = "";
     struct statx info;
     const char *const *paths =
@@ -125,7 +119,7 @@ static json_t *birth_times(const struct session *session)
                    ? arena_printf(arena, "%s%s%lld.%09u", text, i > 0 ? " " : "",
                                   (long long) info.stx_btime.tv_sec, info.stx_btime.tv_nsec)
                    : NULL;
-    return text != NULL ? json_string(text) : NULL;
+    return text;
 }
 
 static bool in_frozen_group(struct process_id id)
@@ -142,68 +136,56 @@ static bool in_frozen_group(struct process_id id)
  * A startup process has no other child than its restore_command, or that for the recovery's end.
  * It ends the walreceiver before it runs either.
  */
-static json_t *restoring_ms(const struct pg_processes *processes)
+static struct opt_int restoring_ms(const struct pg_processes *processes)
 {
     const struct pg_process *startup = NULL;
     struct process_id command;
 
     for (size_t i = 0; i < processes->count; i++) {
         if (processes->items[i].class == PG_WALRECEIVER)
-            return json_null();
+            return (struct opt_int){0};
         if (processes->items[i].class == PG_STARTUP)
             startup = &processes->items[i];
     }
     if (startup == NULL || !process_child(startup->id, &command))
-        return json_null();
-    return json_integer(process_age_ms(command));
+        return (struct opt_int){0};
+    return (struct opt_int) KNOWN(process_age_ms(command));
 }
 
-static void describe_start(const struct pg_processes *processes, json_t *state)
+static void describe_repair(struct arena *arena, const struct session *session,
+                            struct postgres_state_reply *state)
 {
-    const struct pg_start_progress start = pg_start_progress(processes);
-
-    set(state, "recovering",
-        start.recovering[0] != '\0' ? json_string(start.recovering) : json_null());
-    set(state, "written_bytes", json_integer(start.written_bytes));
-    set(state, "syncing_cpu_ns", json_integer(start.syncing_cpu_ns));
-}
-
-static void describe_repair(const struct session *session, json_t *state)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
+    struct server_repair *repair = arena_alloc(arena, sizeof *repair);
     struct proc_work work = {0};
     const char *what = pg_repair_progress(postgres_inner_data(session), &work);
 
-    set(state, "unarchived",
-        json_integer(pg_unarchived_count(postgres_path(arena, session, "pg_wal/archive_status"))));
-    if (what != NULL)
-        set(state, "repair",
-            json_pack("{s:s, s:I, s:I}", "what", what, "bytes", (json_int_t) work.bytes,
-                      "syncing_cpu_ns", (json_int_t) work.sync_cpu_ns));
+    *repair = (struct server_repair){what, (int64_t) work.bytes, (int64_t) work.sync_cpu_ns};
+    state->repair = what != NULL ? repair : NULL;
+    state->unarchived = (struct opt_int) KNOWN(
+        pg_unarchived_count(postgres_path(arena, session, "pg_wal/archive_status")));
 }
 
-static enum status describe_processes(const struct session *session, json_t *state,
-                                      bool *ret_may_answer, struct error *err)
+static enum status describe_processes(struct arena *arena, const struct session *session,
+                                      struct postgres_state_reply *state, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     struct pg_processes processes = {0};
 
     TRY(pg_processes_list(arena, session->database.data, &processes, err));
     const struct pg_process *postmaster = postgres_postmaster(&processes);
-    char letter = postmaster != NULL ? process_state(postmaster->id) : 0;
-    bool frozen =
-        letter == 'T' || letter == 't' || (postmaster != NULL && in_frozen_group(postmaster->id));
-    set(state, "running", json_boolean(postmaster != NULL));
-    set(state, "frozen", json_boolean(frozen));
-    set(state, "orphans", json_integer(postmaster != NULL ? 0 : (json_int_t) processes.count));
-    describe_start(&processes, state);
-    set(state, "restoring_ms", restoring_ms(&processes));
-    set(state, "pid", postmaster != NULL ? json_integer(postmaster->id.pid) : json_null());
-    set(state, "start_ticks",
-        postmaster != NULL ? json_integer((json_int_t) postmaster->id.start_ticks) : json_null());
-    if (frozen)
-        set(state, "error", json_sprintf("postmaster %d is frozen", (int) postmaster->id.pid));
-    *ret_may_answer = postmaster != NULL && !frozen;
+    const struct pg_start_progress start = pg_start_progress(&processes);
+    const struct process_id id = postmaster != NULL ? postmaster->id : (struct process_id){0};
+    char letter = postmaster != NULL ? process_state(id) : 0;
+    state->running = postmaster != NULL;
+    state->frozen = letter == 'T' || letter == 't' || (state->running && in_frozen_group(id));
+    state->pid = (struct opt_int){id.pid, state->running};
+    state->start_ticks = (struct opt_int){(int64_t) id.start_ticks, state->running};
+    state->orphans = state->running ? 0 : (int64_t) processes.count;
+    state->recovering = start.recovering[0] != '\0' ? arena_strdup(arena, start.recovering) : NULL;
+    state->written_bytes = (struct opt_int) KNOWN(start.written_bytes);
+    state->syncing_cpu_ns = (struct opt_int) KNOWN(start.syncing_cpu_ns);
+    state->restoring_ms = restoring_ms(&processes);
+    if (state->frozen)
+        state->error = arena_printf(arena, "postmaster %d is frozen", (int) id.pid);
     return STATUS_OK;
 }
 
@@ -259,22 +241,21 @@ void postgres_state_before(const struct method_call *call)
         kept_session_start(call->session, state_query);
 }
 
-static json_t *conninfo_host(const char *conninfo)
+static const char *conninfo_host(struct arena *arena, const char *conninfo)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     const json_t *options = conninfo_parse(arena, conninfo);
 
     if (conninfo[0] == '\0')
-        return json_null();
-    return json_lossy_string(json_text(options, "host", json_text(options, "hostaddr", "")));
+        return NULL;
+    return json_text(options, "host", json_text(options, "hostaddr", ""));
 }
 
-static void set_position(const struct session *session, json_t *state, const json_t *answer)
+static void set_position(const struct session *session, struct postgres_state_reply *state,
+                         const json_t *answer)
 {
     uint64_t receive = pg_lsn_parse(json_text(answer, "receive_lsn", NULL));
     uint64_t replay = pg_lsn_parse(json_text(answer, "replay_lsn", NULL));
     uint64_t lsn = receive > replay ? receive : replay;
-    char text[PG_LSN_TEXT_SIZE];
     uint32_t timeline = 0;
 
     if (json_flag(answer, "in_recovery", false)) {
@@ -290,33 +271,32 @@ static void set_position(const struct session *session, json_t *state, const jso
         timeline = (uint32_t) strtoul(digits, NULL, 16);
         lsn = pg_lsn_parse(json_text(answer, "current_lsn", NULL));
     }
-    pg_lsn_text(lsn, text);
-    set(state, "lsn", json_string(text));
-    set(state, "timeline", json_integer(timeline));
-    set(state, "history", postgres_history(session, timeline));
+    state->lsn = lsn;
+    state->timeline = (struct opt_int) KNOWN(timeline);
 }
 
-static void take_answer(const struct session *session, json_t *state, json_t *answer)
+/* Leaves in `answer` only what goes into the reply as it is. */
+static void take_answer(struct arena *arena, const struct session *session,
+                        struct postgres_state_reply *state, json_t *answer)
 {
     static const char *const inner[] = {"current_lsn", "wal_file", "checkpoint_timeline",
                                         "recovery_timeline", "primary_conninfo"};
 
-    set(state, "accepting", json_true());
-    set(state, "primary_conninfo_host", conninfo_host(json_text(answer, "primary_conninfo", "")));
+    state->accepting = true;
+    state->primary_conninfo_host = conninfo_host(arena, json_text(answer, "primary_conninfo", ""));
     set_position(session, state, answer);
     for (size_t i = 0; i < sizeof inner / sizeof inner[0]; i++)
         json_object_del(answer, inner[i]);
-    json_object_update(state, answer);
 }
 
-/* What the server can still write beside its data; null when the volume does not say. */
-static json_t *room(const struct session *session)
+/* What the server can still write beside its data; unknown when the volume does not say. */
+static struct opt_int room(const struct session *session)
 {
     struct statvfs info;
 
-    return statvfs(session->database.data, &info) == 0
-               ? json_integer((json_int_t) info.f_bavail * (json_int_t) info.f_frsize)
-               : json_null();
+    if (statvfs(session->database.data, &info) != 0)
+        return (struct opt_int){0};
+    return (struct opt_int) KNOWN((int64_t) (info.f_bavail * info.f_frsize));
 }
 
 /* A volume that answers nothing has not lost its files for that. */
@@ -329,89 +309,73 @@ static bool file_exists(const struct session *session, const char *name)
 }
 
 /* The server does not answer: what its control file says. */
-static void describe_disk(const struct session *session, json_t *state, int64_t deadline_ns)
+static void describe_disk(struct arena *arena, const struct session *session,
+                          struct postgres_state_reply *state, int64_t deadline_ns)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     struct postgres_control control;
     struct error err = {0};
-    char text[PG_LSN_TEXT_SIZE];
 
-    set(state, "in_recovery", json_boolean(file_exists(session, "standby.signal")));
-    set(state, "warm_standby",
-        json_boolean(json_flag(state, "running", false) && json_flag(state, "in_recovery", false) &&
-                     is_warm_standby(session)));
+    state->in_recovery = file_exists(session, "standby.signal");
+    state->warm_standby = state->running && state->in_recovery && is_warm_standby(session);
     if (postgres_control(arena, session, deadline_ns, &control, &err) != STATUS_OK) {
-        if (json_is_null(json_object_get(state, "error")))
-            set(state, "error", json_string(err.message));
+        if (state->error == NULL)
+            state->error = arena_strdup(arena, err.message);
         return;
     }
-    pg_lsn_text(control.lsn, text);
-    set(state, "system_identifier", json_string(control.system_identifier));
-    set(state, "timeline", json_integer(control.timeline));
-    set(state, "lsn", json_string(text));
-    set(state, "control_state", json_string(control.state));
-    set(state, "history", postgres_history(session, control.timeline));
+    state->system_identifier = control.system_identifier;
+    state->timeline = (struct opt_int) KNOWN(control.timeline);
+    state->lsn = control.lsn;
+    state->control_state = control.state;
 }
 
-static void describe_kept(const struct session *session, json_t *state)
+static void describe_data(struct arena *arena, const struct session *session,
+                          struct postgres_state_reply *state)
 {
-    const struct opt_int timeline = postgres_kept_timeline(session);
-    json_t *copy = postgres_kept_copy(session);
-
-    set(state, "kept_timeline", json_integer(timeline.value));
-    if (timeline.known && timeline.value == 0)
-        set(state, "unconfirmed", json_true());
-    if (copy != NULL)
-        set(state, "kept_copy", copy);
-}
-
-/* Every member, so that a reader finds them all whatever is known. */
-static json_t *blank_state(void)
-{
-    return json_pack(
-        "{s:b, s:n, s:n, s:n, s:n, s:s, s:n, s:n, s:n, s:n, s:s, s:n, s:[], s:[], s:[],"
-        " s:{}, s:n, s:n, s:n}",
-        "accepting", 0, "system_identifier", "in_recovery", "incarnation", "timeline", "lsn", "0/0",
-        "receive_lsn", "replay_lsn", "receiver", "primary_conninfo_host", "sync_set", "",
-        "synchronous_commit", "standbys", "slots", "history", "settings", "error", "refusal",
-        "time");
+    state->data_exists = file_exists(session, "PG_VERSION") && !postgres_half_restored(session);
+    const struct opt_int kept = postgres_kept_timeline(session);
+    state->kept_timeline = (struct opt_int) KNOWN(kept.value);
+    state->unconfirmed = kept.known && kept.value == 0;
+    state->kept_copy = postgres_kept_copy(arena, session);
+    state->room_bytes = room(session);
+    state->incarnation = state->data_exists ? postgres_incarnation(arena, session) : NULL;
+    state->birth_times = birth_times(arena, session);
 }
 
 enum status postgres_describe(const struct session *session, int64_t ask_ms, int64_t deadline_ns,
                               json_t **ret_result, struct error *err)
 {
     int64_t answer_ns = postgres_deadline(deadline_ns, MAX(ASK_MS, ask_ms));
-    OWNED_JSON json_t *state = blank_state();
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct postgres_state_reply state = {.sync_set = ""};
     OWNED_JSON json_t *answer = NULL;
     struct error why = {0};
-    bool may_answer = false;
 
     if (session->url != NULL) {
-        url_server_describe(session, answer_ns, state);
-        *ret_result = json_incref(state);
+        *ret_result = url_server_describe(session, answer_ns);
         return STATUS_OK;
     }
-    TRY(describe_processes(session, state, &may_answer, err));
-    bool exists = file_exists(session, "PG_VERSION") && !postgres_half_restored(session);
-    set(state, "data_exists", json_boolean(exists));
-    describe_kept(session, state);
-    set(state, "room_bytes", room(session));
-    if (exists)
-        set(state, "incarnation", postgres_incarnation(session));
-    set(state, "birth_times", birth_times(session));
-    if (may_answer && ask(session, answer_ns, &answer, &why) == STATUS_OK) {
-        take_answer(session, state, answer);
+    TRY(describe_processes(arena, session, &state, err));
+    describe_data(arena, session, &state);
+    if (state.running && !state.frozen && ask(session, answer_ns, &answer, &why) == STATUS_OK) {
+        take_answer(arena, session, &state, answer);
     } else {
-        /* looked at again: it may have been frozen or have ended since */
-        set(state, "error", why.message[0] != '\0' ? json_lossy_string(why.message) : json_null());
-        set(state, "refusal", why.detail[0] != '\0' ? json_string(why.detail) : json_null());
-        TRY(describe_processes(session, state, &may_answer, err));
-        if (!json_flag(state, "running", false))
-            describe_repair(session, state);
-        if (exists)
-            describe_disk(session, state, postgres_deadline(deadline_ns, ASK_MS));
+        state.error = why.message[0] != '\0' ? why.message : NULL;
+        state.refusal = why.detail[0] != '\0' ? why.detail : NULL;
+        /* It may have been frozen or have ended since. */
+        TRY(describe_processes(arena, session, &state, err));
+        if (!state.running)
+            describe_repair(arena, session, &state);
+        if (state.data_exists)
+            describe_disk(arena, session, &state, postgres_deadline(deadline_ns, ASK_MS));
     }
-    set(state, "at_ns", json_integer(clock_boot_ns()));
-    *ret_result = json_incref(state);
+    const struct postgres_history history =
+        postgres_history(arena, session, (uint32_t) state.timeline.value);
+    state.history = (__typeof__(state.history)){history.count, history.items};
+    state.at_ns = clock_boot_ns();
+    *ret_result = JSON_FROM(postgres_state_reply, &state);
+    if (state.accepting)
+        json_object_update(*ret_result, answer);
+    else if (!state.data_exists) /* the struct's flag cannot be unknown */
+        schema_with(*ret_result, "in_recovery", json_null());
     return STATUS_OK;
 }

@@ -8,10 +8,10 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
-#include "lib/data/json.h"
 #include "lib/data/ledger_server.h"
 #include "lib/pg/pg_guest.h"
 #include "lib/pg/pg_production.h"
+#include "lib/protocol/protocol.h"
 
 enum { CONNECT_MS = 20000, LOGIN_MS = 10000, PAUSE_MS = 250 };
 
@@ -142,18 +142,17 @@ static enum status ask(const struct session *session, int64_t deadline_ns, json_
     return STATUS_OK;
 }
 
-void url_server_describe(const struct session *session, int64_t deadline_ns, json_t *state)
+json_t *url_server_describe(const struct session *session, int64_t deadline_ns)
 {
     struct error why = {0};
-    bool answered = ask(session, deadline_ns, state, &why) == STATUS_OK;
+    json_t *answer = json_pack("{s:n}", "in_recovery"); /* unknown until the server says it */
+    bool answered = ask(session, deadline_ns, answer, &why) == STATUS_OK;
+    json_t *state = JSON_OF(postgres_state_reply, .at_ns = clock_boot_ns(), .running = answered,
+                            .accepting = answered, .error = answered ? NULL : why.message,
+                            .data_exists = true, .sync_set = "");
 
-    json_object_update_new(
-        state,
-        json_pack("{s:b, s:b, s:o?, s:I, s:b, s:b, s:i, s:n, s:n, s:n, s:n, s:n}", "running",
-                  answered, "accepting", answered, "error",
-                  answered ? NULL : json_lossy_string(why.message), "at_ns",
-                  (json_int_t) clock_boot_ns(), "data_exists", true, "frozen", false, "orphans", 0,
-                  "pid", "start_ticks", "recovering", "restoring_ms", "room_bytes"));
+    json_object_update_new(state, answer);
+    return state;
 }
 
 enum status url_server_access(PGconn *connection, int64_t deadline_ns, json_t *facts,

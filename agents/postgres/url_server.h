@@ -11,8 +11,8 @@
  */
 MUST_CHECK enum status url_server_connect(const struct session *session, int64_t deadline_ns,
                                           PGconn **ret_connection, struct error *err);
-/* Fills a blank reply of postgres.state. A server that does not answer is no error. */
-void url_server_describe(const struct session *session, int64_t deadline_ns, json_t *state);
+/* The reply of postgres.state. A server that does not answer is no error. */
+json_t *url_server_describe(const struct session *session, int64_t deadline_ns);
 /* Adds `access` to the reply of postgres.preflight. */
 MUST_CHECK enum status url_server_access(PGconn *connection, int64_t deadline_ns, json_t *facts,
                                          struct error *err);

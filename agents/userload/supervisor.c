@@ -86,9 +86,8 @@ static void tell_status(struct supervisor *supervisor)
 {
     if (supervisor->changed_ns == 0)
         return;
-    json_t *status = tally_json(&supervisor->tally);
-    json_object_set_new(status, "at_ns", json_integer(supervisor->changed_ns));
-    tell(supervisor->order->socket, "status", status);
+    tell(supervisor->order->socket, "status",
+         tally_json(&supervisor->tally, supervisor->changed_ns));
     supervisor->changed_ns = 0;
     supervisor->told_ns = clock_boot_ns();
 }
@@ -323,9 +322,8 @@ static enum status run_load(struct supervisor *supervisor, struct error *err)
 
 static json_t *ready_json(const struct launch *launch)
 {
-    return json_pack("{s:o, s:o?, s:s}", "program", json_lossy_string(launch->program), "version",
-                     launch->version == NULL ? NULL : json_lossy_string(launch->version), "account",
-                     launch->account);
+    return JSON_OF(user_load_check_reply, .program = launch->program, .version = launch->version,
+                   .account = launch->account);
 }
 
 /* If the agent died before prctl(), the end of the socket stops the load. */

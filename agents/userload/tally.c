@@ -9,7 +9,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/utf8.h"
-#include "lib/data/json.h"
+#include "lib/protocol/protocol.h"
 
 #define NUMBER_MAX 1e15 /* so that counters stay exact, and fit an integer */
 #define EPOCH_S 1e9     /* a later time is from --progress-timestamp */
@@ -194,17 +194,17 @@ void tally_failure(struct tally *tally, const char *how)
                    execution->last_line[0] == '\0' ? "" : ": ", execution->last_line);
 }
 
-static json_t *count_json(struct tally_count count)
+static struct opt_int rounded(struct tally_count count)
 {
-    return count.known ? json_integer(llround(count.value)) : json_null();
+    return (struct opt_int){llround(count.value), count.known};
 }
 
-json_t *tally_json(const struct tally *tally)
+json_t *tally_json(const struct tally *tally, int64_t at_ns)
 {
-    return json_pack(
-        "{s:o, s:o, s:o, s:f, s:f, s:I, s:I, s:o}", "transactions", count_json(tally->transactions),
-        "errors", count_json(tally->errors), "aborts", count_json(tally->aborts), "timed",
-        tally->timed, "latency_sum_ms", tally->latency_sum_ms, "starts", (json_int_t) tally->starts,
-        "failed_exits", (json_int_t) tally->failed_exits, "last_error",
-        tally->last_error[0] == '\0' ? json_null() : json_lossy_string(tally->last_error));
+    return JSON_OF(user_load_status_reply, .at_ns = at_ns,
+                   .transactions = rounded(tally->transactions), .errors = rounded(tally->errors),
+                   .aborts = rounded(tally->aborts), .timed = tally->timed,
+                   .latency_sum_ms = tally->latency_sum_ms, .starts = tally->starts,
+                   .failed_exits = tally->failed_exits,
+                   .last_error = tally->last_error[0] != '\0' ? tally->last_error : NULL);
 }

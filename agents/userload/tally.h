@@ -39,7 +39,7 @@ enum tally_news tally_line(struct tally *tally, const char *line, const char *re
                            int64_t now_ns);
 /* `how`: "exited with code 2". */
 void tally_failure(struct tally *tally, const char *how);
-/* The counters of user-load.status; an unknown one is null. */
-json_t *tally_json(const struct tally *tally);
+/* A user-load.status without the name of the load. */
+json_t *tally_json(const struct tally *tally, int64_t at_ns);
 
 #endif

@@ -373,8 +373,8 @@ enum status postgres_read_tokens(const struct session *session, bool compare_ind
         unlink(begun);
         return error_context(err, "could not read the workload's table on %s", session->node);
     }
-    *ret_result = json_pack("{s:s, s:I, s:I, s:I, s:b}", "file", name, "tokens",
-                            (json_int_t) reading.tokens, "rows", (json_int_t) reading.rows, "odd",
-                            (json_int_t) reading.odd, "agree", reading.agree);
+    *ret_result = JSON_OF(postgres_tokens_reply, .file = name, .tokens = (int64_t) reading.tokens,
+                          .rows = (int64_t) reading.rows, .odd = (int64_t) reading.odd,
+                          .agree = reading.agree);
     return STATUS_OK;
 }

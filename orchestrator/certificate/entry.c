@@ -59,9 +59,9 @@ static json_t *faults_json(const struct result *result)
     json_t *list = json_array();
 
     EACH (fault, result->faults)
-        json_array_append_new(list, json_pack("{s:s, s:s, s:b, s:o}", "fault", fault->fault, "node",
-                                              fault->node, "took_effect", fault->effective, "text",
-                                              json_lossy_string(fault->effect->text)));
+        json_array_append_new(list, JSON_OF(certified_fault, .fault = fault->fault,
+                                            .node = fault->node, .took_effect = fault->effective,
+                                            .text = fault->effect->text));
     return list;
 }
 
@@ -188,7 +188,7 @@ void entry_take(struct arena *arena, struct entry *entry, const struct result *r
             arena_printf(arena, "%s %s", versions->archiver, versions->archiver_version);
 }
 
-const char *entry_verdict(const struct entry *entry)
+enum test_verdict entry_verdict(const struct entry *entry)
 {
     static const enum test_verdict verdicts[] = {[ENTRY_NOT_RUN] = TEST_NOT_RUN,
                                                  [ENTRY_LEFT_OUT] = TEST_LEFT_OUT,
@@ -198,16 +198,15 @@ const char *entry_verdict(const struct entry *entry)
                                                  [ENTRY_PASSED] = TEST_PASS,
                                                  [ENTRY_FAILED] = TEST_FAIL};
 
-    return test_verdict_words[verdicts[entry->state]];
+    return verdicts[entry->state];
 }
 
 json_t *entry_json(const struct entry *entry)
 {
-    json_t *json = json_pack(
-        "{s:o, s:o, s:s, s:o, s:s?, s:s?, s:n, s:n, s:s*}", "name", json_lossy_string(entry->name),
-        "title", json_lossy_string(entry->title), "verdict", entry_verdict(entry), "reason",
-        json_lossy_string(entry->reason), "directory", entry->directory, "sha256", entry->sha256,
-        "rto", "rpo", "note", entry->note);
+    json_t *json =
+        JSON_OF(certified_scenario, .name = entry->name, .title = entry->title,
+                .verdict = entry_verdict(entry), .reason = entry->reason,
+                .directory = entry->directory, .sha256 = entry->sha256, .note = entry->note);
 
     json_object_update(json, entry->measured);
     return json;

@@ -3,6 +3,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_ENTRY_H
 #define ORDEAL_ORCHESTRATOR_CERTIFICATE_ENTRY_H
 
+#include "orchestrator/certificate/documents.h"
 #include "orchestrator/certificate/parts.h"
 
 enum entry_state {
@@ -49,7 +50,7 @@ void entry_take(struct arena *arena, struct entry *entry, const struct result *r
 bool entry_is_final(const struct entry *entry);
 /* It passed or failed. */
 bool entry_has_decided(const struct entry *entry);
-const char *entry_verdict(const struct entry *entry);
+enum test_verdict entry_verdict(const struct entry *entry);
 /* An item of `scenarios` in certificate.json; the caller owns it. */
 json_t *entry_json(const struct entry *entry);
 

@@ -270,9 +270,9 @@ static enum status begin(struct state *state, const struct diagnosis *diagnosis,
                          struct values cluster, struct error *err)
 {
     const struct facts *facts = diagnosis->facts;
-    OWNED_JSON json_t *at_start = json_pack(
-        "{s:s, s:o, s:s?}", "primary", facts->state.primary->name, "synchronous_standby_names",
-        json_lossy_string(facts->state.sync_set), "asynchronous", facts_asynchronous(facts));
+    OWNED_JSON json_t *at_start = JSON_OF(certified_start, .primary = facts->state.primary->name,
+                                          .synchronous_standby_names = facts->state.sync_set,
+                                          .asynchronous = facts_asynchronous(facts));
     OWNED_JSON json_t *json =
         state_json(state, cluster, (struct values){at_start}, warnings_json(diagnosis));
 
@@ -349,9 +349,8 @@ enum status state_set_aside(struct state *state, const char *run, const struct e
     if (mkdir(parent, 0755) != 0 && errno != EEXIST)
         return error_system(err, "could not create %s", parent);
     json_object_set_new(state->unfinished, place,
-                        json_pack("{s:o, s:o, s:s*}", "scenario", json_lossy_string(entry->name),
-                                  "reason", json_lossy_string(entry->reason), "verdict",
-                                  entry_is_final(entry) ? entry_verdict(entry) : NULL));
+                        JSON_OF(unfinished_run, .scenario = entry->name, .reason = entry->reason,
+                                .verdict = entry_is_final(entry) ? entry_verdict(entry) : 0));
     json_object_del(state->runs, run);
     TRY(save(state, err));
     if (rename(state_path(state, run), state_path(state, place)) != 0)

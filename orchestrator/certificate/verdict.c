@@ -135,9 +135,8 @@ static void add_gap(struct gaps *gaps, const char *kind, const char *name, const
     const char **names = accepted ? &gaps->accepted : &gaps->missing;
 
     *names = arena_printf(gaps->arena, "%s%s%s", *names, **names != '\0' ? ", " : "", name);
-    json_array_append_new(gaps->list, json_pack("{s:s, s:o, s:o, s:b}", "kind", kind, "name",
-                                                json_lossy_string(name), "reason",
-                                                json_lossy_string(reason), "accepted", accepted));
+    json_array_append_new(gaps->list, JSON_OF(certified_gap, .kind = kind, .name = name,
+                                              .reason = reason, .accepted = accepted));
 }
 
 /* Such a scenario is named in the reason of that part. */

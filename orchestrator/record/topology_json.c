@@ -23,29 +23,25 @@ static json_t *nodes_json(const struct topology *topology)
 
 static json_t *endpoint_json(const struct topology *topology)
 {
-    json_t *hosts = json_array();
-
-    for (size_t i = 0; i < topology->endpoint.count; i++)
-        json_array_append_new(hosts, json_string(topology->endpoint.hosts[i]->name));
-    json_t *json = json_pack("{s:o, s:b}", "hosts", hosts, "managed", topology->endpoint.managed);
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct texts hosts = {0};
     struct pg_host host = {.host = topology->endpoint.address,
                            .port = (int) topology->endpoint.port};
+
+    for (size_t i = 0; i < topology->endpoint.count; i++)
+        LIST_ADD(arena, hosts, topology->endpoint.hosts[i]->name);
     if (topology->url != NULL && topology->url->url.count == 1)
         host = topology->url->url.items[0];
-    if (host.host != NULL) {
-        json_object_set_new(json, "address", json_string(host.host));
-        json_object_set_new(json, "port", json_integer(host.port));
-    }
-    return json;
+    return JSON_OF(run_endpoint, .hosts = hosts, .managed = topology->endpoint.managed,
+                   .address = host.host, .port = {host.port, host.host != NULL});
 }
 
 /* Checks ask what Ordeal did itself under the manager, never for the manager's name. */
 static json_t *ha_json(const struct topology *topology, const struct ha_driver *driver)
 {
-    return json_pack("{s:s, s:s, s:b, s:I, s:b, s:b}", "manager", topology->ha.manager, "fence",
-                     topology->ha.fence, "allow_loss", topology->ha.allow_loss, "detect_ms",
-                     (json_int_t) topology->ha.detect_ms, "ordeal_repoints",
-                     ha_may(driver, HA_REPOINT), "uses_dcs", driver->uses_dcs);
+    return JSON_OF(run_ha, .manager = topology->ha.manager, .fence = topology->ha.fence,
+                   .allow_loss = topology->ha.allow_loss, .detect_ms = topology->ha.detect_ms,
+                   .ordeal_repoints = ha_may(driver, HA_REPOINT), .uses_dcs = driver->uses_dcs);
 }
 
 static json_t *connection_json(const struct topology_url *url)

@@ -155,7 +155,10 @@ static struct run_builder *record(void)
     OWNED_JSON json_t *own = call("archive.wal", json_pack("{s:s}", "last", LAST));
 
     json_object_set_new(timeline, "timeline", json_integer(2));
-    json_object_set_new(timeline, "history", postgres_history(&session, 2));
+    OWNED_ARENA struct arena *scratch = arena_new();
+    json_object_set_new(
+        timeline, "history",
+        json_pack("[o]", JSON_FROM(server_timeline, postgres_history(scratch, &session, 2).items)));
     run_event_in_time(run, 100, "backup", json_pack("{s:s, s:s}", "node", "n1", "first", FIRST));
     json_object_update_new(event, json_pack("{s:s, s:s, s:i, s:O}", "first", FIRST, "last", LAST,
                                             "segment_bytes", (int) SEGMENT, "server",

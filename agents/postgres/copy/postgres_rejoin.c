@@ -238,10 +238,9 @@ static enum status run_rewind(struct rejoin *rejoin, struct error *err)
 
 static json_t *answer(const struct rejoin *rejoin, const char *how)
 {
-    return json_pack("{s:s, s:s, s:s, s:i, s:i, s:s*, s:I}", "how", how, "source",
-                     rejoin->source->name, "slot", rejoin->slot, "archived", rejoin->wal.archived,
-                     "not_archived", rejoin->wal.left, "kept_in", rejoin->wal.kept_in, "done_ns",
-                     (json_int_t) clock_boot_ns());
+    return JSON_OF(postgres_rebuild_reply, .how = how, .from = rejoin->source->name,
+                   .slot = rejoin->slot, .done_ns = clock_boot_ns(), .kept_in = rejoin->wal.kept_in,
+                   .archived = rejoin->wal.archived, .not_archived = rejoin->wal.left);
 }
 
 static enum status explain(const struct rejoin *rejoin, const char *verb, struct error *err)

@@ -207,14 +207,13 @@ static enum status require_room(const struct aside *self, struct error *err)
 
 static enum status require_no_copy(const struct aside *self, struct error *err)
 {
-    OWNED_JSON json_t *json = postgres_kept_copy(self->call->session);
-    struct server_copy copy = {.path = self->path};
+    const struct server_copy *copy = postgres_kept_copy(self->arena, self->call->session);
+    const struct server_copy incomplete = {.path = self->path};
 
     if (file_is_absent(self->path))
         return STATUS_OK;
-    if (json != NULL)
-        TRY(schema_load(self->arena, server_copy_schema(), json, self->path, false, &copy, err));
-    error_set(err, STATUS_REFUSED, "%s", kept_copy_text(self->arena, &copy));
+    error_set(err, STATUS_REFUSED, "%s",
+              kept_copy_text(self->arena, copy != NULL ? copy : &incomplete));
     error_hint(err, "When you have checked your data, run `ordeal recover --discard-copy`.");
     return STATUS_REFUSED;
 }
@@ -347,7 +346,10 @@ enum status postgres_set_aside(const struct method_call *call, json_t **ret_resu
     KILL_POINT("copy-complete");
     postgres_kept_unmark(call->session);
     TRY(replace_give_up(&self.layout, err));
-    *ret_result = json_pack("{s:o*}", "kept_copy", postgres_kept_copy(call->session));
+    const struct server_copy *copy = postgres_kept_copy(arena, call->session);
+    if (copy == NULL)
+        return error_set(err, STATUS_FAILED, "the copy in %s is incomplete", self.path);
+    *ret_result = JSON_OF(postgres_set_aside_reply, .kept_copy = *copy);
     return STATUS_OK;
 }
 

@@ -82,7 +82,9 @@ static json_t *mount_on(const char *device)
     const struct mount_entry mount = {
         .device = device, .point = "/data", .type = "zfs", .super = "rw,nobarrier"};
 
-    return json_own(arena, host_mount_facts(root, &mount));
+    const struct host_mount facts = host_mount_facts(arena, root, &mount);
+
+    return json_own(arena, JSON_FROM(host_mount, &facts));
 }
 
 static const json_t *drive(const json_t *facts, const char *name)

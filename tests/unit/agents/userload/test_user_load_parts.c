@@ -33,7 +33,7 @@ static enum tally_news say(const char *line)
 /* -1: unknown. */
 static int64_t count(const char *name)
 {
-    return json_number(json_own(arena, tally_json(&tally)), name, -1);
+    return json_number(json_own(arena, tally_json(&tally, 0)), name, -1);
 }
 
 START_TEST(progress_lines_add_up)
