@@ -255,8 +255,9 @@ static enum status check_release(const struct link *link, struct error *err)
     error_hint(err, "Run `ordeal deploy%s%s` to install this release's agents.%s",
                topology->file != NULL ? " -t " : "",
                topology->file != NULL ? quote_shell(arena, topology->file) : "",
-               strcmp(topology->kind, "lab") == 0 ? " A lab must be started again instead."
-                                                  : " PostgreSQL keeps running.");
+               topology->kind != NULL && strcmp(topology->kind, "lab") == 0
+                   ? " A lab must be started again instead."
+                   : " PostgreSQL keeps running.");
     return STATUS_REFUSED;
 }
 
