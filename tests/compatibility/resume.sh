@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 950 s
-# limit: 1800 s
+# takes: 1400 s
+# limit: 2700 s
 # alone: it swaps, which other labs would take for their own lack of memory
 # A certification that an earlier release left unfinished resumes after the upgrade of its agents.
 # Of the finished scenarios of the profile standard, it repeats only those that have changed.
@@ -57,4 +57,5 @@ case_from() { # RELEASE CHANGED-SCENARIO...
     expect 0 "$ordeal" lab down --name "$lab"
 }
 
-run_cases from:66b9e31f:memory-to-swap from:85985b58:memory-to-swap:multixact-sessions:connect-storm-fixed-rate -- "${@:2}"
+run_cases from:d7835ebb from:66b9e31f:memory-to-swap \
+    from:85985b58:memory-to-swap:multixact-sessions:connect-storm-fixed-rate -- "${@:2}"
