@@ -667,10 +667,11 @@ static bool try_restore(struct engine *engine, const struct ha_member *primary, 
         error = damage;
     }
     /* STATUS_FAILED would say that the restore failed, not the copy of its result */
-    if (status == STATUS_OK && reply->file != NULL &&
+    if (status == STATUS_OK && reply != NULL && reply->file != NULL &&
         collect_file(engine, node, reply->file, "ledger", &error) != STATUS_OK)
         status = error.code = STATUS_UNREACHABLE;
-    json_t *result = status == STATUS_OK ? values_json(reply->source) : json_object();
+    json_t *result =
+        status == STATUS_OK && reply != NULL ? values_json(reply->source) : json_object();
     json_object_update_missing(result, server);
     if (target.at != NULL)
         schema_with(result, "target", JSON_FROM(restore_target, &target));
