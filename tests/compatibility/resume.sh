@@ -17,7 +17,7 @@ install_scenarios() { # TREE
 }
 standard=(--profile "$work/scenarios/standard.yaml")
 
-case_from() { # RELEASE CHANGED-SCENARIO...
+case_from() { # RELEASE NUMBER-KEPT CHANGED-SCENARIO...
     rm -rf "$certificate" "$work/scenarios"
     build_release "$1"
     sed "s/version: 15/version: $pg_version/" "$release_tree/topologies/lab-archive.yaml" >"$work/lab.yaml"
@@ -36,26 +36,26 @@ case_from() { # RELEASE CHANGED-SCENARIO...
     code=0
     wait "$certifying" || code=$?
     [ "$code" -eq 3 ] || fail "exit $code after SIGINT: $(<"$work/released.log")"
-    (cd "$certificate/runs" && sha256sum 0*/journal.ndjson) >"$work/finished"
+    (cd "$certificate/runs" && find . -name journal.ndjson ! -path '*-baseline/*' -exec sha256sum {} +) >"$work/finished"
 
     upgrade_lab_agents
     install_scenarios .
     certify 0 "${standard[@]}"
-    for scenario in "${@:2}"; do
+    for scenario in "${@:3}"; do
         says "repeating $scenario: the scenario has changed since Ordeal 1\."
     done
-    says "resuming; $((10 - $#)) of 12 scenarios"
+    says "resuming; $2 of 12 scenarios"
     while read -r sum file; do
         scenario=${file%/*}
-        [[ " ${*:2} " == *" ${scenario#*-} "* ]] || sha256sum "$certificate"/runs/??-"${scenario#*-}"/journal.ndjson | grep -q "^$sum" ||
+        [[ " ${*:3} " == *" ${scenario#*-} "* ]] || sha256sum "$certificate"/runs/??-"${scenario#*-}"/journal.ndjson | grep -q "^$sum" ||
             fail "$scenario has not changed, but was repeated"
     done <"$work/finished"
-    states "len(c['unfinished']) == $#"
+    states "len(c['unfinished']) == $(($# - 1))"
     states '[name for name in s if s[name]["verdict"] != "pass"] == ["archive-rate"] and len(s) == 12' # no load is stated
     verify 0 -t "$topology"
     says 'the cluster is unchanged'
     expect 0 "$ordeal" lab down --name "$lab"
 }
 
-run_cases from:d7835ebb from:66b9e31f:memory-to-swap \
-    from:85985b58:memory-to-swap:multixact-sessions:connect-storm-fixed-rate -- "${@:2}"
+run_cases from:d7835ebb:11 from:66b9e31f:8:memory-to-swap \
+    from:85985b58:6:memory-to-swap:multixact-sessions:connect-storm-fixed-rate -- "${@:2}"
