@@ -21,7 +21,7 @@ check 'status shows its fault' gives 0 'active: network.partition' status
 check 'deploy waits for the undo' gives 4 'fault network.partition is active' deploy --yes
 check 'recover undoes it' gives 0 'db2*1 undone, 0 failed' recover
 check 'it is gone' not is_cut
-kill -TERM $inject
+kill -TERM $inject 2>/dev/null || true # it may have noticed the undo, and ended
 wait $inject || true
 check 'status names the command' gives 0 'has release 1.4.0*ordeal deploy -t topology.yaml' status
 check 'so does a refusal' gives 4 'has release 1.4.0*ordeal deploy -t topology.yaml' inject process.kill --target db2
