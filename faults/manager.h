@@ -77,7 +77,8 @@ struct node_manager {
 
     /* What a line of its log contains when its rewind login has failed, and how to repair that. */
     const char *login_failure, *login_repair;
-    const char *rebuilt; /* likewise when it has taken a new base backup */
+    const char *copy_failure, *copy_repair; /* likewise when it could not create a replica */
+    const char *rebuilt;                    /* and when it has taken a new base backup */
 };
 
 enum {

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
 # The profiles `smoke` and `standard`, failures at the worst moment under load and during a stress,
-# a primary without free connection slots, failures of the drives, Patroni and the DCS, a
-# switchover, an outage of the archive, and a restore of the cluster's own backup. Certify with it
-# before a cluster goes into production.
+# a primary without free connection slots, failures of the drives, a zone, Patroni, the DCS and the
+# proxy, links that flap, a switchover, an outage of the archive, and a restore of the cluster's own
+# backup. Certify with it before a cluster goes into production.
 schema: ordeal/profile-1
 title: Full certification
 scenarios:
@@ -15,6 +15,8 @@ scenarios:
   - patroni-kill
   - dcs-member-loss
   - primary-dcs-cut
+  - primary-dcs-flaps
+  - proxy-restart
   - backend-kill
   - standby-loss
   - primary-kill
@@ -27,6 +29,9 @@ scenarios:
   - archive-and-primary-kill
   - power-loss-primary
   - primary-isolated
+  - primary-link-flaps
+  - zone-loss
+  - standby-stalls
   - both-standbys-loss
   - memory-to-swap
   - primary-oom
@@ -42,6 +47,7 @@ scenarios:
   - disk-hung
   - disk-vanished-wal # before a rebuild can move pg_wal to the data volume
   - disk-vanished
+  - volume-erased
   - flushes # only with --risk-all-data, or on a lab
 # A cluster may lack what any of them needs. A certificate is incomplete if that leaves a part
 # untested; without a power driver, primary-isolated still loses a node.
@@ -52,7 +58,9 @@ optional: [standbys-cut-and-primary-kill, archive-and-primary-kill, power-loss-p
 # These do not apply to every cluster. Where one cannot run, it is listed as not tested.
 where-possible: [restore-cluster-backup, each-member, switchover, patroni-kill, dcs-member-loss,
                  primary-dcs-cut, connection-slots, storm-and-primary-kill,
-                 multixact-and-primary-kill, disk-vanished-wal, archive-rate, archive-outage]
+                 multixact-and-primary-kill, disk-vanished-wal, archive-rate, archive-outage,
+                 primary-dcs-flaps, proxy-restart, primary-link-flaps, zone-loss, standby-stalls,
+                 volume-erased]
 checks:
   backup: { max-age: 192h } # allows weekly base backups
   integrity: {} # every page of every member: in baseline, primary-kill, primary-oom and flushes

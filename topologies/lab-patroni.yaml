@@ -44,7 +44,7 @@ nodes:
   - { name: n3, zone: c, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
       volumes: { system: 384MiB, data: 2GiB } }
   - { name: c1, zone: a, roles: [client], volumes: { system: 1GiB } }
-  - { name: lb, zone: a, roles: [proxy], volumes: { system: 320MiB } }
+  - { name: lb, zone: d, roles: [proxy], volumes: { system: 320MiB } }
   - { name: e1, zone: a, roles: [dcs], volumes: { system: 384MiB } }
   - { name: e2, zone: b, roles: [dcs], volumes: { system: 384MiB } }
   - { name: e3, zone: c, roles: [dcs], volumes: { system: 384MiB } }

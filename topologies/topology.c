@@ -39,6 +39,31 @@ size_t topology_dcs_hosts(const struct topology *topology)
     return count;
 }
 
+size_t topology_dcs_members(const struct topology *topology)
+{
+    size_t count = topology_dcs_hosts(topology);
+
+    for (size_t i = 0; i < topology->node_count; i++)
+        count += (topology->nodes[i].roles & ROLE_DCS) != 0;
+    return count;
+}
+
+bool topology_spans_zones(const struct topology *topology)
+{
+    const char *first = NULL;
+
+    for (size_t i = 0; i < topology->node_count; i++) {
+        const struct topology_node *node = &topology->nodes[i];
+
+        if ((node->roles & ROLE_DATABASE) == 0 || node->zone[0] == '\0')
+            continue;
+        if (first != NULL && strcmp(first, node->zone) != 0)
+            return true;
+        first = node->zone;
+    }
+    return false;
+}
+
 bool topology_has_power(const struct topology *topology)
 {
     return topology_first(topology, ROLE_POWER) != NULL && topology->power.on != NULL;

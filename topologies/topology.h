@@ -188,6 +188,10 @@ bool topology_name_is_valid(const char *name, size_t longest);
 bool topology_is_host_name(const char *name);
 /* How many DCS hosts have no agent. */
 size_t topology_dcs_hosts(const struct topology *topology);
+/* Those, and the nodes with the role dcs. */
+size_t topology_dcs_members(const struct topology *topology);
+/* Are the database nodes in more than one zone? */
+bool topology_spans_zones(const struct topology *topology);
 /* Can it take nodes away and bring them back? */
 bool topology_has_power(const struct topology *topology);
 /* Parameters of session.open for a node. */

@@ -21,6 +21,8 @@ struct host_mount host_mount_facts(struct arena *arena, const char *root,
 /* Of the agent that this process belongs to. */
 json_t *host_boot_facts(const char *root, const char *state, pid_t pid);
 /* Of a DCS member on this host, or null. `mounts` are PostgreSQL's. */
+/* The daemon_config of "haproxy" or "etcd"; NULL if that does not run here, or cannot be read. */
+json_t *host_daemon_config(const char *program, int64_t deadline_ns);
 json_t *host_dcs_facts(const struct mount_entry *mounts, size_t count);
 
 #endif

@@ -357,8 +357,9 @@ void log_copy_to_excerpt(struct excerpt *excerpt, struct log_part part, int64_t 
 
     excerpt_note(excerpt, "%s from byte %lld", part.path, (long long) part.from);
     if (excerpt->filter != NULL)
-        *excerpt->filter =
-            (struct log_filter){.csv = csv, .of_manager = excerpt->filter->of_manager};
+        *excerpt->filter = (struct log_filter){.csv = csv,
+                                               .of_manager = excerpt->filter->of_manager,
+                                               .of_dcs = excerpt->filter->of_dcs};
     for (int64_t left = part.to - part.from; left > 0;) {
         ssize_t length =
             pread(part.fd, chunk, (size_t) (left < CHUNK_BYTES ? left : CHUNK_BYTES), offset);

@@ -26,7 +26,7 @@ enum { MARK_MS = 3000, COLLECT_MS = 10000, WRITE_MS = 2000 };
 
 struct log {
     const char *name, *mark_path, *policy;
-    bool of_kernel, of_manager; /* else of PostgreSQL */
+    bool of_kernel, of_manager, of_dcs; /* else of PostgreSQL */
 };
 
 /* A job has no agent; it inherits this through the fork. */
@@ -43,16 +43,19 @@ static enum status find_log(struct arena *arena, const struct session *session, 
     *log = (struct log){.name = name,
                         .mark_path = arena_printf(arena, "%s/%s.mark", session->spool, name),
                         .of_kernel = strcmp(name, "kernel") == 0,
+                        .of_dcs = strcmp(name, "etcd") == 0,
                         .of_manager = node_manager_find(name)->name != NULL};
-    if (log->of_kernel || log->of_manager || strcmp(name, "postgresql") == 0)
+    if (log->of_kernel || log->of_manager || log->of_dcs || strcmp(name, "postgresql") == 0)
         return STATUS_OK;
-    return error_set(err, STATUS_INVALID, "source \"%.64s\" is not postgresql, %s or kernel", name,
-                     manager_list(arena, false));
+    return error_set(err, STATUS_INVALID, "source \"%.64s\" is not postgresql, %s, etcd or kernel",
+                     name, manager_list(arena, false));
 }
 
 static void locate(const struct session *session, const struct log *log, json_t *mark)
 {
-    if (log->of_manager)
+    if (log->of_dcs)
+        log_source_of_etcd(mark);
+    else if (log->of_manager)
         log_source_of_manager(session, log->name, mark);
     else
         log_source_of_postgresql(session, mark);
@@ -81,10 +84,11 @@ static enum status logs_mark(const struct method_call *call, json_t **ret_result
     TRY(find_log(arena, call->session, request->source, &log, err));
     if (log.of_kernel) {
         json_object_set_new(mark, "record", kernel_log_mark());
-    } else if (call->session->is_database) {
+    } else if (call->session->is_database || log.of_dcs) {
         TRY(log_access_init(arena, call->session, call->state_folder, &agent_tls, &access, err));
         locate(call->session, &log, mark);
-        const char *data = log.of_manager ? NULL : log_follower_data(arena, call->session, mark);
+        const char *data =
+            log.of_manager || log.of_dcs ? NULL : log_follower_data(arena, call->session, mark);
         log_files_mark(&(struct log_reader){.access = &access, .data = data}, mark);
     }
     return json_write_file(log.mark_path, mark, err);
@@ -96,11 +100,12 @@ static enum status read_files(const struct log_access *access, const struct sess
                               const struct log *log, json_t *mark, struct excerpt *excerpt,
                               struct error *err)
 {
-    const struct log_reader reader = {
-        .access = access,
-        .data = log->of_manager ? NULL : log_follower_data(access->arena, session, mark),
-        .take = log_part_to_excerpt,
-        .argument = excerpt};
+    const struct log_reader reader = {.access = access,
+                                      .data = log->of_manager || log->of_dcs
+                                                  ? NULL
+                                                  : log_follower_data(access->arena, session, mark),
+                                      .take = log_part_to_excerpt,
+                                      .argument = excerpt};
     struct error problem = {0};
 
     log_follower_read(session, mark, excerpt);
@@ -167,7 +172,7 @@ static enum status logs_collect(const struct method_call *call, json_t **ret_res
     struct policy policy;
 
     TRY(find_log(arena, session, request->source, &log, err));
-    if (!log.of_kernel && !session->is_database)
+    if (!log.of_kernel && !log.of_dcs && !session->is_database)
         return STATUS_OK;
     TRY(policy_load(arena, call->state_folder, &policy, err));
     log.policy = policy.logs;
@@ -178,6 +183,7 @@ static enum status logs_collect(const struct method_call *call, json_t **ret_res
     if (!log.of_kernel && strcmp(log.policy, POLICY_LOGS_EVERYTHING) != 0) {
         excerpt.filter = arena_alloc(arena, sizeof *excerpt.filter);
         excerpt.filter->of_manager = log.of_manager;
+        excerpt.filter->of_dcs = log.of_dcs;
     }
     if (json_read_file(log.mark_path, &mark, err) != STATUS_OK)
         return error_context(err, "the log position at the start of the run is not known");
@@ -187,6 +193,9 @@ static enum status logs_collect(const struct method_call *call, json_t **ret_res
                             call->deadline_ns - WRITE_MS * NS_PER_MS, &excerpt, err));
     } else {
         locate(session, &log, mark); /* it may write elsewhere since a restart */
+        if (log.of_dcs && !log_source_is_known(mark))
+            return error_set(err, STATUS_NOT_FOUND,
+                             "no etcd runs there that logs to a file or to the journal");
         if (log.of_manager &&
             (node_manager_find(log.name) != node_manager_find(session->ha.process) ||
              session->database.container_data != NULL) &&

@@ -119,7 +119,7 @@ static void add_stderr(struct arena *arena, pid_t pid, json_t *source)
         json_object_set(source, "unit", json_object_get(source, "own_unit"));
 }
 
-/* --- the two daemons ------------------------------------------------------------------------- */
+/* --- the daemons ----------------------------------------------------------------------------- */
 
 static void add_configured(struct arena *arena, const char *configured, json_t *source)
 {
@@ -179,5 +179,18 @@ void log_source_of_manager(const struct session *session, const char *daemon, js
     if (session->patroni_log != NULL)
         add_configured(arena, session->patroni_log, source);
     else if (running && !add_open_logs(arena, found.items[0].pid, source))
+        add_stderr(arena, found.items[0].pid, source);
+}
+
+void log_source_of_etcd(json_t *source)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct daemon_processes found = {0};
+
+    if (daemon_find(arena, "etcd", &found, NULL) != STATUS_OK ||
+        container_holds(found.items[0].pid))
+        return;
+    note_own_unit(arena, found.items[0].pid, source);
+    if (!add_open_logs(arena, found.items[0].pid, source))
         add_stderr(arena, found.items[0].pid, source);
 }

@@ -13,6 +13,7 @@
 
 /* Add what the topology names, or else what can be found now, to `source` (an object). */
 void log_source_of_postgresql(const struct session *session, json_t *source);
+void log_source_of_etcd(json_t *source);
 void log_source_of_manager(const struct session *session, const char *daemon, json_t *source);
 bool log_source_is_known(const json_t *source);
 

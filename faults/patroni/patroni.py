@@ -12,6 +12,7 @@ import logging
 import os
 import pwd
 import re
+import shlex
 import signal
 import socket
 import ssl
@@ -283,6 +284,14 @@ def other_members(patroni: Patroni) -> List[Dict[str, Any]]:
             if member["name"] != patroni.config["name"] and "host" in member]
 
 
+def missing_copiers(section: Dict[str, Any]) -> List[str]:
+    """The programs of create_replica_methods, if there is no other way and all of them are gone."""
+    methods = section.get("create_replica_methods") or section.get("create_replica_method") or []
+    programs = [(shlex.split((section.get(name) or {}).get("command", name)) or [name])[0]
+                if name != "basebackup" else name for name in methods]
+    return programs if all(os.path.isabs(path) and not os.access(path, os.X_OK) for path in programs) else []
+
+
 def rewind_logins(patroni: Patroni) -> None:
     """Logs in as Patroni does for a rewind and for streaming. Only Patroni says where the password is sent."""
     section = patroni.config["postgresql"]
@@ -295,6 +304,7 @@ def rewind_logins(patroni: Patroni) -> None:
     show({"entry": entry, "user": login["user"], "database": login["dbname"], "logins": logins,
           "credential": next((key for key in ("password", "sslcert") if login.get(key)), "none"),
           "hba_source": hba_source(patroni), "use_pg_rewind": bool(section.get("use_pg_rewind")),
+          "missing_copiers": missing_copiers(section),
           "rebuilds": bool(section.get("remove_data_directory_on_diverged_timelines"))})
 
 

@@ -362,6 +362,8 @@ const struct node_manager node_manager_patroni = {
     .set_command = "patronictl edit-config --force --set", /* it reads JSON as YAML */
     .slots_key = "slots",
     .rebuilt = "replica has been created using",
+    .copy_failure = "Error creating replica using method ",
+    .copy_repair = "correct that method of postgresql.create_replica_methods",
     .login_failure = "OperationalError",
     .login_repair = "let Patroni's rewind user log in to the other members",
 };

@@ -13,12 +13,13 @@ enum {
 
 /* --- one line --------------------------------------------------------------------------------- */
 
-/* In the pattern, 9 stands for a digit and T for a T or a space. */
+/* In the pattern, 9 stands for a digit, T for a T or a space, and / for a hyphen or a slash. */
 static bool matches(const char *text, const char *pattern)
 {
     for (; *pattern != '\0'; text++, pattern++)
         if (*pattern == '9' ? !isdigit((unsigned char) *text)
-                            : *text != *pattern && (*pattern != 'T' || *text != ' '))
+                            : *text != *pattern && (*pattern != 'T' || *text != ' ') &&
+                                  (*pattern != '/' || *text != '-'))
             return false;
     return true;
 }
@@ -77,7 +78,7 @@ static const char *take_zone(const char *text, struct log_time *time)
 
 struct log_time log_time_of(const char *line)
 {
-    static const char pattern[] = "9999-99-99T99:99:99";
+    static const char pattern[] = "9999/99/99T99:99:99";
     static const char prompt[] = "backend> "; /* `postgres --single` does not end its line */
     const char *start = line;
 

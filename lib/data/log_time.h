@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The timestamps of log lines, as PostgreSQL, Patroni, journald and the agent write them. */
+/* The timestamps of log lines, as PostgreSQL, Patroni, etcd, journald and the agent write them. */
 #ifndef ORDEAL_LIB_DATA_LOG_TIME_H
 #define ORDEAL_LIB_DATA_LOG_TIME_H
 

@@ -411,7 +411,10 @@ static void put_line(struct log_filter *filter, struct buffer *output)
     bool json = tag.part == 0 && strstr(text, "\"error_severity\":") != NULL;
 
     filter->tagged = filter->tagged || tag.length > 0;
-    if (csv) {
+    if (filter->of_dcs) {
+        if (strstr(text, " leader ") != NULL && strstr(text, " at term ") != NULL)
+            buffer_printf(output, "%s\n", line);
+    } else if (csv) {
         filter->csv = true;
         put_csv(output, text);
     } else if (filter->csv || before == WROTE_PART) {

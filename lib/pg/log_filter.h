@@ -18,6 +18,7 @@ enum { LOG_FILTER_LINE_BYTES = 8192, LOG_FILTER_WRITERS = 4096 };
 struct log_filter {
     bool csv;        /* set it for csvlog that may begin within a record */
     bool of_manager; /* set it for an HA manager's log, whose format the user chooses */
+    bool of_dcs;     /* set it for etcd's, of which only the changes of the leader are shown */
     bool marked;     /* the last line of the output stands for omitted lines */
     bool tagged;     /* lines came through journald or syslog */
     size_t length;   /* of the current line, whose start is in `line` */

@@ -196,6 +196,25 @@ static void find_resets(const struct record *record, struct injections *faults)
     }
 }
 
+static void find_flaps(const struct record *record, struct injections *faults)
+{
+    EACH (step, record->scenario->method) {
+        int64_t since_ns = 0;
+
+        for (size_t i = 0; step->flap != NULL && i < faults->count; i++) {
+            struct injected *fault = &faults->items[i];
+
+            if (fault->placed && strcmp(fault->step, step->name) == 0)
+                fault->flaps_since_ns = since_ns = since_ns != 0 ? since_ns : fault->f0_ns;
+        }
+    }
+}
+
+int64_t injected_since_ns(const struct injected *fault)
+{
+    return fault->flaps_since_ns != 0 ? fault->flaps_since_ns : fault->f0_ns;
+}
+
 /* --- all of them ------------------------------------------------------------------------------ */
 
 struct injections injections_find(const struct record *record, struct arena *arena)
@@ -216,6 +235,7 @@ struct injections injections_find(const struct record *record, struct arena *are
             read_switchover(record, EVENT_AS(event, switchover), &faults.items[faults.count++]);
     }
     find_resets(record, &faults);
+    find_flaps(record, &faults);
     return faults;
 }
 

@@ -17,6 +17,8 @@ struct injected {
     int64_t held_ns;     /* the undo had not begun until then; 0 as for undone_ns */
 
     int64_t hold_ms; /* its planned duration */
+    /* Of one period of a step that flaps: when the first period began; else 0. */
+    int64_t flaps_since_ns;
 
     const struct run_effect *first_effect, *effect; /* after the injection; the one that counts */
     size_t witness_count;
@@ -43,6 +45,8 @@ struct injections {
 };
 
 struct injections injections_find(const struct record *record, struct arena *arena);
+/* Since when it has disturbed the cluster, which the pauses of a step that flaps do not end. */
+int64_t injected_since_ns(const struct injected *fault);
 /* The earliest one that is placed, or NULL. */
 const struct injected *injections_first(const struct injections *faults);
 

@@ -12,9 +12,9 @@ enum { TEXT_SIZE = 1024 };
 const struct audit_rule *const *audit_tables(void)
 {
     static const struct audit_rule *const tables[] = {
-        cluster_rules, manager_rules,  server_rules,  host_rules,     rewind_rules, archive_rules,
-        url_rules,     consumer_rules, version_rules, resource_rules, need_rules,   member_rules,
-        NULL};
+        cluster_rules, manager_rules, server_rules,   host_rules,    rewind_rules,
+        archive_rules, url_rules,     consumer_rules, version_rules, resource_rules,
+        need_rules,    member_rules,  site_rules,     NULL};
 
     return tables;
 }

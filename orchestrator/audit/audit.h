@@ -115,7 +115,7 @@ struct audit {
 
 extern const struct audit_rule cluster_rules[], manager_rules[], server_rules[], host_rules[],
     rewind_rules[], archive_rules[], url_rules[], consumer_rules[], version_rules[],
-    resource_rules[], need_rules[], member_rules[];
+    resource_rules[], need_rules[], member_rules[], site_rules[];
 
 void audit_found(const struct audit *audit, const char *format, ...) PRINTF_LIKE(2, 3);
 /* About another node than the fact's, or with another fix than the rule's; NULL keeps either. */

@@ -123,18 +123,9 @@ static void no_watchdog(const struct audit *audit)
 
 /* ---- the DCS ---- */
 
-static size_t count_dcs_members(const struct topology *topology)
-{
-    size_t count = topology_dcs_hosts(topology);
-
-    for (size_t i = 0; i < topology->node_count; i++)
-        count += (topology->nodes[i].roles & ROLE_DCS) != 0;
-    return count;
-}
-
 static void dcs_members(const struct audit *audit)
 {
-    size_t count = count_dcs_members(audit->topology);
+    size_t count = topology_dcs_members(audit->topology);
 
     if (count == 0)
         audit_unchecked(audit, "the topology has no node with the role dcs and no ha.dcs");

@@ -56,7 +56,7 @@ const struct member_kind *member_kind_of(const char *name, const char *value);
 const char *member_label(struct arena *arena, const char *name);
 /* For people, and without the hashes of hidden values. */
 const char *member_value_text(struct arena *arena, const char *value);
-/* Of the rules for logins, what `these` has and `others` lacks, and the reverse; else NULL. */
+/* Of a fact with several lines, what `these` has and `others` lacks, and the reverse; else NULL. */
 const char *member_rules_difference(struct arena *arena, const char *name, const char *these,
                                     const char *others);
 /*

@@ -161,7 +161,7 @@ static const char *lines_only_in(struct arena *arena, const char *these, const c
 const char *member_rules_difference(struct arena *arena, const char *name, const char *these,
                                     const char *others)
 {
-    if (!is_of(name, "logins") || these == NULL || others == NULL)
+    if (!(is_of(name, "logins") || is_of(name, "lines")) || these == NULL || others == NULL)
         return NULL;
     const char *more = lines_only_in(arena, these, others);
     const char *fewer = lines_only_in(arena, others, these);

@@ -24,13 +24,16 @@ int64_t rebuild_largest_mib(const struct facts *facts)
     return most / MIB;
 }
 
-static struct rebuild_obstacle lack_of_time(const struct facts *facts, int64_t recovery_ms)
+/* A named timeout is extended while the copy makes progress. */
+static struct rebuild_obstacle lack_of_time(const struct facts *facts,
+                                            const struct scenario *scenario)
 {
+    int64_t recovery_ms = scenario->recovery_ms;
     int64_t given_ms = facts->topology->ha.rebuild_ms, mib = rebuild_largest_mib(facts);
     int64_t copy_ms = given_ms > 0 ? given_ms : mib / COPY_MIB_PER_SECOND * 1000;
     char copy[32], recovery[32];
 
-    if (copy_ms <= recovery_ms)
+    if (scenario->recovery.name != LIMIT_NONE || copy_ms <= recovery_ms)
         return (struct rebuild_obstacle){0};
     return (struct rebuild_obstacle){
         .id = "rebuild-time",
@@ -43,8 +46,7 @@ static struct rebuild_obstacle lack_of_time(const struct facts *facts, int64_t r
                          : arena_printf(facts->arena, "%" PRId64 " MiB at %d MiB/s", mib,
                                         COPY_MIB_PER_SECOND),
             units_duration_text(recovery_ms, recovery, sizeof recovery)),
-        .hint = "Set ha.rebuild-time in the topology to the time that a base backup takes, and "
-                "use recovery-limit as the scenario's recovery timeout."};
+        .hint = "Use recovery-limit as the scenario's recovery timeout."};
 }
 
 /* An HA manager runs pg_basebackup on what the step leaves, and clears nothing outside it. */
@@ -99,9 +101,8 @@ static struct rebuild_obstacle of_step(const struct facts *facts, const struct s
         return found;
     for (size_t i = 0; !by_ordeal && found.text == NULL && i < facts->topology->node_count; i++)
         found = left_to_manager(facts, step, &facts->nodes[i]);
-    return found.text == NULL && (by_ordeal || risk_erases(step))
-               ? lack_of_time(facts, scenario->recovery_ms)
-               : found;
+    return found.text == NULL && (by_ordeal || risk_erases(step)) ? lack_of_time(facts, scenario)
+                                                                  : found;
 }
 
 struct rebuild_obstacle rebuild_obstacle(const struct facts *facts, const struct scenario *scenario)
@@ -130,7 +131,7 @@ static void warn_of_links(const struct facts *facts, const struct topology_node 
 
 struct rebuild_warnings rebuild_warnings(const struct facts *facts, const struct scenario *scenario)
 {
-    const struct rebuild_obstacle slow = lack_of_time(facts, scenario->recovery_ms);
+    const struct rebuild_obstacle slow = lack_of_time(facts, scenario);
     struct rebuild_warnings warnings = {0};
     bool may_rebuild = false;
 

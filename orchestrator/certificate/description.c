@@ -9,6 +9,7 @@
 #include "lib/protocol/protocol.h"
 #include "orchestrator/audit/member.h"
 #include "orchestrator/audit/rebuild.h"
+#include "orchestrator/audit/site.h"
 #include "orchestrator/record/topology_json.h"
 #include "topologies/ha/quorum.h"
 
@@ -173,6 +174,8 @@ static json_t *node_json(const struct facts *facts, const struct node_facts *of)
         json_object_set_new(json, "member",
                             member_json(facts, of, values_in((struct values){json}, "postgresql")));
     }
+    if ((node->roles & (ROLE_PROXY | ROLE_DCS)) != 0)
+        json_object_set_new(json, "services", site_services_json(facts, of));
     return json;
 }
 

@@ -158,13 +158,13 @@ static void compare_fact(struct member_comparison *self, const char *path, const
         json_array_append_new(self->changed, json_string(text));
 }
 
-static void compare_member(struct member_comparison *self, const char *node, struct values before,
-                           struct values now)
+/* `key` is "member" or "services". */
+static void compare_facts(struct member_comparison *self, const char *path, const char *key,
+                          struct values before, struct values now)
 {
-    const char *path = arena_printf(self->arena, "nodes.%s.member", node);
-    const struct values was = values_in(before, "member"), is = values_in(now, "member");
+    const struct values was = values_in(before, key), is = values_in(now, key);
 
-    if (values_has(before, "member") && !values_is_object(is))
+    if (values_has(before, key) && !values_is_object(is))
         json_array_append_new(self->unknown, json_string(path));
     if (!values_is_object(was) || !values_is_object(is))
         return;
@@ -179,16 +179,22 @@ static void compare_members(struct member_comparison self, struct values before,
                             json_t *skipped)
 {
     const struct values then = values_in(before, "nodes"), nodes = values_in(now, "nodes");
-    bool described = false;
+    static const char *const keys[] = {"member", "services"};
+    bool described = false, lacks_services = false;
 
     self.same_key = strcmp(description_text(self.arena, before, "key_id"),
                            description_text(self.arena, now, "key_id")) == 0;
     self.skipped = (struct values){skipped};
     EACH_KEY (name, nodes) {
         described = described || values_has(values_in(then, name), "member");
-        compare_member(&self, name, values_in(then, name), values_in(nodes, name));
-        json_object_set_new(skipped, arena_printf(self.arena, "nodes.%s.member", name),
-                            json_true());
+        lacks_services |= values_has(values_in(nodes, name), "services") &&
+                          values_has(then, name) && !values_has(values_in(then, name), "services");
+        for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+            const char *path = arena_printf(self.arena, "nodes.%s.%s", name, keys[i]);
+
+            compare_facts(&self, path, keys[i], values_in(then, name), values_in(nodes, name));
+            json_object_set_new(skipped, path, json_true());
+        }
     }
     if (values_has(before, "load"))
         compare_fact(&self, "load", "load", before, now);
@@ -198,6 +204,9 @@ static void compare_members(struct member_comparison self, struct values before,
         LIST_ADD(self.arena, self.changes->omitted,
                  "most settings, the rules for logins, libraries, collations and the archiver's "
                  "configuration: the certificate does not describe them");
+    if (lacks_services)
+        LIST_ADD(self.arena, self.changes->omitted,
+                 "the proxy and the DCS: the certificate does not describe them");
     if (self.hides)
         LIST_ADD(self.arena, self.changes->omitted,
                  "values that may hold a secret, such as archive_command or a load's programs: the "
@@ -227,7 +236,8 @@ static struct description_changes compare(struct arena *arena, struct values bef
                     before, now, skipped);
     EACH_KEY (path, new) {
         if (!json_equal(json_own(arena, values_member_json(new, path)), json_null()) ||
-            fnmatch("nodes.*.member*", path, 0) == 0 || !is_recorded(old, path))
+            fnmatch("nodes.*.@(member|services)*", path, FNM_EXTMATCH) == 0 ||
+            !is_recorded(old, path))
             continue;
         json_array_append_new(unknown, json_string(path));
         json_object_set_new(skipped, path, json_true());

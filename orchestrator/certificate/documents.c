@@ -77,6 +77,17 @@ const struct certified_scenario *certificate_longest(const struct certificate *c
     return longest;
 }
 
+const struct certified_scenario *certificate_slowest_rebuild(const struct certificate *certificate)
+{
+    const struct certified_scenario *slowest = NULL;
+
+    EACH (scenario, certificate->scenarios)
+        if (scenario->redundancy != NULL &&
+            (slowest == NULL || scenario->redundancy->ms > slowest->redundancy->ms))
+            slowest = scenario;
+    return slowest;
+}
+
 enum load_level certified_load(const struct certified_scenario *scenario)
 {
     return scenario->conditions != NULL ? scenario->conditions->load : load_level_is_absent;

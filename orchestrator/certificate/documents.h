@@ -30,6 +30,8 @@ MUST_CHECK enum status saved_state_load(struct arena *arena, const json_t *json,
                                         struct saved_state *ret_state, struct error *err);
 /* The scenario with the longest RTO that it has not imposed itself, or NULL. */
 const struct certified_scenario *certificate_longest(const struct certificate *certificate);
+/* The one with the longest time until redundancy was back, or NULL. */
+const struct certified_scenario *certificate_slowest_rebuild(const struct certificate *certificate);
 enum load_level certified_load(const struct certified_scenario *scenario);
 int certificate_exit_code(const struct certificate *certificate);
 

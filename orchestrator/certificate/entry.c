@@ -176,6 +176,12 @@ void entry_take(struct arena *arena, struct entry *entry, const struct result *r
     if (result->service != NULL)
         json_object_set_new(entry->measured, "service",
                             JSON_FROM(service_figures, result->service));
+    if (result->figures.redundancy != NULL)
+        json_object_set_new(entry->measured, "redundancy",
+                            JSON_FROM(redundancy_figures, result->figures.redundancy));
+    if (result->figures.availability.flapping != NULL)
+        json_object_set_new(entry->measured, "flapping",
+                            JSON_FROM(flapping_figures, result->figures.availability.flapping));
     if (parts_imposed_outage(result, entry->tested))
         json_object_set_new(entry->measured, "imposed_outage", json_true());
     entry->archiver_rate = result->figures.archiver;

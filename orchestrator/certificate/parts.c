@@ -7,6 +7,7 @@
 #include "lib/base/owned.h"
 #include "orchestrator/analysis/expectations.h"
 #include "orchestrator/analysis/outage/outage.h"
+#include "orchestrator/audit/site.h"
 #include "orchestrator/certificate/flushes.h"
 #include "orchestrator/scenario/wal_plan.h"
 
@@ -37,6 +38,11 @@ static const struct certificate_part parts[] = {
      "caused a failover by failing all I/O of the primary's WAL volume"},
     {"cluster-backup", "Restore of the cluster's own backup", TESTS_CLUSTER_BACKUP,
      "restored a base backup that the cluster took itself"},
+    {"zone", "Loss of the primary's zone", TESTS_ZONE, "took the primary's whole zone away"},
+    {"lost-drive", "Rebuild after the loss of the primary's drive", TESTS_LOST_DRIVE,
+     "erased the primary's volume"},
+    {"flapping", "Faults that come and go", TESTS_FLAPPING, "switched a fault on and off"},
+    {"proxy", "Restart of the proxy", TESTS_PROXY, "killed the proxy"},
     {0},
 };
 
@@ -117,10 +123,25 @@ static unsigned by_volume(unsigned conditions, struct values params)
     return (conditions & ~(unsigned) CAUSES_DRIVE_FAILURE) | TESTS_WAL_DRIVE;
 }
 
+/* Such a step tests only its own part, whatever its fault would test in another step. */
+static unsigned own_part_of(const struct fault *fault, const char *role, bool flaps)
+{
+    if (flaps)
+        return TESTS_FLAPPING;
+    if (target_role_is_of_zone(role))
+        return TESTS_ZONE;
+    if (choice_is(role, "primary") && fault->destroys == DESTROYS_DATA)
+        return TESTS_LOST_DRIVE;
+    return choice_is(role, "proxy") && !fault->holds ? TESTS_PROXY : 0;
+}
+
 static unsigned aimed_at_by_fault(const struct step *step)
 {
+    unsigned own = own_part_of(step->fault, step->target.role, step->flap.active_ms > 0);
     unsigned conditions = conditions_of(step->fault, step->params, NULL);
 
+    if (own != 0)
+        return own;
     conditions |= stall_of(conditions, step->end, step->hold_ms);
     if (step->risks_all_data && (conditions & CAUSES_POWER_LOSS) != 0)
         conditions |= TESTS_FLUSHES;
@@ -215,6 +236,12 @@ static unsigned tested_by_fault(const struct result *result, const struct inject
 
     if (fault == NULL || !injected->effective)
         return 0;
+    const struct run_step *step = step_named(result->analysis->record, injected->step);
+    unsigned own = step == NULL
+                       ? 0
+                       : own_part_of(fault, values_text(step->target, "role"), step->flap != NULL);
+    if (own != 0)
+        return has_decided(result, "failover-time") ? own : 0;
     unsigned conditions = conditions_of(fault, injected->params.json, numbers);
     if ((conditions & CAUSES_OOM_WITHOUT_SWAP) != 0) /* pressure can go no further there */
         conditions |= CAUSES_SWAPPING;
@@ -279,6 +306,9 @@ const char *parts_note(struct arena *arena, const struct result *result, unsigne
 
     if ((tested & TESTS_FLUSHES) != 0)
         return flushes_note(arena, result);
+    RECORD_EACH (result->analysis->record, preflight, finding)
+        if ((tested & TESTS_ZONE) != 0 && strcmp(finding->finding, FINDING_ZONE_SPARED) == 0)
+            return arena_strdup(arena, finding->text);
     if ((tested & (TESTS_DRIVE_STALL | TESTS_HUNG_DRIVE)) == 0)
         return (tested & TESTS_CLUSTER_BACKUP) != 0
                    ? arena_printf(arena, "the base backup %s %s", restored_cluster_backup(result),
@@ -294,6 +324,8 @@ const char *parts_note(struct arena *arena, const struct result *result, unsigne
 
 bool parts_imposed_outage(const struct result *result, unsigned tested)
 {
+    if ((tested & TESTS_FLAPPING) != 0)
+        return result->verdict == RUN_PASS;
     EACH (fault, result->faults)
         if (passed_by_undo(result, fault))
             return (tested & (TESTS_DRIVE_STALL | TESTS_FLUSHES)) != 0;

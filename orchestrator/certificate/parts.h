@@ -19,11 +19,16 @@ enum {
     TESTS_FLUSHES = 1 << 23,
     TESTS_WAL_DRIVE = 1 << 24,
     TESTS_CLUSTER_BACKUP = 1 << 25,
+    TESTS_ZONE = 1 << 26,
+    TESTS_LOST_DRIVE = 1 << 27,
+    TESTS_FLAPPING = 1 << 28,
+    TESTS_PROXY = 1 << 29,
     TESTS_DRIVE = CAUSES_DRIVE_FAILURE | TESTS_DRIVE_STALL | TESTS_HUNG_DRIVE,
     /* Required only by a profile that aims at them: */
     TESTS_ON_REQUEST = TESTS_WORST_MOMENT | TESTS_DRIVE | TESTS_FLUSHES,
     /* Listed only by a profile that aims at them, and required only where they can be tested: */
-    TESTS_WHERE_POSSIBLE = TESTS_WAL_DRIVE | TESTS_CLUSTER_BACKUP,
+    TESTS_WHERE_POSSIBLE = TESTS_WAL_DRIVE | TESTS_CLUSTER_BACKUP | TESTS_ZONE | TESTS_LOST_DRIVE |
+                           TESTS_FLAPPING | TESTS_PROXY,
 };
 
 struct certificate_part {
@@ -43,7 +48,7 @@ void parts_waive(struct step *step, unsigned conditions);
 unsigned parts_tested_by(const struct result *result);
 /* What qualifies the parts that it has `tested`, or NULL. */
 const char *parts_note(struct arena *arena, const struct result *result, unsigned tested);
-/* Did writes have to wait for the end of a stall or power loss that it has `tested` and passed? */
+/* Did writes have to wait for the end of a fault that it has `tested` and passed? */
 bool parts_imposed_outage(const struct result *result, unsigned tested);
 
 #endif

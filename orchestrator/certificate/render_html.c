@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* certificate.html. It has no script. */
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <string.h>
 
@@ -96,6 +97,11 @@ static void put_figures(const struct sheet *sheet)
         put_figure(sheet->out, "Promised slot failover", certificate->promise.slots,
                    certificate->promise.allow_phantoms ? "phantoms are allowed" : "no phantoms");
     put_outage_and_loss(sheet);
+    const struct certified_scenario *rebuild = certificate_slowest_rebuild(certificate);
+    if (rebuild != NULL)
+        put_figure(sheet->out, "Redundancy back",
+                   arena_printf(sheet->arena, "%.0f s", (double) rebuild->redundancy->ms / 1000),
+                   rebuild->redundancy->text);
     put_figure(sheet->out, "Expires", arena_printf(sheet->arena, "%.10s", certificate->expires),
                arena_printf(sheet->arena, "tested %.10s", certificate->started));
     page_printf(sheet->out, "</dl>\n");
@@ -216,6 +222,8 @@ static void put_scenario(const struct sheet *sheet, const struct certified_scena
                 loss_text(sheet->arena, scenario->rpo));
     if (scenario->verdict != TEST_PASS)
         put_remark(out, scenario->verdict == TEST_FAIL ? "failure" : "", scenario->reason);
+    if (scenario->flapping != NULL)
+        page_printf(out, "<p><strong>%s</strong></p>", scenario->flapping->text);
     EACH (stress, scenario->stresses)
         page_printf(out, "<p><strong>%s</strong></p>", stress->text);
     if (scenario->rto != NULL && scenario->rto->only_new_connections)
@@ -322,7 +330,7 @@ static void put_database_nodes(const struct sheet *sheet, struct values nodes, b
     }
     page_printf(sheet->out, "</thead>\n");
     EACH_KEY (path, (struct values){rows})
-        if ((strncmp(path, "member.", strlen("member.")) == 0) == descriptions)
+        if ((fnmatch("@(member|services).*", path, FNM_EXTMATCH) == 0) == descriptions)
             put_node_row(sheet, path, (struct values){columns});
     page_printf(sheet->out, "</table></div>\n");
 }
@@ -404,6 +412,10 @@ void certificate_html(const struct certificate *certificate, struct buffer *out)
     page_printf(out, "<p class=\"kind\">Ordeal certificate</p>\n");
     page_verdict(out, tone_of(verdict), verdict, arena_printf(arena, "Cluster %s", name),
                  certificate->reason);
+    EACH (scenario, certificate->scenarios)
+        if (scenario->flapping != NULL && scenario->flapping->exceeds_promise)
+            page_printf(out, "<p><strong>Warning.</strong> In %s: %s.</p>\n", scenario->name,
+                        scenario->flapping->text);
     put_figures(&sheet);
     put_conditions(&sheet);
     put_texts(&sheet, warnings_of(&sheet, true), "drives", "Warnings about the drives");

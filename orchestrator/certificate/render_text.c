@@ -124,6 +124,11 @@ static void put_summary(const struct certificate *certificate, bool scenarios, s
     OWNED_ARENA struct arena *arena = arena_new();
 
     certificate_line(out, certified_words[certificate->verdict], certificate->reason);
+    EACH (scenario, certificate->scenarios)
+        if (scenario->flapping != NULL && scenario->flapping->exceeds_promise)
+            certificate_line(
+                out, "warning",
+                arena_printf(arena, "%s: %s", scenario->name, scenario->flapping->text));
     certificate_line(out, "cluster",
                      arena_printf(arena, "%s, profile %s; tested %.10s, expires %.10s",
                                   certificate->cluster.name, certificate->profile.name,
@@ -141,6 +146,8 @@ static void put_summary(const struct certificate *certificate, bool scenarios, s
                           scenario->rto != NULL ? activity_text(scenario) : "-");
             if (scenario->rto != NULL && scenario->rto->only_new_connections)
                 put_indented(out, INDENT, "", "Only new connections waited.");
+            if (scenario->flapping != NULL)
+                put_indented(out, INDENT, "", scenario->flapping->text);
             EACH (stress, scenario->stresses)
                 put_indented(out, INDENT, "", stress->text);
             if (scenario->verdict == TEST_FAIL &&
@@ -156,6 +163,12 @@ static void put_summary(const struct certificate *certificate, bool scenarios, s
                                       test_verdict_words[member->verdict],
                                       member_row_text(arena, member)));
     put_longest(arena, certificate, out);
+    const struct certified_scenario *rebuild = certificate_slowest_rebuild(certificate);
+    if (rebuild != NULL)
+        certificate_line(out, "redundancy",
+                         arena_printf(arena, "back after %.0f s in %s; %s",
+                                      (double) rebuild->redundancy->ms / 1000, rebuild->name,
+                                      rebuild->redundancy->text));
     const struct wal_time_rows rows = wal_time_rows(arena, certificate->wal_times);
     EACH (row, rows)
         certificate_line(out, row == rows.items ? "drives" : "",

@@ -42,10 +42,10 @@ static void report_set(struct evaluation *e, struct reasons *reasons, const char
         reasons_add(reasons, "%s", text);
     else
         check_warning(e->result, "%s", text);
-    struct consumer_span span = {"stream", arena_printf(e->arena, "%s: %" PRIu64, key, set->count),
-                                 reasons != NULL, set->times.first_ns, set->times.last_ns};
+    struct lane_span span = {"stream", arena_printf(e->arena, "%s: %" PRIu64, key, set->count),
+                             reasons != NULL, set->times.first_ns, set->times.last_ns};
     if (set->times.count > 0)
-        ROOM_APPEND(e->result->figures->consumer_spans, e->arena, span);
+        ROOM_APPEND(e->result->figures->lane_spans, e->arena, span);
 }
 
 static void evaluate_transactions(struct evaluation *e, bool ledgers_complete)
@@ -120,10 +120,9 @@ static const char *report_figures(struct evaluation *e)
     check_detail(result, "delay_p99_ms", ms_json(changes->delay_p99_ns));
     check_detail(result, "delay_max_ms", ms_json((int64_t) changes->delay_ns.high));
     EACH (outage, changes->outages) {
-        struct consumer_span span = {"stream", "no changes", false, outage->from_ns,
-                                     outage->until_ns};
+        struct lane_span span = {"stream", "no changes", false, outage->from_ns, outage->until_ns};
 
-        ROOM_APPEND(result->figures->consumer_spans, e->arena, span);
+        ROOM_APPEND(result->figures->lane_spans, e->arena, span);
     }
     return arena_printf(
         e->arena, "%s delivered, %s; longest outage %.3f s; delay p99 %.3f s, at most %.3f s",

@@ -8,6 +8,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_FAILOVER_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_FAILOVER_H
 
+#include "orchestrator/analysis/logs/elections.h"
 #include "orchestrator/analysis/outage/incidents.h"
 #include "orchestrator/analysis/outage/new_connections.h"
 #include "orchestrator/analysis/outage/phases.h"
@@ -33,6 +34,7 @@ struct failover {
     bool below_resolution;           /* the longest gap is none */
     bool interrupted;                /* there was an outage, see failover_is_outage() */
     struct stalls stalls;
+    struct elections elections;
     struct new_connections connections;
     bool connections_required;
     /* The headline instead of `longest`, when new connections failed for longer; or NULL. */
@@ -86,6 +88,12 @@ void failover_set_phases(const struct failover *f, struct availability *figures)
 /* Of an incident with a fault. */
 void failover_set_prediction(const struct failover *f, const struct incident *incident,
                              struct availability *figures);
+
+/* failover_repeats.c */
+/* Did a step that flaps switch its fault on again after this outage? */
+bool failover_flaps_after(const struct failover *f, const struct incident *incident);
+/* After failover_set_figures(): what flapping, the DCS and later outages add to the result. */
+void failover_describe_repeats(struct failover *f);
 
 /* failover_brownout.c */
 const char *failover_brownout_text(const struct failover *f);

@@ -202,7 +202,7 @@ static void judge_workload(struct failover *f, const struct incident *incident)
 
     if (incident->fault == NULL || !incident->gap.ended || workload.back == workload.before ||
         (!incident->failover && failover_unexplained_ns(incident) <= f->blind_ns) ||
-        is_last_hitch(f, incident) || workload_had_gone(f))
+        is_last_hitch(f, incident) || workload_had_gone(f) || failover_flaps_after(f, incident))
         return;
     if (workload.back == 0 && workload.looked)
         reasons_add(&f->wrong,

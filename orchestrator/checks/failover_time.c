@@ -174,6 +174,7 @@ static const struct incident *find_longest(const struct failover *f)
 static void measure(struct failover *f, struct analysis *analysis)
 {
     f->stalls = stalls_find(analysis);
+    f->elections = elections_find(analysis);
     incidents_find(&f->incidents, analysis, f->floor_ns);
     f->longest = find_longest(f);
     if (f->longest == NULL)
@@ -186,7 +187,8 @@ static void measure(struct failover *f, struct analysis *analysis)
     EACH (item, f->incidents) {
         f->interrupted = f->interrupted || failover_is_outage(f, item);
         if (failover_is_outage(f, item) && !f->history->by_server)
-            item->phases = outage_phases_of(analysis, &f->incidents.primaries, &item->gap);
+            item->phases = outage_phases_of(analysis, &f->incidents.primaries,
+                                            &f->elections.without_leader, &item->gap);
         if (history_is_restart(f->record, item->gap.from, item->gap.to))
             continue;
         if (item->failover && (f->failover == NULL || item->time_ns > f->failover->time_ns))
@@ -411,6 +413,7 @@ static enum status evaluate(struct analysis *analysis, struct values params,
     if (f->longest != NULL) {
         failover_set_figures(f);
         failover_describe(f);
+        failover_describe_repeats(f);
     }
     failover_judge_crashes(f, analysis);
     judge_first_attempts(f, analysis);

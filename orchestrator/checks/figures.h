@@ -7,6 +7,7 @@
 #define ORDEAL_ORCHESTRATOR_CHECKS_FIGURES_H
 
 #include "orchestrator/analysis/room.h"
+#include "orchestrator/analysis/samples/conditions.h"
 #include "orchestrator/record/events.h"
 
 struct outage_span {
@@ -30,6 +31,8 @@ struct availability {
     bool of_new_connections;   /* outage_ns is theirs, and longer than established_ns */
     bool only_new_connections; /* established sessions waited for less than a second */
     int64_t established_ns;
+    int64_t total_ns;                        /* of all outages of established sessions */
+    const struct flapping_figures *flapping; /* or NULL */
     int64_t dropped;                   /* writes of the workload that were too late to be started */
     struct opt_int new_connections_ns; /* when it is longer, but not held against the limit */
     const char *response;              /* what the cluster did, as a phrase; NULL: unknown */
@@ -82,19 +85,20 @@ struct archiver_figures {
     bool at_least;
 };
 
-/* By the checks change-stream and reads, for the timeline. */
-struct consumer_span {
+/* By the checks change-stream, reads and failover-time, for the timeline. */
+struct lane_span {
     const char *lane, *label;
     bool fails;
     int64_t from_ns, to_ns;
 };
 
 struct figures {
-    ROOM_LIST(struct consumer_span) consumer_spans;
+    ROOM_LIST(struct lane_span) lane_spans;
     struct availability availability;
     const struct first_attempts *attempts; /* by the check failover-time, or NULL */
     struct commit_figures commits;
     struct restore_figures restore;
+    const struct redundancy_figures *redundancy; /* by the check recovery, or NULL */
     struct archiver_figures archiver;
     const struct server_limit *limit; /* by the check limit, or NULL */
 };

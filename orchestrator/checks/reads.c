@@ -33,11 +33,10 @@ static void add_spans(struct analysis *analysis, struct promised sources, int64_
         staleness_over(analysis->arena, sources.items, sources.count, sources.spare, limit_ns);
 
     EACH (period, over) {
-        struct consumer_span span = {"reads",
-                                     arena_printf(analysis->arena, "stale: %s", sources.name),
-                                     fails, period->from_ns, period->until_ns};
+        struct lane_span span = {"reads", arena_printf(analysis->arena, "stale: %s", sources.name),
+                                 fails, period->from_ns, period->until_ns};
 
-        ROOM_APPEND(result->figures->consumer_spans, analysis->arena, span);
+        ROOM_APPEND(result->figures->lane_spans, analysis->arena, span);
     }
 }
 

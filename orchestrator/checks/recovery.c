@@ -14,6 +14,7 @@
 #include "orchestrator/analysis/causes.h"
 #include "orchestrator/analysis/outage/recovery_split.h"
 #include "orchestrator/analysis/samples/memory.h"
+#include "orchestrator/analysis/samples/redundancy.h"
 #include "orchestrator/checks/check.h"
 
 /* "n2 (down), n3 (not streaming)" */
@@ -187,6 +188,52 @@ static void judge_time(struct analysis *analysis, const struct event_recovered *
     conclude(&judging, recovered);
 }
 
+/* --- a member that was erased ----------------------------------------------------------------- */
+
+static void judge_examined(const struct record *record, struct reasons *failures,
+                           struct reasons *doubts)
+{
+    RECORD_EACH (record, member_examined, examined) {
+        EACH (error, examined->errors)
+            reasons_add(failures,
+                        "%s was rebuilt without the other files of its volume, and %s (if your "
+                        "provisioning restores them, state it as the action rebuild)",
+                        examined->node, *error);
+        if (examined->unknown != NULL)
+            reasons_add(doubts, "%s could not be examined after its rebuild: %s", examined->node,
+                        examined->unknown);
+    }
+}
+
+static void judge_redundancy(struct analysis *analysis, struct reasons *failures,
+                             struct reasons *doubts, struct check_result *result)
+{
+    const struct opt_int promised = analysis->record->topology->promise.recovery_ms;
+    const struct redundancy found = redundancy_find(analysis);
+    char limit[32];
+
+    if (found.node == NULL)
+        return;
+    struct redundancy_figures *figures = arena_alloc(analysis->arena, sizeof *figures);
+    *figures = (struct redundancy_figures){
+        .node = found.node,
+        .ms = (int64_t) ((found.ns.high + found.ns.low) / 2) / NS_PER_MS,
+        .resolution_ms = (int64_t) ((found.ns.high - found.ns.low) / 2) / NS_PER_MS + 1,
+        .copied_bytes = {found.copied_bytes, found.copy_ns > 0},
+        .copy_ms = {found.copy_ns / NS_PER_MS, found.copy_ns > 0},
+        .had_spare = {found.has_spare, found.has_spare || found.lacks_spare},
+        .text = redundancy_details(analysis->arena, &found)};
+    result->figures->redundancy = figures;
+    enum limit_outcome outcome = interval_at_most(found.ns, (double) (promised.value * NS_PER_MS));
+    if (promised.known && outcome != LIMIT_MET)
+        reasons_add(outcome == LIMIT_EXCEEDED ? failures : doubts,
+                    "redundancy was back after %s, and promise.recovery is %s; %s",
+                    reasons_between(analysis->arena, found.ns),
+                    units_duration_text(promised.value, limit, sizeof limit), figures->text);
+}
+
+/* --- all of it -------------------------------------------------------------------------------- */
+
 static void refuse_rebuilds(const struct record *record, struct reasons *failures,
                             struct check_result *result)
 {
@@ -230,7 +277,7 @@ static enum status evaluate(struct analysis *analysis, struct values params,
     int64_t max_ms = promised.known && !values_has(analysis->record->scenario->checks, "recovery")
                          ? promised.value
                          : values_int(params, "max").value;
-    struct reasons failures = {.arena = analysis->arena};
+    struct reasons failures = {.arena = analysis->arena}, doubts = failures;
 
     (void) err;
     result->bound = json_integer(max_ms);
@@ -244,6 +291,8 @@ static enum status evaluate(struct analysis *analysis, struct values params,
             result->leads = true;
         }
     judge_user_loads(analysis->record, &failures, result);
+    judge_examined(analysis->record, &failures, &doubts);
+    judge_redundancy(analysis, &failures, &doubts, result);
     if (values_has(params, "allow-rebuild") && !values_is_true(params, "allow-rebuild"))
         refuse_rebuilds(analysis->record, &failures, result);
     if (failures.count > 0)
@@ -261,6 +310,8 @@ static enum status evaluate(struct analysis *analysis, struct values params,
                        "the outcome of the recovery was not recorded");
     else
         judge_time(analysis, recovered, max_ms, result);
+    if (result->verdict == VERDICT_PASS && doubts.count > 0)
+        check_conclude(result, VERDICT_INCONCLUSIVE, "%s", reasons_text(&doubts));
     return STATUS_OK;
 }
 

@@ -200,6 +200,8 @@ static enum status resolve(struct inject *inject, struct error *err)
     if (usage_matters(&inject->target))
         scope.connections = usage_ask(inject->arena, inject->single.cluster, scope.topology);
     TRY(target_resolve(inject->arena, &inject->target, &scope, &inject->single.nodes, err));
+    if (inject->single.nodes.count == 0)
+        return error_set(err, STATUS_NOT_FOUND, "the zone has no such node");
     if (inject->far.role != NULL)
         TRY(resolve_peers(inject, "peers", inject->far, err));
     return read_params(inject, err);

@@ -2,6 +2,7 @@
 /* `ordeal verify DIR` */
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "orchestrator/audit/site.h"
 #include "orchestrator/certificate/description.h"
 #include "orchestrator/certificate/render.h"
 #include "orchestrator/certificate/verification.h"
@@ -47,10 +48,15 @@ static bool is_unchanged(struct arena *arena, const struct diagnosis *diagnosis,
                          const struct certificate *certificate, bool other)
 {
     const struct values now = {json_own(arena, description_of(diagnosis->facts))};
-    const struct description_changes changes =
+    const struct texts undescribed = site_undescribed(diagnosis->facts);
+    struct description_changes changes =
         (other ? description_compare_by_role : description_compare)(
             arena, description_hidden_like(diagnosis->facts, certificate->description, now), now);
 
+    if (other && topology_first(diagnosis->facts->topology, ROLE_PROXY | ROLE_DCS) != NULL)
+        LIST_ADD(arena, changes.omitted, "the proxy and the DCS of another cluster");
+    EACH (text, undescribed)
+        LIST_ADD(arena, changes.omitted, *text);
     print_texts(other ? "this cluster DIFFERS from the one that was tested:"
                       : "the cluster has CHANGED since it was tested:",
                 changes.changed);

@@ -7,7 +7,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_DISCOVERY_FACTS_H
 #define ORDEAL_ORCHESTRATOR_DISCOVERY_FACTS_H
 
-#include "orchestrator/discovery/text_list.h"
+#include "orchestrator/base/text_list.h"
 #include "topologies/ssh/destination.h"
 #include "topologies/topology.h"
 

@@ -5,9 +5,8 @@
 #include <string.h>
 
 #include "lib/base/embed.h"
-#include "lib/os/container.h"
+#include "lib/os/daemon_config.h"
 #include "lib/os/host_lookup.h"
-#include "lib/os/owner.h"
 
 EMBED_TEXT(probe_host_sh, "orchestrator/discovery/probe_host.sh");
 EMBED_TEXT(probe_names_sh, "orchestrator/discovery/probe_names.sh");
@@ -19,14 +18,14 @@ EMBED_TEXT(probe_paths_sh, "orchestrator/discovery/probe_paths.sh");
 
 const char *probe_script(struct arena *arena, enum probe probe)
 {
-    static const char record[] = "record() ( IFS='\t'; printf '%s\\n' \"$*\" )\n";
     static const char *const scripts[] = {
         [PROBE_HOST] = probe_host_sh,       [PROBE_NAMES] = probe_names_sh,
         [PROBE_STORAGE] = probe_storage_sh, [PROBE_ARCHIVE] = probe_archive_sh,
         [PROBE_DCS] = probe_dcs_sh,         [PROBE_PATHS] = probe_paths_sh};
 
-    return arena_printf(arena, "%s%s%s%s%s", owner_sh, container_sh, record,
-                        probe == PROBE_ARCHIVE ? archive_command_sh : "", scripts[probe]);
+    return daemon_config_script(
+        arena, arena_printf(arena, "%s%s", probe == PROBE_ARCHIVE ? archive_command_sh : "",
+                            scripts[probe]));
 }
 
 struct record {

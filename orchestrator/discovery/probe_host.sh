@@ -49,10 +49,6 @@ cgroup_of() { # PID: in the unified hierarchy, or else in that of systemd
     printf '%s\n' "$found"
 }
 
-in_container() { [ "$(readlink "/proc/$1/ns/pid")" != "$(readlink /proc/self/ns/pid)" ]; }
-
-arguments_of() { tr '\0' '\n' <"/proc/$1/cmdline"; }
-
 manager_file() { for file in $manager_files; do [ ! -e "/proc/$1/cwd/$file" ] || echo "$file"; done; }
 
 data_line() { # PID FILE NUMBER
@@ -90,45 +86,6 @@ server() { # PID
     fi
 }
 
-# Only the lines that say where connections go and how servers are checked; others can hold secrets.
-haproxy_file() { # FILE
-    while read -r keyword rest || [ -n "$keyword" ]; do
-        case $keyword in
-        global | defaults | listen | frontend | backend | peers | ring | resolvers | bind | \
-            default_backend | default-server | server | server-template)
-            record haproxy "$keyword ${rest%%#*}"
-            ;;
-        esac
-    done <"$1"
-}
-
-haproxy_path() { # PID PATH: a file, or a directory of files named *.cfg
-    case $2 in /*) path=/proc/$1/root$2 ;; *) path=/proc/$1/cwd/$2 ;; esac
-    if in_container "$1"; then
-        case $2 in /*) ;; *) path=/proc/$1/root$(readlink "/proc/$1/cwd")/$2 ;; esac
-    fi
-    [ -e "$path" ] || in_container "$1" || path=$2 # the process may be in a chroot
-    set +f
-    for file in "$path" "$path"/*.cfg; do
-        ! in_container "$1" || container_has_no_link "$1" "${file#"/proc/$1/root"}" || continue
-        [ ! -f "$file" ] || haproxy_file "$file"
-    done
-    set -f
-}
-
-haproxy() { # PID: a master and its workers have the same files
-    files=$(arguments_of "$1" | while IFS= read -r word; do
-        [ "${previous-}" != -f ] || printf '%s\n' "$word"
-        previous=$word
-    done)
-    case $haproxies in *"<$files>"*) return 0 ;; esac
-    haproxies="$haproxies<$files>"
-    if ! in_container "$1" || container_is_rootful "$1"; then record daemon haproxy; fi
-    printf '%s\n' "$files" | while IFS= read -r given; do
-        [ -z "$given" ] || haproxy_path "$1" "$given"
-    done
-}
-
 etcd() { # PID
     ! grep -qzx ETCD_PROXY=on "/proc/$1/environ" || return 0
     case " $(arguments_of "$1" | paste -sd ' ') " in
@@ -154,7 +111,7 @@ ipv6_addresses
 added_addresses
 listeners /proc/net/tcp
 listeners /proc/net/tcp6
-contained='' haproxies=''
+contained=''
 set +f
 set -- /proc/[0-9]*
 set -f

@@ -15,6 +15,7 @@
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/capacity.h"
 #include "orchestrator/audit/rebuild.h"
+#include "orchestrator/audit/site.h"
 #include "orchestrator/base/hint.h"
 #include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/engine/steps/last_copy.h"
@@ -336,6 +337,18 @@ static void check_plan(struct inspection *inspection)
                      "`ordeal plan` shows what each step would act on.", "%s", error.message);
 }
 
+static void check_zone(struct inspection *inspection)
+{
+    struct engine *engine = inspection->engine;
+    const char *spared = site_spared_text(inspection->arena, &engine->ha);
+    bool loses_zone = false;
+
+    for (size_t i = 0; i < engine->scenario->step_count; i++)
+        loses_zone = loses_zone || target_is_part_of_zone(&engine->scenario->steps[i].target);
+    if (loses_zone && spared != NULL)
+        preflight_warn(engine, FINDING_ZONE_SPARED, NULL, spared, NULL);
+}
+
 static void check_failover(struct inspection *inspection)
 {
     struct engine *engine = inspection->engine;
@@ -413,6 +426,7 @@ enum status preflight_run(struct engine *engine, struct error *err)
                engine);
     TRY(check_cluster(&inspection, err));
     check_plan(&inspection);
+    check_zone(&inspection);
     check_failover(&inspection);
     facts_ask_servers(inspection.facts);
     journal_sizes(&inspection);

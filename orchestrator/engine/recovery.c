@@ -472,6 +472,7 @@ enum status recovery_run(struct engine *engine, struct error *err)
     last_copy_end(engine, err);
     action_watch_end(engine);
     run_part_end(engine, &part_units);
+    takeover_examine_rebuilt(engine);
     last_undo_all(engine);
     injections_end(engine);
     run_part_end(engine, &part_user_loads);

@@ -11,6 +11,8 @@ const struct end_condition end_conditions[END_KINDS] = {
     [END_OF_RAMP] = {"ramp", .is_open_ended = true, .repeats = true,
                      .needs_agents =
                          "a ramp needs agents, since it aims at overloading the server"},
+    [END_OF_FLAPS] = {"flap", .is_open_ended = true, .repeats = true,
+                      .needs_agents = "a fault that flaps needs agents"},
     [END_WHEN_HEALTHY] = {"until-healthy", "pause", "recovery-limit",
                           .text = {"the cluster is healthy", ""}, .outcome = EVENT_step_healthy,
                           .usual_ms = {10000, true}, .is_open_ended = true, .ends_soon = true,

@@ -11,6 +11,7 @@ enum end_kind {
     END_AT_ALERT,
     END_WITH_STEP,
     END_OF_RAMP,
+    END_OF_FLAPS,
     END_WHEN_HEALTHY,
     END_BY_PROBE,
     END_KINDS

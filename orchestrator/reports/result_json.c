@@ -77,9 +77,11 @@ static json_t *ledger_json(const struct result *result)
 static json_t *failover_json(const struct result *result)
 {
     static const char *const members[] = {
-        "outage_ms",     "outage_union_ms",       "first_attempts",  "time_ms",        "phases",
-        "resolution_ms", "clock_error_ms",        "clients",         "happened",       "incidents",
-        "brownout",      "established_outage_ms", "new_connections", "endpoint_cause", "predicted"};
+        "outage_ms",       "outage_union_ms", "first_attempts", "time_ms",
+        "phases",          "resolution_ms",   "clock_error_ms", "clients",
+        "happened",        "incidents",       "brownout",       "established_outage_ms",
+        "new_connections", "endpoint_cause",  "predicted",      "without_writes_ms",
+        "dcs_elections"};
     json_t *failover = json_object();
 
     for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
@@ -370,6 +372,8 @@ json_t *stresses_json(const struct result *result)
 json_t *result_json(const struct result *result)
 {
     const struct event_run_start *run = result->run;
+    const struct flapping_figures *flapping = result->figures.availability.flapping;
+    const struct redundancy_figures *redundancy = result->figures.redundancy;
     const struct {
         const char *key;
         json_t *value;
@@ -402,6 +406,9 @@ json_t *result_json(const struct result *result)
         {"gameday", gameday_json(result)},
         {"alerts", alerts_json(result)},
         {"failover", failover_json(result)},
+        {"flapping", flapping != NULL ? JSON_FROM(flapping_figures, flapping) : json_null()},
+        {"redundancy",
+         redundancy != NULL ? JSON_FROM(redundancy_figures, redundancy) : json_null()},
         {"failover_advice", text_json(result->advice)},
         {"kept_copy", kept_copy_json(result->copy)},
         {"rpo", values_member_json(details_of(result, "durability"), "rpo")},

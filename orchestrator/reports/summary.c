@@ -93,7 +93,8 @@ static void put_body(const struct text *text, const struct brevity *brevity)
     put_checks(*text, VERDICT_SKIPPED,
                brevity->passes && !is_by_url(result) ? result->checks.count : 0);
     text_leftovers(text, brevity->items);
-    text_list(text, "warning", result->warnings, brevity->items);
+    const struct text longer = text_for_cause(text);
+    text_list(&longer, "warning", result->warnings, brevity->items);
     if (result->advice != NULL)
         text_entry(text, "advice", "%s", result->advice);
 }

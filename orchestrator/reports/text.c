@@ -87,6 +87,15 @@ void text_entry(const struct text *text, const char *label, const char *format, 
         put_wrapped(text, label_text(text, label), words, INDENT, (struct mark){0});
 }
 
+struct text text_for_cause(const struct text *text)
+{
+    enum { CAUSE_LINES = 5 };
+    struct text longer = *text;
+
+    longer.lines = text->lines > CAUSE_LINES ? text->lines : CAUSE_LINES;
+    return longer;
+}
+
 void text_list(const struct text *text, const char *label, struct texts texts, size_t most)
 {
     for (size_t i = 0; i < texts.count && i < most; i++)
@@ -167,7 +176,8 @@ void text_reasons(const struct text *text, size_t most)
         if (!stated)
             others[count++] = *reason;
     }
-    text_list(text, "also", (struct texts){count, others}, most);
+    const struct text longer = text_for_cause(text);
+    text_list(&longer, "also", (struct texts){count, others}, most);
 }
 
 bool text_is_reason(const struct result *result, const struct result_check *slot)
@@ -256,17 +266,19 @@ void text_faults(const struct text *text, size_t most)
     size_t count = 0;
 
     for (size_t i = 0; i < faults->count;) {
-        const struct injected *fault = &faults->items[i];
+        const struct injected *fault = &faults->items[i], *first = fault;
         const char *nodes = fault->node;
 
         while (++i < faults->count && strcmp(faults->items[i].step, fault->step) == 0)
             if (strcmp(faults->items[i].node, fault->node) == 0)
-                fault = &faults->items[i]; /* the next level of a ramp */
-            else
+                fault = &faults->items[i]; /* the next level of a ramp, or the next period */
+            else if (faults->items[i].flaps_since_ns == 0 || fault == first)
                 nodes = arena_printf(text->arena, "%s, %s", nodes, faults->items[i].node);
-        lines[count++] =
-            arena_printf(text->arena, "%s %s %s %s", fault->fault,
-                         fault->switchover ? "from" : "on", nodes, text_fault_time(text, fault));
+        struct injected whole = *fault;
+        whole.f0_ns = injected_since_ns(fault);
+        lines[count++] = arena_printf(
+            text->arena, "%s %s %s%s %s", fault->fault, fault->switchover ? "from" : "on", nodes,
+            fault->flaps_since_ns != 0 ? ", on and off," : "", text_fault_time(text, &whole));
     }
     text_list(text, "fault", (struct texts){count, lines}, most);
 }
@@ -307,7 +319,9 @@ static void put_outage(const struct text *text, const struct availability *write
 
     if (writes->response != NULL)
         text_entry(text, "response", "%s", writes->response);
-    if (!writes->interrupted)
+    if (writes->flapping != NULL)
+        text_entry(text, "flapping", "%s", writes->flapping->text);
+    else if (!writes->interrupted)
         text_entry(text, "outage", "none");
     else if (text->result->run->topology.connection != NULL
                  ? writes->outages.count > 1 || text->result->faults.count == 0
@@ -327,6 +341,10 @@ static void put_outage(const struct text *text, const struct availability *write
                    text_seconds(text, writes->resolution_ns),
                    writes->of_new_connections ? "; on established connections " : "",
                    writes->of_new_connections ? text_seconds(text, writes->established_ns) : "");
+    if (writes->flapping != NULL
+            ? writes->total_ns / NS_PER_MS > writes->flapping->without_writes_ms
+            : count_long_outages(writes) > 1 && !writes->of_new_connections)
+        text_entry(text, "in total", "%s without writes", text_seconds(text, writes->total_ns));
     if (writes->failover_ns.known && text->result->run->topology.connection == NULL)
         text_entry(text, "failover",
                    "%s \u00b1 %s from the fault to the first write on the new primary",
@@ -343,8 +361,9 @@ static void put_time_spent(const struct text *text, const struct availability *w
         const char *when = arena_printf(
             text->arena, "at %.1f s: ", result_ms(text->result, span->begin_ns).value / 1000);
 
-        if (phases == NULL || (!longest && (writes->outages.count > LISTED_OUTAGES ||
-                                            span->end_ns - span->begin_ns < NS_PER_SECOND)))
+        if (phases == NULL ||
+            (!longest && (writes->outages.count > LISTED_OUTAGES || writes->flapping != NULL ||
+                          span->end_ns - span->begin_ns < NS_PER_SECOND)))
             continue;
         text_entry(text, "time spent", "%s%s", writes->outages.count > 1 ? when : "", phases->text);
         if (longest && phases->settings != NULL)
@@ -414,8 +433,13 @@ void text_figures(const struct text *text)
         put_outage(text, &figures->availability);
     RECORD_EACH (result->analysis->record, action_watched, watched)
         text_entry(text, "watched", "%.1f s after the last action", (double) watched->ms / 1000);
-    put_time_spent(text, &figures->availability);
+    const struct text longer = text_for_cause(text);
+    put_time_spent(&longer, &figures->availability);
     put_service(text, &figures->availability);
+    if (figures->redundancy != NULL)
+        text_entry(text, "redundancy", "%s was back after %.1f s \u00b1 %.1f s; %s",
+                   figures->redundancy->node, (double) figures->redundancy->ms / 1000,
+                   (double) figures->redundancy->resolution_ms / 1000, figures->redundancy->text);
     if (figures->commits.counted)
         put_commits(text, &figures->commits);
     if (figures->commits.counted && result->run->topology.promise.durability == PROMISE_LOCAL)

@@ -360,7 +360,7 @@ enum status result_evaluate(struct arena *arena, const char *folder, struct resu
     result_find_gameday(result);
     chart(result);
     result->plots = plots_of(result);
-    result->logs = logs_read(result->analysis, result->duration_ns);
+    result->logs = logs_read(result->analysis, NULL);
     result->samples = samples_summary(result->analysis);
     *ret_result = result;
     return STATUS_OK;

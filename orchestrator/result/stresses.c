@@ -102,7 +102,7 @@ void result_find_stresses(struct result *result)
     size_t count = 0;
 
     EACH (fault, result->faults) {
-        if (result->analysis->record->plan_unknown ||
+        if (result->analysis->record->plan_unknown || fault->flaps_since_ns != 0 ||
             step_is_ramp(result->analysis->record, fault->step))
             continue;
         const struct fault_outcome outcome = stress_outcome(result->analysis, fault);

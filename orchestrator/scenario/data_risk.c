@@ -165,7 +165,8 @@ static void set_costs(const struct topology *topology, struct scenario *scenario
     if (plan_spans(arena, scenario, &spans, NULL) != STATUS_OK)
         return; /* the preflight refuses such a scenario */
     for (size_t i = 0; i < scenario->step_count; i++)
-        reaches[i] = reach_of(&scenario->steps[i], topology);
+        if (scenario->steps[i].lack == NULL)
+            reaches[i] = reach_of(&scenario->steps[i], topology);
     for (size_t i = 0; i < scenario->step_count; i++) {
         struct step *step = &scenario->steps[i];
 

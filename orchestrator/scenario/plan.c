@@ -30,6 +30,8 @@ static int64_t length_ms(const struct step *step)
 {
     if (step->ramp.of != NULL)
         return scenario_ramp_ms(step);
+    if (step->flap.active_ms > 0) /* its last period may begin just before `for` has passed */
+        return step->hold_ms + step->flap.active_ms;
     return step->kind == STEP_PAUSE ? step->pause_ms : step->hold_ms;
 }
 
@@ -313,6 +315,17 @@ static void write_ramp(struct buffer *text, const struct step *step)
     buffer_puts(text, ", until the server gives way; it may crash");
 }
 
+static void write_flap(struct buffer *text, const struct step_flap *flap)
+{
+    char active[32], pause[32];
+
+    buffer_printf(text, "\n  flap     on for %s, then off for %s",
+                  units_duration_text(flap->active_ms, active, sizeof active),
+                  units_duration_text(flap->pause_ms, pause, sizeof pause));
+    if (flap->vary_percent > 0)
+        buffer_printf(text, "; the seed varies each period by up to %g%%", flap->vary_percent);
+}
+
 static void write_cost(struct writing *writing, const struct step *step)
 {
     const char *condition =
@@ -347,6 +360,8 @@ static void write_fault(struct writing *writing, const struct step *step,
     if (step->ramp.of != NULL)
         write_ramp(text, step);
     buffer_puts(text, text->length == before ? "no parameters" : "");
+    if (step->flap.active_ms > 0)
+        write_flap(text, &step->flap);
     buffer_puts(text, "\n  target   ");
     write_target(writing, step, nodes);
     buffer_printf(

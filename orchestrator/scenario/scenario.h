@@ -43,6 +43,16 @@ struct step_ramp {
     int64_t p99_ms;
 };
 
+/* The fault is switched on and off until `for` has passed. */
+struct step_flap {
+    int64_t active_ms, pause_ms; /* 0: the step does not flap */
+    struct limit_use active, pause;
+    double vary_percent; /* each period is longer or shorter by up to so much, by the seed */
+};
+
+/* The action that follows the loss of a member's drive, if the topology has it. */
+#define REBUILD_ACTION "rebuild"
+
 struct step {
     const char *name;
     enum step_kind kind;
@@ -57,10 +67,11 @@ struct step {
     const struct forecast *forecasts; /* for each node of the topology; NULL: not asked */
     size_t node_count;
     struct step_nodes *nodes;
-    const struct end_condition *end; /* never NULL; the next three are arguments of one kind each */
+    const struct end_condition *end; /* never NULL; the next four are arguments of one kind each */
     const char *until;               /* the step with whose end the hold ends early, or NULL */
     struct probe_use wait;
     struct step_ramp ramp;
+    struct step_flap flap;
     int64_t hold_ms;         /* for: */
     int64_t pause_ms;        /* of a pause */
     struct limit_use length; /* of either */

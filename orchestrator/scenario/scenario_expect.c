@@ -61,7 +61,9 @@ void scenario_read_expect(struct scenario_reading *reading, struct step *step)
                            *action = yaml_get(step->at, "action");
     bool moves = yaml_get(step->at, "switchover") != NULL || is_word(action, "failover") ||
                  is_word(action, "switchover");
-    struct expect_words words = {moves ? "yes" : "any", "any", "any", NULL, 0};
+    bool flaps = yaml_get(step->at, "flap") != NULL;
+    struct expect_words words = {moves ? "yes" : "any", flaps ? "may-stall" : "any", "any", NULL,
+                                 0};
 
     if (expect != NULL)
         yaml_read(expect, scenario_expect_fields, &words, reading->errors);

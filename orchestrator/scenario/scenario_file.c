@@ -141,6 +141,9 @@ json_t *scenario_step_file(const struct run_step *step)
         json_object_del(file, left_out[i]);
     times_file(run_step_schema(), file);
     use_file(json_object_get(file, "wait-for"));
+    if (step->flap != NULL)
+        json_object_set_new(json_object_get(file, "flap"), "vary",
+                            json_sprintf("%g%%", step->flap->vary));
     if (end->value_of != NULL) {
         json_object_del(file, end->word);
         json_object_set_new(file, end->value_of, json_string(end->word));

@@ -74,6 +74,10 @@ static json_t *step_json(const struct scenario *scenario, const struct step *ste
                                                       .label = ramp->of->label,
                                                       .unit = ramp->of->unit,
                                                       .latency = ramp->of->latency},
+        .flap = step->flap.active_ms == 0 ? NULL
+                                          : &(struct run_flap){.active = step->flap.active_ms,
+                                                               .pause = step->flap.pause_ms,
+                                                               .vary = step->flap.vary_percent},
         .for_ms = {step->hold_ms, step->hold_ms > 0},
         .hold_outage_ms = {step->outage_ms, step->outage_ms > 0},
         .only_if = step->risks_all_data ? "data-kept" : NULL,

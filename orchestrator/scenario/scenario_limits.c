@@ -12,6 +12,7 @@
 enum {
     PROMISE_MS = 30000,  /* where the topology promises no failover time */
     CYCLE_MS = 1000,     /* where the manager's settings are unknown */
+    TIMEOUT_MS = 10000,  /* likewise */
     MARGIN_MS = 10000,   /* tells a late failover from none */
     RECOVERY_MS = 60000, /* beside the time that the manager takes to notice a member */
     SERVICE_MS = 600000, /* instead, for a managed service that promises nothing */
@@ -21,8 +22,9 @@ enum { MINUTE_MS = 60000, CHECKPOINT_LEAST_MS = 30 * MINUTE_MS };
 enum { LEAST_WAL_RATE = 1 << 20, USUAL_WAL_RATE = 16 << 20 }; /* where none is stated */
 
 static const char *const names[] = {
-    "promise",   "failover-limit",   "recovery-limit", "manager-cycle", "boot-time",
-    "staleness", "checkpoint-limit", "alert-limit",    "build-up",      NULL};
+    "promise",   "failover-limit", "recovery-limit",   "manager-cycle", "manager-timeout",
+    "boot-time", "staleness",      "checkpoint-limit", "alert-limit",   "build-up",
+    NULL};
 
 static int64_t failover_ms(const struct topology *topology, const struct ha_settings *settings,
                            int64_t promise_ms)
@@ -58,6 +60,9 @@ struct limits limits_of(const struct topology *topology, const struct ha_setting
         .alert_ms = topology != NULL && topology->prometheus != NULL
                         ? topology->prometheus->alert_within_ms
                         : ALERT_WITHIN_MS,
+        .timeout_ms = settings != NULL && settings->reaction_ms > 0
+                          ? settings->cycle_ms + settings->reaction_ms
+                          : TIMEOUT_MS,
         .boot_ms = topology != NULL ? topology->boot_ms : TOPOLOGY_BOOT_MS,
         .cycle_ms = settings != NULL && settings->cycle_ms > 0 ? settings->cycle_ms : CYCLE_MS};
 }
@@ -89,15 +94,12 @@ struct limits limits_for(const struct topology *topology, const struct ha_settin
 
 int64_t limit_ms(const struct limits *limits, struct limit_use use, int64_t written_ms)
 {
-    const int64_t values[] = {[LIMIT_PROMISE] = limits->promise_ms,
-                              [LIMIT_FAILOVER] = limits->failover_ms,
-                              [LIMIT_RECOVERY] = limits->recovery_ms,
-                              [LIMIT_CYCLE] = limits->cycle_ms,
-                              [LIMIT_BOOT] = limits->boot_ms,
-                              [LIMIT_STALENESS] = limits->staleness_ms,
-                              [LIMIT_CHECKPOINT] = limits->checkpoint_ms,
-                              [LIMIT_ALERT] = limits->alert_ms,
-                              [LIMIT_BUILD_UP] = 0};
+    const int64_t values[] = {
+        [LIMIT_PROMISE] = limits->promise_ms,     [LIMIT_FAILOVER] = limits->failover_ms,
+        [LIMIT_RECOVERY] = limits->recovery_ms,   [LIMIT_CYCLE] = limits->cycle_ms,
+        [LIMIT_TIMEOUT] = limits->timeout_ms,     [LIMIT_BOOT] = limits->boot_ms,
+        [LIMIT_STALENESS] = limits->staleness_ms, [LIMIT_CHECKPOINT] = limits->checkpoint_ms,
+        [LIMIT_ALERT] = limits->alert_ms,         [LIMIT_BUILD_UP] = 0};
 
     return use.name == LIMIT_NONE ? written_ms : values[use.name] + use.plus_ms;
 }
@@ -115,8 +117,8 @@ static enum status parse_named(struct arena *arena, const char *text, struct lim
     if (use->name == LIMIT_NONE)
         return error_set(err, STATUS_INVALID,
                          "%s is neither a duration such as 30s nor one of promise, "
-                         "failover-limit, recovery-limit, manager-cycle, boot-time, staleness, "
-                         "checkpoint-limit, alert-limit and build-up",
+                         "failover-limit, recovery-limit, manager-cycle, manager-timeout, "
+                         "boot-time, staleness, checkpoint-limit, alert-limit and build-up",
                          name);
     rest += strspn(rest, " ");
     if (*rest == '\0')

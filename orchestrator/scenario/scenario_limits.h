@@ -19,6 +19,7 @@ enum limit_name {
     LIMIT_FAILOVER,
     LIMIT_RECOVERY,
     LIMIT_CYCLE,
+    LIMIT_TIMEOUT,
     LIMIT_BOOT,
     LIMIT_STALENESS,
     LIMIT_CHECKPOINT,
@@ -28,7 +29,7 @@ enum limit_name {
 
 struct limits {
     int64_t promise_ms, failover_ms, recovery_ms, cycle_ms, boot_ms, staleness_ms, checkpoint_ms;
-    int64_t alert_ms;
+    int64_t alert_ms, timeout_ms;
     int64_t stated_recovery_ms; /* by promise.recovery or ha.rebuild-time; 0: by neither */
 };
 

@@ -21,6 +21,9 @@ void scenario_read_steps(struct scenario_reading *reading, const struct yaml_nod
 void scenario_read_ramp(struct scenario_reading *reading, const struct yaml_node *node,
                         struct step *step);
 extern const struct yaml_field scenario_ramp_fields[];
+void scenario_read_flap(struct scenario_reading *reading, const struct yaml_node *node,
+                        struct step *step);
+extern const struct yaml_field scenario_flap_fields[];
 void scenario_read_checks(struct scenario_reading *reading, const struct yaml_node *checks);
 void scenario_read_loads(struct scenario_reading *reading, const struct yaml_node *loads);
 /* Reports the errors in `load.programs` that any scenario on this topology would get. Returns the

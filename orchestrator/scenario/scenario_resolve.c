@@ -25,14 +25,31 @@ static void *copy_of(struct arena *arena, const void *items, size_t count, size_
 enum { FEW_RECYCLED_BYTES = 64 << 20 }; /* a workload uses these up by itself */
 
 struct present {
-    bool manager, recycled_wal, stated_load;
+    const struct topology *topology;
+    bool manager, recycled_wal;
 };
+
+static bool lacks_nodes(const struct target *target, const struct topology *topology)
+{
+    for (size_t i = 0; i < topology->node_count; i++)
+        if (target_may_be(target, &topology->nodes[i]))
+            return false;
+    return true;
+}
 
 static bool is_left_out(const struct step *step, struct present present)
 {
+    const struct topology *topology = present.topology;
+
     return (choice_is(step->only_if, "manager") && !present.manager) ||
            (choice_is(step->only_if, "recycled-wal") && !present.recycled_wal) ||
-           (choice_is(step->only_if, "no-stated-load") && present.stated_load);
+           (choice_is(step->only_if, "no-stated-load") && topology->load.stated) ||
+           choice_is(step->only_if,
+                     topology_has_power(topology) ? "no-power-driver" : "power-driver") ||
+           (choice_is(step->only_if, "rebuild-action") &&
+            topology_action(topology, REBUILD_ACTION) == NULL) ||
+           (target_is_part_of_zone(&step->target) && topology->url == NULL &&
+            lacks_nodes(&step->target, topology));
 }
 
 /* A step that waits for one that is left out counts from when that one would have begun. */
@@ -242,7 +259,7 @@ struct scenario *scenario_resolve_for(struct arena *arena, const struct scenario
     scenario->stops = copy_of(arena, written->stops, written->stop_count, sizeof *written->stops);
     const struct present present = {
         .manager = ha_of(topology, written->manager_must)->process != NULL,
-        .stated_load = topology->load.stated,
+        .topology = topology,
         .recycled_wal =
             capacity != NULL && capacity->of[SHARE_RECYCLED_WAL].value > FEW_RECYCLED_BYTES};
     leave_out(arena, written, present, scenario);
@@ -257,6 +274,10 @@ struct scenario *scenario_resolve_for(struct arena *arena, const struct scenario
         else
             step->hold_ms = scenario_hold_ms(step, &limits);
         step->outage_ms = limit_ms(&limits, step->outage, step->outage_ms);
+        step->flap.active_ms = limit_ms(&limits, step->flap.active, step->flap.active_ms);
+        step->flap.pause_ms = limit_ms(&limits, step->flap.pause, step->flap.pause_ms);
+        if (target_is_part_of_zone(&step->target) && !topology_spans_zones(topology))
+            step->lack = "the topology does not put the database nodes into several zones";
         fit_checkpoints(arena, limits_redo_peak_ms(topology, capacity), step);
         if (capacity != NULL && (step->shares != NULL || step->ramp.of != NULL) &&
             scenario_resolve_sizes(arena, &limits, capacity, step, &why) != STATUS_OK)

@@ -26,7 +26,7 @@ enum { STEPS_MAX = 200, NODES_PARAMS_MAX = 4, WORDS_MAX = 200 };
 struct step_fields {
     const char *name, *fault, *action, *power, *at, *after, *with_step, *or_at, *only_if, *until;
     const struct yaml_node *pause, *hold, *switchover, *target, *with, *without_swap, *expect,
-        *wait, *ramp, *outage;
+        *wait, *ramp, *flap, *outage;
     bool optional, rolling;
 };
 
@@ -47,6 +47,7 @@ const struct yaml_field scenario_step_fields[] = {
     FIELD("with", YAML_NODE, with),
     FIELD("without-swap", YAML_NODE, without_swap),
     FIELD("ramp", YAML_NODE, ramp, .fields = scenario_ramp_fields),
+    FIELD("flap", YAML_NODE, flap, .fields = scenario_flap_fields),
     FIELD("for", YAML_NODE, hold),
     FIELD("hold-outage", YAML_NODE, outage),
     FIELD("until", YAML_TEXT, until),
@@ -58,7 +59,8 @@ const struct yaml_field scenario_step_fields[] = {
     FIELD("expect", YAML_NODE, expect, .fields = scenario_expect_fields),
     FIELD("optional", YAML_BOOLEAN, optional),
     FIELD("only-if", YAML_CHOICE, only_if,
-          .choices = "manager|recycled-wal|no-stated-load|data-kept"),
+          .choices = "manager|recycled-wal|no-stated-load|power-driver|no-power-driver|"
+                     "rebuild-action|data-kept"),
     {.type = YAML_END},
 };
 
@@ -610,6 +612,8 @@ static void read_step(struct scenario_reading *reading, struct step *step,
          fields->until != NULL || fields->without_swap != NULL))
         yaml_complain(reading->errors, fields->ramp,
                       "ramp needs a fault on one node, without rolling, until or without-swap");
+    if (fields->flap != NULL)
+        scenario_read_flap(reading, fields->flap, step);
     step->rolling = fields->rolling;
     if (step->rolling)
         check_rolling(reading, step);

@@ -2,16 +2,16 @@
 #include "orchestrator/scenario/step_possible.h"
 
 #include "lib/base/owned.h"
+#include "orchestrator/scenario/data_risk.h"
 #include "orchestrator/scenario/owners.h"
+#include "topologies/lab/lab.h"
 
 enum { ASK_MS = 15000, REDUNDANT_DCS_MEMBERS = 3 };
 
 static const char *dcs_obstacle(const struct ha *ha, const struct step *step)
 {
-    size_t members = topology_dcs_hosts(ha->topology);
+    size_t members = topology_dcs_members(ha->topology);
 
-    for (size_t i = 0; i < ha->topology->node_count; i++)
-        members += (ha->topology->nodes[i].roles & ROLE_DCS) != 0;
     if (!target_has_role(&step->target, "dcs") && (outlook_impact(step) & IMPACT_DCS_LINK) == 0)
         return NULL;
     if (!ha->driver->uses_dcs)
@@ -19,6 +19,18 @@ static const char *dcs_obstacle(const struct ha *ha, const struct step *step)
     return target_has_role(&step->target, "dcs") && members < REDUNDANT_DCS_MEMBERS
                ? "the topology lists fewer than three DCS members, so none can be spared"
                : NULL;
+}
+
+static const char *erase_obstacle(struct arena *arena, const struct ha *ha, const struct step *step)
+{
+    if (!risk_erases(step))
+        return NULL;
+    if (ha_list_members(ha->topology, arena).count < 2)
+        return "no other member could take over";
+    return ha_may(ha->driver, HA_REPOINT) || ha->driver->rebuild_command != NULL ||
+                   topology_action(ha->topology, REBUILD_ACTION) != NULL
+               ? NULL
+               : "nothing is known to rebuild the member; state the action " REBUILD_ACTION;
 }
 
 struct first_refusal {
@@ -76,6 +88,19 @@ const char *step_ask_hosts(struct arena *arena, const struct ha *ha, const struc
     return NULL;
 }
 
+/* Nothing would undo the kill of a proxy that no supervisor starts again. A lab has its own. */
+static bool is_started_again(struct arena *arena, const struct ha *ha, const struct step *step,
+                             const struct topology_node *node)
+{
+    const struct node_facts_reply *host = NULL;
+
+    if (step->fault->holds || !choice_is(step->target.process, "haproxy") || lab_owns(ha->topology))
+        return true;
+    return CLUSTER_CALL(arena, ha->cluster, node->name, node_facts, ASK_MS, &host,
+                        &(struct error){0}) == STATUS_OK &&
+           host->haproxy != NULL && host->haproxy->restarts;
+}
+
 /* A daemon is chosen by use when the step starts, so it is enough that one node runs it. */
 static const char *daemon_obstacle(struct arena *arena, const struct ha *ha,
                                    const struct step *step)
@@ -83,12 +108,20 @@ static const char *daemon_obstacle(struct arena *arena, const struct ha *ha,
     const struct topology *topology = ha->topology;
     const struct target_scope scope = {.topology = topology,
                                        .connections = usage_ask(arena, ha->cluster, topology)};
+    const char *obstacle = "its daemon does not run on any node that it may hit";
 
-    for (size_t i = 0; i < topology->node_count; i++)
-        if (target_may_be(&step->target, &topology->nodes[i]) &&
-            usage_of(&step->target, &scope, &topology->nodes[i]) != USAGE_NO_DAEMON)
-            return NULL;
-    return "its daemon does not run on any node that it may hit";
+    for (size_t i = 0; i < topology->node_count; i++) {
+        const struct topology_node *node = &topology->nodes[i];
+
+        if (!target_may_be(&step->target, node) ||
+            usage_of(&step->target, &scope, node) == USAGE_NO_DAEMON)
+            continue;
+        if (!is_started_again(arena, ha, step, node))
+            return arena_printf(arena, "on %s, no systemd unit would start HAProxy again",
+                                node->name);
+        obstacle = NULL;
+    }
+    return obstacle;
 }
 
 static const char *target_obstacle(struct arena *arena, struct ha *ha, const struct step *step)
@@ -112,6 +145,8 @@ const char *step_obstacle(struct arena *arena, struct ha *ha, struct step *step)
 
     if (first.text == NULL)
         first.text = dcs_obstacle(ha, step);
+    if (first.text == NULL)
+        first.text = erase_obstacle(arena, ha, step);
     if (first.text == NULL)
         owners_ask(arena, ha->cluster, ha->topology,
                    &(struct scenario){.step_count = 1, .steps = step, .where_possible = true},

@@ -106,6 +106,18 @@ static bool is_archive(const struct candidate *candidate)
     return (candidate->node->roles & ROLE_ARCHIVE) != 0;
 }
 
+/* Only these may lose power with their zone, since a power driver may erase local drives. */
+static bool is_plain_member(const struct candidate *candidate)
+{
+    return candidate->node->roles == ROLE_DATABASE;
+}
+
+static bool is_infrastructure(const struct candidate *candidate)
+{
+    return !is_plain_member(candidate) &&
+           (candidate->node->roles & (ROLE_CLIENT | ROLE_POWER)) == 0;
+}
+
 static bool is_other(const struct candidate *candidate)
 {
     (void) candidate; /* what the step acts on is excluded already */
@@ -128,6 +140,8 @@ static const struct {
     {"proxy", is_proxy, is_proxy},
     {"client-or-proxy", is_client_or_proxy, is_client_or_proxy},
     {"archive", is_archive, is_archive},
+    {"plain-member", is_plain_member, is_plain_member},
+    {"infrastructure", is_infrastructure, is_infrastructure},
     {"others", is_other, is_other},
 };
 
@@ -149,6 +163,17 @@ const char *target_role(size_t index)
 bool target_is_role(const char *name)
 {
     return find_role(name) >= 0;
+}
+
+bool target_role_is_of_zone(const char *role)
+{
+    return choice_is(role, "plain-member") || choice_is(role, "infrastructure");
+}
+
+bool target_is_part_of_zone(const struct target *target)
+{
+    return target->zone != NULL && target->mode == TARGET_ALL &&
+           target_role_is_of_zone(target->role);
 }
 
 /* ---- resolving ---- */
@@ -360,7 +385,9 @@ static enum status resolve_by_mode(struct arena *arena, const struct target *tar
     for (size_t i = 0; target->nodes == NULL && i < nodes.count; i++)
         running += usage_of(target, scope, nodes.nodes[i]) != USAGE_NO_DAEMON;
     size_t count = wanted(target, running > 0 ? running : nodes.count);
-    if (nodes.count == 0 || nodes.count < count)
+    bool may_be_empty =
+        target_is_part_of_zone(target) && scope->state != NULL && scope->state->primary != NULL;
+    if ((nodes.count == 0 && !may_be_empty) || nodes.count < count)
         return say_empty(arena, target, scope, nodes.count, count, err);
     draw(arena, target, scope, &nodes, count);
     *ret_nodes = nodes;

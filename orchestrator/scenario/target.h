@@ -44,6 +44,9 @@ struct target {
 /* The names of the roles; NULL after the last. */
 const char *target_role(size_t index);
 bool target_is_role(const char *name);
+bool target_role_is_of_zone(const char *role); /* `role` may be NULL */
+/* All plain members of a zone, or all its infrastructure. A zone need not have both. */
+bool target_is_part_of_zone(const struct target *target);
 /*
  * Read from a scenario; `topology` may be NULL, then names of nodes and zones are not checked.
  * `fallback` is the mode that counts when none is given.

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: MIT
 """A client that shares no code with Ordeal: a new connection and one commit every 50 ms.
 
-usage: outage_client.py CONNINFO STOP_FILE
+usage: outage_client.py CONNINFO STOP_FILE [total]
 
-When STOP_FILE exists, prints the longest time between two acknowledged commits in milliseconds.
+When STOP_FILE exists, prints the longest time between two acknowledged commits in milliseconds,
+or with `total` the sum of those that exceed a second.
 """
 import asyncio
 import os
@@ -27,7 +28,7 @@ async def commit(conninfo, acknowledged):
         pass
 
 
-async def main(conninfo, stop_file):
+async def main(conninfo, stop_file, total=None):
     acknowledged, attempts = [], set()
     due = time.monotonic()
     while not os.path.exists(stop_file):
@@ -36,7 +37,8 @@ async def main(conninfo, stop_file):
         attempt.add_done_callback(attempts.discard)
         due += INTERVAL_S
         await asyncio.sleep(due - time.monotonic())
-    print(round(1000 * max(b - a for a, b in zip(acknowledged, acknowledged[1:]))), flush=True)
+    gaps = [b - a for a, b in zip(acknowledged, acknowledged[1:])]
+    print(round(1000 * (sum(gap for gap in gaps if gap > 1) if total else max(gaps))), flush=True)
     os._exit(0)  # attempts that hang on a lost node would never end
 
 

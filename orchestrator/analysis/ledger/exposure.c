@@ -26,14 +26,29 @@ struct counting {
     struct series needs_load; /* the workload must commit before one of these times */
 };
 
-static uint64_t best_of_step(const struct exposure *exposure, const char *step)
+static int64_t offset_ms_of(const struct record *record, const char *step)
 {
+    RECORD_EACH (record, step_start, start)
+        if (strcmp(start->step, step) == 0)
+            return start->offset_ms;
+    return -1;
+}
+
+/* Steps that begin together count as one: the first of their faults stops the commits for all. */
+static uint64_t best_of_step(const struct record *record, const struct exposure *exposure,
+                             const char *step)
+{
+    int64_t offset_ms = step != NULL ? offset_ms_of(record, step) : -1;
     uint64_t best = 0;
 
-    for (size_t i = 0; i < exposure->count; i++)
-        if ((step == NULL || strcmp(exposure->faults[i]->step, step) == 0) &&
-            exposure->acked[i] > best)
+    for (size_t i = 0; i < exposure->count; i++) {
+        const char *other = exposure->faults[i]->step;
+
+        if (exposure->acked[i] > best &&
+            (step == NULL || strcmp(other, step) == 0 ||
+             (offset_ms >= 0 && offset_ms_of(record, other) == offset_ms)))
             best = exposure->acked[i];
+    }
     return best;
 }
 
@@ -44,11 +59,11 @@ static uint64_t at_stake(const struct record *record, const struct exposure *exp
 
     for (size_t i = 0; i < exposure->count; i++) {
         const char *step = exposure->faults[i]->step;
-        uint64_t best = best_of_step(exposure, step);
+        uint64_t best = best_of_step(record, exposure, step);
         if (step_expects(record, step).failover == FAILOVER_YES && best < least)
             least = best;
     }
-    return least == UINT64_MAX ? best_of_step(exposure, NULL) : least;
+    return least == UINT64_MAX ? best_of_step(record, exposure, NULL) : least;
 }
 
 static bool takes_primary(const struct record *record, const struct injected *fault)

@@ -121,12 +121,8 @@ static void search_log(struct search *search, const struct log_file *log)
 
 static void search_logs(struct search *search)
 {
-    const struct record *record = search->analysis->record;
-    int64_t end_ns = record->start->head.t;
+    struct logs logs = logs_read(search->analysis, NULL);
 
-    RECORD_EVENTS (record, event)
-        end_ns = MAX(end_ns, event->t);
-    struct logs logs = logs_read(search->analysis, end_ns - record->start->head.t);
     EACH (log, logs)
         search_log(search, log);
 }

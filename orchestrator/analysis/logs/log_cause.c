@@ -13,11 +13,12 @@ static const char correct[] = "correct that";
 /* Causes come before their consequences: a server that was not rewound cannot stream. */
 static const struct log_sign {
     const char *line;   /* what the line contains; NULL: an HA manager's login_failure */
-    const char *quote;  /* where the quotation begins */
+    const char *quote;  /* where the quotation begins; NULL: an HA manager's copy_failure */
     const char *repair; /* NULL: the line is about a client */
     bool of_data;       /* a restart may not be enough */
 } signs[] = {
     {"", "pg_basebackup: error: ", correct, true},
+    {"", NULL, NULL, false},
     {"", "pg_rewind: error: ", correct, true},
     {"", "pg_rewind: fatal: ", correct, true},
     {NULL, "FATAL: ", NULL, true},
@@ -52,15 +53,21 @@ static bool is_routine(const char *line)
     return false;
 }
 
-static bool matches(const struct log_sign *sign, const char *line, const char **ret_repair)
+/* Where the quotation begins in the line; NULL if the line is not of this sign. */
+static const char *find(const struct log_sign *sign, const char *line, const char **ret_repair)
 {
     *ret_repair = sign->repair;
-    if (sign->line != NULL)
-        return strstr(line, sign->line) != NULL;
-    EACH_MANAGER (manager)
-        if (manager->login_failure != NULL && strstr(line, manager->login_failure) != NULL)
-            *ret_repair = manager->login_repair;
-    return *ret_repair != NULL;
+    if (sign->line != NULL && sign->quote != NULL)
+        return strstr(line, sign->line) != NULL ? strstr(line, sign->quote) : NULL;
+    EACH_MANAGER (manager) {
+        const char *words = sign->quote != NULL ? manager->login_failure : manager->copy_failure;
+
+        if (words == NULL || strstr(line, words) == NULL)
+            continue;
+        *ret_repair = sign->quote != NULL ? manager->login_repair : manager->copy_repair;
+        return strstr(line, sign->quote != NULL ? sign->quote : words);
+    }
+    return NULL;
 }
 
 /* The archiver writes to the server's log, and the server then reports its exit code. */
@@ -91,13 +98,15 @@ void log_cause_read(struct log_cause *cause, const char *file, const char *line)
     EACH_MANAGER (manager)
         cause->rebuilt |= manager->rebuilt != NULL && strstr(line, manager->rebuilt) != NULL;
     for (const struct log_sign *sign = signs; sign < end; sign++) {
-        const char *quote = strstr(line, sign->quote), *repair;
+        const char *repair, *quote = find(sign, line, &repair);
 
-        if (quote == NULL || !matches(sign, line, &repair) || is_routine(line))
+        if (quote == NULL || is_routine(line))
             continue;
         if (repair == NULL)
             return;
-        *cause = (struct log_cause){.sign = sign, .repair = repair, .file = file};
+        cause->sign = sign;
+        cause->repair = repair;
+        cause->file = file;
         utf8_print(cause->text, sizeof cause->text, "%.*s", (int) strcspn(quote, "\r\n"), quote);
         return;
     }
@@ -111,4 +120,9 @@ const char *log_cause_repair(const struct log_cause *cause)
 bool log_cause_is_of_data(const struct log_cause *cause)
 {
     return cause->sign != NULL && cause->sign->of_data;
+}
+
+bool log_cause_is_of_copy(const struct log_cause *cause)
+{
+    return cause->sign == &signs[0] || (cause->sign != NULL && cause->sign->quote == NULL);
 }

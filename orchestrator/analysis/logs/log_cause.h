@@ -21,5 +21,7 @@ void log_cause_read(struct log_cause *cause, const char *file, const char *line)
 const char *log_cause_repair(const struct log_cause *cause);
 /* Is the member's data damaged or unable to follow, so that a rebuild would help? */
 bool log_cause_is_of_data(const struct log_cause *cause);
+/* Has a rebuild failed, so that another one would fail, too? */
+bool log_cause_is_of_copy(const struct log_cause *cause);
 
 #endif

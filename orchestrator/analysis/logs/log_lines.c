@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include "lib/base/clock.h"
@@ -197,13 +198,22 @@ static int by_path(const void *left, const void *right)
     return strcmp(((const struct log_file *) left)->path, ((const struct log_file *) right)->path);
 }
 
+static int64_t duration_ms_of(const struct record *record)
+{
+    int64_t end_ns = record->start->head.t;
+
+    RECORD_EVENTS (record, event)
+        end_ns = MAX(end_ns, event->t);
+    return (end_ns - record->start->head.t) / NS_PER_MS;
+}
+
 /* The smallest file comes first, so that the larger ones share what it does not need. */
-struct logs logs_read(const struct analysis *analysis, int64_t duration_ns)
+struct logs logs_read(const struct analysis *analysis, const char *source)
 {
     struct arena *arena = analysis->arena;
     const char *path = arena_printf(arena, "%s/logs", analysis->record->folder);
     OWNED_FD int folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    struct reader reader = {analysis, folder, duration_ns / NS_PER_MS, LOGS_BYTES};
+    struct reader reader = {analysis, folder, duration_ms_of(analysis->record), LOGS_BYTES};
     struct candidate files[LOGS_FILES];
     struct logs logs = {0};
     size_t count = folder < 0 ? 0 : list_files(arena, folder, files, &logs.unread);
@@ -212,6 +222,8 @@ struct logs logs_read(const struct analysis *analysis, int64_t duration_ns)
     series_sort_items(files, count, sizeof files[0]);
     count = drop_copies(analysis, files, count);
     for (size_t i = 0; i < count; i++) {
+        if (source != NULL && strcmp(file_named(analysis, files[i].name).source, source) != 0)
+            continue;
         bool read = read_file(&reader, files[i].name, reader.bytes_left / (count - i),
                               &logs.items[logs.count]);
         logs.count += read;

@@ -35,6 +35,7 @@ struct logs {
     size_t unread;          /* files that are beyond LOGS_FILES, or could not be read */
 };
 
-struct logs logs_read(const struct analysis *analysis, int64_t duration_ns);
+/* Of one source, or with NULL of all. */
+struct logs logs_read(const struct analysis *analysis, const char *source);
 
 #endif

@@ -39,7 +39,8 @@ static struct periods find_excused(const struct outage *outage, int64_t last_ns)
 
     EACH (fault, *outage->faults)
         if (fault->placed && is_injected(fault))
-            periods_add(&excused, fault->f0_ns, MAX(fault->f1_ns, fault->undone_ns) + MARGIN_NS);
+            periods_add(&excused, injected_since_ns(fault),
+                        MAX(fault->f1_ns, fault->undone_ns) + MARGIN_NS);
     for (size_t i = 0; i < outage->gap_count; i++) {
         const struct gap *gap = &outage->gaps[i];
         bool is_long = gap->end_ns - gap->begin_ns >= MAX(MARGIN_NS, 3 * outage->spacing_ns);

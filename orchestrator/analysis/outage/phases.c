@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "faults/fault.h"
 #include "lib/base/clock.h"
 #include "orchestrator/analysis/outage/phase_settings.h"
 #include "orchestrator/analysis/samples/samples.h"
@@ -30,7 +31,9 @@ static const struct {
     [OUTAGE_CHECKPOINT] = {"checkpoint", "end-of-recovery checkpoint", NULL},
     [OUTAGE_PROMOTION] = {"promotion", "promotion", "startup"},
     [OUTAGE_STANDBY] = {"standby", "waiting for a synchronous standby", "startup"},
-    [OUTAGE_ROUTING] = {"routing", "routing", NULL}};
+    [OUTAGE_ROUTING] = {"routing", "routing", NULL},
+    [OUTAGE_CUT_OFF] = {"cut_off", "primary cut off by the fault", NULL},
+    [OUTAGE_DCS] = {"dcs", "DCS without a leader", NULL}};
 
 struct division {
     struct analysis *analysis;
@@ -208,6 +211,28 @@ static void mark_open(struct division *d, const struct primaries *primaries)
                 mark(d, at.ns - holds_ns, at.ns + holds_ns, OPEN, OUTAGE_STANDBY);
 }
 
+/* A server that runs as the primary serves nobody while a fault cuts its links. */
+static void mark_cut_off(struct division *d)
+{
+    EACH (fault, d->analysis->faults) {
+        const struct fault *kind = fault_find(fault->fault);
+
+        if (kind != NULL && fault->placed && fault->holds && strcmp(fault->node, d->node) == 0 &&
+            fault_failure_kind(kind, fault->params.json) == FAILURE_NODE)
+            mark(d, fault->f0_ns, fault->undone_ns != 0 ? fault->undone_ns : d->gap->end_ns, ANY,
+                 OUTAGE_CUT_OFF);
+    }
+}
+
+/* No manager can renew, take or release the leader lock meanwhile. */
+static void mark_dcs(struct division *d, const struct periods *leaderless)
+{
+    EACH (period, *leaderless) {
+        mark(d, period->from_ns, period->until_ns, OUTAGE_MANAGER, OUTAGE_DCS);
+        mark(d, period->from_ns, period->until_ns, OUTAGE_UNATTRIBUTED, OUTAGE_DCS);
+    }
+}
+
 struct cause {
     const char *node; /* that waited */
     struct phase_wait wait;
@@ -285,8 +310,8 @@ static void describe(const struct division *d, struct outage_phases *phases)
 
         for (enum outage_phase phase = next; phase < OUTAGE_PHASES; phase++)
             next = left_ns[phase] > left_ns[next] ? phase : next;
-        bool shown =
-            left_ns[next] > 50 * NS_PER_MS && (rank < SHOWN || next == OUTAGE_UNATTRIBUTED);
+        bool shown = left_ns[next] > 50 * NS_PER_MS &&
+                     (rank < SHOWN || next == OUTAGE_UNATTRIBUTED || next == OUTAGE_DCS);
         left_ns[next] = 0;
         if (rank > 0 && !shown)
             continue;
@@ -322,6 +347,7 @@ static const struct outage_phases *add_up(const struct division *d)
 
 const struct outage_phases *outage_phases_of(struct analysis *analysis,
                                              const struct primaries *primaries,
+                                             const struct periods *leaderless,
                                              const struct gap *gap)
 {
     struct division d = {.analysis = analysis, .gap = gap};
@@ -343,6 +369,9 @@ const struct outage_phases *outage_phases_of(struct analysis *analysis,
     if (d.failover)
         mark_manager(&d);
     mark_open(&d, primaries);
+    if (!d.failover)
+        mark_cut_off(&d);
+    mark_dcs(&d, leaderless);
     return add_up(&d);
 }
 

@@ -4,6 +4,7 @@
 #define ORDEAL_ORCHESTRATOR_ANALYSIS_PHASES_H
 
 #include "orchestrator/analysis/outage/incidents.h"
+#include "orchestrator/analysis/periods.h"
 
 enum outage_phase {
     OUTAGE_UNATTRIBUTED,
@@ -15,6 +16,8 @@ enum outage_phase {
     OUTAGE_PROMOTION,
     OUTAGE_STANDBY,
     OUTAGE_ROUTING,
+    OUTAGE_CUT_OFF,
+    OUTAGE_DCS,
     OUTAGE_PHASES
 };
 
@@ -33,8 +36,10 @@ struct outage_phases {
     const char *text;         /* the same for the largest few, and the unattributed time */
 };
 
+/* `leaderless`: when the DCS had no leader. */
 const struct outage_phases *outage_phases_of(struct analysis *analysis,
                                              const struct primaries *primaries,
+                                             const struct periods *leaderless,
                                              const struct gap *gap);
 const char *outage_phase_label(enum outage_phase phase);
 json_t *outage_phases_json(const struct outage_phases *phases);

@@ -54,7 +54,7 @@ static struct periods quiet_periods(const struct outage *outage, const struct in
     struct periods all = {.arena = outage->arena}, near = all, disturbed = all;
 
     EACH (fault, *faults) {
-        periods_add(&disturbed, fault->f0_ns, end_of(fault));
+        periods_add(&disturbed, injected_since_ns(fault), end_of(fault));
         periods_add(&near, fault->f0_ns, end_of(fault) + NS_PER_SECOND);
     }
     for (const struct gap *gap = outage->gaps; gap < outage->gaps + outage->gap_count; gap++)

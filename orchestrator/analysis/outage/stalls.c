@@ -115,7 +115,7 @@ static void find_allowed(struct finder *finder, const struct injections *faults,
         if (!fault->placed || !allows_stall(finder->record, fault))
             continue;
         struct stall *stall = &stalls->items[stalls->count++];
-        *stall = (struct stall){.from_ns = fault->f0_ns, .until_ns = fault->undone_ns};
+        *stall = (struct stall){.from_ns = injected_since_ns(fault), .until_ns = fault->undone_ns};
         finder->group[0] = fault;
         finder->count = 1;
         end_one_shots(finder, stall);

@@ -66,7 +66,7 @@ void stayed_standby(struct analysis *analysis, const char *node, struct periods 
 
     if (span.from_ns >= span.until_ns || was_sampled_as_primary(analysis, node, span))
         return;
-    const struct logs logs = logs_read(analysis, span.until_ns - span.from_ns);
+    const struct logs logs = logs_read(analysis, NULL);
     if (has_line(&logs, node, "started streaming WAL") &&
         !has_line(&logs, node, "selected new timeline") && !has_line(&logs, node, "pg_rewind: ") &&
         !has_line(&logs, node, "ready to accept connections"))

@@ -36,6 +36,14 @@ static void no_rewind(const struct audit *audit)
         audit_found_with(audit, NULL, fix, "a former primary cannot rejoin: %s", why);
 }
 
+static void no_replica_method(const struct audit *audit)
+{
+    const struct texts missing = reply_of(audit)->missing_copiers;
+
+    EACH (program, missing)
+        audit_found(audit, "Patroni creates a replica with %s, which cannot be run", *program);
+}
+
 /* ---- the change that ends a refusal ---- */
 
 static const char *password_fix(const struct audit *audit)
@@ -169,6 +177,13 @@ const struct audit_rule rewind_rules[] = {
      .fix = "Run `patronictl edit-config -s postgresql.use_pg_rewind=true`, and remove that key "
             "from the members' own configuration files.",
      .check = no_rewind,
+     .applies = facts_manager_rewinds},
+    {.id = "no-replica-method",
+     .source = FACT_REWIND,
+     .risk = RISK_MEMBER,
+     .why = "A member that has lost its drive cannot be rebuilt.",
+     .fix = "Install that program, or add basebackup to postgresql.create_replica_methods.",
+     .check = no_replica_method,
      .applies = facts_manager_rewinds},
     {.id = "rewind-functions",
      .source = FACT_REWIND,

@@ -3,8 +3,8 @@
 #ifndef ORDEAL_ORCHESTRATOR_DISCOVERY_DESCRIBING_H
 #define ORDEAL_ORCHESTRATOR_DISCOVERY_DESCRIBING_H
 
+#include "orchestrator/audit/haproxy.h"
 #include "orchestrator/discovery/describe/draft.h"
-#include "orchestrator/discovery/describe/haproxy_checks.h"
 #include "orchestrator/discovery/manager.h"
 
 struct described_node {

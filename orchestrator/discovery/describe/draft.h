@@ -4,7 +4,7 @@
 #define ORDEAL_ORCHESTRATOR_DISCOVERY_DRAFT_H
 
 #include "lib/base/buffer.h"
-#include "orchestrator/discovery/text_list.h"
+#include "orchestrator/base/text_list.h"
 
 struct draft {
     struct arena *arena;

@@ -13,10 +13,13 @@
 
 enum { ASK_MS = 5000, SWITCH_EVERY_MS = 5000, STALL_MS = 1500 };
 
+/* A store that is lost with its zone is not what the step is about. */
 static bool is_on_store(const struct injection *injection)
 {
-    return target_has_role(&injection->run->step->target, "archive") ||
-           injection->node->roles == ROLE_ARCHIVE;
+    const struct target *target = &injection->run->step->target;
+
+    return target_has_role(target, "archive") ||
+           (injection->node->roles == ROLE_ARCHIVE && !target_is_part_of_zone(target));
 }
 
 static bool needs_segments(const struct injection *injection)

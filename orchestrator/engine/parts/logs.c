@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Every node's PostgreSQL, HA manager and kernel log lines for the run, into logs/ of the run
+ * Every node's PostgreSQL, HA manager, DCS and kernel log lines for the run, into logs/ of the run
  * directory. A log that cannot be had is journaled as logs.missing and never changes the verdict.
  */
 #include <errno.h>
@@ -19,17 +19,24 @@
 #include "orchestrator/engine/parts/user_loads.h"
 
 enum { MARK_MS = 4000, COLLECT_MS = 12000, STALL_MS = 10000, OUTPUT_BYTES = 16 * 1024 * 1024 };
-enum { SOURCES = MANAGER_COUNT + 2 };
+enum { SOURCES = MANAGER_COUNT + 3 };
 
-/* Of every HA manager, since one may run that the topology does not name. */
-static const char *source_of(size_t request)
+/* Of every HA manager, since one may run that the topology does not name. NULL: not on that node.
+ */
+static const char *source_of(const struct topology_node *node, size_t index)
 {
-    size_t index = request % SOURCES;
-
+    if (index == SOURCES - 1)
+        return (node->roles & ROLE_DCS) != 0 ? "etcd" : NULL;
     return index == 0               ? "postgresql"
            : index <= MANAGER_COUNT ? manager_table[index - 1]->name
                                     : "kernel";
 }
+
+struct log_requests {
+    size_t count;
+    struct cluster_request *items;
+    const char **sources;
+};
 
 static void journal_missing(struct engine *engine, const char *node, const char *source,
                             const char *text)
@@ -38,43 +45,50 @@ static void journal_missing(struct engine *engine, const char *node, const char 
 }
 
 /* Asks for each source of each connected node at once. `stall_ms` is 0 for logs.mark. */
-static struct cluster_request *call_all(struct engine *engine, const char *method,
-                                        int64_t timeout_ms, int64_t stall_ms, size_t *ret_count)
+static struct log_requests call_all(struct engine *engine, const char *method, int64_t timeout_ms,
+                                    int64_t stall_ms)
 {
-    size_t nodes = engine->topology->node_count, count = 0;
-    struct cluster_request *requests =
-        arena_array(engine->arena, nodes * SOURCES, sizeof *requests);
+    size_t most = engine->topology->node_count * SOURCES;
+    struct log_requests all = {.items = arena_array(engine->arena, most, sizeof *all.items),
+                               .sources = arena_array(engine->arena, most, sizeof *all.sources)};
 
-    for (size_t i = 0; i < nodes; i++) {
-        const char *node = engine->topology->nodes[i].name;
-        if (!cluster_connected(engine->cluster, node)) {
-            journal_missing(engine, node, "all", "the node's agent is not connected");
+    for (size_t i = 0; i < engine->topology->node_count; i++) {
+        const struct topology_node *node = &engine->topology->nodes[i];
+        if (!cluster_connected(engine->cluster, node->name)) {
+            journal_missing(engine, node->name, "all", "the node's agent is not connected");
             continue;
         }
-        for (size_t j = 0; j < SOURCES; j++)
-            requests[count++] = (struct cluster_request){
-                .node = node,
+        for (size_t j = 0; j < SOURCES; j++) {
+            const char *source = source_of(node, j);
+
+            if (source == NULL)
+                continue;
+            all.sources[all.count] = source;
+            all.items[all.count++] = (struct cluster_request){
+                .node = node->name,
                 .method = method,
-                .params = JSON_OF(logs_collect_request, .run = engine->run, .source = source_of(j),
+                .params = JSON_OF(logs_collect_request, .run = engine->run, .source = source,
                                   .stall_ms = {stall_ms, stall_ms > 0}),
                 .timeout_ms = timeout_ms};
+        }
     }
-    cluster_call_all(engine->cluster, requests, count);
-    for (size_t i = 0; i < count; i++)
-        if (requests[i].status != STATUS_OK)
-            journal_missing(engine, requests[i].node, source_of(i), requests[i].error.message);
-    *ret_count = count;
-    return requests;
+    cluster_call_all(engine->cluster, all.items, all.count);
+    for (size_t i = 0; i < all.count; i++)
+        if (all.items[i].status != STATUS_OK)
+            journal_missing(engine, all.items[i].node, all.sources[i], all.items[i].error.message);
+    return all;
 }
 
 static enum status logs_begin(struct engine *engine, struct error *err)
 {
-    size_t count = 0;
-    struct cluster_request *requests = call_all(engine, "logs.mark", MARK_MS, 0, &count);
+    const struct log_requests all = call_all(engine, "logs.mark", MARK_MS, 0);
 
     (void) err;
-    for (size_t i = 0; i < count; i++)
-        json_decref(requests[i].result);
+    EACH (request, all)
+        json_decref(request->result);
+    if (engine->ha.driver->uses_dcs && (topology_dcs_hosts(engine->topology) > 0 ||
+                                        topology_first(engine->topology, ROLE_DCS) == NULL))
+        journal_missing(engine, "the hosts of the DCS", "etcd", "no agent runs there");
     return STATUS_OK;
 }
 
@@ -145,15 +159,13 @@ static bool warn_of_policy(struct engine *engine, const char *node, const char *
 
 static void logs_fetch(struct engine *engine)
 {
-    size_t count = 0;
-    struct cluster_request *requests =
-        call_all(engine, "logs.collect", COLLECT_MS, STALL_MS, &count);
+    const struct log_requests all = call_all(engine, "logs.collect", COLLECT_MS, STALL_MS);
     const char *warned = NULL;
 
-    for (size_t i = 0; i < count; i++) {
-        OWNED_JSON json_t *result = requests[i].result;
+    for (size_t i = 0; i < all.count; i++) {
+        OWNED_JSON json_t *result = all.items[i].result;
         const struct logs_collect_reply *reply = REPLY_OF(engine->arena, logs_collect, result);
-        const char *node = requests[i].node, *source = source_of(i);
+        const char *node = all.items[i].node, *source = all.sources[i];
         struct error error = {0};
 
         if (reply != NULL && node != warned && warn_of_policy(engine, node, source, reply))

@@ -143,6 +143,12 @@ static void journal_repair(struct engine *engine, const struct missing_member *m
         repair = arena_printf(engine->arena, "let pg_hba.conf on %s accept it", member->primary);
         of_data = member->erased;
     }
+    if (member->erased && log_cause_is_of_copy(&cause) &&
+        engine->ha.driver->rebuild_command != NULL) {
+        repair = arena_printf(engine->arena, "%s; %s then tries again by itself", repair,
+                              engine->ha.driver->whose);
+        of_data = false;
+    }
     JOURNAL(engine->journal, member_error, .node = member->node, .file = cause.file,
             .text = cause.file != NULL ? cause.text : NULL,
             .repair = arena_printf(engine->arena, "%s%s", repair, of_data ? member->rebuild : ""));

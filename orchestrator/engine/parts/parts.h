@@ -87,6 +87,8 @@ const char *takeover_decline(struct engine *engine, const struct topology_node *
  */
 MUST_CHECK enum status takeover_try(struct engine *engine, const char *unhealthy,
                                     struct error *err);
+/* Blocks. After the recovery, and before the undo of an erase gives the member its files back. */
+void takeover_examine_rebuilt(struct engine *engine);
 
 extern const struct run_part part_stated_load;
 bool stated_load_is_needed(const struct engine *engine); /* in any run */

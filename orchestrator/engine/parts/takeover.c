@@ -2,18 +2,22 @@
 /*
  * Would each member work as the primary? Before any run that may promote one, the audit says what
  * is known against it. With the check `members`, no switchover leads to a member that would do
- * harm, and whichever member is the primary after a `pause: until-healthy` is tried.
+ * harm, and whichever member is the primary after a `pause: until-healthy` is tried. A member
+ * that was erased is examined again after its rebuild.
  */
 #include <string.h>
 
 #include "lib/base/owned.h"
 #include "orchestrator/audit/member.h"
+#include "orchestrator/audit/site.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/engine/parts/archive.h"
 #include "orchestrator/engine/parts/user_loads.h"
+#include "orchestrator/scenario/data_risk.h"
 
 struct takeover_run {
     struct texts unsafe;
+    struct audit_findings known; /* before the run */
     uint32_t tried_timeline;
 };
 
@@ -41,16 +45,26 @@ static void report_finding(struct engine *engine, const struct audit_finding *fi
         LIST_ADD(engine->arena, state_of(engine)->unsafe, finding->node);
 }
 
+static bool erases(const struct scenario *scenario)
+{
+    for (size_t i = 0; i < scenario->step_count; i++)
+        if (risk_erases(&scenario->steps[i]))
+            return true;
+    return false;
+}
+
 static void takeover_check(struct engine *engine, struct facts *facts)
 {
     members_ask_application(facts);
     const struct audit_findings slots = audit_preflight(facts, FACT_APPLICATION);
     EACH (finding, slots)
         preflight_warn(engine, finding->rule->id, NULL, finding->text, finding->fix);
-    if (!takeover_is_checked(engine) && !scenario_may_fail_over(engine->scenario))
+    if (!takeover_is_checked(engine) && !scenario_may_fail_over(engine->scenario) &&
+        !erases(engine->scenario))
         return;
     members_ask(facts);
     const struct audit_findings findings = audit_takeovers(facts);
+    state_of(engine)->known = findings;
     EACH (finding, findings)
         if (finding->checked && finding->node != NULL)
             report_finding(engine, finding);
@@ -162,6 +176,61 @@ enum status takeover_try(struct engine *engine, const char *unhealthy, struct er
     JOURNAL(engine->journal, member_turn, .node = primary->node->name, .outcome = TURN_FAILED,
             .text = unhealthy);
     return STATUS_OK;
+}
+
+/* ---- after a rebuild ---- */
+
+static bool was_known(const struct engine *engine, const struct audit_finding *finding)
+{
+    EACH (known, state_of(engine)->known)
+        if (known->rule == finding->rule && strcmp(known->text, finding->text) == 0)
+            return true;
+    return false;
+}
+
+static void journal_examined(struct engine *engine, const struct facts *facts,
+                             const struct topology_node *node)
+{
+    const struct fact *fact = &facts->nodes[node - engine->topology->nodes].facts[FACT_MEMBER];
+    const struct audit_findings findings = audit_all(facts);
+    struct event_member_examined event = {
+        .node = node->name, .errors.items = schema_no_items, .spare = site_spare_members(facts)};
+
+    if (fact->state != FACT_KNOWN)
+        event.unknown = fact->problem != NULL ? fact->problem : "the members were not described";
+    EACH (finding, findings) {
+        if (!finding->checked || !choice_is(finding->node, node->name) ||
+            was_known(engine, finding))
+            continue;
+        if (finding->rule->takeover != TAKEOVER_WORKS)
+            LIST_ADD(engine->arena, event.errors, finding->text);
+        else if (finding->rule->source == FACT_SERVERS)
+            journal_warn(engine->journal, "%s after its rebuild: %s", node->name, finding->text);
+    }
+    JOURNAL_FROM(engine->journal, member_examined, &event);
+}
+
+void takeover_examine_rebuilt(struct engine *engine)
+{
+    struct facts *facts = facts_new(engine->arena, &engine->ha);
+    bool asked = false;
+
+    if (!engine->recovered || engine->resumed || engine_aborted(engine))
+        return;
+    EACH_INJECTION (erase, engine) {
+        if (!risk_erases(erase->run->step) || erase->result == NULL ||
+            (erase->node->roles & ROLE_DATABASE) == 0)
+            continue;
+        if (!asked && facts_ask_members(facts, &(struct error){0}) != STATUS_OK)
+            return;
+        if (!asked) {
+            facts_ask_servers(facts);
+            members_ask(facts);
+            members_ask_application(facts);
+        }
+        asked = true;
+        journal_examined(engine, facts, erase->node);
+    }
 }
 
 const struct run_part part_takeover = {

@@ -511,6 +511,9 @@ void step_surveyed(void *argument, const struct ha_state *state)
                    STATUS_OK) {
         if (!survey_again(run, state))
             fail_step(run, &error);
+    } else if (nodes.count == 0) { /* another step takes the rest of the zone */
+        journal_begin(run, NULL, NULL, NULL);
+        step_ended(run);
     } else if (awaits_boot(run, &nodes)) {
         survey_soon(run);
     } else if (run->shown.count > 0 && !target_same_nodes(&nodes, &run->shown)) {

@@ -36,6 +36,7 @@ struct step_run {
     struct switchover *switchover; /* that it has requested, or NULL */
     struct wait *wait;             /* of a `wait-for` that has begun, or NULL */
     struct ramp_run *ramp;         /* of a ramp that has begun, or NULL */
+    struct flap_run *flap;         /* likewise of a fault that flaps */
     /* The target that it stops instead of erasing it, as the survey saw that; or NULL. */
     struct last_copy *last_copy;
 
@@ -146,6 +147,12 @@ void ramp_note_failure(struct step_run *run, const struct error *error); /* of f
 void ramp_inject(struct step_run *run, const struct target_nodes *nodes, const json_t *first,
                  const struct ha_state *state);
 
+/* ---- step_flap.c ---- */
+
+void flap_inject(struct step_run *run, const struct target_nodes *nodes, const json_t *params,
+                 const struct ha_state *state);
+void flap_pause(struct step_run *run); /* when a period is over on all nodes */
+
 /* ---- until_healthy.c ---- */
 
 /* Blocks while a step `pause: until-healthy` runs. Fails only if the run is aborted. */
@@ -163,6 +170,9 @@ void steps_give_up(struct engine *engine, const char *reason);
 /* Takes `params`. */
 struct injection *injection_start(struct step_run *run, const struct topology_node *node,
                                   json_t *params, int64_t hold_ms, const struct ha_state *state);
+/* That on each of the nodes. */
+void step_inject(struct step_run *run, const struct target_nodes *nodes, const json_t *params,
+                 int64_t hold_ms, const struct ha_state *state);
 /* One of those that `asking` counts has answered; after the last one the faults go out. */
 void step_asked(struct step_run *run);
 /* Initializes the members with which each event of a step's injection begins. */

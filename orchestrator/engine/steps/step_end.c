@@ -5,13 +5,19 @@
 
 #include "orchestrator/engine/parts/parts.h"
 
-static void inject_once(struct step_run *run, const struct target_nodes *nodes,
-                        const json_t *params, const struct ha_state *state)
+void step_inject(struct step_run *run, const struct target_nodes *nodes, const json_t *params,
+                 int64_t hold_ms, const struct ha_state *state)
 {
     run->open = run->asking = nodes->count;
     for (size_t i = 0; i < nodes->count; i++)
-        injection_start(run, nodes->nodes[i], target_without_self(params, nodes->nodes[i]),
-                        run->step->hold_ms, state);
+        injection_start(run, nodes->nodes[i], target_without_self(params, nodes->nodes[i]), hold_ms,
+                        state);
+}
+
+static void inject_once(struct step_run *run, const struct target_nodes *nodes,
+                        const json_t *params, const struct ha_state *state)
+{
+    step_inject(run, nodes, params, run->step->hold_ms, state);
 }
 
 static void on_pause_over(void *argument)
@@ -58,6 +64,7 @@ const struct end_driver *step_end_driver(const struct step_run *run)
         [END_AT_ALERT] = {inject_once, .has_ended = has_alerted},
         [END_WITH_STEP] = {inject_once, .has_ended = other_has_ended},
         [END_OF_RAMP] = {ramp_inject, .has_ended = ramp_has_measured},
+        [END_OF_FLAPS] = {flap_inject},
         [END_WHEN_HEALTHY] = {0}, /* healthy_attend() ends it, outside of the loop */
         [END_BY_PROBE] = {.pause = wait_begin},
     };

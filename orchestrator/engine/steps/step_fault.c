@@ -29,7 +29,11 @@ static void finish(struct injection *injection)
         return;
     injection->over = true;
     assert(run->open > 0);
-    if (--run->open == 0 && !run->step->end->repeats)
+    if (--run->open > 0)
+        return;
+    if (run->flap != NULL)
+        flap_pause(run);
+    else if (!run->step->end->repeats)
         step_ended(run);
 }
 

@@ -69,10 +69,21 @@ static void put_recovery(const struct text *text)
     bool passed = slot != NULL && slot->counts && slot->result.verdict == VERDICT_PASS;
     struct opt_real ms = check_number(passed ? slot->result.value : NULL);
     struct opt_int restore_ms = text->result->figures.restore.took_ms;
+    const struct redundancy_figures *redundancy = text->result->figures.redundancy;
+    const struct flapping_figures *flapping = text->result->figures.availability.flapping;
 
     if (ms.known)
         page_figure(text->out, TONE_NEUTRAL, "Recovery",
                     arena_printf(text->arena, "%.1f s", ms.value / 1000), "of all members");
+    if (redundancy != NULL)
+        page_figure(text->out, TONE_NEUTRAL, "Redundancy back",
+                    arena_printf(text->arena, "%.1f s", (double) redundancy->ms / 1000),
+                    arena_printf(text->arena, "%s was rebuilt", redundancy->node));
+    if (flapping != NULL)
+        page_figure(
+            text->out, flapping->exceeds_promise ? TONE_WARN : TONE_NEUTRAL, "Without writes",
+            arena_printf(text->arena, "%.1f s", (double) flapping->without_writes_ms / 1000),
+            "in total, while the fault flapped");
     if (restore_ms.known)
         page_figure(text->out, tone_of(text, "restore"), "Restore",
                     arena_printf(text->arena, "%.1f s", (double) restore_ms.value / 1000),

@@ -5,7 +5,8 @@
 class Lanes {
   static TITLES = {
     fault: "faults", outage: "outage", phase: "phases", errors: "errors", lost: "lost", stream: "stream",
-    reads: "reads", primary: "primary", earlier: "earlier", pending: "pending", alert: "firing", note: "notes",
+    reads: "reads", dcs: "DCS", primary: "primary", earlier: "earlier", pending: "pending", alert: "firing",
+    note: "notes",
   };
   static MOST_ROWS = 5;
   static ROW_HEIGHT = 20;

@@ -78,6 +78,7 @@ static void add_outages(const struct text *text, json_t *list)
 
 static void add_phases(const struct text *text, json_t *list)
 {
+    enum { PHASE_COLORS = 8 };
     size_t count = 0;
 
     EACH (outage, text->result->figures.availability.outages) {
@@ -86,12 +87,13 @@ static void add_phases(const struct text *text, json_t *list)
         EACH (span, outage->phases->spans)
             if (count++ < MOST_OUTAGES)
                 add_span(text, list,
-                         (struct span){
-                             "phase",
-                             span->phase == OUTAGE_UNATTRIBUTED
-                                 ? "unattributed"
-                                 : arena_printf(text->arena, "series-%d", (int) span->phase - 1),
-                             outage_phase_label(span->phase), span->from_ns, span->to_ns});
+                         (struct span){"phase",
+                                       span->phase == OUTAGE_UNATTRIBUTED
+                                           ? "unattributed"
+                                           : arena_printf(text->arena, "series-%d",
+                                                          ((int) span->phase - 1) % PHASE_COLORS),
+                                       outage_phase_label(span->phase), span->from_ns,
+                                       span->to_ns});
     }
 }
 
@@ -143,12 +145,12 @@ static void add_losses(const struct text *text, json_t *list)
     }
 }
 
-static void add_consumers(const struct text *text, json_t *list)
+static void add_lanes(const struct text *text, json_t *list)
 {
     const struct figures *figures = &text->result->figures;
 
-    for (size_t i = 0; i < figures->consumer_spans.count && i < MOST_TERMS; i++) {
-        const struct consumer_span *span = &figures->consumer_spans.items[i];
+    for (size_t i = 0; i < figures->lane_spans.count && i < MOST_TERMS; i++) {
+        const struct lane_span *span = &figures->lane_spans.items[i];
 
         add_span(text, list,
                  (struct span){span->lane, span->fails ? "fail" : "warn", span->label,
@@ -201,7 +203,7 @@ static json_t *spans_json(const struct text *text)
     add_phases(text, list);
     add_failed_shares(text, list);
     add_losses(text, list);
-    add_consumers(text, list);
+    add_lanes(text, list);
     add_primaries(text, list);
     add_alerts(text, list);
     add_notes(text, list);

@@ -57,7 +57,7 @@ static struct logs read_logs(void)
 
     run_write(run);
     ck_assert_int_eq(record_load(arena, run->folder, &record, NULL), STATUS_OK);
-    struct logs logs = logs_read(analysis_new(record, arena), 12 * NS_PER_SECOND);
+    struct logs logs = logs_read(analysis_new(record, arena), NULL);
     record_close(record);
     return logs;
 }

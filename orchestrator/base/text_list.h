@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* A short list of texts in an arena. All zero is the empty list. */
-#ifndef ORDEAL_ORCHESTRATOR_DISCOVERY_TEXT_LIST_H
-#define ORDEAL_ORCHESTRATOR_DISCOVERY_TEXT_LIST_H
+#ifndef ORDEAL_ORCHESTRATOR_BASE_TEXT_LIST_H
+#define ORDEAL_ORCHESTRATOR_BASE_TEXT_LIST_H
 
 #include "lib/base/arena.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/discovery/text_list.h"
+#include "orchestrator/base/text_list.h"
 
 #include <string.h>
 

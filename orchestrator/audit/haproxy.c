@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/discovery/describe/haproxy_checks.h"
+#include "orchestrator/audit/haproxy.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -9,7 +9,7 @@
 enum { DEFAULT_INTER_MS = 2000, DEFAULT_RISE = 2 };
 
 struct server_options {
-    bool check;
+    bool check, disabled, weightless;
     int64_t inter_ms, fastinter_ms, rise;
 };
 
@@ -46,6 +46,10 @@ static void read_options(const struct text_list *words, struct server_options *o
 
         if (strcmp(word, "check") == 0 || strcmp(word, "no-check") == 0)
             options->check = word[0] == 'c';
+        else if (strcmp(word, "disabled") == 0 || strcmp(word, "enabled") == 0)
+            options->disabled = word[0] == 'd';
+        else if (strcmp(word, "weight") == 0)
+            options->weightless = strcmp(value, "0") == 0;
         else if (strcmp(word, "inter") == 0)
             options->inter_ms = milliseconds(value);
         else if (strcmp(word, "fastinter") == 0)
@@ -80,7 +84,7 @@ static const char *find_backend(struct arena *arena, const struct text_list *lin
     bool bound = false;
 
     for (size_t i = 0; i < lines->count; i++) {
-        struct text_list words = text_list_words(arena, lines->items[i], " ");
+        struct text_list words = text_list_words(arena, lines->items[i], " \t");
         const char *keyword = text_list_at(&words, 0);
 
         if (starts_section(arena, keyword) && bound)
@@ -98,10 +102,24 @@ static int64_t larger(int64_t one, int64_t other)
     return one > other ? one : other;
 }
 
-static void add_server(struct haproxy_checks *checks, const struct text_list *words,
-                       struct server_options options)
+/* "10.0.0.1:5432", "ipv4@pg-01" or "[::1]:5432" */
+static const char *host_of(struct arena *arena, const char *address)
 {
+    const char *start = strchr(address, '@') != NULL ? strchr(address, '@') + 1 : address;
+    const char *end = *start == '[' ? strchr(++start, ']') : strrchr(start, ':');
+
+    return end != NULL ? arena_strndup(arena, start, (size_t) (end - start)) : start;
+}
+
+static void add_server(struct arena *arena, struct haproxy_checks *checks,
+                       const struct text_list *words, struct server_options options)
+{
+    bool is_template = strcmp(text_list_at(words, 0), "server") != 0;
+
     read_options(words, &options);
+    text_list_add(arena,
+                  options.disabled || options.weightless ? &checks->disabled : &checks->hosts,
+                  host_of(arena, text_list_at(words, is_template ? 3 : 2)));
     if (!options.check || options.inter_ms == 0)
         return;
     checks->inter_ms = larger(checks->inter_ms, options.inter_ms);
@@ -119,7 +137,7 @@ struct haproxy_checks haproxy_checks_read(struct arena *arena, const struct text
     bool in_defaults = false, in_backend = false;
 
     for (size_t i = 0; i < lines->count && backend != NULL; i++) {
-        struct text_list words = text_list_words(arena, lines->items[i], " ");
+        struct text_list words = text_list_words(arena, lines->items[i], " \t");
         const char *keyword = text_list_at(&words, 0);
 
         if (starts_section(arena, keyword)) {
@@ -129,8 +147,25 @@ struct haproxy_checks haproxy_checks_read(struct arena *arena, const struct text
         } else if (strcmp(keyword, "default-server") == 0) {
             read_options(&words, in_defaults ? &defaults : &options);
         } else if (in_backend && is_one_of(arena, keyword, "server server-template")) {
-            add_server(&checks, &words, options);
+            add_server(arena, &checks, &words, options);
         }
     }
     return checks;
+}
+
+struct text_list haproxy_with_sections(struct arena *arena, const struct text_list *lines)
+{
+    struct text_list all = {0};
+    const char *section = "";
+
+    for (size_t i = 0; i < lines->count; i++) {
+        struct text_list words = text_list_words(arena, lines->items[i], " \t");
+        const char *line = text_list_join(arena, &words, " ");
+
+        if (starts_section(arena, text_list_at(&words, 0)))
+            section = arena_printf(arena, "%s: ", line);
+        else
+            text_list_append(arena, &all, arena_printf(arena, "%s%s", section, line));
+    }
+    return all;
 }

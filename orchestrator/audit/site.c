@@ -1,0 +1,293 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/audit/site.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "lib/data/json.h"
+#include "orchestrator/audit/audit.h"
+#include "orchestrator/audit/haproxy.h"
+#include "orchestrator/audit/member.h"
+#include "topologies/ha/quorum.h"
+
+static bool has_role(const struct topology_node *node, unsigned roles)
+{
+    return (node->roles & roles) != 0;
+}
+
+static const struct node_facts_reply *host_of(const struct facts *facts,
+                                              const struct node_facts *node)
+{
+    return REPLY_OF(facts->arena, node_facts, node->facts[FACT_HOST].json);
+}
+
+static struct text_list lines_of(struct arena *arena, const struct daemon_config *config)
+{
+    struct text_list lines = {0};
+
+    EACH (line, config->lines)
+        text_list_append(arena, &lines, *line);
+    return lines;
+}
+
+static bool lacks_proxy_agent(const struct topology *topology)
+{
+    return topology->endpoint.address != NULL && topology_first(topology, ROLE_PROXY) == NULL;
+}
+
+static bool lacks_dcs_agent(const struct ha *ha)
+{
+    return topology_dcs_hosts(ha->topology) > 0 ||
+           (ha->driver->uses_dcs && topology_first(ha->topology, ROLE_DCS) == NULL);
+}
+
+/* ---- zones ---- */
+
+/* In `zone`, or with NULL in all. A manager that owns the setting may name any standby there. */
+static int64_t count_voters(const struct facts *facts, const char *zone)
+{
+    bool any = ha_owns_setting(facts->ha->driver, "synchronous_standby_names") ||
+               facts->state.sync_set[0] == '\0';
+    int64_t count = 0;
+
+    for (size_t i = 0; i < facts->state.count; i++) {
+        const struct ha_member *member = &facts->state.members[i];
+        bool votes = any ? !member->delayed && !member->never_synchronous
+                         : member->sync || member->potential;
+
+        count +=
+            (member->primary || votes) && (zone == NULL || strcmp(member->node->zone, zone) == 0);
+    }
+    return count;
+}
+
+/* Such a manager lowers the number of synchronous standbys, under the promise quorum to one. */
+int64_t site_spare_members(const struct facts *facts)
+{
+    struct quorum_set set = {0};
+
+    if (ha_owns_setting(facts->ha->driver, "synchronous_standby_names"))
+        set.k = strcmp(facts->topology->promise.durability, "quorum") == 0;
+    else if (quorum_parse(facts->arena, facts->state.sync_set, &set, NULL) != STATUS_OK)
+        return 0;
+    return count_voters(facts, NULL) - 1 - (int64_t) set.k;
+}
+
+/* The nodes with the role, in `zone` or with NULL in all. */
+static size_t count_nodes(const struct topology *topology, unsigned role, const char *zone)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < topology->node_count; i++)
+        count += has_role(&topology->nodes[i], role) &&
+                 (zone == NULL || strcmp(topology->nodes[i].zone, zone) == 0);
+    return count;
+}
+
+static void check_zone(const struct audit *audit, const char *zone)
+{
+    const struct facts *facts = audit->facts;
+    const struct topology *topology = audit->topology;
+    size_t dcs = topology_dcs_members(topology), lost_dcs = count_nodes(topology, ROLE_DCS, zone);
+    size_t proxies = count_nodes(topology, ROLE_PROXY, NULL);
+    int64_t lost = count_voters(facts, zone);
+    struct text_list effects = {0};
+
+    if (lost_dcs > 0 && 2 * lost_dcs >= dcs)
+        text_list_append(facts->arena, &effects,
+                         arena_printf(facts->arena, "no DCS majority (%zu of %zu members)",
+                                      dcs - lost_dcs, dcs));
+    if (topology->endpoint.address != NULL && proxies > 0 &&
+        count_nodes(topology, ROLE_PROXY, zone) == proxies)
+        text_list_append(facts->arena, &effects, "no proxy");
+    if (lost > 0 && lost > site_spare_members(facts))
+        text_list_append(facts->arena, &effects, "too few standbys for a commit");
+    if (effects.count > 0)
+        audit_found(audit, "the loss of zone %s would leave %s", zone,
+                    text_list_join(facts->arena, &effects, " and "));
+}
+
+/* The servers that have no zone or one of the roles `also`, and those that have no agent. */
+static const char *unplaced_text(struct arena *arena, const struct ha *ha, unsigned also)
+{
+    const struct topology *topology = ha->topology;
+    struct text_list names = {0};
+
+    for (size_t i = 0; i < topology->node_count; i++) {
+        const struct topology_node *node = &topology->nodes[i];
+
+        if (has_role(node, ROLE_DATABASE | ROLE_DCS | ROLE_PROXY) &&
+            (node->zone[0] == '\0' || has_role(node, also)))
+            text_list_append(arena, &names, node->name);
+    }
+    if (lacks_dcs_agent(ha))
+        text_list_append(arena, &names, "the DCS hosts without an agent");
+    if (lacks_proxy_agent(topology))
+        text_list_append(arena, &names, "what serves the endpoint's address");
+    return names.count > 0 ? text_list_join(arena, &names, ", ") : NULL;
+}
+
+const char *site_spared_text(struct arena *arena, const struct ha *ha)
+{
+    const char *names = unplaced_text(arena, ha, ROLE_CLIENT | ROLE_POWER);
+
+    return names == NULL ? NULL
+                         : arena_printf(arena, "the loss of a zone spares, in any zone: %s", names);
+}
+
+static void zone_loss(const struct audit *audit)
+{
+    const struct facts *facts = audit->facts;
+    const char *unknown = unplaced_text(facts->arena, facts->ha, 0);
+    struct text_list zones = {0};
+
+    if (unknown != NULL)
+        audit_unchecked(audit, "the topology gives no zone for %s", unknown);
+    for (size_t i = 0; i < audit->topology->node_count; i++)
+        text_list_add(facts->arena, &zones, audit->topology->nodes[i].zone);
+    for (size_t i = 0; facts->state.primary != NULL && i < zones.count; i++)
+        check_zone(audit, zones.items[i]);
+}
+
+/* ---- proxies ---- */
+
+static bool same_host_name(const char *host, const char *name)
+{
+    size_t length = strcspn(host, ".");
+
+    return topology_is_host_name(host) && length == strcspn(name, ".") &&
+           strncasecmp(host, name, length) == 0;
+}
+
+static bool is_host_of(const char *host, const struct topology_node *node)
+{
+    return strcmp(host, node->address) == 0 || same_host_name(host, node->address) ||
+           same_host_name(host, node->name) || same_host_name(host, node->application_name);
+}
+
+/* A server of the proxy that is no member's, as far as the topology shows; or NULL. */
+static const char *unknown_host(const struct ha_state *state, const struct text_list *hosts)
+{
+    for (size_t i = 0; i < hosts->count; i++) {
+        bool known = false;
+
+        for (size_t j = 0; j < state->count; j++)
+            known = known || is_host_of(hosts->items[i], state->members[j].node);
+        if (!known)
+            return hosts->items[i];
+    }
+    return NULL;
+}
+
+static void check_route(const struct audit *audit, const struct ha_member *member,
+                        const struct haproxy_checks *backend)
+{
+    const char *unknown = unknown_host(&audit->facts->state, &backend->hosts);
+
+    for (size_t i = 0; i < backend->hosts.count; i++)
+        if (is_host_of(backend->hosts.items[i], member->node))
+            return;
+    if (unknown != NULL)
+        audit_unchecked(audit, "no server of HAProxy has the address of %s, but %s may be it",
+                        member->node->name, unknown);
+    else
+        audit_found_with(audit, member->node, NULL,
+                         "HAProxy on %s never routes to it; with it as the primary, no client "
+                         "could write through port %" PRId64,
+                         audit->node->name, audit->topology->endpoint.port);
+}
+
+static void proxy_routes(const struct audit *audit)
+{
+    const struct facts *facts = audit->facts;
+    const struct node_facts_reply *host = REPLY_OF(facts->arena, node_facts, audit->fact->json);
+
+    if (!has_role(audit->node, ROLE_PROXY) || host->haproxy == NULL)
+        return;
+    const struct text_list lines = lines_of(facts->arena, host->haproxy);
+    const struct haproxy_checks backend =
+        haproxy_checks_read(facts->arena, &lines, audit->topology->endpoint.port);
+    if (backend.hosts.count + backend.disabled.count == 0) {
+        audit_unchecked(audit, "no servers of HAProxy were found for port %" PRId64,
+                        audit->topology->endpoint.port);
+        return;
+    }
+    for (size_t i = 0; i < facts->state.count; i++)
+        if (member_may_lead(&facts->state.members[i]))
+            check_route(audit, &facts->state.members[i], &backend);
+}
+
+static bool has_proxy(const struct facts *facts)
+{
+    return facts->topology->endpoint.address != NULL && !lacks_proxy_agent(facts->topology);
+}
+
+/* ---- the description ---- */
+
+static void set_lines(struct arena *arena, json_t *services, const char *name,
+                      struct text_list lines)
+{
+    json_object_set_new(services, name, json_string(text_list_join(arena, &lines, "\n")));
+}
+
+json_t *site_services_json(const struct facts *facts, const struct node_facts *node)
+{
+    struct arena *arena = facts->arena;
+    const struct node_facts_reply *host = host_of(facts, node);
+
+    if (host == NULL)
+        return json_null();
+    json_t *services = json_object();
+    if (has_role(node->node, ROLE_PROXY) && host->haproxy != NULL) {
+        const struct text_list lines = lines_of(arena, host->haproxy);
+
+        set_lines(arena, services, "lines.haproxy", haproxy_with_sections(arena, &lines));
+        if (host->haproxy->digest != NULL)
+            json_object_set_new(services, "haproxy.other_lines",
+                                json_pack("s?", member_hidden(facts, host->haproxy->digest)));
+    }
+    if (has_role(node->node, ROLE_DCS) && host->etcd != NULL)
+        set_lines(arena, services, "lines.etcd", lines_of(arena, host->etcd));
+    return services;
+}
+
+struct texts site_undescribed(const struct facts *facts)
+{
+    struct texts texts = {0};
+
+    if (lacks_proxy_agent(facts->topology))
+        LIST_ADD(facts->arena, texts, "the proxy: no node of the topology has that role");
+    if (lacks_dcs_agent(facts->ha))
+        LIST_ADD(facts->arena, texts, "the DCS on the hosts where no agent runs");
+    for (size_t i = 0; i < facts->topology->node_count; i++) {
+        const struct topology_node *node = facts->nodes[i].node;
+        const struct node_facts_reply *host = host_of(facts, &facts->nodes[i]);
+
+        if (host != NULL && has_role(node, ROLE_PROXY) && host->haproxy == NULL)
+            LIST_ADD(facts->arena, texts,
+                     arena_printf(facts->arena, "the proxy on %s: it is not HAProxy", node->name));
+        if (host != NULL && has_role(node, ROLE_DCS) && host->etcd == NULL)
+            LIST_ADD(facts->arena, texts,
+                     arena_printf(facts->arena, "the DCS on %s: it is not etcd", node->name));
+    }
+    return texts;
+}
+
+const struct audit_rule site_rules[] = {
+    {.id = "proxy-routes",
+     .source = FACT_HOST,
+     .severity = AUDIT_ERROR,
+     .takeover = TAKEOVER_FAILS,
+     .why = "A failover can promote this member at any time.",
+     .fix = "Add a server line for it to HAProxy's configuration, and reload HAProxy.",
+     .check = proxy_routes,
+     .applies = has_proxy},
+    {.id = "zone-loss",
+     .source = FACT_MEMBERS,
+     .risk = RISK_OUTAGE,
+     .why = "Writes stop until that zone is back.",
+     .fix = "Spread the members, the DCS and the proxies over three zones, and give each node its "
+            "`zone` in the topology.",
+     .check = zone_loss},
+    {0},
+};
