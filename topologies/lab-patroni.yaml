@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 # Patroni in strict quorum mode on three database nodes, with three etcd members and HAProxy.
+# The proxy is outside the members' zones, so that it survives the loss of each of them.
 # `make patroni` installs these programs. For the profile `patroni`, use lab-patroni-watchdog.yaml.
 schema: ordeal/lab-1
 name: patroni
