@@ -24,6 +24,7 @@ enum { ASK_MS = 2000 };
     " 'slot_room', (SELECT min(greatest(0, keep * 1048576 - (lsn - restart_lsn)))"                 \
     " FROM pg_replication_slots, " SETTING("max_slot_wal_keep_size") " AS setting (keep)"          \
     " WHERE keep >= 0 AND wal_status <> 'lost' AND restart_lsn IS NOT NULL),"                      \
+    " 'waiting', (SELECT count(*) FROM pg_ls_archive_statusdir() WHERE right(name, 5) = 'ready')," \
     " 'segment_bytes', " SETTING("wal_segment_size") ","                                           \
     " 'max_wal_bytes', " SETTING("max_wal_size") " * 1048576,"                                     \
     " 'checkpoint_ms', " SETTING("checkpoint_timeout") " * 1000,"                                  \

@@ -13,6 +13,8 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "agents/core/logins.h"
+#include "agents/postgres/describe/describe.h"
 #include "agents/postgres/hidden.h"
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
@@ -106,7 +108,10 @@ static const char wal_query[] =
     "WITH files AS (SELECT *, CASE WHEN NOT pg_is_in_recovery() THEN substr(name, 9) COLLATE \"C\""
     " < substr(pg_walfile_name(pg_current_wal_lsn()), 9) END AS complete"
     " FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$')"
-    " SELECT json_build_object('bytes', (SELECT sum(size) FROM files), 'recent_bytes',"
+    " SELECT json_build_object('bytes', (SELECT sum(size) FROM files), 'slot_bytes',"
+    " (SELECT greatest(max(CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn()"
+    " ELSE pg_current_wal_lsn() END - restart_lsn), 0)::bigint FROM pg_replication_slots),"
+    " 'recent_bytes',"
     " coalesce(CASE WHEN count(*) > 0 THEN (count(DISTINCT substr(name, 9)) - 1) * min(size)"
     " + (pg_current_wal_lsn() - '0/0') % min(size) END, 0)::bigint, 'recent_s',"
     " greatest(extract(epoch FROM now() - min(modification))::bigint, 0)) FROM files WHERE "
@@ -142,6 +147,19 @@ static void add_alter_system(const struct method_call *call, PGconn *connection,
         json_object_set_new(facts, "alter_system_error", json_from_error(&why));
 }
 
+static void add_queue_max(const struct session *session, json_t *facts)
+{
+    const json_t *settings = json_object_get(facts, "settings");
+    const char *command = json_text(settings, "archive_command", "");
+
+    if (command[0] == '\0' || strcmp(json_text(settings, "archive_mode", "off"), "off") == 0)
+        return;
+    const struct opt_int bytes = archiver_queue_max(session, command);
+    if (bytes.known)
+        json_object_set_new(json_object_get(facts, "archiver"), "queue_max_bytes",
+                            json_integer(bytes.value));
+}
+
 /* The settings as they are without what a control session sets for itself. */
 static enum status ask_server(const struct method_call *call, json_t **ret_facts, struct error *err)
 {
@@ -164,6 +182,7 @@ static enum status ask_server(const struct method_call *call, json_t **ret_facts
     json_object_set_new(*ret_facts, "locales", locales);
     add_alter_system(call, connection, *ret_facts);
     add_optional(call, connection, "archiver", archiver_query, *ret_facts);
+    add_queue_max(call->session, *ret_facts);
     add_optional(call, connection, "wal", wal_query, *ret_facts);
     postgres_add_resources(connection, call->session->database.data, call->deadline_ns, *ret_facts);
     if (json_flag(*ret_facts, "in_recovery", false))
@@ -207,16 +226,33 @@ static enum status ask_database(const struct method_call *call, json_t *facts, s
     return STATUS_OK;
 }
 
-static enum status log_in(const struct method_call *call, enum session_user user, json_t **ret_view,
-                          struct error *err)
+static enum status log_in_to(const struct method_call *call, const char *address,
+                             enum session_user user, json_t **ret_view, struct error *err)
 {
-    struct pg_target target = session_target(call->session, call->session->address, user);
+    struct pg_target target = session_target(call->session, address, user);
     OWNED_PG PGconn *connection = NULL;
 
-    TRY(pg_connect(&target, call->deadline_ns, &connection, err));
+    TRY(pg_connect(&target,
+                   address == call->session->address
+                       ? call->deadline_ns
+                       : postgres_deadline(call->deadline_ns, LOGIN_MS),
+                   &connection, err));
     if (user == SESSION_WORKLOAD)
         TRY(postgres_query_json(connection, workload_query, call->deadline_ns, ret_view, err));
     return STATUS_OK;
+}
+
+/* No member replicates from itself, so that login counts only if no other one accepts it. */
+static enum status log_in(const struct method_call *call, enum session_user user, json_t **ret_view,
+                          struct error *err)
+{
+    const struct session *session = call->session;
+
+    for (size_t i = 0; user == SESSION_REPLICATION && i < session->peer_count; i++)
+        if (strcmp(session->peers[i].name, session->node) != 0 &&
+            log_in_to(call, session->peers[i].address, user, ret_view, NULL) == STATUS_OK)
+            return STATUS_OK;
+    return log_in_to(call, session->address, user, ret_view, err);
 }
 
 static void add_login(const struct method_call *call, enum session_user user, const char *name,

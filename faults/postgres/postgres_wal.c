@@ -31,13 +31,12 @@ static double rate_of(const struct fault_params *params)
     return (double) params->rate;
 }
 
-/* 10 MiB, more than a compressor's window, of rows that compress as an application's WAL does. */
+/* 10 MiB, more than a compressor's window. Inserts with random keys hardly compress either. */
 static const char pieces[] =
     "CREATE TABLE pieces (id int PRIMARY KEY, content bytea);"
     "ALTER TABLE pieces ALTER content SET STORAGE EXTERNAL;"
-    "INSERT INTO pieces SELECT id, string_agg(int8send(i) || float8send(random()) || 'customer '"
-    " || int4send((random() * 1e6)::int) || repeat(' ', 35)::bytea, '')"
-    " FROM generate_series(0, 159) AS id, generate_series(1, 1024) AS i GROUP BY id";
+    "INSERT INTO pieces SELECT id, string_agg(sha512(float8send(random())), '')"
+    " FROM generate_series(0, 159) AS id, generate_series(1, 1024) GROUP BY id";
 
 static const char *switched(struct arena *arena, int64_t bytes)
 {

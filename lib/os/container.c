@@ -448,8 +448,8 @@ struct container_entry {
     size_t group_count;
 };
 
-enum status container_open(struct arena *arena, pid_t container, struct container_entry **ret_entry,
-                           struct error *err)
+enum status container_open(struct arena *arena, pid_t container, bool or_host,
+                           struct container_entry **ret_entry, struct error *err)
 {
     struct container_entry *entry = arena_alloc(arena, sizeof *entry);
     char text[STATUS_SIZE], *rest = NULL;
@@ -459,7 +459,7 @@ enum status container_open(struct arena *arena, pid_t container, struct containe
     for (const char *word = strtok_r(status_line(container, "\nGroups:", text), " \t", &rest);
          word != NULL; word = strtok_r(NULL, " \t", &rest))
         ARRAY_APPEND(arena, entry->groups, entry->group_count, (gid_t) strtoul(word, NULL, 10));
-    if (!process_user(container, &entry->user) || !container_holds(container))
+    if (!process_user(container, &entry->user) || !(or_host || container_holds(container)))
         return error_set(err, STATUS_NOT_FOUND, "the container of PostgreSQL is not running");
     if (entry->user == 0)
         return error_set(err, STATUS_REFUSED, "a container's programs are never run as root");
@@ -494,14 +494,18 @@ pid_t container_fork(const struct container_entry *entry)
 }
 
 /* The mount namespace comes last, because it hides the host's /proc. */
-bool container_enter(const struct container_entry *entry)
+bool container_join(pid_t container)
 {
-    OWNED_FD int root = open_link(entry->pid, "root");
+    OWNED_FD int root = open_link(container, "root");
 
-    return root >= 0 && join(entry->pid, "ns/net") && join(entry->pid, "ns/uts") &&
-           join(entry->pid, "ns/ipc") && join(entry->pid, "ns/mnt") && fchdir(root) == 0 &&
-           chroot(".") == 0 && setgroups(entry->group_count, entry->groups) == 0 &&
-           setgid(entry->group) == 0 && setuid(entry->user) == 0 &&
-           prctl(PR_SET_DUMPABLE, 0L, 0L, 0L, 0L) == 0 &&
+    return root >= 0 && join(container, "ns/net") && join(container, "ns/uts") &&
+           join(container, "ns/ipc") && join(container, "ns/mnt") && fchdir(root) == 0 &&
+           chroot(".") == 0;
+}
+
+bool container_become_user(const struct container_entry *entry)
+{
+    return setgroups(entry->group_count, entry->groups) == 0 && setgid(entry->group) == 0 &&
+           setuid(entry->user) == 0 && prctl(PR_SET_DUMPABLE, 0L, 0L, 0L, 0L) == 0 &&
            prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) == 0;
 }

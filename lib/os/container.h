@@ -90,11 +90,13 @@ MUST_CHECK enum status container_check_result(const char *output, struct error *
 
 /* The way into a container, for process.c. Others set `container` in their process_spec. */
 struct container_entry;
-MUST_CHECK enum status container_open(struct arena *arena, pid_t container,
+/* With `or_host`, that process need not be in a container. */
+MUST_CHECK enum status container_open(struct arena *arena, pid_t container, bool or_host,
                                       struct container_entry **ret_entry, struct error *err);
 /* fork(), with the child in the container's PID namespace. */
 pid_t container_fork(const struct container_entry *entry);
-/* In that child: enters the rest, and becomes the container's user for good. Sets errno. */
-bool container_enter(const struct container_entry *entry);
+/* In that child, one enters the rest, and the other becomes its user for good. They set errno. */
+bool container_join(pid_t container);
+bool container_become_user(const struct container_entry *entry);
 
 #endif

@@ -23,6 +23,7 @@
 #include "lib/os/owner.h"
 #include "lib/os/process.h"
 #include "lib/os/program_output.h"
+#include "lib/os/sandbox.h"
 
 enum { MIB = 1024 * 1024, OUTPUT_MAX = 16 * MIB, ERRORS_MAX = MIB };
 enum { TERM_GRACE_MS = 1000, KILL_GRACE_MS = 2000, CHUNK = 16 * 1024 };
@@ -94,7 +95,7 @@ static void build_environment(struct child_plan *plan, struct arena *arena)
 
     while (plan->spec->env != NULL && plan->spec->env[added] != NULL)
         added++;
-    while (base[inherited] != NULL)
+    while (plan->spec->sandbox == NULL && base[inherited] != NULL)
         inherited++;
     plan->environment = arena_array(arena, added + OF_USER + inherited + 1, sizeof(char *));
     for (size_t i = 0; i < added; i++)
@@ -131,7 +132,10 @@ static void child_identity(const struct child_plan *plan)
     if (plan->change_user && (initgroups(spec->user, plan->gid) != 0 || setgid(plan->gid) != 0 ||
                               setuid(plan->uid) != 0))
         child_fails(plan, "could not change the user");
-    if (plan->container != NULL && !container_enter(plan->container))
+    if (spec->sandbox != NULL && !sandbox_enter(spec->sandbox, spec->container))
+        child_fails(plan, "could not build the sandbox");
+    if (plan->container != NULL && !((spec->sandbox != NULL || container_join(spec->container)) &&
+                                     container_become_user(plan->container)))
         child_fails(plan, "could not enter the container");
     if (chdir(spec->directory != NULL ? spec->directory : "/") != 0)
         child_fails(plan, "could not change the directory");
@@ -224,7 +228,8 @@ static enum status start_child(struct child_plan *plan, struct process *ret_proc
     int ends[2];
 
     TRY(plan->spec->container != 0
-            ? container_open(arena, plan->spec->container, &plan->container, err)
+            ? container_open(arena, plan->spec->container, plan->spec->sandbox != NULL,
+                             &plan->container, err)
             : look_up_user(plan, err));
     build_environment(plan, arena);
     if (pipe2(ends, O_CLOEXEC) != 0)
@@ -232,7 +237,9 @@ static enum status start_child(struct child_plan *plan, struct process *ret_proc
     OWNED_FD int report = ends[0];
     plan->report = ends[1];
     plan->parent = getpid();
-    pid_t pid = plan->container != NULL ? container_fork(plan->container) : fork();
+    pid_t pid = plan->spec->sandbox != NULL ? sandbox_fork()
+                : plan->container != NULL   ? container_fork(plan->container)
+                                            : fork();
     if (pid == 0)
         child_runs(plan);
     close(ends[1]);

@@ -41,6 +41,11 @@ struct process_spec {
      * `user` is ignored. Reap the child at once, or the container cannot finish stopping.
      */
     pid_t container;
+    /*
+     * Optional (lib/os/sandbox.h). `container` is then any process whose user and files the program
+     * gets, also one of the host, and `env` is the whole environment.
+     */
+    const struct sandbox *sandbox;
     /* Optional, process_run() only: gets each new piece of stderr. False counts as the deadline. */
     bool (*watch_errors)(void *argument, const char *text);
     void *argument;

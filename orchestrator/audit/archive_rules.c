@@ -165,10 +165,11 @@ static void check_backlog(const struct audit *audit, const struct preflight_arch
 /* A standby that does not archive may still have the .ready files of its time as primary. */
 static void not_archiving(const struct audit *audit)
 {
-    if (has_mode(audit, "off"))
+    if (has_mode(audit, "off") && has_archive(audit->facts))
         audit_found_with(audit, NULL, "Set archive_mode = on, and restart PostgreSQL.",
                          "archive_mode is off, but the topology has an archive");
-    else if ((!audit->server->in_recovery || has_mode(audit, "always")) &&
+    else if (!has_mode(audit, "off") &&
+             (!audit->server->in_recovery || has_mode(audit, "always")) &&
              archiver_of(audit) != NULL)
         check_backlog(audit, audit->server->archiver);
 }
@@ -182,12 +183,16 @@ static void no_timeout(const struct audit *audit)
 
 static void hidden_failure(const struct audit *audit)
 {
-    const char *how =
-        archive_command_hides_failure(audit->facts->arena, audit->server->settings.archive_command);
+    const struct postgres_describe_reply *reply =
+        REPLY_OF(audit->facts->arena, postgres_describe, audit->fact->json);
+    const struct archive_command_trial *trial = reply != NULL ? reply->archive_command : NULL;
 
-    if (how != NULL && member_may_lead(ha_member_of(&audit->facts->state, audit->node)))
-        audit_found(audit, "archive_command reports success when the archiver fails, since %s",
-                    how);
+    if (trial == NULL || !member_may_lead(ha_member_of(&audit->facts->state, audit->node)))
+        return;
+    if (trial->hides_failure)
+        audit_found(audit, "archive_command reports success when the archiver fails");
+    else if (trial->untried != NULL)
+        audit_unchecked(audit, "archive_command could not be tried: %s", trial->untried);
 }
 
 static bool promises_outage(const struct facts *facts)
@@ -247,13 +252,11 @@ const struct audit_rule archive_rules[] = {
      .risk = RISK_RESTORE,
      .why = "A restore lacks the WAL that is not archived, and a backlog fills the WAL volume.",
      .fix = "Repair archive_command or the store. The command's errors are in PostgreSQL's log.",
-     .check = not_archiving,
-     .applies = has_archive},
+     .check = not_archiving},
     {.id = "archive-status",
-     .source = FACT_SERVER,
+     .source = FACT_MEMBER,
      .severity = AUDIT_ERROR,
      .takeover = TAKEOVER_FAILS,
-     .preflight = true,
      .why = "PostgreSQL removes a segment that counts as archived, so the first outage of the "
             "storage leaves a WAL gap.",
      .fix = "Let archive_command end with the archiver's exit status. To keep its output, use "
@@ -263,7 +266,7 @@ const struct audit_rule archive_rules[] = {
      .source = FACT_MEMBERS,
      .severity = AUDIT_ERROR,
      .why = "PostgreSQL keeps WAL until it is archived, and stops when the volume is full.",
-     .fix = "Free space on the WAL volume, write less WAL, or promise a shorter outage.",
+     .fix = "Raise the limit that comes first, write less WAL, or promise a shorter outage.",
      .check = short_outage,
      .applies = promises_outage},
     {.id = "no-backup",

@@ -36,6 +36,14 @@ bool audit_refuses(const struct audit_finding *finding, bool asynchronous)
            !(asynchronous && finding->rule->of_durability);
 }
 
+bool audit_is_cluster_error(const struct audit_finding *finding)
+{
+    const struct audit_rule *rule = finding->rule;
+
+    return finding->checked && rule->severity >= AUDIT_ERROR && rule->need == NULL &&
+           !rule->of_runs;
+}
+
 /* A slow answer, or one that only differs from another node's, proves no lack. */
 static bool stops_scenarios(const struct audit *audit)
 {

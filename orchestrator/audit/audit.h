@@ -57,6 +57,7 @@ struct audit_rule {
     bool preflight;
     bool of_durability;    /* asynchronous replication violates it */
     bool of_failure;       /* `check` is also called when asking for the fact failed */
+    bool of_runs;          /* it keeps Ordeal from testing, and says nothing against the cluster */
     bool described;        /* a certificate shows its values in place of a warning */
     const char *why, *fix; /* sentences; a finding may bring a more exact fix */
     void (*check)(const struct audit *audit);
@@ -96,6 +97,9 @@ const char *audit_joint_text(struct arena *arena, const struct audit_findings *f
 /* Does it keep a run from starting? `asynchronous`: the run is to show what that replication loses.
  */
 bool audit_refuses(const struct audit_finding *finding, bool asynchronous);
+
+/* An error about the cluster itself, and not about Ordeal's access, consent or runs. */
+bool audit_is_cluster_error(const struct audit_finding *finding);
 
 /* Why this member could not have a logical slot as promised; NULL if nothing is known against it.
  */

@@ -76,6 +76,7 @@ struct capacity capacity_of(const struct facts *facts, const struct scenario *sc
     double logins = facts->topology->service.logins;
 
     lower(&capacity.of[SHARE_PROMISED_LOGINS], logins > 0, logins);
+    lower_to(&capacity.of[SHARE_FREE_WAL_SPACE], wal_queue_max(facts));
     for (size_t i = 0; i < facts->topology->node_count; i++) {
         const struct topology_node *node = facts->nodes[i].node;
         const struct postgres_preflight_reply *server = facts_preflight(facts, node);

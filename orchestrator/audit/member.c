@@ -96,9 +96,11 @@ static json_t *describe_request(struct facts *facts, const char *secret, struct 
                                 struct values needs)
 {
     json_t *list = json_array();
-    json_t *request = JSON_OF(
-        postgres_describe_request, .secret = secret,
-        .replicate_from = ha_may(facts->ha->driver, HA_REPOINT) ? leaders : (struct texts){0});
+    json_t *request =
+        JSON_OF(postgres_describe_request, .secret = secret,
+                .replicate_from = facts_manager_rewinds(facts) ? (struct texts){0} : leaders,
+                .as_standby = !ha_may(facts->ha->driver, HA_REPOINT) &&
+                              facts->topology->database.replication_user == NULL);
 
     EACH_KEY (key, needs)
         json_array_append_new(list, values_member_json(needs, key));

@@ -33,12 +33,14 @@ MUST_CHECK enum status members_ask_logs(struct facts *facts, struct error *err);
 /* ---- member_difference.c: what a difference means ---- */
 
 enum member_trait {
-    TRAIT_ROLE = 1,     /* it changes with the member's role, so no description has it */
-    TRAIT_OWN = 2,      /* each member has its own */
-    TRAIT_NAME = 4,     /* each cluster has its own */
-    TRAIT_HARMLESS = 8, /* a change cannot change a verdict */
-    TRAIT_WRONG = 16,   /* this value is wrong, whatever the other members have */
-    TRAIT_PRIMARY = 32  /* the primary's value is the right one, even if the others agree */
+    TRAIT_ROLE = 1,      /* it changes with the member's role, so no description has it */
+    TRAIT_OWN = 2,       /* each member has its own */
+    TRAIT_NAME = 4,      /* each cluster has its own */
+    TRAIT_HARMLESS = 8,  /* a change cannot change a verdict */
+    TRAIT_WRONG = 16,    /* this value is wrong, whatever the other members have */
+    TRAIT_PRIMARY = 32,  /* the primary's value is the right one, even if the others agree */
+    TRAIT_UNSURE = 64,   /* with TRAIT_WRONG: on all members, this value shows nothing */
+    TRAIT_INTENDED = 128 /* with TRAIT_WRONG: on all members, it may be meant */
 };
 
 struct member_kind {

@@ -4,13 +4,17 @@
 #include <fnmatch.h>
 #include <string.h>
 
+#include "lib/base/buffer.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/audit/member.h"
 
 #define LOGS                                                                                       \
     "*.log_* *.logging_collector *.syslog_* *.debug_p* *.auto_explain.* *.pgaudit.* "              \
-    "*.update_process_title archive.*log?level*"
+    "*.update_process_title"
+#define OTHER_ARCHIVE "Give the archiver the same location and access on all members."
 
-enum { RULES_SHOWN = 3 };
+enum { RULES_SHOWN = 3, VALUE_BYTES = 64 << 20 };
 
 /* The first that fits counts. "*.NAME" is a setting, also while it waits for a restart. */
 static const struct member_kind kinds[] = {
@@ -23,27 +27,40 @@ static const struct member_kind kinds[] = {
      "*.stats_temp_directory *.config_file *.hba_file *.ident_file tls.subject tls.expires "
      "archive.*log-path archive.*cert-file archive.*key-file",
      .traits = TRAIT_OWN | TRAIT_NAME | TRAIT_HARMLESS},
-    {"*.listen_addresses *.port *.unix_socket_directories *.data_directory archive.pg[0-9]*-* "
+    {"*.listen_addresses *.port *.unix_socket_directories *.data_directory archive.pg-* "
      "archive.spool-path archive.lock-path archive.*config*path archive.config archive.*_DIR",
      .traits = TRAIT_OWN | TRAIT_NAME},
     {"*.recovery_min_apply_delay", .traits = TRAIT_OWN}, /* the rule apply-delay has it */
+    {"lines.*", .traits = TRAIT_OWN},                    /* replication makes them the same */
+    {"archive.*log?level*", .traits = TRAIT_OWN | TRAIT_HARMLESS},
     {LOGS, .traits = TRAIT_HARMLESS, .breaks = "the primary would log differently"},
+    {"pending.*", "*", TRAIT_WRONG,
+     .breaks = "the next crash applies it, and the server may then not start",
+     .fix = "Restart the members one by one at a time of your choice, or take the change back."},
+    {"pending.*", .traits = TRAIT_OWN},
 
-    {"archive.program", "none *", TRAIT_WRONG, TAKEOVER_UNSAFE, "no WAL would be archived",
+    {"archive.program", "none *", TRAIT_WRONG | TRAIT_INTENDED, TAKEOVER_UNSAFE,
+     "no WAL would be archived",
      "Give it the archive_mode and archive_command of the other members."},
-    {"archive.program", "*, which cannot *", TRAIT_WRONG, TAKEOVER_UNSAFE,
-     "no WAL would be archived", "Install the archiver and its configuration on that member."},
-    {"archive.WAL[GE]_*PREFIX archive.repo*-path archive.repo*-bucket archive.repo*-container "
-     "archive.stanza",
-     NULL, TRAIT_NAME, TAKEOVER_UNSAFE, "WAL would go to another archive",
-     "Give the archiver the same location on all members."},
+    {"archive.program", "* that cannot *", TRAIT_WRONG, TAKEOVER_UNSAFE, "no WAL would be archived",
+     "Install the archiver on that member."},
+    {"archive.content", "unreadable", TRAIT_WRONG | TRAIT_UNSURE, TAKEOVER_UNSAFE,
+     "no WAL would be archived", OTHER_ARCHIVE},
+    {"archive.content", "empty", TRAIT_WRONG | TRAIT_UNSURE, TAKEOVER_UNSAFE,
+     "WAL would go to another archive", OTHER_ARCHIVE},
+    {"archive.content", NULL, TRAIT_PRIMARY, TAKEOVER_UNSAFE, "WAL would go to another archive",
+     OTHER_ARCHIVE},
+    {"archive.*prefix archive.repo-path archive.*-bucket archive.*-container archive.stanza "
+     "archive.*endpoint* archive.*region archive.*host",
+     .traits = TRAIT_OWN | TRAIT_NAME},
     {"archive.*access_key* archive.*token archive.*s3-key* archive.*credentials",
-     .traits = TRAIT_NAME | TRAIT_HARMLESS, .breaks = "the archiver would use other credentials"},
-    {"archive.*endpoint* archive.*region archive.*host", .traits = TRAIT_NAME,
-     .breaks = "the archiver would use another server"},
+     .traits = TRAIT_OWN | TRAIT_NAME | TRAIT_HARMLESS},
     {"*.archive_command", .traits = TRAIT_NAME, .breaks = "WAL would be archived differently"},
     {"*.restore_command", .traits = TRAIT_NAME, .breaks = "it would fetch WAL differently"},
-    {"archive.* *.archive_*", .breaks = "WAL would be archived differently"},
+    {"archive.program archive.version archive.*libsodium_key archive.*pgp_key archive.*cipher* "
+     "archive.*queue-max settings.archive_*",
+     .breaks = "WAL would be archived differently"},
+    {"archive.*", .traits = TRAIT_OWN}, /* `content` shows whether they matter */
 
     {"collation.*", "*(the indexes were *", TRAIT_WRONG | TRAIT_PRIMARY, TAKEOVER_UNSAFE,
      "text may sort in another order than in the indexes, which lets duplicates into unique keys",
@@ -70,7 +87,6 @@ static const struct member_kind kinds[] = {
      .fix = "Renew the certificate, and reload the configuration."},
     {"tls.*", .traits = TRAIT_NAME | TRAIT_HARMLESS,
      .breaks = "clients that verify the certificate may reject it"},
-    {"pending.*", .breaks = "the member would behave differently after its next restart"},
     {"memory.*", .breaks = "the primary would have another amount of memory"},
     {"unit.*", .breaks = "systemd would treat a crash of the primary differently"},
     {"*", .breaks = "the primary would behave differently"},
@@ -117,6 +133,8 @@ const char *member_label(struct arena *arena, const char *name)
         return rest;
     if (is_of(name, "pending"))
         return arena_printf(arena, "%s after a restart", rest);
+    if (strcmp(name, "archive.content") == 0)
+        return "what the archiver sees";
     if (is_of(name, "archive"))
         return arena_printf(arena, "the archiver's %s", rest);
     if (is_of(name, "tls"))
@@ -126,32 +144,37 @@ const char *member_label(struct arena *arena, const char *name)
 
 const char *member_value_text(struct arena *arena, const char *value)
 {
-    const char *text = "";
+    OWNED_BUFFER struct buffer text = BUFFER(VALUE_BYTES);
 
     if (value == NULL || value[0] == '\0')
         return value == NULL ? "not set" : "empty";
     for (const char *at; (at = strstr(value, MEMBER_HIDDEN)) != NULL; value = at + strcspn(at, "]"))
-        text = arena_printf(arena, "%s%.*s" MEMBER_HIDDEN, text, (int) (at - value), value);
-    return arena_printf(arena, "%s%s", text, value);
+        buffer_append(&text, value, (size_t) (at - value) + strlen(MEMBER_HIDDEN));
+    return arena_printf(arena, "%s%s", buffer_text(&text), value);
 }
 
 /* ---- rules for logins ---- */
 
-static bool has_line(const char *text, const char *line)
+/* As the keys of an object, in their order. */
+static json_t *lines_of(struct arena *arena, const char *text)
 {
-    for (const char *at = text; (at = strstr(at, line)) != NULL; at++)
-        if ((at == text || at[-1] == '\n') && strchr("\n", at[strlen(line)]) != NULL)
-            return true;
-    return false;
+    json_t *lines = json_object();
+
+    for (char *rest = arena_strdup(arena, text), *line; (line = strsep(&rest, "\n")) != NULL;)
+        if (line[0] != '\0')
+            json_object_set_new_nocheck(lines, line, json_true());
+    return lines;
 }
 
 static const char *lines_only_in(struct arena *arena, const char *these, const char *others)
 {
+    OWNED_JSON json_t *own = lines_of(arena, these);
+    OWNED_JSON json_t *known = lines_of(arena, others);
     const char *list = NULL;
     size_t count = 0;
 
-    for (char *rest = arena_strdup(arena, these), *line; (line = strsep(&rest, "\n")) != NULL;)
-        if (line[0] != '\0' && !has_line(others, line) && ++count <= RULES_SHOWN)
+    EACH_KEY (line, (struct values){own})
+        if (json_object_get(known, line) == NULL && ++count <= RULES_SHOWN)
             list = arena_printf(arena, "%s%s`%s`", list != NULL ? list : "",
                                 list != NULL ? ", " : "", member_value_text(arena, line));
     return count > RULES_SHOWN ? arena_printf(arena, "%s and %zu more", list, count - RULES_SHOWN)
@@ -182,16 +205,17 @@ static bool is_in_word(char c)
 
 static const char *without_word(struct arena *arena, const char *value, const char *word)
 {
-    const char *text = "", *rest = value;
+    OWNED_BUFFER struct buffer text = BUFFER(VALUE_BYTES);
+    const char *rest = value;
     size_t length = strlen(word);
 
     for (const char *at = value; length > 0 && (at = strstr(at, word)) != NULL; at += length) {
         if ((at > value && is_in_word(at[-1])) || is_in_word(at[length]))
             continue;
-        text = arena_printf(arena, "%s%.*sMEMBER", text, (int) (at - rest), rest);
+        buffer_printf(&text, "%.*sMEMBER", (int) (at - rest), rest);
         rest = at + length;
     }
-    return arena_printf(arena, "%s%s", text, rest);
+    return rest == value ? value : arena_printf(arena, "%s%s", buffer_text(&text), rest);
 }
 
 /* The fourth field of a rule that is not local. */
@@ -210,7 +234,8 @@ static const char *without_address(struct arena *arena, const char *rule)
 const char *member_general_value(struct arena *arena, const char *name, const char *value,
                                  struct texts words, bool addresses)
 {
-    const char *rules = "";
+    OWNED_BUFFER struct buffer rules = BUFFER(VALUE_BYTES);
+    OWNED_JSON json_t *seen = json_object();
 
     /* Members that archive under their own names have an archive each. */
     if (value == NULL || is_of(name, "archive"))
@@ -222,8 +247,9 @@ const char *member_general_value(struct arena *arena, const char *name, const ch
     for (char *rest = arena_strdup(arena, value), *line; (line = strsep(&rest, "\n")) != NULL;) {
         const char *rule = addresses ? without_address(arena, line) : line;
 
-        if (rule[0] != '\0' && !has_line(rules, rule))
-            rules = arena_printf(arena, "%s%s%s", rules, rules[0] != '\0' ? "\n" : "", rule);
+        if (rule[0] != '\0' && json_object_get(seen, rule) == NULL)
+            buffer_printf(&rules, "%s%s", rules.length > 0 ? "\n" : "", rule);
+        json_object_set_new_nocheck(seen, rule, json_true());
     }
-    return rules;
+    return arena_strdup(arena, buffer_text(&rules));
 }

@@ -119,6 +119,13 @@ static const char *difference_text(const struct comparison *self, const char *na
     return arena_printf(self->arena, "%s is %s, but %s on %s", label, own, usual, others);
 }
 
+/* A defect is one even if all members have it. A cluster may be meant to have no archive. */
+static bool is_wrong_everywhere(const struct comparison *self, const struct member_kind *kind)
+{
+    return (kind->traits & TRAIT_WRONG) != 0 &&
+           ((kind->traits & TRAIT_INTENDED) == 0 || self->audit->topology->archive.tool != NULL);
+}
+
 static void compare_fact(const struct comparison *self, const char *name)
 {
     EACH (leader, *self) {
@@ -129,15 +136,27 @@ static void compare_fact(const struct comparison *self, const char *name)
     const struct leader *reference = reference_of(self, name);
     EACH (leader, *self) {
         const struct member_kind *kind = member_kind_of(name, leader->value);
+        bool usual = leader->known && agree(leader, reference);
 
-        if (!leader->known || agree(leader, reference) || (kind->traits & TRAIT_OWN) != 0 ||
+        if (!leader->known || (kind->traits & TRAIT_OWN) != 0 ||
             kind->takeover != self->audit->rule->takeover ||
-            follows_from_program(name, leader, reference))
+            follows_from_program(name, leader, reference) ||
+            (usual && !is_wrong_everywhere(self, kind)))
             continue;
-        audit_found_with(self->audit, leader->node, kind->fix, "%s; %s, %s",
-                         difference_text(self, name, leader, reference),
-                         leader->primary ? "with it as the primary" : "after a failover to it",
-                         kind->breaks);
+        const char *fact =
+            usual ? arena_printf(self->arena, "%s is %s", member_label(self->arena, name),
+                                 member_value_text(self->arena, leader->value))
+                  : difference_text(self, name, leader, reference);
+        /* No member has a value that is right, so none can be named as the one that differs. */
+        if ((kind->traits & TRAIT_UNSURE) != 0 &&
+            (member_kind_of(name, reference->value)->traits & TRAIT_UNSURE) != 0)
+            audit_unchecked(self->audit, "whether the members use the same archive: %s", fact);
+        else
+            audit_found_with(self->audit, leader->node, kind->fix, "%s; %s%s", fact,
+                             strncmp(name, "pending.", strlen("pending.")) == 0 ? ""
+                             : leader->primary ? "with it as the primary, "
+                                               : "after a failover to it, ",
+                             kind->breaks);
     }
 }
 

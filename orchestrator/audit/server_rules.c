@@ -8,6 +8,7 @@
 #include "orchestrator/audit/member.h"
 #include "orchestrator/audit/promise.h"
 #include "orchestrator/audit/wal_times.h"
+#include "topologies/ha/quorum.h"
 
 enum { FREE_PERCENT_MIN = 10, FREE_PERCENT_LOW = 20 }; /* of a volume under test */
 
@@ -95,10 +96,40 @@ static void primary_sync_set(const struct audit *audit)
         check_sync_set(audit);
 }
 
+/* Another member, or something else that streams from the primary now. */
+static bool could_acknowledge(const struct audit *audit, const char *name)
+{
+    const struct ha_state *state = &audit->facts->state;
+
+    for (size_t i = 0; i < state->count; i++) {
+        if (strcasecmp(name, state->members[i].node->application_name) == 0)
+            return state->members[i].node != audit->node;
+        EACH (standby, state->members[i].server.standbys)
+            if (strcasecmp(name, standby->name) == 0 &&
+                strcasecmp(name, audit->node->application_name) != 0)
+                return true;
+    }
+    return false;
+}
+
 static void standby_sync_set(const struct audit *audit)
 {
-    if (may_be_promoted(audit))
-        check_sync_set(audit);
+    const char *names = audit->server->settings.synchronous_standby_names;
+    struct quorum_set set = {0};
+    size_t able = 0;
+
+    if (!may_be_promoted(audit))
+        return;
+    check_sync_set(audit);
+    if (quorum_parse(audit->facts->arena, names, &set, NULL) != STATUS_OK || set.wildcard)
+        return;
+    for (size_t i = 0; i < set.count; i++)
+        able += could_acknowledge(audit, set.names[i]);
+    if (able < set.k)
+        audit_found(audit,
+                    "synchronous_standby_names '%s' waits for %zu of the standbys, but names %zu "
+                    "that exist, so no commit would be acknowledged",
+                    names, set.k, able);
 }
 
 static bool sync_set_is_fixed(const struct facts *facts)
@@ -361,6 +392,7 @@ const struct audit_rule server_rules[] = {
     {.id = "schema",
      .source = FACT_SERVER,
      .severity = AUDIT_REFUSAL,
+     .of_runs = true,
      .preflight = true,
      .why = "A run drops and creates that schema.",
      .fix = "Rename that schema, or configure another database for the workload.",
@@ -391,6 +423,7 @@ const struct audit_rule server_rules[] = {
      .access = WITH_EITHER,
      .source = FACT_SERVER,
      .severity = AUDIT_REFUSAL,
+     .of_runs = true,
      .preflight = true,
      .why = "A subscriber stops for good at the first row of a table that it does not have.",
      .fix = "Configure another database for the workload.",
@@ -405,6 +438,7 @@ const struct audit_rule server_rules[] = {
     {.id = "disk",
      .source = FACT_SERVER,
      .severity = AUDIT_REFUSAL,
+     .of_runs = true,
      .preflight = true,
      .why = "The workload could fill the volume, which stops PostgreSQL.",
      .fix = "Free some space on the volume.",
@@ -418,6 +452,7 @@ const struct audit_rule server_rules[] = {
     {.id = "not-copyable",
      .source = FACT_SERVER,
      .severity = AUDIT_REFUSAL,
+     .of_runs = true,
      .preflight = true,
      .why = "Any member can become the primary, from which the others are rewound or rebuilt.",
      .fix = "Move it out of the data directory, or make it a plain file or directory that the "
@@ -427,6 +462,7 @@ const struct audit_rule server_rules[] = {
     {.id = "login",
      .source = FACT_SERVER,
      .severity = AUDIT_REFUSAL,
+     .of_runs = true,
      .preflight = true,
      .why = "Any database node can become the primary during a run.",
      .fix = "Check the password file on that node, pg_hba.conf and the role. `ordeal deploy` "
@@ -435,6 +471,7 @@ const struct audit_rule server_rules[] = {
     {.id = "alter-system",
      .source = FACT_SERVER,
      .severity = AUDIT_REFUSAL,
+     .of_runs = true,
      .preflight = true,
      .why = "Ordeal's built-in failover points standbys to the new primary with ALTER SYSTEM.",
      .fix = "Allow ALTER SYSTEM on every database node.",

@@ -59,6 +59,7 @@ const struct audit_rule version_rules[] = {
     {.id = "topology-version",
      .source = FACT_SERVER,
      .severity = AUDIT_REFUSAL,
+     .of_runs = true,
      .preflight = true,
      .why = "Agents would read the server's files in the format of the topology's version.",
      .fix = "Correct database.version in the topology.",

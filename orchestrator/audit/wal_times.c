@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Each member that can be promoted is taken for the primary, and the worst one counts. Checkpoints
- * recycle the segments that are archived already, so pg_wal's present files count as room.
+ * recycle the segments that are archived and that no slot holds, so those files count as room.
  */
 #include "orchestrator/audit/wal_times.h"
 
@@ -95,28 +95,59 @@ const struct preflight_volume *wal_volume_of(const struct postgres_preflight_rep
     return &server->volumes.items[server->volumes.count == DATA_WAL_AND_SPOOL ? 1 : 0];
 }
 
+static double waiting_bytes(const struct postgres_preflight_reply *server)
+{
+    return server->archiver != NULL && !server->in_recovery
+               ? (double) server->archiver->waiting * (double) server->wal_segment_bytes
+               : 0;
+}
+
+struct opt_int wal_queue_max(const struct facts *facts)
+{
+    struct opt_int least = {0};
+
+    for (size_t i = 0; i < facts->topology->node_count; i++) {
+        const struct postgres_preflight_reply *server =
+            facts_preflight(facts, facts->nodes[i].node);
+
+        if (server != NULL && server->archiver != NULL && server->archiver->queue_max_bytes.known &&
+            (!least.known || server->archiver->queue_max_bytes.value < least.value))
+            least = server->archiver->queue_max_bytes;
+    }
+    return least;
+}
+
 static double room_of(const struct postgres_preflight_reply *server)
 {
     const struct preflight_volume *volume = wal_volume_of(server);
     double reusable = server->wal != NULL ? (double) server->wal->bytes
                                           : (double) server->recycled_wal_bytes.value;
-    double waiting = server->archiver != NULL && !server->in_recovery
-                         ? (double) server->archiver->waiting * (double) server->wal_segment_bytes
-                         : 0;
+    double held = fmax(waiting_bytes(server),
+                       server->wal != NULL ? (double) server->wal->slot_bytes.value : 0);
 
-    return (volume != NULL ? (double) volume->free_bytes : 0) + fmax(reusable - waiting, 0);
+    return (volume != NULL ? (double) volume->free_bytes : 0) + fmax(reusable - held, 0);
 }
 
 static struct wal_time volume_full(const struct member *member)
 {
     struct arena *arena = member->facts->arena;
+    const struct preflight_archiver *archiver = member->server->archiver;
     double room = room_of(member->server);
+    double limit = archiver != NULL && archiver->queue_max_bytes.known
+                       ? (double) archiver->queue_max_bytes.value
+                       : (double) INFINITY;
+    double queue = fmax(limit - waiting_bytes(member->server), 0),
+           seconds = fmin(room, queue) / member->rate;
 
     return (struct wal_time){
-        .seconds = KNOWN(room / member->rate),
-        .text = arena_printf(arena, "%s after archiving stops (%s has room for %s of WAL)",
-                             time_text(arena, room / member->rate), member->name,
-                             size_text(arena, room))};
+        .seconds = KNOWN(seconds),
+        .setting = queue < room ? "archive-push-queue-max" : NULL,
+        .text = arena_printf(arena,
+                             queue < room
+                                 ? "%s after archiving stops (%s has archive-push-queue-max = %s)"
+                                 : "%s after archiving stops (%s has room for %s of WAL)",
+                             time_text(arena, seconds), member->name,
+                             size_text(arena, queue < room ? limit : room))};
 }
 
 /* Whether every standby has a slot. One that does not stream now is not asked. */
@@ -151,7 +182,11 @@ static struct retention by_slot(const struct member *member)
     struct retention slot = mib >= 0 ? by_size(member, "max_slot_wal_keep_size", mib)
                                      : (struct retention){INFINITY, "max_slot_wal_keep_size", "-1"};
     double dropped_s = (double) manager->slot_kept_ms / 1000;
+    double idle_s = number_of(member->server->settings.idle_replication_slot_timeout);
 
+    if (idle_s > 0 && idle_s < slot.seconds)
+        slot = (struct retention){idle_s, "idle_replication_slot_timeout",
+                                  time_text(member->facts->arena, idle_s)};
     if (manager->slot_setting == NULL || dropped_s >= slot.seconds)
         return slot;
     return (struct retention){
@@ -208,7 +243,7 @@ static const struct wal_time *catch_up(struct arena *arena, double rate,
     return time;
 }
 
-static bool archives(const struct postgres_preflight_reply *server)
+bool wal_is_archived(const struct postgres_preflight_reply *server)
 {
     return strcmp(server->settings.archive_mode, "off") != 0 &&
            !archive_command_discards(server->settings.archive_command);
@@ -232,7 +267,7 @@ const struct wal_times *wal_times_of(const struct facts *facts, struct wal_measu
             !member_may_lead(ha_member_of(&facts->state, node)))
             continue;
         member.rate = segment_rate(member.server, times->wal_bytes_per_second.value);
-        if (archives(member.server))
+        if (wal_is_archived(member.server))
             keep_worst(&member, volume_full(&member), &times->volume_full);
         if (facts->state.count > 1)
             keep_worst(&member, standby_away(&member), &times->standby_away);
@@ -250,9 +285,10 @@ const char *wal_times_shortfall(const struct facts *facts, const struct wal_time
     if (times == NULL || times->volume_full == NULL ||
         times->volume_full->seconds.value * 1000 >= (double) promised_ms)
         return NULL;
-    return arena_printf(facts->arena,
-                        "promise.archive-outage is %s, but the WAL volume is full %s at %s",
+    return arena_printf(facts->arena, "promise.archive-outage is %s, but %s %s at %s",
                         units_duration_text(promised_ms, promised, sizeof promised),
+                        times->volume_full->setting != NULL ? "the archiver drops WAL"
+                                                            : "the WAL volume is full",
                         times->volume_full->text, times->rate_text);
 }
 
@@ -264,7 +300,8 @@ struct wal_time_rows wal_time_rows(struct arena *arena, const struct wal_times *
         return rows;
     LIST_ADD(arena, rows, "WAL rate", times->rate_text);
     if (times->volume_full != NULL)
-        LIST_ADD(arena, rows, "Volume full", times->volume_full->text);
+        LIST_ADD(arena, rows, times->volume_full->setting != NULL ? "WAL dropped" : "Volume full",
+                 times->volume_full->text);
     if (times->standby_away != NULL)
         LIST_ADD(arena, rows, "Standby away", times->standby_away->text);
     if (times->catch_up != NULL)

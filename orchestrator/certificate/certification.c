@@ -299,8 +299,8 @@ static enum status examine(struct certification *self, struct error *err)
     const struct certification_options *options = self->options;
 
     fprintf(stderr, "examining the cluster\n");
-    const struct diagnosis *diagnosis = doctor_examine(
-        self->arena, options->topology, options->session, options->production, EXAMINE_ALL);
+    const struct diagnosis *diagnosis =
+        doctor_examine(self->arena, options->topology, options->session, options->production);
     enum status status = state_take_cluster(&self->state, diagnosis, err);
     self->facts = diagnosis->facts;
     self->entries.findings = diagnosis->findings;

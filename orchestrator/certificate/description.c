@@ -157,6 +157,7 @@ static json_t *member_json(const struct facts *facts, const struct node_facts *o
     json_t *member = values_json(member_description(facts, of));
 
     json_object_del(member, "settings.server_version");
+    json_object_del(member, "archive.content"); /* it changes with each base backup */
     EACH_KEY (name, server)
         json_object_del(member, arena_printf(facts->arena, "settings.%s", name));
     return member;

@@ -126,7 +126,7 @@ struct member_comparison {
     struct values skipped;
     json_t *changed, *unknown;
     struct description_changes *changes;
-    bool hides;
+    bool hides, earlier;
 };
 
 static void compare_fact(struct member_comparison *self, const char *path, const char *name,
@@ -170,8 +170,13 @@ static void compare_facts(struct member_comparison *self, const char *path, cons
         return;
     json_t *names = json_own(self->arena, values_json(was));
     json_object_update_new(names, values_json(is));
+    /* A description without this fact also has the archiver's settings in another form. */
+    bool earlier =
+        values_has(is, "lines.pg_db_role_setting") && !values_has(was, "lines.pg_db_role_setting");
+    self->earlier |= earlier;
     EACH_KEY (name, (struct values){names})
-        compare_fact(self, arena_printf(self->arena, "%s.%s", path, name), name, was, is);
+        if (!earlier || !(is_below(name, "archive") || is_below(name, "lines")))
+            compare_fact(self, arena_printf(self->arena, "%s.%s", path, name), name, was, is);
 }
 
 /* Afterward, `skipped` also has the descriptions, and the load, which may be hidden too. */
@@ -204,6 +209,10 @@ static void compare_members(struct member_comparison self, struct values before,
         LIST_ADD(self.arena, self.changes->omitted,
                  "most settings, the rules for logins, libraries, collations and the archiver's "
                  "configuration: the certificate does not describe them");
+    if (self.earlier)
+        LIST_ADD(self.arena, self.changes->omitted,
+                 "the settings of databases and roles, and those that the archiver reports: the "
+                 "certificate does not describe them");
     if (lacks_services)
         LIST_ADD(self.arena, self.changes->omitted,
                  "the proxy and the DCS: the certificate does not describe them");

@@ -262,6 +262,9 @@ static json_t *warnings_json(const struct diagnosis *diagnosis)
         if (text != NULL && finding->checked && !finding->rule->preflight &&
             !finding->rule->described && !is_of_drives(finding))
             json_array_append_new(list, json_lossy_string(text));
+        else if (text != NULL && !finding->checked &&
+                 (finding->rule->source == FACT_SERVERS || finding->rule->source == FACT_MEMBER))
+            json_array_append_new(list, json_sprintf("not checked: %s", text));
     }
     return list;
 }

@@ -128,8 +128,8 @@ const struct check check_archiver = {
                         "an_archiver_that_is_slower_than_the_load_fails",
     .params = params,
     .by_name = true,
-    .limitation = "The rate is that of one member at the time of the run. Your own WAL may "
-                  "compress better or worse than Ordeal's.",
+    .limitation = "The rate is that of one member at the time of the run. Ordeal's WAL does not "
+                  "compress, so yours may be archived faster.",
     .example = "rate=yes",
     .needs_agents = true,
     .evaluate = evaluate,

@@ -83,8 +83,8 @@ static int run_doctor(const struct invocation *invocation)
     if (access_topology(arena, invocation, NULL, &topology, &err) != STATUS_OK ||
         files_run_id(arena, "doctor", &run, &err) != STATUS_OK)
         return command_fail(&err);
-    const struct diagnosis *diagnosis = doctor_examine(
-        arena, topology, run, invocation_flag(invocation, "production"), EXAMINE_ALL);
+    const struct diagnosis *diagnosis =
+        doctor_examine(arena, topology, run, invocation_flag(invocation, "production"));
     print_diagnosis(invocation, diagnosis);
     bool has_errors = diagnosis_count(diagnosis).errors > 0;
     if (!invocation_flag(invocation, "json"))

@@ -44,6 +44,20 @@ static void print_obstacle(const struct diagnosis *diagnosis)
     }
 }
 
+static struct texts errors_of(struct arena *arena, const struct audit_findings *findings)
+{
+    struct texts errors = {0};
+
+    EACH (finding, *findings) {
+        const char *text =
+            audit_is_cluster_error(finding) ? audit_joint_text(arena, findings, finding) : NULL;
+
+        if (text != NULL)
+            LIST_ADD(arena, errors, text);
+    }
+    return errors;
+}
+
 static bool is_unchanged(struct arena *arena, const struct diagnosis *diagnosis,
                          const struct certificate *certificate, bool other)
 {
@@ -65,9 +79,11 @@ static bool is_unchanged(struct arena *arena, const struct diagnosis *diagnosis,
                 changes.harmless);
     print_texts("not compared:", changes.omitted);
     print_texts("these facts of the cluster could NOT be read:", changes.unknown);
-    if (changes.unknown.count > 0)
+    const struct texts errors = errors_of(arena, &diagnosis->findings);
+    if (changes.unknown.count > 0 && errors.count == 0)
         print_obstacle(diagnosis);
-    if (changes.changed.count + changes.unknown.count > 0)
+    print_texts("the cluster could NOT be certified now (see `ordeal doctor`):", errors);
+    if (changes.changed.count + changes.unknown.count + errors.count > 0)
         return false;
     printf("%s%s cluster is %s%s\n", changes.omitted.count > 0 ? "as far as it was compared, " : "",
            other ? "this" : "the", changes.harmless.count > 0 ? "otherwise " : "",
@@ -101,10 +117,9 @@ static enum status verify(struct arena *arena, const struct invocation *invocati
                          err));
     print_certificate(&certificate, (struct values){withheld});
     bool production = invocation_flag(invocation, "production");
-    bool same = !compare || is_unchanged(arena,
-                                         doctor_examine(arena, topology, session, production,
-                                                        EXAMINE_DESCRIPTION),
-                                         &certificate, other);
+    bool same =
+        !compare || is_unchanged(arena, doctor_examine(arena, topology, session, production),
+                                 &certificate, other);
     *ret_exit_code = certificate_exit_code(&certificate);
     if (!same && *ret_exit_code == EXIT_PASS)
         *ret_exit_code = EXIT_INCONCLUSIVE;
@@ -149,7 +164,8 @@ const struct command command_verify = {
         "not expired, and that no file in DIR was changed, removed or added. If any of that "
         "fails, the exit code is 4.\n\n"
         "For a genuine certificate the exit code is that of its verdict: 0 for PASS, 1 for FAIL "
-        "and 2 for INCOMPLETE. With -t, a PASS gives 2 if the cluster cannot be examined, or "
+        "and 2 for INCOMPLETE. With -t, a PASS gives 2 if the cluster cannot be examined, has an "
+        "error in `ordeal doctor`, or "
         "has changed in a way that can change a verdict. Which node is the primary does not count "
         "as a change.",
     .options = options,

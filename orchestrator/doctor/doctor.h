@@ -24,11 +24,9 @@ struct diagnosis_counts {
     size_t errors, warnings, not_checked; /* rules, however many findings each has */
 };
 
-enum examination { EXAMINE_ALL, EXAMINE_DESCRIPTION /* only what a certificate describes */ };
-
 /* Asks the agents and changes nothing. Whatever fails is part of the diagnosis. */
 struct diagnosis *doctor_examine(struct arena *arena, const struct topology *topology,
-                                 const char *run, bool production, enum examination extent);
+                                 const char *run, bool production);
 
 /* Nothing is checked yet. */
 struct diagnosis *diagnosis_new(const struct facts *facts);

@@ -222,7 +222,7 @@ static void drop_event(void *argument, const char *event, const char *node, json
 }
 
 struct diagnosis *doctor_examine(struct arena *arena, const struct topology *topology,
-                                 const char *run, bool production, enum examination extent)
+                                 const char *run, bool production)
 {
     struct ha *ha = arena_alloc(arena, sizeof *ha);
 
@@ -236,8 +236,7 @@ struct diagnosis *doctor_examine(struct arena *arena, const struct topology *top
     if (look(facts, run) && dial(facts, &(struct cluster_options){
                                             .run = run, .production = production, .purge = true})) {
         ask_for_description(facts);
-        if (extent == EXAMINE_ALL)
-            ask_for_rules(facts, diagnosis);
+        ask_for_rules(facts, diagnosis);
         hang_up(facts);
     } else {
         diagnosis_ask_faults(diagnosis); /* asks nobody, and records why */

@@ -198,11 +198,10 @@ static enum status check_catalog(const struct catalog *catalog, struct error *er
 static enum status make_catalog(struct exploration *self, struct error *err)
 {
     const struct exploration_options *options = self->options;
-    struct catalog *catalog =
-        catalog_of(self->arena,
-                   doctor_examine(self->arena, options->run.topology, options->session,
-                                  options->run.production, EXAMINE_ALL),
-                   options->faults);
+    struct catalog *catalog = catalog_of(self->arena,
+                                         doctor_examine(self->arena, options->run.topology,
+                                                        options->session, options->run.production),
+                                         options->faults);
     struct cluster *cluster = NULL;
     enum status status = options->connect(options, &cluster, err);
 

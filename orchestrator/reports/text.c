@@ -437,7 +437,7 @@ void text_figures(const struct text *text)
     put_time_spent(&longer, &figures->availability);
     put_service(text, &figures->availability);
     if (figures->redundancy != NULL)
-        text_entry(text, "redundancy", "%s was back after %.1f s \u00b1 %.1f s; %s",
+        text_entry(&longer, "redundancy", "%s was back after %.1f s \u00b1 %.1f s; %s",
                    figures->redundancy->node, (double) figures->redundancy->ms / 1000,
                    (double) figures->redundancy->resolution_ms / 1000, figures->redundancy->text);
     if (figures->commits.counted)

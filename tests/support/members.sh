@@ -96,9 +96,9 @@ case_other_prefix() { # F5
     on "$node" cp "$config" "$config.right"
     on "$node" install -d -o postgres /var/lib/ordeal/elsewhere
     on "$node" sed -i 's#^WALG_FILE_PREFIX:.*#WALG_FILE_PREFIX: /var/lib/ordeal/elsewhere#' "$config"
-    finds "error member-unsafe $node: the archiver's WALG_FILE_PREFIX is /var/lib/ordeal/elsewhere, but "
+    finds "error member-unsafe $node: what the archiver sees is empty, but "
     each_member 1 other-prefix
-    says "members: $node: the archiver's WALG_FILE_PREFIX"
+    says "members: $node: what the archiver sees"
     was_never_primary "$node" other-prefix
     on "$node" cp "$config.right" "$config"
 }

@@ -115,6 +115,41 @@ static enum status prepare_source(struct rejoin *rejoin, struct error *err)
     return status;
 }
 
+/*
+ * A copy does not help a server that cannot start with its configuration. From PostgreSQL 15 on,
+ * one trial loads the preloaded libraries, and the other allocates the shared memory.
+ */
+static enum status require_configuration(const struct rejoin *rejoin, struct error *err)
+{
+    const struct session *session = rejoin->session;
+    const char *program = postgres_program(rejoin->arena, session, "postgres"),
+               *data = session->database.data;
+    const char *const trials[][6] = {{program, "-D", data, "-C", "shared_memory_size"},
+                                     {program, "--check", "-D", data}};
+    static const char *const signs[] = {"could not access file",
+                                        "could not load library",
+                                        "contains errors",
+                                        "shared memory",
+                                        "wal_level",
+                                        " must be "};
+
+    for (size_t i = 0; i < sizeof trials / sizeof trials[0]; i++) {
+        OWNED_RESULT struct process_result result = {0};
+        const char *fatal = postgres_run(session, trials[i], NULL, rejoin->call->deadline_ns,
+                                         &result, NULL) == STATUS_FAILED
+                                ? strstr(buffer_text(&result.errors), "FATAL:  ")
+                                : NULL;
+
+        for (size_t j = 0; fatal != NULL && j < sizeof signs / sizeof signs[0]; j++)
+            if (strstr(fatal, signs[j]) != NULL && strstr(fatal, "pre-existing") == NULL)
+                return error_set(
+                    err, STATUS_REFUSED,
+                    "it cannot start with its configuration, so it is left as it is: %.*s",
+                    (int) strcspn(fatal, "\n"), fatal);
+    }
+    return STATUS_OK;
+}
+
 static enum status begin(struct rejoin *rejoin, const char *source, struct opt_int stall_ms,
                          int *ret_lock, struct error *err)
 {
@@ -124,6 +159,7 @@ static enum status begin(struct rejoin *rejoin, const char *source, struct opt_i
     TRY(postgres_files_lock(rejoin->session, rejoin->call->deadline_ns, ret_lock, err));
     TRY(postgres_require_stopped(rejoin->session, err));
     TRY(postgres_lock_files_clear(rejoin->session, rejoin->call->deadline_ns, err));
+    TRY(require_configuration(rejoin, err));
     TRY(postgres_peer(rejoin->session, source, &rejoin->source, err));
     if (strcmp(source, rejoin->session->node) == 0)
         return error_set(err, STATUS_INVALID, "%s cannot replicate from itself", source);

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Where the member archives, and with which program. The settings of WAL-G and pgBackRest come from
- * their files, the server's environment and archive_command, in ascending precedence. The server
- * reads the files, so they are those that its archiver would see. What a script of the user's does
- * shows only when the member is the primary.
+ * What archive_command does, from a trial of it. WAL-G and pgBackRest are then asked which settings
+ * they have and which archive they see, with the arguments and the environment of that call.
  */
-#include <ctype.h>
 #include <fnmatch.h>
+#include <regex.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "agents/postgres/describe/archive_trial.h"
 #include "agents/postgres/describe/describe.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
@@ -16,338 +16,229 @@
 #include "lib/data/json.h"
 #include "lib/pg/archive_command.h"
 
-#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
-
-enum { VERSION_MS = 10000 };
+enum { NOT_EXECUTABLE = 126, NOT_FOUND = 127 }; /* exit codes of the shell */
 
 static const char command_query[] =
     "SELECT current_setting('archive_mode'), current_setting('archive_command'),"
     " coalesce(current_setting('archive_library', true), '')";
 
-static const char file_query[] = "SELECT '', pg_read_file($1, 0, 65536)";
-
-static const char directory_query[] =
-    "SELECT name, pg_read_file($1 || '/' || name, 0, 65536) FROM pg_ls_dir($1) AS name"
-    " WHERE name LIKE $2 AND NOT (pg_stat_file($1 || '/' || name)).isdir ORDER BY 1";
-
-struct archiver_reading {
-    const struct describing *describing;
+struct asking {
     struct arena *arena;
-    bool wal_g;                     /* otherwise pgBackRest */
-    const char *const *environment; /* of the postmaster */
-    json_t *settings;
+    const struct session *session;
+    struct command_trial trial;
 };
 
-static bool matches(const char *const *patterns, const char *text)
+static bool is_archiver(const struct asking *self, const char *pattern)
 {
-    for (; *patterns != NULL; patterns++)
-        if (fnmatch(*patterns, text, FNM_CASEFOLD) == 0)
-            return true;
-    return false;
+    return self->trial.argv.count > 0 &&
+           fnmatch(pattern, path_base(self->trial.argv.items[0]), 0) == 0;
 }
 
-/* ---- one setting ---- */
-
-/* As the archiver's manual spells it; NULL if it is none of its settings. */
-static const char *spelling(const struct archiver_reading *self, const char *given, bool variable)
+/* Runs the archiver with those of the call's options that match, and then with `words`. */
+static bool ask(const struct asking *self, const char *options, const char *words,
+                const char **ret_text)
 {
-    static const char *const of_wal_g[] = {"WAL[GE]_*",  "AWS_*", "AZURE_*",    "G[CS]*_*",
-                                           "S3_*",       "OS_*",  "SSH_[HPU]*", "GOOGLE_*",
-                                           "TOTAL_BG_*", NULL};
-    static const char prefix[] = "PGBACKREST_";
-    bool prefixed = strncmp(given, prefix, strlen(prefix)) == 0;
-    char *name = arena_strdup(self->arena, prefixed ? given + strlen(prefix) : given);
+    struct texts arguments = {0};
+    bool kept = false; /* an option's value may be the next argument */
 
-    for (char *at = name; *at != '\0'; at++)
-        if (*at == '-' || *at == '_')
-            *at = self->wal_g ? '_' : '-';
-        else
-            *at =
-                (char) (self->wal_g ? toupper((unsigned char) *at) : tolower((unsigned char) *at));
-    if (name[0] == '\0' || name[strspn(name, NAME_CHARACTERS)] != '\0')
+    for (const char *const *word = self->trial.argv.items + 1; *word != NULL; word++) {
+        if (fnmatch("@(wal-push|archive-push|*" TRIAL_SEGMENT ")", *word, FNM_EXTMATCH) == 0)
+            continue;
+        kept = (*word)[0] == '-' ? fnmatch(options, *word, FNM_EXTMATCH) == 0 : kept;
+        if (kept)
+            LIST_ADD(self->arena, arguments, *word);
+    }
+    for (char *rest = arena_strdup(self->arena, words), *word; (word = strsep(&rest, " ")) != NULL;)
+        LIST_ADD(self->arena, arguments, word);
+    return command_trial_ask(self->arena, self->session, &self->trial, arguments, ret_text);
+}
+
+/* The first group of each match is a key, and the last one its value. */
+static json_t *matches_in(struct arena *arena, const char *text, const char *pattern)
+{
+    json_t *found = json_own(arena, json_object());
+    regoff_t length = (regoff_t) strlen(text);
+    regmatch_t at[4] = {{0, length}};
+    regex_t compiled;
+
+    if (regcomp(&compiled, pattern, REG_EXTENDED) != 0)
+        return found;
+    const regmatch_t *value = &at[compiled.re_nsub];
+    for (; regexec(&compiled, text, 4, at, REG_STARTEND) == 0;
+         at[0] = (regmatch_t){at[0].rm_eo, length})
+        json_object_set_new(
+            found, arena_strndup(arena, text + at[1].rm_so, (size_t) (at[1].rm_eo - at[1].rm_so)),
+            json_lossy_string(
+                arena_strndup(arena, text + value->rm_so, (size_t) (value->rm_eo - value->rm_so))));
+    regfree(&compiled);
+    return found;
+}
+
+/* An archive is known by its base backups. Without any, its oldest WAL stays. */
+static const char *content_of(struct arena *arena, const char *text)
+{
+    const struct values backups = {
+        matches_in(arena, text, "(base_[0-9A-F]{24}|[0-9]{8}-[0-9]{6}F)()")};
+    const struct values files = {matches_in(arena, text, "([0-9A-F]{24})()")};
+    bool has_backups = values_count(backups) > 0;
+    const char *first = NULL, *last = "";
+
+    EACH_KEY (name, has_backups ? backups : files) {
+        first = first == NULL || strcmp(name, first) < 0 ? name : first;
+        last = strcmp(name, last) > 0 ? name : last;
+    }
+    if (first == NULL)
+        return "empty";
+    return has_backups ? arena_printf(arena, "the base backups %s to %s", first, last)
+                       : arena_printf(arena, "WAL from %s, and no base backup", first);
+}
+
+/* ---- the archivers ---- */
+
+static const char *ask_wal_g(const struct asking *self, json_t **ret_settings)
+{
+    const char *text = NULL;
+    bool listed = ask(self, "*", "backup-list", &text);
+
+    *ret_settings = matches_in(self->arena, text, "\n\t([A-Z0-9_]+)=([^\n]*)");
+    if (listed && strstr(text, "base_") == NULL && !ask(self, "*", "st ls wal_005/", &text))
         return NULL;
-    return (self->wal_g ? !prefixed && matches(of_wal_g, name) : prefixed || !variable) ? name
-                                                                                        : NULL;
+    return listed ? content_of(self->arena, text) : "unreadable";
 }
 
-static void set(const struct archiver_reading *self, const char *name, const char *value)
+/* The options that are not at their default; NULL if pgBackRest rejects its configuration. */
+static json_t *pgbackrest_options(const struct asking *self, const char *options, const char *words)
 {
-    if (name != NULL)
-        json_object_set_new(self->settings, name, json_lossy_string(value));
-}
+    const char *text = NULL;
 
-/* Without blanks, quotes and a comment. */
-static const char *bare(struct arena *arena, const char *value)
-{
-    char *text = arena_strdup(arena, value + strspn(value, " \t"));
-    char *quote = text[0] == '"' || text[0] == '\'' ? strchr(text + 1, text[0]) : NULL;
-    char *end = quote != NULL ? quote : strstr(text, " #");
-
-    end = end != NULL ? end : text + strlen(text);
-    while (quote == NULL && end > text && isspace((unsigned char) end[-1]))
-        end--;
-    *end = '\0';
-    return quote != NULL ? text + 1 : text;
-}
-
-/* ---- files ---- */
-
-/* YAML, TOML, a shell's variables and INI. Any other line continues the value before it. */
-static void read_lines(const struct archiver_reading *self, char *text, const char *section)
-{
-    const char *name = NULL;
-    bool applies = section == NULL;
-
-    for (char *line; (line = strsep(&text, "\n")) != NULL;) {
-        line += strspn(line, " \t\r");
-        line += strncmp(line, "export ", strlen("export ")) == 0 ? strlen("export ") : 0;
-        size_t length = strspn(line, NAME_CHARACTERS);
-        const char *sign = line + length + strspn(line + length, " \t");
-        const char *next = *sign == '=' || *sign == ':'
-                               ? spelling(self, arena_strndup(self->arena, line, length), false)
-                               : NULL;
-
-        if (line[0] == '[' && section != NULL) {
-            applies = strcmp(bare(self->arena, line), section) == 0;
-        } else if (applies && next != NULL) {
-            name = next;
-            set(self, name, bare(self->arena, sign + 1));
-        } else if (length > 0 &&
-                   (*sign == ':' || (*sign == '=' && sign[strspn(sign, "=")] != '\0'))) {
-            name = NULL; /* a setting that archiving does not use, and not the end of Base64 */
-        } else if (self->wal_g && name != NULL && line[0] != '\0' && line[0] != '#') {
-            set(self, name,
-                arena_printf(self->arena, "%s\n%s", json_text(self->settings, name, ""), line));
-        }
-    }
-}
-
-static void read_text(const struct archiver_reading *self, const char *text, const char *section)
-{
-    OWNED_JSON json_t *object = json_loads(text, 0, NULL);
-    const char *key;
-    json_t *value;
-
-    if (!json_is_object(object))
-        read_lines(self, arena_strdup(self->arena, text), section);
-    json_object_foreach(object, key, value)
-    {
-        OWNED_MEMORY char *dumped = json_dumps(value, JSON_ENCODE_ANY | JSON_SORT_KEYS);
-
-        set(self, spelling(self, key, false),
-            json_is_string(value) ? json_string_value(value)
-            : dumped != NULL      ? dumped
-                                  : "");
-    }
-}
-
-/* The rows are name and content: of one file, or of those in a directory. NULL on failure. */
-static PGresult *ask_files(const struct archiver_reading *self, const char *path, const char *like)
-{
-    const char *const values[] = {path, like};
-    PGresult *rows = NULL;
-
-    return pg_query_params(self->describing->connection,
-                           like != NULL ? directory_query : file_query, like != NULL ? 2 : 1,
-                           values, self->describing->deadline_ns, &rows, NULL) == STATUS_OK
-               ? rows
+    return ask(self, options, words, &text)
+               ? matches_in(self->arena, text,
+                            "\n  --([a-z0-9-]+) ([^[\n]|\n   )*\\[current=([^], \n]*)")
                : NULL;
 }
 
-static bool read_files(const struct archiver_reading *self, const char *path, const char *like,
-                       const char *section)
+static const char *ask_pgbackrest(const struct asking *self, json_t **ret_settings)
 {
-    OWNED_PG_RESULT PGresult *rows = ask_files(self, path, like);
+    static const char of_info[] = "--?(no-|reset-)@(stanza|config|repo[0-9-])*";
+    const json_t *seen = pgbackrest_options(self, of_info, "help info");
+    const char *text = NULL;
 
-    for (int i = 0; rows != NULL && i < PQntuples(rows); i++)
-        read_text(self, PQgetvalue(rows, i, 1), section);
-    return rows != NULL;
+    *ret_settings = pgbackrest_options(self, "*", "help archive-push");
+    if (*ret_settings == NULL || !ask(self, of_info, "info", &text))
+        return "unreadable";
+    /* A section of the configuration may hold for only one of the two commands. */
+    EACH_KEY (name, (struct values){*ret_settings})
+        if (fnmatch("repo-@(path|type|host|*-bucket|*-container|*-endpoint)", name, FNM_EXTMATCH) ==
+                0 &&
+            !json_equal(json_object_get(seen, name), json_object_get(*ret_settings, name)))
+            return NULL;
+    return content_of(self->arena, text);
 }
 
-static const char *variable_of(const struct archiver_reading *self, const char *name)
+struct opt_int archiver_queue_max(const struct session *session, const char *command)
 {
-    for (const char *const *at = self->environment; at != NULL && *at != NULL; at++)
-        if (strncmp(*at, name, strlen(name)) == 0 && (*at)[strlen(name)] == '=')
-            return *at + strlen(name) + 1;
-    return "";
-}
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct asking self = {arena, session,
+                                command_trial_run(arena, session, command, STAND_IN_ENDS_TRIAL)};
+    const json_t *options = is_archiver(&self, "pgbackrest")
+                                ? pgbackrest_options(&self, "*", "help archive-push")
+                                : NULL;
+    char *unit = NULL;
+    int64_t number = strtoll(json_text(options, "archive-push-queue-max", "-1"), &unit, 10);
 
-/* These two are false if the file that `given` names cannot be read. */
-static bool read_wal_g(const struct archiver_reading *self, const json_t *given)
-{
-    const char *config = json_text(given, "WALG_CONFIG_PATH", NULL);
-
-    if (config != NULL)
-        return read_files(self, config, NULL, NULL);
-    read_files(self, variable_of(self, "HOME"), ".walg.%", NULL);
-    return true;
-}
-
-static bool read_pgbackrest(const struct archiver_reading *self, const json_t *given)
-{
-    const char *config = json_text(given, "config", NULL), *stanza = json_text(given, "stanza", "");
-    const char *base = json_text(given, "config-path", "/etc/pgbackrest");
-    const char *const sections[] = {"[global]", "[global:archive-push]",
-                                    arena_printf(self->arena, "[%s]", stanza),
-                                    arena_printf(self->arena, "[%s:archive-push]", stanza)};
-    const char *includes = json_text(given, "config-include-path",
-                                     config == NULL || json_object_get(given, "config-path") != NULL
-                                         ? arena_printf(self->arena, "%s/conf.d", base)
-                                         : NULL);
-
-    for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++) {
-        if (config != NULL && !read_files(self, config, NULL, sections[i]))
-            return false;
-        if (config == NULL && !read_files(self, base, "pgbackrest.conf", sections[i]))
-            read_files(self, "/etc/pgbackrest.conf", NULL, sections[i]);
-        if (includes != NULL)
-            read_files(self, includes, "%.conf", sections[i]);
-    }
-    return true;
-}
-
-/* ---- the environment and the command ---- */
-
-static void read_assignment(const struct archiver_reading *self, const char *word)
-{
-    const char *sign = strchr(word, '=');
-
-    if (sign != NULL)
-        set(self, spelling(self, arena_strndup(self->arena, word, (size_t) (sign - word)), true),
-            sign + 1);
-}
-
-static void read_envdir(const struct archiver_reading *self, const char *path)
-{
-    OWNED_PG_RESULT PGresult *rows = ask_files(self, path, "%");
-
-    for (int i = 0; rows != NULL && i < PQntuples(rows); i++)
-        set(self, spelling(self, PQgetvalue(rows, i, 0), true),
-            bare(self->arena, PQgetvalue(rows, i, 1)));
-}
-
-static void read_option(const struct archiver_reading *self, const char *option, const char *next)
-{
-    const char *sign = strchr(option, '=');
-    const char *name =
-        sign != NULL ? arena_strndup(self->arena, option, (size_t) (sign - option)) : option;
-    bool is_config = strcmp(name, "config") == 0;
-    bool has_next = next != NULL && (self->wal_g || is_config || strcmp(name, "stanza") == 0);
-
-    set(self, self->wal_g && is_config ? "WALG_CONFIG_PATH" : spelling(self, name, false),
-        sign != NULL ? sign + 1
-        : has_next   ? next
-                     : "y");
-}
-
-static void read_command(const struct archiver_reading *self, const char *const *words,
-                         const char *const *program)
-{
-    for (const char *const *at = self->environment; at != NULL && *at != NULL; at++)
-        read_assignment(self, *at);
-    for (; *words != NULL; words++)
-        if (words > program && strncmp(*words, "--", strlen("--")) == 0)
-            read_option(self, *words + strlen("--"), words[1]);
-        else if (strcmp(path_base(*words), "envdir") == 0 && words[1] != NULL)
-            read_envdir(self, words[1]);
-        else
-            read_assignment(self, *words);
+    /* To pgBackRest, GB and GiB are the same. */
+    for (const char *larger = strpbrk("PTGMK", (char[]){(char) (unit[0] & ~0x20), 0});
+         larger != NULL && *larger != '\0'; larger++)
+        number *= 1024;
+    return (struct opt_int){number, number >= 0};
 }
 
 /* ---- the facts ---- */
 
 /* Any value may be a secret, unless it is a number, a Boolean, or has one of these names. */
-static const char *shown(const struct archiver_reading *self, const char *name, const char *value)
+static const char *shown(const struct describing *self, const char *name, const char *value)
 {
-    static const char *const open[] = {"*prefix", "*path",  "*bucket", "*container", "*endpoint",
-                                       "*region", "*host",  "*type",   "*method",    "*level*",
-                                       "config",  "stanza", "*async",  NULL};
-    bool secret = redact_is_secret(
-        matches(open, name) ? name : arena_printf(self->arena, "archive._%s", name), value);
+    static const char open[] = "@(*prefix|*path|*bucket|*container|*endpoint|*region|*host|*type|*"
+                               "method|*level*|config|stanza|*async|*-max)";
+    bool is_open = fnmatch(open, name, FNM_EXTMATCH | FNM_CASEFOLD) == 0;
 
-    if (secret || strchr(value, '\n') != NULL)
-        return describe_hidden(self->describing, value);
-    return describe_shown(self->describing, value);
+    return redact_is_secret(is_open ? name : arena_printf(self->arena, "archive._%s", name), value)
+               ? describe_hidden(self, value)
+               : describe_shown(self, value);
 }
 
-/* It runs as PostgreSQL would run it. NULL if that fails. */
-static const char *version_of(const struct archiver_reading *self, const char *program)
+static void describe_called(const struct describing *self, const struct asking *asking)
 {
-    const char *path = variable_of(self, "PATH");
-    const char *const argv[] = {
-        "env",
-        arena_printf(self->arena, "PATH=%s", path[0] != '\0' ? path : "/usr/local/bin:/usr/bin"),
-        program, self->wal_g ? "--version" : "version", NULL};
-    OWNED_RESULT struct process_result result = {0};
+    bool wal_g = is_archiver(asking, "wal-g*");
+    json_t *settings = NULL;
+    const char *text = NULL;
 
-    if (postgres_run(self->describing->session, argv, NULL,
-                     postgres_deadline(self->describing->deadline_ns, VERSION_MS), &result,
-                     NULL) != STATUS_OK)
-        return NULL;
-    const char *number = buffer_text(&result.output);
-    number += strcspn(number, "0123456789");
-    return arena_strndup(self->arena, number, strspn(number, "0123456789."));
-}
-
-/* Returns what the fact `program` says. */
-static const char *describe_known(const struct describing *describing, const char *const *words,
-                                  const char *const *program)
-{
-    struct arena *arena = describing->arena;
-    const char *name = path_base(*program);
-    struct archiver_reading self = {
-        describing, arena, strncmp(name, "wal-g", strlen("wal-g")) == 0,
-        process_environment(arena, pg_postmaster(describing->session->database.data)),
-        json_own(arena, json_object())};
-    const char *version = version_of(&self, *program);
-
-    read_command(&self, words, program);
-    json_t *given = self.settings;
-    self.settings = json_own(arena, json_object());
-    bool readable = self.wal_g ? read_wal_g(&self, given) : read_pgbackrest(&self, given);
-    json_object_update(self.settings, given);
-    EACH_KEY (key, (struct values){self.settings})
-        describe_set(describing, "archive", key,
-                     shown(&self, key, json_text(self.settings, key, "")));
-    describe_set(describing, "archive", "version", version);
-    if (version == NULL || !readable)
-        return arena_printf(arena, "%s, which cannot %s", name,
-                            version == NULL ? "be run" : "read its configuration file");
-    return name;
-}
-
-static const char *describe_command(const struct describing *self, const char *command)
-{
-    static const char *const known[] = {"wal-g", "wal-g-pg*", "pgbackrest", NULL};
-    static const char *const readers[] = {"envdir", ".", "source", NULL};
-    const char *const *words = archive_command_words(self->arena, command);
-    const char *first = NULL;
-
-    for (const char *const *word = words; *word != NULL; word++) {
-        /* After these, it is a file or directory with the archiver's variables. */
-        if (matches(known, path_base(*word)) && strchr(*word, '=') == NULL &&
-            (word == words || !matches(readers, path_base(word[-1]))))
-            return describe_known(self, words, word);
-        if (first == NULL && strchr(*word, '=') == NULL)
-            first = path_base(*word);
+    if (!wal_g && !is_archiver(asking, "pgbackrest")) {
+        describe_set(self, "archive", "content", NULL);
+        return;
     }
-    return first != NULL ? first : "unknown";
+    describe_set(self, "archive", "content",
+                 (wal_g ? ask_wal_g : ask_pgbackrest)(asking, &settings));
+    EACH_KEY (name, (struct values){settings})
+        describe_set(self, "archive", name, shown(self, name, json_text(settings, name, "")));
+    bool told = ask(asking, "", wal_g ? "--version" : "version", &text);
+    text += strcspn(text, "0123456789");
+    describe_set(self, "archive", "version",
+                 told ? arena_strndup(self->arena, text, strspn(text, "0123456789.")) : NULL);
 }
 
-enum status describe_archiver(const struct describing *self, struct error *err)
+/* A command that fails even if the archiver succeeds, as for lack of a network, shows nothing. */
+static const char *why_untried(const struct asking *self, const char *command)
+{
+    if (self->trial.problem != NULL)
+        return self->trial.problem;
+    if (self->trial.argv.count == 0)
+        return "in its trial, it did not call WAL-G, pgBackRest or Barman";
+    if (self->trial.exit_code != 0 &&
+        command_trial_run(self->arena, self->session, command, STAND_IN_SUCCEEDS).exit_code != 0)
+        return "in its trial, it fails even if the archiver succeeds";
+    return NULL;
+}
+
+/* Returns the fact `program`. */
+static const char *try_command(const struct describing *self, const char *command,
+                               struct archive_command_trial *outcome)
+{
+    const struct asking asking = {
+        self->arena, self->session,
+        command_trial_run(self->arena, self->session, command, STAND_IN_FAILS)};
+    int code = asking.trial.exit_code;
+
+    if (asking.trial.argv.count == 0 && (code == NOT_EXECUTABLE || code == NOT_FOUND))
+        return "a program that cannot be run";
+    outcome->untried = why_untried(&asking, command);
+    if (asking.trial.argv.count == 0)
+        return "unknown";
+    outcome->hides_failure = code == 0;
+    describe_called(self, &asking);
+    return path_base(asking.trial.argv.items[0]);
+}
+
+enum status describe_archiver(const struct describing *self, struct archive_command_trial *outcome,
+                              struct error *err)
 {
     OWNED_PG_RESULT PGresult *rows = NULL;
 
     TRY(pg_query(self->connection, command_query, self->deadline_ns, &rows, err));
     const char *command = PQgetvalue(rows, 0, 1), *program = PQgetvalue(rows, 0, 2);
-    if (strcmp(PQgetvalue(rows, 0, 0), "off") == 0)
+    if (strcmp(PQgetvalue(rows, 0, 0), "off") == 0) {
         program = "none (archive_mode is off)";
-    else if (program[0] == '\0' && command[0] == '\0')
+    } else if (program[0] != '\0') {
+        outcome->untried = "the server uses an archive_library";
+        if (describe_lacks_library(self, program))
+            program = arena_printf(self->arena, "%s, a library that cannot be loaded", program);
+    } else if (command[0] == '\0') {
         program = "none (archive_command is empty)";
-    else if (program[0] == '\0' && archive_command_discards(command))
+    } else if (archive_command_discards(command)) {
         program = arena_printf(self->arena, "none (archive_command is '%s')", command);
-    else if (program[0] == '\0')
-        program = describe_command(self, command);
+    } else {
+        program = try_command(self, command, outcome);
+    }
     describe_set(self, "archive", "program", program);
     return STATUS_OK;
 }

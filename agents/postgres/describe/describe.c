@@ -6,7 +6,6 @@
 #include <openssl/x509v3.h>
 #include <string.h>
 
-#include "agents/core/logins.h"
 #include "agents/postgres/postgres_methods.h"
 #include "lib/base/owned.h"
 #include "lib/base/redact.h"
@@ -36,6 +35,14 @@ static const char settings_query[] =
     " 'its default'), coalesce(vartype = 'string', nullif(file.name IS NOT NULL, true))"
     " FROM file FULL JOIN server ON key = file.name WHERE error IS NOT NULL"
     " OR server.name IN (SELECT name FROM " PG_PENDING_SETTINGS " AS pending)";
+
+/* The same columns, with the database and the role in place of the kind. */
+static const char overrides_query[] =
+    "SELECT concat_ws(', ', 'database ' || datname, 'role ' || rolname), lower(key),"
+    " substr(line, length(key) + 2), vartype = 'string' FROM pg_db_role_setting"
+    " LEFT JOIN pg_database AS d ON d.oid = setdatabase LEFT JOIN pg_roles AS r ON r.oid = setrole"
+    " CROSS JOIN unnest(setconfig) AS line CROSS JOIN split_part(line, '=', 1) AS key"
+    " LEFT JOIN pg_settings ON lower(name) = lower(key) ORDER BY 1, 2";
 
 /* The rows are a rule and its options. An error may quote a part of a password. */
 static const char hba_query[] =
@@ -83,19 +90,37 @@ const char *describe_shown(const struct describing *self, const char *value)
 
 /* ---- settings and the rules for logins ---- */
 
+static const char *setting_value(const struct describing *self, const PGresult *rows, int row)
+{
+    const char *value = PQgetvalue(rows, row, 2);
+    bool secret = PQgetvalue(rows, row, 3)[0] != 'f' &&
+                  setting_is_secret(PQgetvalue(rows, row, 1), !PQgetisnull(rows, row, 3), value);
+
+    return secret ? describe_hidden(self, value) : describe_shown(self, value);
+}
+
 static enum status describe_settings(const struct describing *self, struct error *err)
 {
     OWNED_PG_RESULT PGresult *rows = NULL;
 
     TRY(pg_query(self->connection, settings_query, self->deadline_ns, &rows, err));
-    for (int i = 0; i < PQntuples(rows); i++) {
-        const char *name = PQgetvalue(rows, i, 1), *value = PQgetvalue(rows, i, 2);
-        bool secret = PQgetvalue(rows, i, 3)[0] != 'f' &&
-                      setting_is_secret(name, !PQgetisnull(rows, i, 3), value);
+    for (int i = 0; i < PQntuples(rows); i++)
+        describe_set(self, PQgetvalue(rows, i, 0), PQgetvalue(rows, i, 1),
+                     setting_value(self, rows, i));
+    return STATUS_OK;
+}
 
-        describe_set(self, PQgetvalue(rows, i, 0), name,
-                     secret ? describe_hidden(self, value) : describe_shown(self, value));
-    }
+static enum status describe_overrides(const struct describing *self, struct error *err)
+{
+    OWNED_PG_RESULT PGresult *rows = NULL;
+    OWNED_BUFFER struct buffer text = BUFFER(RULES_BYTES);
+
+    TRY(pg_query(self->connection, overrides_query, self->deadline_ns, &rows, err));
+    for (int i = 0; i < PQntuples(rows); i++)
+        buffer_printf(&text, "%s%s: %s = %s", i > 0 ? "\n" : "",
+                      PQgetvalue(rows, i, 0)[0] != '\0' ? PQgetvalue(rows, i, 0) : "all roles",
+                      PQgetvalue(rows, i, 1), setting_value(self, rows, i));
+    describe_set(self, "lines", "pg_db_role_setting", text.overflow ? NULL : buffer_text(&text));
     return STATUS_OK;
 }
 
@@ -111,7 +136,7 @@ static enum status describe_rules(const struct describing *self, const char *fil
         if (!PQgetisnull(rows, i, 1))
             buffer_printf(&text, " %s", describe_hidden(self, PQgetvalue(rows, i, 1)));
     }
-    describe_set(self, "logins", file, buffer_text(&text));
+    describe_set(self, "logins", file, text.overflow ? NULL : buffer_text(&text));
     return STATUS_OK;
 }
 
@@ -157,45 +182,28 @@ static void describe_certificate(const struct describing *self)
 
 /* ---- the method ---- */
 
-static enum status try_replication(const struct describing *self, json_t *logins, struct error *err)
-{
-    EACH (name, self->request->replicate_from) {
-        const struct fault_peer *peer = NULL;
-        OWNED_PG PGconn *connection = NULL;
-        struct error refusal = {0};
-
-        TRY(postgres_peer(self->session, *name, &peer, err));
-        if (strcmp(*name, self->session->node) == 0)
-            continue;
-        int64_t deadline_ns = postgres_deadline(self->deadline_ns, LOGIN_MS);
-        enum status status = postgres_connect_replication(
-            self->session, peer->address, "ordeal-control", deadline_ns, &connection, &refusal);
-        const struct member_login login =
-            login_outcome(self->arena, *name, status, &refusal, deadline_ns);
-        json_array_append_new(logins, JSON_FROM(member_login, &login));
-    }
-    return STATUS_OK;
-}
-
 enum status postgres_describe_member(const struct method_call *call, json_t **ret_result,
                                      struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_PG PGconn *connection = NULL;
     json_t *logins = json_own(arena, json_array());
+    struct archive_command_trial trial = {0};
 
     TRY(postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err));
     const struct describing self = {arena,         call->session,
                                     call->request, call->deadline_ns,
                                     connection,    json_own(arena, json_object())};
     TRY(describe_settings(&self, err));
+    TRY(describe_overrides(&self, err));
     TRY(describe_rules(&self, "pg_hba.conf", hba_query, err));
     if (PQserverVersion(connection) >= PG_15)
         TRY(describe_rules(&self, "pg_ident.conf", ident_query, err));
     describe_certificate(&self);
-    TRY(describe_archiver(&self, err));
+    TRY(describe_archiver(&self, &trial, err));
     describe_needs(&self);
-    TRY(try_replication(&self, logins, err));
-    *ret_result = json_pack("{s:O, s:O}", "facts", self.facts, "logins", logins);
+    TRY(describe_replication(&self, logins, err));
+    *ret_result = json_pack("{s:O, s:O, s:o}", "facts", self.facts, "logins", logins,
+                            "archive_command", JSON_FROM(archive_command_trial, &trial));
     return STATUS_OK;
 }

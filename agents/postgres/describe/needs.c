@@ -3,6 +3,7 @@
  * What the databases need from the host. All members have the same catalogs, so postgres.needs
  * reads those of each database on one member, and postgres.describe tries each need once.
  */
+#include <fnmatch.h>
 #include <string.h>
 
 #include "agents/postgres/describe/describe.h"
@@ -11,7 +12,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
-enum { PG_15 = 150000, WALK_MS = 30000, DATABASE_MS = 10000 };
+enum { PG_15 = 150000, PG_18 = 180000, WALK_MS = 30000, DATABASE_MS = 10000 };
 
 /* These give kind, name and OID. The name of the column with ICU's locale depends on the version.
  */
@@ -55,6 +56,11 @@ static const char old_default_query[] =
     "SELECT (SELECT pg_collation_actual_version(oid) FROM pg_collation WHERE collprovider = 'c'"
     " AND collcollate !~ '^(C|POSIX)([.]|$)' LIMIT 1), NULL FROM pg_database"
     " WHERE oid = $1 AND datcollate !~ '^(C|POSIX)([.]|$)'";
+
+/* The server accepts only a locale that the host has. */
+static const char locale_query[] =
+    "SELECT set_config('lc_time', datcollate::text, true),"
+    " set_config('lc_time', datctype::text, true) FROM pg_database WHERE oid = $1";
 
 static const char extension_query[] =
     "SELECT default_version, NULL FROM pg_available_extensions WHERE name = $1";
@@ -162,7 +168,11 @@ static const char *version_of(const struct describing *self, PGconn *connection,
 static const char *try_library(const struct describing *self, PGconn *connection,
                                const struct member_need *need)
 {
-    char *quoted = PQescapeLiteral(connection, need->name, strlen(need->name));
+    /* From 18 on, a function's "$libdir/" means dynamic_library_path, but that of LOAD does not. */
+    bool by_path =
+        PQserverVersion(connection) >= PG_18 && fnmatch("$libdir/*", need->name, FNM_PATHNAME) == 0;
+    const char *name = need->name + (by_path ? strlen("$libdir/") : 0);
+    char *quoted = PQescapeLiteral(connection, name, strlen(name));
     struct error error = {0};
 
     if (quoted == NULL)
@@ -177,17 +187,31 @@ static const char *try_library(const struct describing *self, PGconn *connection
                         error.message);
 }
 
-static void describe_locale(const struct describing *self, PGconn *connection,
-                            const struct member_need *need, const struct error *refusal)
+bool describe_lacks_library(const struct describing *self, const char *name)
+{
+    OWNED_PG PGconn *connection = NULL;
+
+    if (postgres_connect(self->session, NULL, NULL, self->deadline_ns, &connection, NULL) !=
+        STATUS_OK)
+        return false;
+    const char *found = try_library(
+        self, connection, &(struct member_need){.name = name, .database = PQdb(connection)});
+    return found != NULL && strcmp(found, "loadable") != 0;
+}
+
+static void describe_locale(const struct describing *self, const struct member_need *need)
 {
     const char *sql =
         PQserverVersion(self->connection) >= PG_15 ? default_query : old_default_query;
-    bool missing = strcmp(refusal->detail, "22023") == 0; /* invalid_parameter_value */
+    struct error refusal = {0};
+    enum status status = pg_query_params(self->connection, locale_query, 1, &need->oid,
+                                         self->deadline_ns, NULL, &refusal);
+    bool missing = strcmp(refusal.detail, "22023") == 0; /* invalid_parameter_value */
 
     describe_set(self, "locale", need->name,
                  missing ? arena_printf(self->arena, "missing for database %s", need->database)
-                 : connection != NULL ? "installed"
-                                      : NULL);
+                 : status == STATUS_OK ? "installed"
+                                       : NULL);
     describe_set(self, "collation", need->name,
                  version_of(self, self->connection, sql, need->oid, "without a version"));
 }
@@ -196,15 +220,14 @@ static void describe_locale(const struct describing *self, PGconn *connection,
 static void describe_need(const struct describing *self, const struct member_need *need)
 {
     OWNED_PG PGconn *connection = NULL;
-    struct error refusal = {0};
     const char *value = NULL;
-    bool connected = need->kind != NEED_EXTENSION &&
+    bool connected = need->kind != NEED_EXTENSION && need->kind != NEED_LOCALE &&
                      postgres_connect(self->session, NULL, need->database,
                                       postgres_deadline(self->deadline_ns, DATABASE_MS),
-                                      &connection, &refusal) == STATUS_OK;
+                                      &connection, NULL) == STATUS_OK;
 
     if (need->kind == NEED_LOCALE) {
-        describe_locale(self, connection, need, &refusal);
+        describe_locale(self, need);
         return;
     }
     if (need->kind == NEED_EXTENSION)

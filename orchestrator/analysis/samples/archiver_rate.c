@@ -36,7 +36,8 @@ struct measurement {
         double second;
         int64_t archived;
     } points[POINTS_MAX];
-    double unknown_s; /* by which the time of a point may be too late */
+    int64_t uncounted; /* segments that left the backlog, and that pg_stat_archiver lacks */
+    double unknown_s;  /* by which the time of a point may be too late */
 };
 
 static double seconds_of(int64_t ns)
@@ -104,14 +105,14 @@ static void conclude(struct measurement *now, const char *node, struct archiver_
     double rate = fmax(resting_slope(points, count), (double) (segments - 1) / seconds);
     bool in_batches = count > 3 && points[2].archived - points[0].archived < now->backlog &&
                       points[1].second - points[0].second < seconds / 2;
-    *best = (struct archiver_rate){.node = node,
-                                   .segments = segments,
-                                   .seconds = seconds,
-                                   .per_second = rate,
-                                   .most_per_second =
-                                       now->backlog > PARALLEL_MAX || in_batches
-                                           ? rate * (1 + uncertainty + now->unknown_s / seconds)
-                                           : (double) INFINITY};
+    *best = (struct archiver_rate){
+        .node = node,
+        .segments = segments,
+        .seconds = seconds,
+        .per_second = rate,
+        .most_per_second = now->uncounted == 0 && (now->backlog > PARALLEL_MAX || in_batches)
+                               ? rate * (1 + uncertainty + now->unknown_s / seconds)
+                               : (double) INFINITY};
 }
 
 static void add_point(struct measurement *now, const struct reading *reading)
@@ -152,6 +153,17 @@ static void take(const struct analysis *analysis, struct measurement *now,
         now->calm = *reading;
 }
 
+/* WAL-G can mark segments as done by itself. One segment may be due to the moment of sampling. */
+static void add_uncounted(struct measurement *now, struct reading *reading)
+{
+    int64_t counted = reading->archived + now->uncounted - now->last.archived;
+    int64_t more = now->last.waiting - reading->waiting - counted;
+
+    if (counted >= 0 && more > 1)
+        now->uncounted += more;
+    reading->archived += now->uncounted;
+}
+
 static bool read_sample(const struct sample_cursor *at, struct reading *ret_reading)
 {
     const struct sample_views *views = &at->postgres->views;
@@ -184,9 +196,12 @@ struct archiver_rate archiver_rate_find(struct analysis *analysis)
         struct measurement now = {0};
         struct reading reading;
 
-        while (samples_next(&at))
-            if (read_sample(&at, &reading))
-                take(analysis, &now, &reading, *node, &best);
+        while (samples_next(&at)) {
+            if (!read_sample(&at, &reading))
+                continue;
+            add_uncounted(&now, &reading);
+            take(analysis, &now, &reading, *node, &best);
+        }
         conclude(&now, *node, &best);
         if (best.node == *node)
             best.waiting = now.last.waiting;

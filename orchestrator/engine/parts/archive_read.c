@@ -396,7 +396,8 @@ enum status archive_try_segment(struct engine *engine, const struct ha_member *p
         return error_set(err, STATUS_UNREACHABLE, "the WAL segment could not be switched");
     const struct archive_wait wait = archive_await(engine, primary, range.last);
     if (wait.complete)
-        return find_segment(engine, &range, err);
+        return engine->topology->archive.tool != NULL ? find_segment(engine, &range, err)
+                                                      : STATUS_OK;
     if (wait.late_segments > 0 || archive_of(engine)->stalled_lsn == 0)
         return error_set(err, STATUS_TIMEOUT, "the archiver was not seen to reach %s", range.last);
     return error_set(err, STATUS_FAILED,

@@ -11,6 +11,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "orchestrator/audit/wal_times.h"
 #include "orchestrator/engine/parts/load_table.h"
 #include "orchestrator/engine/parts/user_loads.h"
 #include "orchestrator/scenario/wal_plan.h"
@@ -110,7 +111,7 @@ static void stated_load_check(struct engine *engine, struct facts *facts)
     const struct topology_node *client = topology_first(topology, ROLE_CLIENT);
     const struct scenario *scenario = engine->scenario;
 
-    (void) facts;
+    stated_load_of(engine)->queue_max = wal_queue_max(facts);
     if (!stated_load_is_needed(engine))
         return;
     stated_load_of(engine)->measured = true;
@@ -147,6 +148,24 @@ static void guard(struct engine *engine, const char *node,
             .text =
                 arena_printf(engine->arena, "the guard stopped Ordeal's load: %s", self->guard));
     stated_load_stop(engine);
+}
+
+/* In any run. The abort undoes the faults, so the archiver has the other half to catch up. */
+static void guard_queue(struct engine *engine, const char *node,
+                        const struct backlog_server *server)
+{
+    const struct opt_int limit = stated_load_of(engine)->queue_max;
+    struct error reason = {0};
+
+    if (!limit.known || server->waiting.value < 2 ||
+        server->waiting.value * server->segment_bytes <= limit.value / 2)
+        return;
+    error_set(&reason, STATUS_ABORTED,
+              "the backlog of %s is over half of archive-push-queue-max (%lld MiB), above which "
+              "the archiver drops WAL",
+              node, (long long) (limit.value >> 20));
+    error_hint(&reason, "Raise that limit, or let the scenario write less WAL.");
+    engine_abort(engine, &reason);
 }
 
 bool guard_watches(const struct step_run *run)
@@ -193,6 +212,10 @@ static void on_backlog(void *argument, enum status status, const json_t *result,
         return;
     const struct postgres_backlog_reply *reply = REPLY_OF(arena, postgres_backlog, result);
     const struct backlog_server *server = reply->server;
+    if (server != NULL && server->primary)
+        guard_queue(engine, poll->node, server);
+    if (!self->measured)
+        return;
     if (server != NULL && server->primary)
         take_primary(engine, server);
     else if (server != NULL)
@@ -258,12 +281,14 @@ static enum status stated_load_begin(struct engine *engine, struct error *err)
 {
     struct stated_load *self = stated_load_of(engine);
 
-    if (!stated_load_is_measured(engine))
+    if (!self->measured && !self->queue_max.known)
         return STATUS_OK;
     self->polls = arena_array(engine->arena, engine->topology->node_count, sizeof *self->polls);
     poll_nodes(engine);
     TRY(cluster_wait(engine->cluster, all_answered, engine, INT64_MAX, err));
     self->timer = loop_every(cluster_loop(engine->cluster), POLL_MS, poll_nodes, engine);
+    if (!self->measured)
+        return STATUS_OK;
     if (self->generator != NULL && self->guard == NULL)
         TRY(start_generator(engine, err));
     TRY(cluster_pause(engine->cluster, LOAD_RAMP_MS, err));
@@ -288,10 +313,11 @@ static void stated_load_end(struct engine *engine)
     struct stated_load *self = stated_load_of(engine);
     struct error error = {0};
 
-    if (!stated_load_is_measured(engine))
-        return;
     self->ended = true;
-    loop_remove(cluster_loop(engine->cluster), self->timer);
+    if (self->polls != NULL)
+        loop_remove(cluster_loop(engine->cluster), self->timer);
+    if (!self->measured)
+        return;
     if (self->generator != NULL) {
         injection_undo(self->generator);
         if (injection_await_undo(self->generator, &error) != STATUS_OK) {

@@ -28,7 +28,8 @@ struct stated_load {
     int64_t standby_delay_ms; /* the largest max_standby_streaming_delay; INT64_MAX: no limit */
     const char *guard;        /* why the guard has stopped the load, or NULL */
     int64_t guard_ns;
-    bool measured; /* false: the run does not measure its WAL, and the rest is unused */
+    struct opt_int queue_max; /* of wal_queue_max() */
+    bool measured; /* false: the run does not measure its WAL, and only guards that limit */
     bool missed, ended;
 };
 

@@ -10,6 +10,7 @@
 #include "lib/base/owned.h"
 #include "orchestrator/audit/member.h"
 #include "orchestrator/audit/site.h"
+#include "orchestrator/audit/wal_times.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/engine/parts/archive.h"
 #include "orchestrator/engine/parts/user_loads.h"
@@ -19,6 +20,7 @@ struct takeover_run {
     struct texts unsafe;
     struct audit_findings known; /* before the run */
     uint32_t tried_timeline;
+    bool archives;
 };
 
 static struct takeover_run *state_of(const struct engine *engine)
@@ -62,6 +64,8 @@ static void takeover_check(struct engine *engine, struct facts *facts)
     if (!takeover_is_checked(engine) && !scenario_may_fail_over(engine->scenario) &&
         !erases(engine->scenario))
         return;
+    const struct postgres_preflight_reply *server = facts_preflight(facts, facts->state.primary);
+    state_of(engine)->archives = server != NULL && wal_is_archived(server);
     members_ask(facts);
     const struct audit_findings findings = audit_takeovers(facts);
     state_of(engine)->known = findings;
@@ -136,7 +140,7 @@ static enum status try_primary(struct engine *engine, const struct ha_member *pr
 {
     struct error of_archive = {0};
     const char *failure = NULL;
-    bool archives = engine->topology->archive.tool != NULL;
+    bool archives = engine->topology->archive.tool != NULL || state_of(engine)->archives;
 
     user_loads_mark(engine);
     enum status archived = archives ? archive_try_segment(engine, primary, &of_archive) : STATUS_OK;
@@ -147,7 +151,9 @@ static enum status try_primary(struct engine *engine, const struct ha_member *pr
         failure = of_archive.message;
     const char *worked =
         arena_printf(engine->arena, "commits succeeded and the other members streamed%s%s",
-                     archives && archived == STATUS_OK ? "; its WAL reached the archive" : "",
+                     !archives || archived != STATUS_OK       ? ""
+                     : engine->topology->archive.tool != NULL ? "; its WAL reached the archive"
+                                                              : "; its archiver reported success",
                      has_transactions(engine) ? "; the application worked" : "");
     JOURNAL(engine->journal, member_turn, .node = primary->node->name,
             .outcome = failure != NULL         ? TURN_FAILED

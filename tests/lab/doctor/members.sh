@@ -87,7 +87,7 @@ case_script_discards_wal() {
     local node
     node=$(a_standby)
     set_on "$node" "archive_command = 'test -f %p'"
-    finds "warning member-difference $node: the archiver's program is test, but wal-g"
+    finds "warning member-difference $node: the archiver's program is unknown, but wal-g"
     each_member 1 script
     says "members: with $node as the primary, [0-9A-F]{24} counts as archived, but the cluster's archive lacks it; correct archive_command"
     reset_on "$node" archive_command
@@ -125,7 +125,7 @@ case_other_defects() {
     for setting in search_path TimeZone idle_in_transaction_session_timeout shared_preload_libraries; do reset_on "$node" "$setting"; done
     finds_nothing # although PostgreSQL still reports shared_preload_libraries as pending
     on "$node" chmod 0 "$config"
-    finds "error member-unsafe $node: the archiver's program is wal-g, which cannot"
+    finds "error member-unsafe $node: what the archiver sees is unreadable"
     on "$node" chmod 600 "$config"
 }
 

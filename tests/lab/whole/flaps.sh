@@ -36,7 +36,7 @@ case_dcs() { # F12b
 
 case_failsafe() {
     failsafe true
-    until_ok 30 eval 'on lb curl -sf "http://$(sed -n "/name: n1/,/address/s/.*address: \([0-9.]*\).*/\1/p" "$topology"):8008/failsafe" | grep -q n3'
+    until_ok 30 eval 'on lb curl -sf "http://$(sed -n "s/.*name: n1, address: \([0-9.]*\).*/\1/p" "$topology"):8008/failsafe" | grep -q n3'
     run_expecting 0 failsafe primary-dcs-flaps
     holds "r['flapping']['without_writes_ms'] < 1000 and 'failsafe_mode' not in r['flapping']['text']"
     failsafe false

@@ -53,12 +53,12 @@ baseline: { for: 3s }
 method:
   - { name: primary, fault: node.isolate, target: primary, for: until-failover, expect: { failover: yes } }
   - { fault: node.isolate, target: $leader, at: primary + 8s, for: 10s }
-checks: { failover-time: {} }
+checks: { failover-time: { max: 90s } } # the election restarts the 30 s of the leader lock
 END
     run_expecting 0 election "$work/election.yaml"
     holds "[e for e in f['dcs_elections'] if e['leader'] != '$leader']"
     says 'DCS without a leader [0-9.]+ s'
-    says 'missed the predicted time: etcd elected a leader (8|9|10|11|12) s after the fault'
+    says 'missed the predicted time: etcd elected a leader [0-9]+ s after the fault'
     grep -q '"lane": *"dcs"' "$run/report.html" || fail "the timeline has no election"
 }
 

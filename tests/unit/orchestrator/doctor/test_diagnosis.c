@@ -127,7 +127,7 @@ END_TEST
 
 START_TEST(without_certificates_nothing_counts_as_working)
 {
-    diagnosis = doctor_examine(arena, &topology, "doctor-1", false, EXAMINE_ALL);
+    diagnosis = doctor_examine(arena, &topology, "doctor-1", false);
     ck_assert_uint_eq(diagnosis_count(diagnosis).errors, 1);
     ck_assert_uint_eq(occurrences(false, "error [connect]: "), 1);
     ck_assert_uint_eq(occurrences(true, "n1, n10, c1: not checked"), 1);

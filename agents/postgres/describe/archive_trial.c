@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: MIT */
+#include "agents/postgres/describe/archive_trial.h"
+
+#include <elf.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+
+#include "lib/base/file.h"
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
+#include "lib/base/redact.h"
+#include "lib/data/json.h"
+#include "lib/os/sandbox.h"
+
+#define STAND_IN "/dev/stand-in"
+
+enum { TRIAL_MS = 10000, ASK_MS = 30000 };
+
+/* It records fields that end with NUL; an empty one ends the arguments. Other calls succeed. */
+static const char stand_in_script[] =
+    "#!/bin/sh\ncase \"$*\" in *" TRIAL_SEGMENT "*) ;; *) exit 0 ;; esac\n"
+    "{ printf '%s\\0' \"$PWD\" \"$0\" \"$@\" ''; command -p cat /proc/$$/environ; } >/dev/call$$\n"
+    "command -p mv /dev/call$$ /dev/call\n";
+
+/* As pid 1, it takes the SIGTERM of the deadline. An archiver in the background gets 0.5 s. */
+static const char wrapper_script[] =
+    "trap 'command -p cat /dev/call; exit 1' TERM\n"
+    "echo WAL >pg_wal/" TRIAL_SEGMENT "\n"
+    "/bin/sh -c \"$0\" >/dev/null 2>&1 & wait $!\n"
+    "status=$?\n"
+    "for turn in 1 2 3 4 5; do [ -e /dev/call ] || [ $status != 0 ] || command -p sleep 0.1; done\n"
+    "command -p cat /dev/call; exit $status";
+
+struct covering {
+    struct arena *arena;
+    const char *script;
+    const char *paths; /* a text in which the directories of the archivers appear */
+};
+
+/* A script named after WAL-G or pgBackRest is the user's own, and part of what is tried. */
+static bool is_archiver(const char *path)
+{
+    char start[SELFMAG + 1];
+
+    return file_read_text(path, start, sizeof start) > 0 &&
+           (strcmp(start, ELFMAG) == 0 || strstr(path_base(path), "barman") != NULL);
+}
+
+static bool cover_archivers(const void *argument)
+{
+    static const char names[] = "{wal-g*,pgbackrest,barman*-wal-archive}";
+    const struct covering *self = argument;
+    char *rest = arena_strdup(self->arena, self->paths);
+    int fd = open(STAND_IN, O_WRONLY | O_CREAT | O_CLOEXEC, 0755);
+    bool covered =
+        fd >= 0 && file_write_all(fd, self->script, strlen(self->script)) && fchmod(fd, 0755) == 0;
+
+    if (fd >= 0)
+        close(fd);
+    for (const char *word; covered && (word = strsep(&rest, " \t\n;&|()<>'\"=:")) != NULL;) {
+        glob_t found = {0};
+
+        if (word[0] == '/')
+            glob(arena_printf(self->arena, "{%s/,%.*s}%s", word, (int) (path_base(word) - word),
+                              word, names),
+                 GLOB_BRACE, NULL, &found);
+        for (size_t i = 0; covered && i < found.gl_pathc; i++)
+            covered = !is_archiver(found.gl_pathv[i]) ||
+                      mount(STAND_IN, found.gl_pathv[i], NULL, MS_BIND, NULL) == 0;
+        globfree(&found);
+    }
+    return covered;
+}
+
+static const char *archiver_paths(struct arena *arena, const struct session *session,
+                                  const char *command, const char *const *environment)
+{
+    const char *paths = arena_printf(arena, "/usr/local/bin /usr/bin %s", command);
+    const char *const *word = json_argv(arena, json_object_get(session->archive, "back_up"));
+
+    for (; word != NULL && *word != NULL; word++)
+        paths = arena_printf(arena, "%s %s", paths, *word);
+    for (; *environment != NULL; environment++)
+        if (strncmp(*environment, "PATH=", strlen("PATH=")) == 0)
+            paths = arena_printf(arena, "%s %s", paths, *environment);
+    return paths;
+}
+
+static void read_call(struct arena *arena, const struct buffer *record, struct command_trial *trial)
+{
+    const char *field = buffer_text(record), *end = field + record->length;
+    struct texts *list = &trial->argv;
+
+    trial->directory = arena_strdup(arena, field);
+    while ((field += strlen(field) + 1) < end)
+        if (field[0] == '\0')
+            list = &trial->environment;
+        else
+            LIST_ADD(arena, *list, arena_strdup(arena, field));
+    if (trial->environment.count > 0)
+        redact_learn_environment(trial->environment.items);
+}
+
+struct command_trial command_trial_run(struct arena *arena, const struct session *session,
+                                       const char *command, enum stand_in stand_in)
+{
+    static const char *const endings[] = {[STAND_IN_FAILS] = "exit 1",
+                                          [STAND_IN_SUCCEEDS] = "exit 0",
+                                          [STAND_IN_ENDS_TRIAL] = "kill 1"};
+    pid_t postmaster = pg_postmaster(session->database.data);
+    const char *const *environment = process_environment(arena, postmaster);
+    const struct covering covering = {
+        arena, arena_printf(arena, "%s%s\n", stand_in_script, endings[stand_in]),
+        archiver_paths(arena, session, command, environment)};
+    const char *const argv[] = {
+        "/bin/sh", "-c", wrapper_script,
+        postgres_command(arena, command, "pg_wal/" TRIAL_SEGMENT, TRIAL_SEGMENT), NULL};
+    const struct sandbox sandbox = {.prepare = cover_archivers, .argument = &covering};
+    OWNED_RESULT struct process_result result = {0};
+    struct command_trial trial = {0};
+    struct error error = {0};
+
+    if (postmaster <= 0 || geteuid() != 0)
+        return (struct command_trial){.problem = postmaster <= 0 ? "the postmaster was not found"
+                                                                 : "the agent is not root"};
+    enum status status =
+        process_run(&(struct process_spec){.argv = argv,
+                                           .env = environment,
+                                           .directory = postgres_inner_data(session),
+                                           .timeout_ms = TRIAL_MS,
+                                           .container = postmaster,
+                                           .sandbox = &sandbox},
+                    &result, &error);
+    if (status != STATUS_OK && status != STATUS_FAILED && status != STATUS_TIMEOUT)
+        return (struct command_trial){.problem = arena_strdup(arena, error.message)};
+    trial.exit_code = result.timed_out ? -1 : result.exit_code;
+    read_call(arena, &result.output, &trial);
+    return trial;
+}
+
+bool command_trial_ask(struct arena *arena, const struct session *session,
+                       const struct command_trial *trial, struct texts arguments,
+                       const char **ret_text)
+{
+    pid_t postmaster = pg_postmaster(session->database.data);
+    OWNED_RESULT struct process_result result = {0};
+    struct texts argv = {0}, environment = {0};
+
+    LIST_ADD(arena, argv, trial->argv.items[0]);
+    EACH (word, arguments)
+        LIST_ADD(arena, argv, *word);
+    LIST_ADD(arena, environment, "WALG_LOG_LEVEL=DEVEL"); /* it then prints its settings */
+    EACH (variable, trial->environment)
+        LIST_ADD(arena, environment, *variable);
+    bool worked = postmaster > 0 &&
+                  process_run(&(struct process_spec){.argv = argv.items,
+                                                     .env = environment.items,
+                                                     .directory = trial->directory,
+                                                     .timeout_ms = ASK_MS,
+                                                     .container = postmaster,
+                                                     .sandbox = &(struct sandbox){.network = true}},
+                              &result, &(struct error){0}) == STATUS_OK;
+    *ret_text =
+        arena_printf(arena, "%s\n%s", buffer_text(&result.output), buffer_text(&result.errors));
+    return worked;
+}
