@@ -3,6 +3,7 @@
 # holds them back, the consumer receives them, and the failover makes them phantoms.
 schema: ordeal/scenario-1
 title: Cut off all standbys, then kill the primary; phantoms only as promised
+description: Writes stop when the standbys are cut off, before the primary is killed.
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

@@ -4,6 +4,7 @@
 # lab, it needs --risk-all-data.
 schema: ordeal/scenario-1
 title: Erase all data volumes; the cluster must be restored from its archive
+description: Writes return only after a restore from the archive.
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 20s } # longer than the RPO limit, so that a larger loss can show
 steady-state:

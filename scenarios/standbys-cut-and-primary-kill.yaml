@@ -4,6 +4,7 @@
 # loses them. The partition lasts until then, since the kernel would still deliver the queued WAL.
 schema: ordeal/scenario-1
 title: Cut off all standbys, then kill the primary; no commit may be lost
+description: Writes stop when the standbys are cut off, a second before the primary is killed.
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

@@ -354,6 +354,8 @@ static bool is_label(const char *text, const char *colon)
     if (is_english(text, colon) || kind_of(text, colon) != LOG_TEXT_MESSAGE || !isascii(colon[-1]))
         return true;
     snprintf(prefix, sizeof prefix, "%.*s", (int) (colon - text), text);
+    for (char *slash = prefix; (slash = strchr(slash, '/')) != NULL;)
+        *slash = ' '; /* only other programs write a date with slashes */
     return log_time_of(prefix).found;
 }
 

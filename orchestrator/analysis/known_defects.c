@@ -5,8 +5,6 @@
 
 #include "lib/base/owned.h"
 
-#define PREFIX "known defect "
-
 const struct known_defect known_defects[] = {
 #include "orchestrator/analysis/known_defects.def"
     {.name = NULL},
@@ -45,13 +43,8 @@ const char *known_defect_version(const struct known_defect *defect, const char *
 const char *known_defect_text(struct arena *arena, const struct known_defect *defect,
                               const char *version)
 {
-    return arena_printf(arena, PREFIX "%s of %s %s: %s", defect->name, defect->program,
+    return arena_printf(arena, "known defect %s of %s %s: %s", defect->name, defect->program,
                         number_of(arena, version), defect->text);
-}
-
-bool is_known_defect_warning(const char *warning)
-{
-    return strstr(warning, PREFIX) != NULL;
 }
 
 bool known_defect_is_enabled(const struct known_defect *defect, struct values settings)

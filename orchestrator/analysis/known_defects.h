@@ -5,6 +5,15 @@
 
 #include "orchestrator/record/record.h"
 
+/* What a cluster must have, besides the version and the setting, for a defect to occur. */
+enum defect_condition {
+    ON_ANY_CLUSTER,
+    WITH_OLDER_MEMBER, /* by its minor version */
+    WITH_POSTGRESQL_18,
+    WITH_LOGICAL_SLOTS,
+    WITH_OTHER_CLIENTS /* of replication, which are not meant to acknowledge commits */
+};
+
 struct known_defect {
     const char *name;     /* its heading in docs/defects.md; NULL ends the table */
     const char *program;  /* PostgreSQL, or an HA manager */
@@ -14,6 +23,7 @@ struct known_defect {
     const char *values;  /* of that setting: "on quorum" */
     const char *check;   /* that it makes fail */
     const char *symptom; /* a part of that check's message, or of a member's symptom */
+    enum defect_condition condition;
 };
 
 extern const struct known_defect known_defects[];
@@ -25,8 +35,6 @@ const char *known_defect_version(const struct known_defect *defect, const char *
 bool known_defect_is_enabled(const struct known_defect *defect, struct values settings);
 const char *known_defect_text(struct arena *arena, const struct known_defect *defect,
                               const char *version);
-/* A certificate keeps its warnings only as texts. */
-bool is_known_defect_warning(const char *warning);
 /* The defect that fits a check's failure by version, setting and symptom, or NULL. */
 const char *known_defect_of(const struct record *record, const char *check, const char *message);
 

@@ -22,7 +22,8 @@ enum audit_risk {
     RISK_DATA,
     RISK_SPLIT_BRAIN,
     RISK_RESTORE, /* the archive is of no use already */
-    RISK_MEMBER   /* an ordinary failover costs a member until it is repaired by hand */
+    RISK_MEMBER,  /* an ordinary failover costs a member until it is repaired by hand */
+    RISK_PROMISE  /* an ordinary failure can break a stated promise */
 };
 
 /* What a failover to the member of a finding would do. With any but the first, no PASS is

@@ -284,7 +284,7 @@ const struct audit_rule site_rules[] = {
      .applies = has_proxy},
     {.id = "zone-loss",
      .source = FACT_MEMBERS,
-     .risk = RISK_OUTAGE,
+     .risk = RISK_PROMISE,
      .why = "Writes stop until that zone is back.",
      .fix = "Spread the members, the DCS and the proxies over three zones, and give each node its "
             "`zone` in the topology.",

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* Versions that have known defects, or that Ordeal was not tested with. */
+#include <string.h>
+
 #include "lib/pg/pg_version.h"
 #include "orchestrator/analysis/known_defects.h"
 #include "orchestrator/audit/audit.h"
+#include "topologies/ha/layout.h"
 
 static bool is_exposed(const struct audit *audit, const struct known_defect *defect)
 {
@@ -15,6 +18,39 @@ static bool is_exposed(const struct audit *audit, const struct known_defect *def
     return known_defect_is_enabled(defect, settings);
 }
 
+static bool meets(const struct audit *audit, const struct ha_member *member,
+                  enum defect_condition condition)
+{
+    const struct postgres_preflight_reply *server = facts_preflight(audit->facts, member->node);
+    bool has_logical_slot = audit->topology->consumers.slots != NULL &&
+                            strcmp(audit->topology->consumers.slots, "none") != 0;
+    bool has_other_client = member->never_synchronous;
+
+    if (server == NULL || !member->running) /* what is unknown rules nothing out */
+        return true;
+    EACH (slot, member->server.slots)
+        has_logical_slot |= slot->logical;
+    EACH (standby, member->server.standbys)
+        has_other_client |= layout_member(&audit->facts->state, standby->name) == NULL;
+    const bool met[] = {[ON_ANY_CLUSTER] = true,
+                        [WITH_OLDER_MEMBER] =
+                            server->version_number < audit->server->version_number,
+                        [WITH_POSTGRESQL_18] = server->version_number >= 180000,
+                        [WITH_LOGICAL_SLOTS] = has_logical_slot,
+                        [WITH_OTHER_CLIENTS] = has_logical_slot || has_other_client};
+    return met[condition];
+}
+
+static bool can_occur(const struct audit *audit, const struct known_defect *defect)
+{
+    const struct ha_state *state = &audit->facts->state;
+
+    for (size_t i = 0; i < state->count; i++)
+        if (meets(audit, &state->members[i], defect->condition))
+            return true;
+    return state->count == 0;
+}
+
 static void known_defect(const struct audit *audit)
 {
     const struct ha *ha = audit->facts->ha;
@@ -24,7 +60,8 @@ static void known_defect(const struct audit *audit)
         const char *version =
             known_defect_version(defect, audit->server->version, ha->driver->name, manager_version);
 
-        if (version != NULL && is_exposed(audit, defect))
+        if (version != NULL && is_exposed(audit, defect) &&
+            can_occur(audit, defect) == (audit->rule->severity != AUDIT_NOTE))
             audit_found(audit, "%s", known_defect_text(audit->facts->arena, defect, version));
     }
 }
@@ -69,6 +106,13 @@ const struct audit_rule version_rules[] = {
      .risk = RISK_OUTAGE,
      .why = "The defect shows only in a failure or an upgrade.",
      .fix = "docs/defects.md has the fixed versions and the workarounds.",
+     .check = known_defect},
+    {.id = "inactive-defect",
+     .source = FACT_SERVER,
+     .severity = AUDIT_NOTE,
+     .why = "This cluster does not meet the defect's conditions, but an upgrade or a new "
+            "replication client can change that.",
+     .fix = "docs/defects.md has the conditions and the fixed versions.",
      .check = known_defect},
     {.id = NULL},
 };

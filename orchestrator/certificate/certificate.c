@@ -12,6 +12,7 @@
 #include "orchestrator/certificate/manifest.h"
 #include "orchestrator/certificate/member_rows.h"
 #include "orchestrator/certificate/render.h"
+#include "orchestrator/certificate/warnings.h"
 #include "orchestrator/reports/report.h"
 
 const char *certificate_time(struct arena *arena, time_t time)
@@ -42,18 +43,15 @@ static void add_distinct(json_t *list, struct values texts)
 static json_t *runs_json(const struct state *state, const struct entries *entries)
 {
     json_t *scenarios = json_array(), *limitations = json_array();
-    json_t *warnings = json_from_argv(state->saved.warnings.items);
     const char *archiver = NULL;
 
     EACH (entry, *entries) {
         json_array_append_new(scenarios, entry_json(entry));
         add_distinct(limitations, (struct values){entry->limitations});
-        add_distinct(warnings, values_in((struct values){entry->measured}, "warnings"));
         archiver = entry->archiver != NULL ? entry->archiver : archiver;
     }
-    return json_pack("{s:o, s:o, s:o, s:s?, s:O, s:{}}", "scenarios", scenarios, "limitations",
-                     limitations, "warnings", warnings, "archiver", archiver, "unfinished",
-                     state->unfinished, "files");
+    return json_pack("{s:o, s:o, s:s?, s:O, s:{}}", "scenarios", scenarios, "limitations",
+                     limitations, "archiver", archiver, "unfinished", state->unfinished, "files");
 }
 
 /* A stress that caused no outage says nothing about the RTO under load. */
@@ -63,7 +61,7 @@ static bool was_nearly_idle(const struct certificate *certificate)
 
     EACH (scenario, certificate->scenarios)
         if (scenario->rto != NULL && scenario->rto->outage &&
-            certified_load(scenario) == LEVEL_LOADED)
+            certified_load(scenario) > LEVEL_NEARLY_IDLE)
             return false;
     return longest != NULL && certified_load(longest) == LEVEL_NEARLY_IDLE;
 }
@@ -88,6 +86,7 @@ enum status certificate_create(const struct state *state, const struct profile *
 
     json_object_update_new(json, verdict_json(arena, entries));
     json_object_update_new(json, runs_json(state, entries));
+    json_object_update_new(json, warnings_json(arena, entries, saved->warnings));
     json_object_set_new(json, "members", member_rows_json(arena, entries, saved->cluster.nodes));
     if (entries->wal_times != NULL)
         json_object_set_new(json, "wal_times", JSON_FROM(wal_times, entries->wal_times));
@@ -101,9 +100,9 @@ enum status certificate_create(const struct state *state, const struct profile *
 
 enum status certificate_withdraw(const char *directory, struct error *err)
 {
-    static const char *const names[] = {CERTIFICATE_JSON, (CERTIFICATE_JSON ".tmp"),
+    static const char *const names[] = {CERTIFICATE_JSON,      (CERTIFICATE_JSON ".tmp"),
                                         CERTIFICATE_SIGNATURE, CERTIFICATE_HTML,
-                                        CERTIFICATE_SIGNER};
+                                        CERTIFICATE_MARKDOWN,  CERTIFICATE_SIGNER};
     OWNED_ARENA struct arena *arena = arena_new();
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
@@ -135,11 +134,14 @@ enum status certificate_issue(const char *directory, struct certificate *certifi
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_BUFFER struct buffer page = BUFFER(REPORT_BYTES);
+    OWNED_BUFFER struct buffer markdown = BUFFER(REPORT_BYTES);
     json_t *files = NULL;
 
     TRY(certificate_withdraw(directory, err));
     certificate_html(certificate, &page);
     TRY(report_write_file(directory, CERTIFICATE_HTML, &page, err));
+    certificate_markdown(certificate, &markdown);
+    TRY(report_write_file(directory, CERTIFICATE_MARKDOWN, &markdown, err));
     TRY(json_write_text(arena_printf(arena, "%s/" CERTIFICATE_SIGNER, directory), signer->pem,
                         err));
     TRY(manifest_create(arena, directory, &files, err));

@@ -11,6 +11,7 @@
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/base/terminal.h"
 #include "orchestrator/certificate/certificate.h"
+#include "orchestrator/certificate/first_page.h"
 #include "orchestrator/certificate/preview.h"
 #include "orchestrator/certificate/render.h"
 #include "orchestrator/certificate/upgrade.h"
@@ -223,7 +224,7 @@ static enum status run_scenario(struct certification *self, size_t index, struct
 
 static const char *why_left_out(const struct certification *self, size_t index)
 {
-    if ((self->entries.items[index].aims & self->options->without) != 0)
+    if ((self->entries.items[index].aims & self->options->waivers.conditions) != 0)
         return "left out with --without";
     return refused_risk(self, index);
 }
@@ -235,7 +236,6 @@ static void leave_out(struct certification *self)
 
         if (entry_is_final(entry) || why_left_out(self, i) == NULL)
             continue;
-        self->entries.without |= entry->aims & TESTS_FLUSHES;
         entry->state = ENTRY_LEFT_OUT;
         entry->reason = why_left_out(self, i);
     }
@@ -304,6 +304,7 @@ static enum status examine(struct certification *self, struct error *err)
     enum status status = state_take_cluster(&self->state, diagnosis, err);
     self->facts = diagnosis->facts;
     self->entries.findings = diagnosis->findings;
+    self->entries.promise = &self->state.saved.cluster.promise;
     self->entries.asynchronous = self->state.saved.at_start.asynchronous;
     self->entries.withholds_promotion =
         ha_may(ha_of(options->topology, false), HA_REPOINT) && !options->topology->ha.allow_loss;
@@ -319,12 +320,12 @@ static void plan(struct certification *self)
     self->entries = (struct entries){
         .count = sequence->wanted,
         .items = arena_array(self->arena, sequence->wanted, sizeof *self->entries.items),
-        .without = self->options->without};
+        .waivers = self->options->waivers};
     for (size_t i = 0; i < sequence->wanted; i++) {
         const struct scenario *scenario = sequence->planned[i].scenario;
 
         for (size_t j = 0; j < scenario->step_count; j++)
-            parts_waive(&scenario->steps[j], self->options->without);
+            parts_waive(&scenario->steps[j], self->options->waivers.conditions);
         plan_run(self, i);
     }
 }
@@ -359,7 +360,11 @@ static enum status write_reports(struct certification *self, const struct certif
     }
     sequence->count = sequence->wanted;
     sequence->exit_code = certificate_exit_code(certificate);
-    sequence->reason = certificate->reason;
+    sequence->reason =
+        certificate->waivers.count == 0
+            ? certificate->reason
+            : arena_printf(self->arena, "%s: %s", first_page_of(self->arena, certificate).headline,
+                           certificate->reason);
     mkdir(sequence->folder, 0755); /* for when nothing ran; a failure shows in the next step */
     TRY(sequence_write_reports(sequence, err));
     const struct junit_suite verdict =
@@ -386,6 +391,8 @@ static void find_wal_times(struct certification *self)
         measured.archiver = rate->bytes_per_second;
         measured.archiver_text = rate->text;
     }
+    self->entries.wal_rate_is_stated =
+        self->options->topology->load.wal_rate > 0 || measured.load > 0;
     self->entries.wal_times = wal_times_of(self->first_facts, measured);
     self->entries.wal_shortfall = wal_times_shortfall(self->first_facts, self->entries.wal_times);
 }
@@ -428,6 +435,7 @@ static enum status conduct(struct certification *self, struct certificate *ret_c
     if (self->state.upgrading)
         TRY(set_aside_outdated(self, err));
     leave_out(self);
+    find_wal_times(self);
     enum status status = run_remaining(self, err);
     if (status == STATUS_OK && !has_failed_run(self))
         status = examine(self, err);

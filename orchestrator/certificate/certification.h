@@ -4,6 +4,7 @@
 #define ORDEAL_ORCHESTRATOR_CERTIFICATE_CERTIFICATION_H
 
 #include "orchestrator/certificate/documents.h"
+#include "orchestrator/certificate/waivers.h"
 #include "orchestrator/profile/sequence.h"
 
 struct certification_options {
@@ -11,8 +12,8 @@ struct certification_options {
     const struct profile *profile;
     const char *directory;
     const char *session; /* a run ID, for examining the cluster */
-    unsigned without;    /* conditions, as in parts.h */
-    int64_t days;        /* of validity, from the first start */
+    struct waivers waivers;
+    int64_t days; /* of validity, from the first start */
     bool production, risk_all_data;
     bool retry; /* scenarios that have neither passed nor failed run again */
     struct sequence_options runs;

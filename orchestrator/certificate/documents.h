@@ -12,6 +12,7 @@
 #define CERTIFICATE_JSON "certificate.json"
 #define CERTIFICATE_SIGNATURE "certificate.sig"
 #define CERTIFICATE_HTML "certificate.html"
+#define CERTIFICATE_MARKDOWN "certificate.md"
 #define CERTIFICATE_SIGNER "signer.crt"
 #define CERTIFICATE_STATE "state.json"
 #define CERTIFICATE_RUNS "runs"

@@ -6,6 +6,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/analysis/turns.h"
 #include "orchestrator/certificate/documents.h"
+#include "orchestrator/certificate/promises.h"
 #include "orchestrator/profile/part.h"
 #include "orchestrator/reports/conditions_report.h"
 #include "orchestrator/reports/report.h"
@@ -16,6 +17,7 @@ struct entry entry_of_scenario(const struct scenario *scenario)
                           .title = scenario->title,
                           .optional = scenario->optional,
                           .aims = parts_aimed_at(scenario),
+                          .promise_aims = promises_aimed_at(scenario),
                           .reason = "an earlier scenario ended the certification"};
 }
 
@@ -171,6 +173,7 @@ void entry_take(struct arena *arena, struct entry *entry, const struct result *r
     entry->tested = entry_has_decided(entry) ? parts_tested_by(result) : 0;
     entry->note = parts_note(arena, result, entry->tested);
     entry->lost = result->figures.commits.verified ? result->figures.commits.lost : 0;
+    promises_take(arena, entry, result);
     entry->measured = json_own(arena, measured_json(result));
     json_object_set_new(entry->measured, "stresses", stresses_json(result));
     if (result->service != NULL)
@@ -188,6 +191,7 @@ void entry_take(struct arena *arena, struct entry *entry, const struct result *r
     entry->archiver_rate.node = NULL; /* it belongs to the result */
     if (result->figures.archiver.text != NULL)
         entry->archiver_rate.text = arena_strdup(arena, result->figures.archiver.text);
+    entry->warnings = texts_of_json(arena, texts_json(result->warnings));
     entry->limitations = json_own(arena, texts_json(result->limitations));
     if (versions->archiver != NULL)
         entry->archiver =
@@ -209,10 +213,10 @@ enum test_verdict entry_verdict(const struct entry *entry)
 
 json_t *entry_json(const struct entry *entry)
 {
-    json_t *json =
-        JSON_OF(certified_scenario, .name = entry->name, .title = entry->title,
-                .verdict = entry_verdict(entry), .reason = entry->reason,
-                .directory = entry->directory, .sha256 = entry->sha256, .note = entry->note);
+    json_t *json = JSON_OF(certified_scenario, .name = entry->name, .title = entry->title,
+                           .verdict = entry_verdict(entry), .reason = entry->reason,
+                           .directory = entry->directory, .sha256 = entry->sha256,
+                           .note = entry->note, .limit_reason = entry->limit_reason);
 
     json_object_update(json, entry->measured);
     return json;

@@ -28,6 +28,10 @@ struct entry {
     const char *name, *title;
     bool optional;
     unsigned aims, tested; /* conditions, as in parts.h */
+    unsigned promise_aims; /* of promises_aimed_at() */
+    struct promise_figure promises[PROMISE_KINDS];
+    const char *limit_reason;
+    struct texts warnings;
     enum entry_state state;
     const char *reason;
     const char *note;               /* as parts_note() */

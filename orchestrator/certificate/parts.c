@@ -51,44 +51,6 @@ const struct certificate_part *certificate_parts(void)
     return parts;
 }
 
-/* ---- names ---- */
-
-static enum status unknown_part(const char *name, size_t length, struct error *err)
-{
-    OWNED_BUFFER struct buffer names = BUFFER(256);
-
-    for (const struct certificate_part *part = parts; part->name != NULL; part++)
-        buffer_printf(&names, "%s%s", part == parts ? "" : ", ", part->name);
-    error_set(err, STATUS_USAGE, "unknown part \"%.*s\"", (int) length, name);
-    error_hint(err, "The parts are %s.", buffer_text(&names));
-    return STATUS_USAGE;
-}
-
-static const struct certificate_part *find_part(const char *name, size_t length)
-{
-    for (const struct certificate_part *part = parts; part->name != NULL; part++)
-        if (strlen(part->name) == length && strncmp(part->name, name, length) == 0)
-            return part;
-    return NULL;
-}
-
-enum status parts_parse(const char *list, unsigned *conditions, struct error *err)
-{
-    do {
-        list += strspn(list, " ");
-        size_t length = strcspn(list, ",");
-        const struct certificate_part *part = find_part(list, length);
-
-        if (part == NULL)
-            return unknown_part(list, length, err);
-        *conditions |= part->conditions;
-        if (part->conditions == CAUSES_DRIVE_FAILURE) /* then no drive is to be failed */
-            *conditions |= TESTS_WAL_DRIVE;
-        list += length;
-    } while (*list++ == ',');
-    return STATUS_OK;
-}
-
 /* ---- coverage ---- */
 
 static unsigned conditions_of(const struct fault *fault, const json_t *params,
@@ -188,7 +150,7 @@ static bool has_decided(const struct result *result, const char *name)
            (check->result.verdict == VERDICT_PASS || check->result.verdict == VERDICT_FAIL);
 }
 
-static bool hit_primary(const struct result *result, const struct injected *fault)
+bool parts_hit_primary(const struct result *result, const struct injected *fault)
 {
     const char *primary = NULL;
 
@@ -249,7 +211,7 @@ static unsigned tested_by_fault(const struct result *result, const struct inject
         conditions &= ~(unsigned) (CAUSES_DRIVE_FAILURE | CAUSES_BLOCKED_WRITES);
     if (passed_by_undo(result, injected)) /* a drive that has failed does not come back */
         conditions &= ~(unsigned) CAUSES_DRIVE_FAILURE;
-    return hit_primary(result, injected) && has_decided(result, "failover-time")
+    return parts_hit_primary(result, injected) && has_decided(result, "failover-time")
                ? by_volume(conditions, injected->params) |
                      tested_stall(result, injected, conditions)
                : conditions & ~(unsigned) (TESTS_NODE_LOSS | TESTS_DRIVE);
@@ -293,7 +255,7 @@ unsigned parts_tested_by(const struct result *result)
 
     EACH (fault, result->faults) {
         conditions |= tested_by_fault(result, fault);
-        struck = struck || (fault->effective && hit_primary(result, fault));
+        struck = struck || (fault->effective && parts_hit_primary(result, fault));
     }
     if (struck && met_backlog(result))
         conditions |= worst_moment_of(conditions);

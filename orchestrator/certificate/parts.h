@@ -38,12 +38,12 @@ struct certificate_part {
 };
 
 const struct certificate_part *certificate_parts(void);
-/* Adds the conditions of the parts in a comma-separated list. STATUS_USAGE for an unknown name. */
-MUST_CHECK enum status parts_parse(const char *list, unsigned *conditions, struct error *err);
 /* What it would test if all its faults took effect and all its checks decided. */
 unsigned parts_aimed_at(const struct scenario *scenario);
 /* Keeps the step from causing one of these conditions on a host without swap. */
 void parts_waive(struct step *step, unsigned conditions);
+/* Was the fault's node the primary when it began? */
+bool parts_hit_primary(const struct result *result, const struct injected *fault);
 /* What it did test, whatever the verdict. */
 unsigned parts_tested_by(const struct result *result);
 /* What qualifies the parts that it has `tested`, or NULL. */

@@ -6,6 +6,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "orchestrator/certificate/promises.h"
 #include "orchestrator/certificate/render.h"
 
 /* As if every scenario passed that can run. */
@@ -14,6 +15,7 @@ static struct entries at_best(struct arena *arena, const struct entries *entries
 {
     struct entries best = *entries;
 
+    best.wal_rate_is_stated = best.promise != NULL && best.promise->load != NULL;
     best.items = arena_array(arena, best.count + 1, sizeof *best.items);
     for (size_t i = 0; i < best.count; i++) {
         struct entry *entry = &best.items[i];
@@ -25,6 +27,9 @@ static struct entries at_best(struct arena *arena, const struct entries *entries
         } else if (runs[i].scenario != NULL) {
             entry->state = ENTRY_PASSED;
             entry->tested = entry->aims;
+            for (unsigned kind = 0; kind < PROMISE_KINDS; kind++)
+                entry->promises[kind].outcome =
+                    (entry->promise_aims & 1U << kind) != 0 ? OUTCOME_KEPT : OUTCOME_NONE;
         }
     }
     return best;
@@ -49,6 +54,14 @@ static void put_gaps(struct arena *arena, const struct entries *best, struct buf
         if (!values_is_true(gap, "accepted"))
             required = arena_printf(arena, "%s,%s", required, values_text(gap, "name"));
     }
+    const struct promise_rows promises = promise_rows(arena, best);
+    EACH (promise, promises)
+        if (promise->cause == GAP_MISSING) {
+            certificate_line(
+                out, "cannot test",
+                arena_printf(arena, "the promise %s: %s", promise->name, promise->text));
+            required = arena_printf(arena, "%s,%s", required, promise->name);
+        }
     if (all[0] != '\0')
         certificate_line(out, "will omit", all + 2);
     if (required[0] != '\0')

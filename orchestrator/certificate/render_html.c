@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 /* certificate.html. It has no script. */
 #include <fnmatch.h>
-#include <inttypes.h>
 #include <string.h>
 
 #include "lib/base/embed.h"
 #include "lib/base/owned.h"
-#include "orchestrator/analysis/samples/drive_health.h"
+#include "lib/data/json.h"
 #include "orchestrator/audit/member.h"
 #include "orchestrator/certificate/description.h"
+#include "orchestrator/certificate/figure_text.h"
+#include "orchestrator/certificate/first_page.h"
 #include "orchestrator/certificate/render.h"
-#include "orchestrator/certificate/render_gaps.h"
 #include "orchestrator/reports/conditions_report.h"
 #include "orchestrator/reports/html/page.h"
 
@@ -38,101 +38,62 @@ static void put_badge(const struct sheet *sheet, enum test_verdict verdict)
     page_badge(sheet->out, tone_of(words), words);
 }
 
-/* ---- the top ---- */
-
-static void put_figure(struct buffer *out, const char *name, const char *value, const char *remark)
+/* Escapes the message, and shows what it has in backquotes as code. */
+static void put_message(struct buffer *out, const char *message)
 {
-    page_printf(out, "<div><dt>%s<dd>%s<dd>%s</div>\n", name, value, remark);
-}
+    OWNED_ARENA struct arena *arena = arena_new();
 
-static void put_outage_and_loss(const struct sheet *sheet)
-{
-    const struct certified_scenario *longest = certificate_longest(sheet->certificate);
-    int64_t lost = 0, acknowledged = 0;
-
-    EACH (scenario, sheet->certificate->scenarios) {
-        if (scenario->rpo != NULL) {
-            lost += scenario->rpo->transactions;
-            acknowledged += scenario->acknowledged.value;
-        }
+    for (char *rest = arena_strdup(arena, message); rest != NULL;) {
+        page_printf(out, "%s", strsep(&rest, "`"));
+        if (rest != NULL)
+            page_printf(out, "<code>%s</code>", strsep(&rest, "`"));
     }
-    put_figure(sheet->out, "Longest outage (RTO)",
-               rto_text(sheet->arena, longest != NULL ? longest->rto : NULL),
-               longest != NULL ? arena_printf(sheet->arena, "%s, %s%s", longest->name,
-                                              activity_text(longest), waiting_text(longest->rto))
-                               : "not measured");
-    if (longest != NULL && longest->service != NULL)
-        put_figure(sheet->out, "Commit rate back", rate_back_text(sheet->arena, longest->service),
-                   arena_printf(sheet->arena, "p99 back: %s",
-                                p99_back_text(sheet->arena, longest->service)));
-    put_figure(sheet->out, "Lost commits (RPO)",
-               acknowledged == 0 ? "-" : arena_printf(sheet->arena, "%" PRId64, lost),
-               arena_printf(sheet->arena, "of %" PRId64 " acknowledged", acknowledged));
 }
 
-static void put_figures(const struct sheet *sheet)
+/* ---- the first page ---- */
+
+static void put_lines(struct buffer *out, const char *id, struct page_lines lines)
 {
+    page_printf(out, "<dl class=\"facts first\" id=\"%s\">\n", id);
+    EACH (line, lines) {
+        if (line->label[0] != '\0')
+            page_printf(out, "<dt>%s", line->label);
+        page_printf(out, "<dd>");
+        put_message(out, line->text);
+        page_printf(out, "\n");
+    }
+    page_printf(out, "</dl>\n");
+}
+
+static void put_first_page(const struct sheet *sheet, const struct first_page *page)
+{
+    static const enum tone tones[] = {
+        [PROMISE_KEPT] = TONE_PASS, [PROMISE_BROKEN] = TONE_FAIL, [PROMISE_NOT_TESTED] = TONE_WARN};
     const struct certificate *certificate = sheet->certificate;
-    const struct run_service_promise *service = certificate->promise.service;
-    double failover = (double) certificate->promise.failover_ms / 1000;
+    struct buffer *out = sheet->out;
 
-    page_printf(sheet->out, "<dl class=\"figures\">\n");
-    put_figure(sheet->out, "Promised durability", promise_words[certificate->promise.durability],
-               failover > 0 ? arena_printf(sheet->arena, "failover within %g s", failover)
-                            : "no failover time is promised");
-    if (service != NULL)
-        put_figure(sheet->out, "Promised service",
-                   arena_printf(sheet->arena, "%g%%", service->rate_percent),
-                   arena_printf(sheet->arena, "of the commit rate%s within %g s",
-                                service->p99_ms.known
-                                    ? arena_printf(sheet->arena, " and a p99 of %" PRId64 " ms",
-                                                   service->p99_ms.value)
-                                    : "",
-                                (double) service->within_ms / 1000));
-    if (certificate->promise.logins_per_second.known)
-        put_figure(sheet->out, "Promised logins",
-                   arena_printf(sheet->arena, "%g/s", certificate->promise.logins_per_second.value),
-                   "through the endpoint");
-    if (certificate->promise.slots != NULL)
-        put_figure(sheet->out, "Promised slot failover", certificate->promise.slots,
-                   certificate->promise.allow_phantoms ? "phantoms are allowed" : "no phantoms");
-    put_outage_and_loss(sheet);
-    const struct certified_scenario *rebuild = certificate_slowest_rebuild(certificate);
-    if (rebuild != NULL)
-        put_figure(sheet->out, "Redundancy back",
-                   arena_printf(sheet->arena, "%.0f s", (double) rebuild->redundancy->ms / 1000),
-                   rebuild->redundancy->text);
-    put_figure(sheet->out, "Expires", arena_printf(sheet->arena, "%.10s", certificate->expires),
-               arena_printf(sheet->arena, "tested %.10s", certificate->started));
-    page_printf(sheet->out, "</dl>\n");
-}
-
-static void put_conditions(const struct sheet *sheet)
-{
-    const struct certified_scenario *longest = certificate_longest(sheet->certificate);
-
-    if (longest == NULL || longest->conditions == NULL)
-        return;
-    page_printf(sheet->out, "<dl class=\"facts\" id=\"conditions\"><dt>Conditions of that RTO");
-    if (sheet->certificate->nearly_idle)
-        page_printf(sheet->out, "<dd><strong>%s</strong>", NEARLY_IDLE_TEXT);
-    page_printf(sheet->out, "<dd>%s<dd>%s</dl>\n",
-                conditions_size_text(sheet->arena, longest->conditions),
-                conditions_main_text(sheet->arena, longest->conditions));
-}
-
-static void put_wal_times(const struct sheet *sheet)
-{
-    const struct wal_time_rows rows = wal_time_rows(sheet->arena, sheet->certificate->wal_times);
-
-    page_printf(sheet->out, "<h2>How long the drives last</h2>\n<dl class=\"facts\" id=\"wal\">\n");
-    EACH (row, rows)
-        page_printf(sheet->out, "<dt>%s<dd>%s\n", row->label, row->text);
-    if (sheet->certificate->promise.archive_outage_ms.known)
-        page_printf(sheet->out,
-                    "<dt>Promise<dd>the cluster survives %.1f min without its archive\n",
-                    (double) sheet->certificate->promise.archive_outage_ms.value / 60000);
-    page_printf(sheet->out, "</dl>\n");
+    page_printf(out, "<p class=\"kind\">Ordeal certificate</p>\n");
+    page_verdict(out, tone_of(page->headline), page->headline,
+                 arena_printf(sheet->arena, "Cluster %s", certificate->cluster.name),
+                 certificate->reason);
+    page_printf(out,
+                "<p class=\"muted\">%s</p>\n<div class=\"scroll\"><table id=\"promises\">\n"
+                "<thead><tr><th>Promise<th>Verdict<th>Limit<th>Worst measured</thead>\n",
+                page->subject);
+    EACH (line, page->promises) {
+        page_printf(out, "<tr><th scope=\"row\">%s<td>", line->promise->name);
+        page_badge(out, tones[line->promise->verdict], line->verdict);
+        page_printf(out, "<td>%s<td>", line->promise->limit);
+        put_message(out, line->promise->text);
+        page_printf(out, "\n");
+    }
+    page_printf(out, "</table></div>\n");
+    put_lines(out, "not-tested", page->gaps);
+    put_lines(out, "first-warnings", page->warnings);
+    if (certificate->warnings.count > page->warnings.count)
+        page_printf(
+            out, "<p class=\"muted\">See also the <a href=\"#warnings\">other warnings</a>.</p>\n");
+    put_lines(out, "conditions", page->figures);
 }
 
 /* ---- what was tested ---- */
@@ -141,18 +102,16 @@ static void put_parts(const struct sheet *sheet)
 {
     struct buffer *out = sheet->out;
 
-    page_printf(out, "<h2>Parts</h2>\n<div class=\"scroll\"><table id=\"parts\">\n"
+    page_printf(out, "<h2>Tested parts</h2>\n<div class=\"scroll\"><table id=\"parts\">\n"
                      "<thead><tr><th>Part<th>Verdict<th>Tested by</thead>\n");
     EACH (part, sheet->certificate->parts) {
+        if (part->verdict == TEST_NOT_TESTED)
+            continue;
         page_printf(out, "<tr><td>%s <span class=\"muted\">%s</span><td>", part->title, part->name);
         put_badge(sheet, part->verdict);
         page_printf(out, "<td>%s\n", description_list(sheet->arena, part->scenarios));
     }
     page_printf(out, "</table></div>\n");
-    EACH (scenario, sheet->certificate->scenarios)
-        if (scenario->note != NULL)
-            page_printf(out, "<p>In %s, %s.</p>\n", scenario->name,
-                        note_text(sheet->arena, scenario));
 }
 
 static void put_member_rows(const struct sheet *sheet)
@@ -165,7 +124,7 @@ static void put_member_rows(const struct sheet *sheet)
         page_printf(out, "<tr><td>%s<td>", member->name);
         put_badge(sheet, member->verdict);
         page_printf(out, "<td>");
-        certificate_message_html(out, member_row_text(sheet->arena, member));
+        put_message(out, member_row_text(sheet->arena, member));
         if (member->primary_in.count > 0)
             page_printf(out, "<br><span class=\"muted\">The primary in %s</span>",
                         description_list(sheet->arena, member->primary_in));
@@ -180,7 +139,8 @@ static void put_rto(const struct sheet *sheet, const struct certified_rto *rto)
 {
     page_printf(sheet->out, "<td class=\"number\">%s", rto_text(sheet->arena, rto));
     if (rto != NULL && rto->outage)
-        page_printf(sheet->out, " <small>± %.3f s</small>", rto->resolution_ms / 1000);
+        page_printf(sheet->out, " <small>± %s</small>",
+                    resolution_text(sheet->arena, rto->resolution_ms));
     if (rto != NULL && rto->limit_ms.known)
         page_printf(sheet->out, "<td class=\"number\">%.0f s", rto->limit_ms.value / 1000);
     else
@@ -190,7 +150,7 @@ static void put_rto(const struct sheet *sheet, const struct certified_rto *rto)
 static void put_remark(struct buffer *out, const char *class, const char *message)
 {
     page_printf(out, "<p class=\"%s\">", class);
-    certificate_message_html(out, message);
+    put_message(out, message);
     page_printf(out, "</p>");
 }
 
@@ -222,6 +182,8 @@ static void put_scenario(const struct sheet *sheet, const struct certified_scena
                 loss_text(sheet->arena, scenario->rpo));
     if (scenario->verdict != TEST_PASS)
         put_remark(out, scenario->verdict == TEST_FAIL ? "failure" : "", scenario->reason);
+    if (scenario->limit_reason != NULL)
+        page_printf(out, "<p>%s</p>", scenario->limit_reason);
     if (scenario->flapping != NULL)
         page_printf(out, "<p><strong>%s</strong></p>", scenario->flapping->text);
     EACH (stress, scenario->stresses)
@@ -360,19 +322,30 @@ static void put_texts(const struct sheet *sheet, struct texts texts, const char 
     page_printf(sheet->out, "<h2 id=\"%s\">%s</h2>\n<ul class=\"fine\">\n", id, title);
     EACH (text, texts) {
         page_printf(sheet->out, "<li>");
-        certificate_message_html(sheet->out, *text);
+        put_message(sheet->out, *text);
         page_printf(sheet->out, "\n");
     }
     page_printf(sheet->out, "</ul>\n");
 }
 
-static struct texts warnings_of(const struct sheet *sheet, bool of_drives)
+/* What the checks could not evaluate: each once, with all scenarios that have it. */
+static struct texts omissions_of(const struct sheet *sheet)
 {
+    OWNED_JSON json_t *scenarios = json_object();
+    const struct values by_text = {scenarios};
     struct texts texts = {0};
 
-    EACH (warning, sheet->certificate->warnings)
-        if (is_drive_warning(*warning) == of_drives)
-            LIST_ADD(sheet->arena, texts, *warning);
+    EACH (scenario, sheet->certificate->scenarios)
+        EACH (text, scenario->not_evaluated) {
+            const char *others = values_text(by_text, *text);
+
+            json_object_set_new(scenarios, *text,
+                                others == NULL ? json_string(scenario->name)
+                                               : json_sprintf("%s, %s", others, scenario->name));
+        }
+    EACH_KEY (text, by_text)
+        LIST_ADD(sheet->arena, texts,
+                 arena_printf(sheet->arena, "%s (in %s)", text, values_text(by_text, text)));
     return texts;
 }
 
@@ -403,30 +376,22 @@ void certificate_html(const struct certificate *certificate, struct buffer *out)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct sheet sheet = {arena, certificate, out};
-    const char *name = certificate->cluster.name;
-    const char *verdict = certified_words[certificate->verdict];
-    const struct page page = {.title = arena_printf(arena, "Certificate of %s: %s", name, verdict),
+    const struct first_page first = first_page_of(arena, certificate);
+    const struct texts other_warnings = {certificate->warnings.count - first.warnings.count,
+                                         certificate->warnings.items + first.warnings.count};
+    const struct page page = {.title = arena_printf(arena, "Certificate of %s: %s",
+                                                    certificate->cluster.name, first.headline),
                               .style = certificate_css};
 
     page_begin(out, &page);
-    page_printf(out, "<p class=\"kind\">Ordeal certificate</p>\n");
-    page_verdict(out, tone_of(verdict), verdict, arena_printf(arena, "Cluster %s", name),
-                 certificate->reason);
-    EACH (scenario, certificate->scenarios)
-        if (scenario->flapping != NULL && scenario->flapping->exceeds_promise)
-            page_printf(out, "<p><strong>Warning.</strong> In %s: %s.</p>\n", scenario->name,
-                        scenario->flapping->text);
-    put_figures(&sheet);
-    put_conditions(&sheet);
-    put_texts(&sheet, warnings_of(&sheet, true), "drives", "Warnings about the drives");
-    if (certificate->wal_times != NULL)
-        put_wal_times(&sheet);
+    put_first_page(&sheet, &first);
     put_parts(&sheet);
     if (certificate->members.count > 0)
         put_member_rows(&sheet);
-    certificate_gaps_html(certificate, out);
     put_scenarios(&sheet);
-    put_texts(&sheet, warnings_of(&sheet, false), "warnings", "Warnings");
+    put_texts(&sheet, other_warnings, "warnings", "Other warnings");
+    put_texts(&sheet, certificate->notes, "notes", "Notes");
+    put_texts(&sheet, omissions_of(&sheet), "not-evaluated", "Not evaluated");
     put_cluster(&sheet);
     put_database_nodes(&sheet, certificate->cluster.nodes, false);
     put_other_nodes(&sheet, certificate->cluster.nodes);

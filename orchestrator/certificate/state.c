@@ -251,7 +251,7 @@ static enum status add_drive_warnings(struct state *state, const struct diagnosi
     return STATUS_OK;
 }
 
-static json_t *warnings_json(const struct diagnosis *diagnosis)
+static json_t *findings_json(const struct diagnosis *diagnosis)
 {
     json_t *list = json_array();
 
@@ -277,7 +277,7 @@ static enum status begin(struct state *state, const struct diagnosis *diagnosis,
                                           .synchronous_standby_names = facts->state.sync_set,
                                           .asynchronous = facts_asynchronous(facts));
     OWNED_JSON json_t *json =
-        state_json(state, cluster, (struct values){at_start}, warnings_json(diagnosis));
+        state_json(state, cluster, (struct values){at_start}, findings_json(diagnosis));
 
     TRY(saved_state_load(state->arena, json, &state->saved, err));
     return save(state, err);

@@ -2,11 +2,13 @@
 #include "orchestrator/certificate/verdict.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/certificate/documents.h"
 #include "orchestrator/certificate/member_rows.h"
+#include "orchestrator/certificate/promises.h"
 
 /* An optional scenario that the cluster cannot do leaves its part to the others. */
 static bool leaves_doubt(const struct entry *entry)
@@ -70,20 +72,26 @@ static json_t *testers_json(const struct entries *entries, const struct certific
     return names;
 }
 
-static bool is_waived(const struct entries *entries, const struct certificate_part *part)
+/* Why a part that was not tested is not required, if it is not. */
+static enum gap_cause cause_of(const struct entries *entries, const struct certificate_part *part)
 {
-    unsigned unasked = TESTS_ON_REQUEST;
+    unsigned unasked = TESTS_ON_REQUEST, aimed = 0, left_out = 0;
 
-    EACH (entry, *entries)
-        unasked &= ~entry->aims;
+    EACH (entry, *entries) {
+        aimed |= entry->aims;
+        left_out |= entry->state == ENTRY_LEFT_OUT ? entry->aims : 0;
+    }
+    if ((part->conditions & (aimed | ~unasked)) == 0)
+        return GAP_OUTSIDE;
+    if ((entries->waivers.conditions & part->conditions) != 0)
+        return GAP_WAIVED;
     /* Profiles from before the storage parts may have optional drive scenarios, but no flushes. */
-    if ((unasked & TESTS_FLUSHES) != 0)
-        unasked |= TESTS_DRIVE;
-    unasked |= TESTS_WHERE_POSSIBLE;
+    unasked = (unasked & ~aimed) | ((aimed & TESTS_FLUSHES) == 0 ? TESTS_DRIVE : 0) |
+              (left_out & TESTS_FLUSHES) | TESTS_WHERE_POSSIBLE;
     EACH (entry, *entries)
         if (leaves_doubt(entry))
             unasked &= ~entry->aims;
-    return (entries->without & part->conditions) != 0 || (part->conditions & ~unasked) == 0;
+    return (part->conditions & ~unasked) == 0 ? GAP_OPTIONAL : GAP_MISSING;
 }
 
 static const char *title_of(const struct entries *entries, const struct certificate_part *part)
@@ -125,18 +133,33 @@ static json_t *parts_json(const struct entries *entries)
 
 struct gaps {
     struct arena *arena;
-    json_t *list;
-    const char *accepted, *missing; /* their names, as in "swap, archive" */
+    const struct waivers *given;
+    json_t *list, *waivers;
+    const char *missing; /* their names, as in "swap, archive" */
 };
 
-static void add_gap(struct gaps *gaps, const char *kind, const char *name, const char *reason,
-                    bool accepted)
+/* `waiver` is read only if the cause is GAP_WAIVED. */
+static void count_gap(struct gaps *gaps, const char *kind, const char *name, enum gap_cause cause,
+                      const struct waiver *waiver)
 {
-    const char **names = accepted ? &gaps->accepted : &gaps->missing;
+    if (cause == GAP_MISSING)
+        gaps->missing = arena_printf(gaps->arena, "%s%s%s%s", gaps->missing,
+                                     gaps->missing[0] != '\0' ? ", " : "",
+                                     strcmp(kind, "promise") == 0 ? "the promise " : "", name);
+    if (cause == GAP_WAIVED && waiver != NULL)
+        json_array_append_new(gaps->waivers,
+                              JSON_OF(certified_waiver, .kind = kind, .name = name,
+                                      .by = gaps->given->by, .reason = waiver->reason));
+}
 
-    *names = arena_printf(gaps->arena, "%s%s%s", *names, **names != '\0' ? ", " : "", name);
-    json_array_append_new(gaps->list, JSON_OF(certified_gap, .kind = kind, .name = name,
-                                              .reason = reason, .accepted = accepted));
+static void add_gap(struct gaps *gaps, struct certified_gap gap, unsigned conditions)
+{
+    const struct waiver *waiver = waiver_named(gaps->given, gap.name);
+
+    count_gap(gaps, gap.kind, gap.name, gap.cause,
+              waiver != NULL ? waiver : waiver_covering(gaps->given, conditions));
+    gap.accepted = gap.cause != GAP_MISSING;
+    json_array_append_new(gaps->list, JSON_FROM(certified_gap, &gap));
 }
 
 /* Such a scenario is named in the reason of that part. */
@@ -148,17 +171,37 @@ static bool aims_at_untested(const struct entries *entries, const struct entry *
     return false;
 }
 
-static struct gaps find_gaps(struct arena *arena, const struct entries *entries)
+static enum gap_cause cause_of_scenario(const struct entries *entries, const struct entry *entry)
 {
-    struct gaps gaps = {arena, json_array(), "", ""};
+    if (entry->state == ENTRY_LEFT_OUT && (entry->aims & entries->waivers.conditions) != 0)
+        return GAP_WAIVED;
+    return leaves_doubt(entry) ? GAP_MISSING : GAP_OPTIONAL;
+}
+
+static struct gaps find_gaps(struct arena *arena, const struct entries *entries,
+                             struct promise_rows promises)
+{
+    struct gaps gaps = {arena, &entries->waivers, json_array(), json_array(), ""};
 
     for (const struct certificate_part *part = certificate_parts(); part->name != NULL; part++)
         if (is_listed(entries, part) && !is_tested(entries, part))
-            add_gap(&gaps, "part", part->name, why_untested(arena, entries, part),
-                    is_waived(entries, part));
+            add_gap(&gaps,
+                    (struct certified_gap){.kind = "part",
+                                           .name = part->name,
+                                           .reason = why_untested(arena, entries, part),
+                                           .cause = cause_of(entries, part)},
+                    part->conditions);
     EACH (entry, *entries)
         if (!entry_has_decided(entry) && !aims_at_untested(entries, entry))
-            add_gap(&gaps, "scenario", entry->name, entry->reason, !leaves_doubt(entry));
+            add_gap(&gaps,
+                    (struct certified_gap){.kind = "scenario",
+                                           .name = entry->name,
+                                           .reason = entry->reason,
+                                           .cause = cause_of_scenario(entries, entry)},
+                    entry->aims);
+    EACH (promise, promises)
+        count_gap(&gaps, "promise", promise->name, promise->cause,
+                  waiver_named(gaps.given, promise->name));
     return gaps;
 }
 
@@ -193,8 +236,7 @@ static size_t count_passed(const struct entries *entries)
     return count;
 }
 
-static const char *why_passed(struct arena *arena, const struct entries *entries,
-                              const char *accepted)
+static const char *why_passed(struct arena *arena, const struct entries *entries)
 {
     size_t passed = count_passed(entries);
     int64_t lost = 0;
@@ -202,19 +244,25 @@ static const char *why_passed(struct arena *arena, const struct entries *entries
     EACH (entry, *entries)
         lost += entry->lost;
     return arena_printf(
-        arena, "%zu scenario%s passed, and %s; %s%s", passed, passed == 1 ? "" : "s",
+        arena, "%zu scenario%s passed, and %s", passed, passed == 1 ? "" : "s",
         lost == 0
             ? "no acknowledged commit was lost"
-            : arena_printf(arena, "%" PRId64 " commits were lost within their RPO limits", lost),
-        accepted[0] == '\0' ? "every part was tested" : "not tested: ", accepted);
+            : arena_printf(arena, "%" PRId64 " commits were lost within their RPO limits", lost));
 }
 
 json_t *verdict_json(struct arena *arena, const struct entries *entries)
 {
-    const struct gaps gaps = find_gaps(arena, entries);
+    const struct promise_rows promises = promise_rows(arena, entries);
+    const struct gaps gaps = find_gaps(arena, entries, promises);
+    const struct certified_promise *broken = NULL;
+    json_t *rows = json_array();
     enum certified verdict = CERTIFIED_INCOMPLETE;
     const char *reason = "no scenario was run";
 
+    EACH (promise, promises) {
+        json_array_append_new(rows, JSON_FROM(certified_promise, promise));
+        broken = broken == NULL && promise->verdict == PROMISE_BROKEN ? promise : broken;
+    }
     if (first_failure(entries, 0) != NULL || entries->asynchronous != NULL) {
         verdict = CERTIFIED_FAIL;
         reason = why_failed(arena, entries);
@@ -224,13 +272,16 @@ json_t *verdict_json(struct arena *arena, const struct entries *entries)
     } else if (entries->wal_shortfall != NULL) {
         verdict = CERTIFIED_FAIL;
         reason = entries->wal_shortfall;
+    } else if (broken != NULL) {
+        verdict = CERTIFIED_FAIL;
+        reason = arena_printf(arena, "promise.%s is broken: %s", broken->name, broken->text);
     } else if (gaps.missing[0] != '\0') {
         reason = arena_printf(arena, "not tested: %s", gaps.missing);
     } else if (count_passed(entries) > 0) {
         verdict = CERTIFIED_PASS;
-        reason = why_passed(arena, entries, gaps.accepted);
+        reason = why_passed(arena, entries);
     }
-    return json_pack("{s:s, s:o, s:o, s:o}", "verdict", certified_words[verdict], "reason",
-                     json_lossy_string(reason), "parts", parts_json(entries), "not_tested",
-                     gaps.list);
+    return json_pack("{s:s, s:o, s:o, s:o, s:o, s:o}", "verdict", certified_words[verdict],
+                     "reason", json_lossy_string(reason), "parts", parts_json(entries),
+                     "not_tested", gaps.list, "promises", rows, "waivers", gaps.waivers);
 }

@@ -6,19 +6,22 @@
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/wal_times.h"
 #include "orchestrator/certificate/entry.h"
+#include "orchestrator/certificate/waivers.h"
 
 struct entries {
     size_t count;
     struct entry *items;
-    unsigned without;                  /* the conditions of the parts that --without names */
+    const struct run_promise *promise; /* NULL: none is judged */
+    struct waivers waivers;
     const char *asynchronous;          /* as facts_asynchronous() */
     bool withholds_promotion;          /* Ordeal fails over itself, and only if nothing is lost */
     struct audit_findings findings;    /* of the latest examination */
     const struct wal_times *wal_times; /* or NULL */
     const char *wal_shortfall;         /* of wal_times_shortfall() */
+    bool wal_rate_is_stated;           /* or was measured under the stated load */
 };
 
-/* The members verdict, reason, parts and not_tested of certificate.json; the caller owns them. */
+/* The verdict with its reason, parts, promises, waivers and not_tested; the caller owns them. */
 json_t *verdict_json(struct arena *arena, const struct entries *entries);
 
 #endif

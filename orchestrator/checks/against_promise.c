@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/utf8.h"
 #include "orchestrator/analysis/outage/service_return.h"
 #include "orchestrator/analysis/outage/stress_outcome.h"
 
@@ -18,6 +19,25 @@ static void put_numbers(struct check_result *result, const char *unit, double va
     result->resolution = json_real(resolution);
 }
 
+/* Adds a finding about a promise, and keeps the worst one for the certificate. */
+PRINTF_LIKE(4, 5)
+static void find(struct promise_findings *findings, enum promise_kind kind,
+                 enum promise_outcome outcome, const char *format, ...)
+{
+    struct promise_figure *figure = &findings->result->figures->promises[kind];
+    char text[512];
+    va_list args;
+
+    va_start(args, format);
+    utf8_format(text, sizeof text, format, args);
+    va_end(args);
+    reasons_add(outcome == OUTCOME_BROKEN     ? findings->missed
+                : outcome == OUTCOME_DOUBTFUL ? findings->doubtful
+                                              : &findings->kept,
+                "%s", text);
+    figure->outcome = outcome > figure->outcome ? outcome : figure->outcome;
+}
+
 /* NULL if there is nothing to compare with the promise. */
 static const struct service_return *measured(struct analysis *analysis,
                                              struct promise_findings *findings)
@@ -27,7 +47,8 @@ static const struct service_return *measured(struct analysis *analysis,
     const struct service_return *found = service_return_of(analysis);
     if (found->unknown == NULL)
         return found;
-    reasons_add(findings->doubtful, "promise.service was not measured: %s", found->unknown);
+    find(findings, PROMISED_SERVICE, OUTCOME_DOUBTFUL, "promise.service was not measured: %s",
+         found->unknown);
     return NULL;
 }
 
@@ -59,25 +80,27 @@ static void judge_return(struct analysis *analysis, struct promised part,
     put_numbers(findings->result, "ms", in_ms(time.ns), within_ms,
                 in_ms(time.error_ns + time.ns - time.least_ns));
     if (part.before.state == SERVICE_NOT_BACK && !part.before.was_normal && (missed || waited))
-        reasons_add(findings->missed, "%s was missed before any fault: %s", part.what,
-                    part.at_start);
+        find(findings, PROMISED_SERVICE, OUTCOME_BROKEN, "%s was missed before any fault: %s",
+             part.what, part.at_start);
     else if (missed && time.state != SERVICE_BACK)
-        reasons_add(findings->missed, "%s did not return within the promised %g s: %s", part.what,
-                    within_ms / 1000, part.at_end);
+        find(findings, PROMISED_SERVICE, OUTCOME_BROKEN,
+             "%s did not return within the promised %g s: %s", part.what, within_ms / 1000,
+             part.at_end);
     else if (missed)
-        reasons_add(findings->missed, "%s was missed for %.1f s in total, but %g s are promised",
-                    part.what, in_ms(time.ns) / 1000, within_ms / 1000);
+        find(findings, PROMISED_SERVICE, OUTCOME_BROKEN,
+             "%s was missed for %.1f s in total, but %g s are promised", part.what,
+             in_ms(time.ns) / 1000, within_ms / 1000);
     else if (waited && !part.before.was_normal && part.before.state == SERVICE_NOT_JUDGED &&
              part.before.ns > part.before.least_ns)
-        reasons_add(findings->doubtful, "%s was not seen before the fault%s", part.what,
-                    reasons_busy_host(analysis->arena, part.before.ns - part.before.least_ns));
+        find(findings, PROMISED_SERVICE, OUTCOME_DOUBTFUL, "%s was not seen before the fault%s",
+             part.what, reasons_busy_host(analysis->arena, part.before.ns - part.before.least_ns));
     else if (time.state != SERVICE_BACK || in_ms(time.ns) > within_ms)
-        reasons_add(findings->doubtful, "%s was not seen to return within the promised %g s%s",
-                    part.what, within_ms / 1000,
-                    busy[0] != '\0' ? busy : ": the run ended too soon");
+        find(findings, PROMISED_SERVICE, OUTCOME_DOUBTFUL,
+             "%s was not seen to return within the promised %g s%s", part.what, within_ms / 1000,
+             busy[0] != '\0' ? busy : ": the run ended too soon");
     else
-        reasons_add(&findings->kept, "%s returned after %.1f s, limit %g s", part.what,
-                    in_ms(time.ns) / 1000, within_ms / 1000);
+        find(findings, PROMISED_SERVICE, OUTCOME_KEPT, "%s returned after %.1f s, limit %g s",
+             part.what, in_ms(time.ns) / 1000, within_ms / 1000);
 }
 
 static bool waits_for_condition(const struct record *record)
@@ -97,21 +120,25 @@ static void judge_stated_load(const struct record *record, const struct service_
                           in_ms(found->rate.least_ns) <= (double) within_ms;
 
     if (load == NULL)
-        reasons_add(findings->doubtful, "the return of the stated load was not recorded");
+        find(findings, PROMISED_SERVICE, OUTCOME_DOUBTFUL,
+             "the return of the stated load was not recorded");
     else if (load->stopped != NULL &&
              (!waits_for_condition(record) || RECORD_FIRST(record, load_guard) == NULL))
-        reasons_add(findings->doubtful, "the stated load could not return: %s", load->stopped);
+        find(findings, PROMISED_SERVICE, OUTCOME_DOUBTFUL, "the stated load could not return: %s",
+             load->stopped);
     else if (load->stopped != NULL) /* the guard is expected to act during such a wait */
         check_unjudged(findings->result, "the return of the stated load: %s", load->stopped);
     else if (load->shortfall != NULL)
-        reasons_add(load->ms > within_ms && !client_stalled ? findings->missed : findings->doubtful,
-                    "the stated load reached only %s at the end", load->shortfall);
+        find(findings, PROMISED_SERVICE,
+             load->ms > within_ms && !client_stalled ? OUTCOME_BROKEN : OUTCOME_DOUBTFUL,
+             "the stated load reached only %s at the end", load->shortfall);
     else
-        reasons_add(load->ms <= within_ms ? &findings->kept
-                    : client_stalled      ? findings->doubtful
-                                          : findings->missed,
-                    "the stated load took %.0f s to return, limit %g s", (double) load->ms / 1000,
-                    (double) within_ms / 1000);
+        find(findings, PROMISED_SERVICE,
+             load->ms <= within_ms ? OUTCOME_KEPT
+             : client_stalled      ? OUTCOME_DOUBTFUL
+                                   : OUTCOME_BROKEN,
+             "the stated load took %.0f s to return, limit %g s", (double) load->ms / 1000,
+             (double) within_ms / 1000);
 }
 
 static void judge_logins(struct analysis *analysis, const struct injected *fault, double promised,
@@ -124,14 +151,18 @@ static void judge_logins(struct analysis *analysis, const struct injected *fault
         return;
     double served = values_real(fault->effect->numbers, "connections_per_second").value;
     put_numbers(findings->result, "logins/s", served, promised, promised / 10);
+    struct opt_real *least = &findings->result->figures->promises[PROMISED_LOGINS].value;
+    *least = (struct opt_real){least->known ? fmin(least->value, served) : served, true};
     if (outcome.logins.by_client)
-        reasons_add(findings->doubtful, "Ordeal's client could not offer the promised %g logins/s",
-                    promised);
+        find(findings, PROMISED_LOGINS, OUTCOME_DOUBTFUL,
+             "Ordeal's client could not offer the promised %g logins/s", promised);
     else if (outcome.logins.missed)
-        reasons_add(findings->missed, "the cluster served %.0f of the promised %g logins/s%s%s",
-                    served, promised, advice != NULL ? "; " : "", advice != NULL ? advice : "");
+        find(findings, PROMISED_LOGINS, OUTCOME_BROKEN,
+             "the cluster served %.0f of the promised %g logins/s%s%s", served, promised,
+             advice != NULL ? "; " : "", advice != NULL ? advice : "");
     else
-        reasons_add(&findings->kept, "the cluster served the promised %g logins/s", promised);
+        find(findings, PROMISED_LOGINS, OUTCOME_KEPT, "the cluster served the promised %g logins/s",
+             promised);
 }
 
 void against_promised_rates(struct analysis *analysis, struct promise_findings *findings)

@@ -96,6 +96,13 @@ static void evaluate_delay(struct evaluation *e)
     enum limit_outcome outcome =
         interval_at_most(ns, (double) (e->start->delay_ms.value * NS_PER_MS));
 
+    e->result->figures->promises[PROMISED_STREAM_DELAY] = (struct promise_figure){
+        .outcome = outcome == LIMIT_EXCEEDED ? OUTCOME_BROKEN
+                   : outcome == LIMIT_MET && e->doubts.count + e->failures.count == 0
+                       ? OUTCOME_KEPT
+                       : OUTCOME_DOUBTFUL,
+        .value = KNOWN(ns.high / NS_PER_MS),
+        .resolution = (ns.high - ns.low) / NS_PER_MS};
     if (e->start->delay_ms.known && outcome != LIMIT_MET)
         reasons_add(outcome == LIMIT_EXCEEDED ? &e->failures : &e->doubts,
                     "a transaction was delivered %s%.3f s after its acknowledgment, limit %.3f s",
@@ -154,6 +161,9 @@ static enum status evaluate(struct analysis *analysis, struct values params,
         reasons_add(&e.doubts, "%s",
                     e.changes.problem != NULL ? e.changes.problem : "nothing was delivered");
     evaluate_slot(&e);
+    result->figures->promises[PROMISED_SLOTS].outcome = e.failures.count > 0 ? OUTCOME_BROKEN
+                                                        : e.doubts.count > 0 ? OUTCOME_DOUBTFUL
+                                                                             : OUTCOME_KEPT;
     evaluate_delay(&e);
     check_conclude_from(result, &e.failures, &e.doubts, report_figures(&e));
     return STATUS_OK;

@@ -92,7 +92,31 @@ struct lane_span {
     int64_t from_ns, to_ns;
 };
 
+enum promise_kind {
+    PROMISED_DURABILITY,
+    PROMISED_FAILOVER,
+    PROMISED_SERVICE,
+    PROMISED_LOGINS,
+    PROMISED_RECOVERY,
+    PROMISED_ARCHIVE_OUTAGE,
+    PROMISED_SLOTS,
+    PROMISED_STREAM_DELAY,
+    PROMISED_STALENESS,
+    PROMISE_KINDS
+};
+
+/* In ascending order of severity. */
+enum promise_outcome { OUTCOME_NONE, OUTCOME_KEPT, OUTCOME_DOUBTFUL, OUTCOME_BROKEN };
+
+struct promise_figure {
+    enum promise_outcome outcome;
+    struct opt_real value; /* in ms, lost commits or logins a second */
+    double resolution;
+};
+
 struct figures {
+    struct promise_figure
+        promises[PROMISE_KINDS]; /* of those that share a check with other limits */
     ROOM_LIST(struct lane_span) lane_spans;
     struct availability availability;
     const struct first_attempts *attempts; /* by the check failover-time, or NULL */

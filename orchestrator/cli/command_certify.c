@@ -3,7 +3,6 @@
 #include "lib/base/owned.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/certificate/certification.h"
-#include "orchestrator/certificate/parts.h"
 #include "orchestrator/certificate/render.h"
 #include "orchestrator/cli/files.h"
 #include "orchestrator/reports/report.h"
@@ -39,7 +38,7 @@ static enum status require_idle(void *argument, const char *run, struct error *e
 
 /* ---- the command line ---- */
 
-static enum status read_flags(const struct invocation *invocation,
+static enum status read_flags(struct arena *arena, const struct invocation *invocation,
                               struct certification_options *options, struct error *err)
 {
     enum status status = files_number(invocation, "days", 1, DAYS_MAX, &options->days, err);
@@ -47,7 +46,8 @@ static enum status read_flags(const struct invocation *invocation,
 
     for (size_t i = 0;
          status == STATUS_OK && (list = invocation_repeated(invocation, "without", i)) != NULL; i++)
-        status = parts_parse(list, &options->without, err);
+        status = waivers_parse(arena, list, &options->waivers, err);
+    options->waivers.by = files_user(arena);
     options->production = invocation_flag(invocation, "production");
     options->risk_all_data = invocation_flag(invocation, "risk-all-data");
     options->retry = invocation_flag(invocation, "retry");
@@ -81,7 +81,7 @@ static enum status read_options(struct certifying *self, struct error *err)
 
     if (invocation_flag(self->invocation, "url"))
         return files_refuse_url(err);
-    TRY(read_flags(self->invocation, &self->options, err));
+    TRY(read_flags(self->arena, self->invocation, &self->options, err));
     TRY(files_topology(self->arena, self->invocation, &topology, err));
     self->options.topology = topology;
     TRY(read_profile(self, err));
@@ -96,11 +96,14 @@ static void print_certificate(const struct certifying *self, const struct certif
         files_print_json(certificate->source);
         return;
     }
-    certificate_text(certificate, &text);
+    if (invocation_flag(self->invocation, "verbose"))
+        certificate_text(certificate, &text);
+    else
+        certificate_brief(certificate, &text);
     if (certificate->verdict == CERTIFIED_INCOMPLETE)
         certificate_line(&text, "next",
-                         "remove the cause and repeat the command with --retry, or accept a "
-                         "missing part with --without");
+                         "remove the cause and repeat the command with --retry, or waive a "
+                         "part or a promise with --without NAME=REASON");
     printf("%scertificate %s/" CERTIFICATE_HTML "\n", buffer_text(&text), self->options.directory);
 }
 
@@ -137,10 +140,9 @@ static const struct command_option options[] = {
      .help = "directory of the certificate: a new one, or one to resume (required)"},
     {.name = "profile", .value = "FILE", .help = "profile to run (default: standard)"},
     {.name = "without",
-     .value = "PART",
-     .help = "do without swap, oom, multixact, connection-storm, node-kill, archive, worst-moment, "
-             "drive-failure, drive-stall, hung-drive, flushes, wal-drive or cluster-backup; may "
-             "be repeated, or a list with commas"},
+     .value = "NAME",
+     .help = "waive a part, such as swap or lost-drive, or a promise, such as logins; may be "
+             "repeated, or a list with commas, and may end in =REASON"},
     {.name = "days", .value = "N", .help = "days until the certificate expires (default: 90)"},
     {.name = "retry",
      .help = "run the inconclusive and unsupported scenarios in DIR again; the certificate shows "
@@ -157,11 +159,13 @@ const struct command command_certify = {
     .arguments = "",
     .summary = "run a profile and issue a signed certificate",
     .text = "Runs the profile and writes certificate.json, its Ed25519 signature certificate.sig "
-            "and a printable certificate.html into DIR, with the runs as evidence. `ordeal verify` "
+            "and certificate.html and certificate.md into DIR, with the runs as evidence. `ordeal "
+            "verify` "
             "checks them.\n\n"
             "The certificate says PASS (exit code 0), FAIL (1) or INCOMPLETE (2). It is incomplete "
-            "if a part was not tested, unless --without names that part; its scenarios are then "
-            "not run, and the certificate lists it as not tested. A cluster with asynchronous "
+            "if a part or a stated promise was not tested, unless --without waives it. A waived "
+            "part's scenarios are not run, and the certificate signs who waived what, and why. A "
+            "cluster with asynchronous "
             "replication fails, whatever its topology promises, and the test makes it lose "
             "commits.\n\n"
             "After an interruption, the same command resumes: it keeps the finished scenarios, "

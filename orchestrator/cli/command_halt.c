@@ -3,7 +3,6 @@
  * `ordeal halt` and `ordeal resume`: the emergency stop of every node. Each node is told the moment
  * that it answers, whatever the others do; one that a fault took away is told when it is back.
  */
-#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -184,26 +183,12 @@ static int run(struct broadcast *broadcast, const struct invocation *invocation,
 /* ---- the commands ---- */
 
 /* "jane@ops1", also behind sudo. */
-static const char *who_am_i(struct arena *arena)
-{
-    const char *name = getenv("SUDO_USER");
-    const struct passwd *entry = name == NULL ? getpwuid(getuid()) : NULL;
-    char host[256] = "?";
-
-    gethostname(host, sizeof host - 1);
-    return arena_printf(arena, "%s@%s",
-                        name != NULL    ? name
-                        : entry != NULL ? entry->pw_name
-                                        : "?",
-                        host);
-}
-
 static int run_halt(const struct invocation *invocation)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *reason = invocation_option(invocation, "reason");
     OWNED_JSON json_t *params =
-        JSON_OF(node_halt_request, .reason = reason != NULL ? reason : "", .by = who_am_i(arena));
+        JSON_OF(node_halt_request, .reason = reason != NULL ? reason : "", .by = files_user(arena));
     struct broadcast broadcast = {
         .arena = arena, .method = "node.halt", .params = params, .words = halt_words};
 

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <limits.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -323,4 +324,18 @@ void files_print_json(const json_t *json)
 {
     json_dumpf(json, stdout, JSON_INDENT(2) | JSON_REAL_PRECISION(12));
     putchar('\n');
+}
+
+const char *files_user(struct arena *arena)
+{
+    const char *name = getenv("SUDO_USER");
+    const struct passwd *entry = name == NULL ? getpwuid(getuid()) : NULL;
+    char host[256] = "?";
+
+    gethostname(host, sizeof host - 1);
+    return arena_printf(arena, "%s@%s",
+                        name != NULL    ? name
+                        : entry != NULL ? entry->pw_name
+                                        : "?",
+                        host);
 }

@@ -129,5 +129,7 @@ void files_print_json(const json_t *json);
 MUST_CHECK enum status files_seed(const struct invocation *invocation,
                                   const struct scenario *scenario, uint64_t *ret_seed,
                                   struct error *err);
+/* USER@HOST of whoever gave the command, also through sudo. */
+const char *files_user(struct arena *arena);
 
 #endif

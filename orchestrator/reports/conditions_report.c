@@ -60,6 +60,8 @@ const char *load_level_text(enum load_level level)
 {
     if (level == LEVEL_NEARLY_IDLE)
         return "nearly idle";
+    if (level == LEVEL_STATED)
+        return "under the stated load";
     return level == LEVEL_LOADED ? "under load" : "load unknown";
 }
 

@@ -92,7 +92,8 @@ struct text text_for_cause(const struct text *text)
     enum { CAUSE_LINES = 5 };
     struct text longer = *text;
 
-    longer.lines = text->lines > CAUSE_LINES ? text->lines : CAUSE_LINES;
+    /* With one line for each entry, the summary has only just room for them all. */
+    longer.lines = text->lines > CAUSE_LINES || text->lines == 1 ? text->lines : CAUSE_LINES;
     return longer;
 }
 

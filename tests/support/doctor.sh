@@ -16,7 +16,7 @@ d = json.load(open(sys.argv[1]))
 # The policy of a lab has no list, and known defects depend on the installed versions.
 ids = {f["id"] for f in d["findings"]} - {"no-allow-list", "known-defect"}
 # A lab takes its overcommit and its OOM scores from the host.
-notes = {n["id"] for n in d["notes"]} - {"overcommit", "oom-postmaster"}
+notes = {n["id"] for n in d["notes"]} - {"overcommit", "oom-postmaster", "inactive-defect"}
 def found(id): return [f["node"] or "" for f in d["findings"] if f["id"] == id]
 def unchecked(id): return [f["node"] or "" for f in d["not_checked"] if f["id"] == id]
 def what(id): return " ".join(f["what"] for f in d["findings"] if f["id"] == id)

@@ -253,6 +253,9 @@ static struct fault_conditions at_fault(struct analysis *analysis, const struct 
     find_replay_backlogs(analysis, fault, primary, &found);
     measure_load(analysis, fault->onset_ns, IDLE_SECONDS, &found); /* only its level remains */
     measure_load(analysis, fault->onset_ns, RATE_SECONDS, &found);
+    if (found.load == LEVEL_NEARLY_IDLE && load != NULL &&
+        analysis->record->topology->promise.load != NULL)
+        found.load = LEVEL_STATED;
     return found;
 }
 

@@ -259,7 +259,8 @@ static void journal_fault(struct run_builder *run, struct built_fault built)
     json_t *uid = json_sprintf("%s-%s", built.step, node);
 
     run_event(run, built.at_ms - 1, "step.start",
-              json_pack("{s:s, s:s}", "step", built.step, "fault", fault));
+              json_pack("{s:s, s:s, s:I}", "step", built.step, "fault", fault, "offset_ms",
+                        (json_int_t) built.at_ms));
     run_event(run, built.at_ms - 1, "fault.inject",
               json_pack("{s:O, s:s, s:s, s:s}", "uid", uid, "step", built.step, "fault", fault,
                         "node", node));

@@ -22,7 +22,7 @@ static const char default_topology[] =
     "boot-time: 30s\n"
     "promise: { durability: quorum, failover: 10s }\n"
     "ha: { manager: manual, fence: power, detect: 500ms }\n"
-    "control: { ca: /ca, certificate: /crt, key: /key, via: direct }\n"
+    "control: { ca: /ca, certificate: /crt, key: /proc/version, via: direct }\n" /* any text */
     "database: { version: 17, data: /data, superuser: { user: admin, password-file: /p },\n"
     "  workload: { user: app, password-file: /p }, replication: { user: r, password-file: /p } }\n"
     "endpoint: { hosts: [n1, n2, n3], routing: manager }\n"

@@ -78,10 +78,42 @@ static void no_slot_copy(bool bad)
     }
 }
 
-static void defective_patroni(bool bad)
+static void harmless_patroni(bool bad)
 {
     patroni(bad ? "{'version': '4.1.5'}"
                 : "{'version': '4.1.5', 'synchronous_mode_strict': false}");
+}
+
+static void defective_patroni(bool bad)
+{
+    patroni("{'version': '4.1.5'}");
+    facts->state.members[STANDBY].never_synchronous = bad;
+}
+
+static void mixed_versions(bool bad)
+{
+    for (size_t i = 0; i < CLIENT; i++)
+        answer(i, FACT_SERVER, "{'version': '16.14', 'version_number': 160014}");
+    if (bad)
+        answer(PRIMARY, FACT_SERVER, "{'version': '16.13', 'version_number': 160013}");
+}
+
+static void shared_zone(bool bad)
+{
+    nodes[OTHER_STANDBY].zone = bad ? "n2" : "n3";
+}
+
+static void unrouted_member(bool bad)
+{
+    nodes[CLIENT].roles |= ROLE_PROXY;
+    topology.endpoint.address = "proxy";
+    topology.endpoint.port = 5000;
+    answer(CLIENT, FACT_HOST,
+           arena_printf(arena,
+                        "{'haproxy': {'restarts': true, 'lines': ['listen pg', 'bind :5000', "
+                        "'server a n1:5432 check',"
+                        "'server b n2:5432 check', 'server c n3:5432 check%s']}}",
+                        bad ? " disabled" : ""));
 }
 
 static void no_fence(bool bad)
@@ -399,9 +431,13 @@ static const struct example {
     {"archiver", "archive_mode is off", .change = archiving_is_off},
     {"archive-timeout", "no limit", .change = archiving_is_off},
     {"archive-outage", "full 100 s after archiving stops", .change = short_archive_outage},
-    {"archive-status", "exit status of `tee`", NULL, STANDBY, FACT_SERVER,
-     SETTING("archive_command", "wal-g wal-push %p | tee log"),
-     SETTING("archive_command", "wal-g wal-push %p >>log 2>&1")},
+    {"archive-status", "success when the archiver fails", NULL, STANDBY, FACT_MEMBER,
+     "{'facts': {}, 'logins': [], 'archive_command': {'hides_failure': true}}",
+     "{'facts': {}, 'logins': [], 'archive_command': {}}"},
+    {"no-replica-method", "with /bin/x, which cannot", NULL, STANDBY, FACT_REWIND,
+     "{'missing_copiers': ['/bin/x']}", "{'missing_copiers': []}"},
+    {"proxy-routes", "n3", .change = unrouted_member},
+    {"zone-loss", "the loss of zone n2 would leave too few standbys", .change = shared_zone},
     {"low-space", "less than 20 %", NULL, STANDBY, FACT_SERVER, FREE(199) "}", FREE(200) "}"},
     {"archive-zone", "same zone (n2)", .change = archive_zone},
     {"routing", "HA manager 'observe'", .change = routing},
@@ -508,6 +544,8 @@ static const struct example {
     {"slot-phantoms", "synchronized_standby_slots is empty", .change = phantoms},
     {"slot-copy", "no copy of the logical slot debezium", .change = no_slot_copy},
     {"known-defect", "strict-mode-wildcard of Patroni 4.1.5", .change = defective_patroni},
+    {"known-defect", "multixact-replay-deadlock", .change = mixed_versions},
+    {"inactive-defect", "strict-mode-wildcard of Patroni 4.1.5", .change = harmless_patroni},
     {"known-defect", "slot-sync-blocks-promotion", NULL, STANDBY, FACT_SERVER,
      "{'version': '17.9', 'settings': {'sync_replication_slots': 'on'}}",
      "{'version': '17.9', 'settings': {'sync_replication_slots': 'off'}}"},
@@ -712,7 +750,7 @@ START_TEST(the_worst_finding_comes_first)
     const struct audit_findings findings = audit_all(facts);
     for (size_t i = 0; i < findings.count; i++)
         ids = arena_printf(arena, "%s %s", ids, findings.items[i].rule->id);
-    ck_assert_str_eq(ids, " fsync rewind-login no-watchdog ca-expiring restart-timeout");
+    ck_assert_str_eq(ids, " fsync restart-timeout rewind-login no-watchdog ca-expiring");
 }
 END_TEST
 

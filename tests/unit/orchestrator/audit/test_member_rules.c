@@ -113,7 +113,10 @@ START_TEST(an_archive_for_each_member_is_an_error)
 {
     for (size_t i = 0; i < CLIENT; i++)
         has(i, "archive.WALG_S3_PREFIX", arena_printf(arena, "s3://wal/%s", nodes[i].name));
-    ck_assert_ptr_nonnull(strstr(found(), "member-unsafe n2: the archiver's WALG_S3_PREFIX is "));
+    all_have("archive.content", "the base backups a to b");
+    ck_assert_str_eq(found(), "none");
+    has(STANDBY, "archive.content", "empty");
+    ck_assert_ptr_nonnull(strstr(found(), "member-unsafe n2: what the archiver sees is empty"));
 }
 END_TEST
 

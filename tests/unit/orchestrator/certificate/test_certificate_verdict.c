@@ -181,6 +181,10 @@ enum {
     FLUSHES,
     WAL,
     BACKUP,
+    ZONE,
+    LOST,
+    FLAPPING,
+    PROXY,
     EXTRA
 };
 
@@ -215,19 +219,34 @@ static const json_t *expect(const struct entries *entries, const char *verdict, 
     return json_array_get(json_object_get(json, "not_tested"), 0);
 }
 
+static enum status waive(struct entries *entries, const char *text)
+{
+    entries->waivers.by = "dba@host";
+    return waivers_parse(arena, text, &entries->waivers, NULL);
+}
+
+static const char *cause_of_gap(const struct entries *entries, const char *name)
+{
+    const json_t *gap = expect(entries, "PASS", "passed");
+
+    ck_assert_str_eq(json_text(gap, "name", ""), name);
+    return json_text(gap, "cause", "");
+}
+
 START_TEST(an_untested_part_needs_without)
 {
     struct entries entries = complete();
 
-    ck_assert_ptr_null(expect(&entries, "PASS", "every part was tested"));
+    ck_assert_ptr_null(expect(&entries, "PASS", "scenarios passed"));
     undecide(&entries.items[SWAP], ENTRY_UNSUPPORTED);
     expect(&entries, "INCOMPLETE", "not tested: swap");
-    ck_assert_int_eq(parts_parse("oom", &entries.without, NULL), STATUS_OK);
+    ck_assert_int_eq(waive(&entries, "oom"), STATUS_OK);
     expect(&entries, "INCOMPLETE", "not tested: swap");
-    ck_assert_int_eq(parts_parse("archive,swap", &entries.without, NULL), STATUS_OK);
-    const json_t *gap = expect(&entries, "PASS", "not tested: swap");
+    ck_assert_int_eq(waive(&entries, "archive,swap"), STATUS_OK);
+    const json_t *gap = expect(&entries, "PASS", "passed");
+    ck_assert_str_eq(json_text(gap, "cause", ""), "waived");
     ck_assert_str_eq(json_text(gap, "reason", ""), "swap: the cause");
-    ck_assert_int_eq(parts_parse("swap,", &entries.without, NULL), STATUS_USAGE);
+    ck_assert_int_eq(waive(&entries, "swap,"), STATUS_USAGE);
 }
 END_TEST
 
@@ -240,8 +259,7 @@ START_TEST(the_worst_moment_is_required_only_by_a_profile_that_has_it)
     undecide(&entries.items[WORST], ENTRY_UNSUPPORTED);
     expect(&entries, "INCOMPLETE", "not tested: worst-moment");
     entries.count = WORST;
-    expect(&entries, "PASS",
-           "not tested: worst-moment, drive-failure, drive-stall, hung-drive, flushes");
+    ck_assert_str_eq(cause_of_gap(&entries, "worst-moment"), "outside-profile");
 }
 END_TEST
 
@@ -251,13 +269,13 @@ START_TEST(some_parts_are_required_only_where_possible)
 
     undecide(&entries.items[WAL], ENTRY_UNSUPPORTED);
     undecide(&entries.items[BACKUP], ENTRY_UNSUPPORTED);
-    expect(&entries, "PASS", "not tested: wal-drive, cluster-backup");
+    ck_assert_str_eq(cause_of_gap(&entries, "wal-drive"), "optional");
     undecide(&entries.items[WAL], ENTRY_INCONCLUSIVE);
     expect(&entries, "INCOMPLETE", "not tested: wal-drive");
-    ck_assert_int_eq(parts_parse("drive-failure", &entries.without, NULL), STATUS_OK);
-    expect(&entries, "PASS", "not tested: wal-drive");
+    ck_assert_int_eq(waive(&entries, "drive-failure"), STATUS_OK);
+    ck_assert_str_eq(cause_of_gap(&entries, "wal-drive"), "waived");
     entries.count = WAL;
-    expect(&entries, "PASS", "every part was tested");
+    expect(&entries, "PASS", "scenarios passed");
 }
 END_TEST
 
@@ -277,7 +295,7 @@ START_TEST(another_scenario_replaces_only_an_unsupported_one)
 
     *second = entries.items[NODE];
     undecide(second, ENTRY_UNSUPPORTED);
-    ck_assert_str_eq(json_text(expect(&entries, "PASS", "13 scenarios passed"), "kind", ""),
+    ck_assert_str_eq(json_text(expect(&entries, "PASS", "17 scenarios passed"), "kind", ""),
                      "scenario");
     second->state = ENTRY_INCONCLUSIVE;
     expect(&entries, "INCOMPLETE", "not tested: node-kill");
@@ -297,7 +315,7 @@ START_TEST(a_failure_outranks_all)
     entries.asynchronous = NULL;
     entries.items[OOM].state = ENTRY_FAILED;
     entries.items[OOM].reason = "too slow";
-    entries.without = ~0U;
+    entries.waivers.conditions = ~0U;
     expect(&entries, "FAIL", "oom: too slow");
 }
 END_TEST
@@ -308,7 +326,7 @@ START_TEST(nothing_run_is_no_pass)
 
     EACH (entry, entries)
         undecide(entry, ENTRY_LEFT_OUT);
-    entries.without = ~0U;
+    entries.waivers.conditions = ~0U;
     expect(&entries, "INCOMPLETE", "no scenario was run");
 }
 END_TEST
@@ -346,6 +364,7 @@ START_TEST(the_summary_has_no_control_characters)
     const struct certificate certificate = {.verdict = CERTIFIED_FAIL,
                                             .reason = "a\x1b[2J",
                                             .started = "",
+                                            .ordeal = "",
                                             .expires = "",
                                             .cluster.name = "",
                                             .profile.name = "",

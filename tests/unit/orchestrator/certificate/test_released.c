@@ -67,10 +67,10 @@ START_TEST(its_figures_are_shown)
     OWNED_BUFFER struct buffer text = BUFFER(1 << 20);
 
     certificate_text(&certificate, &text);
-    expect_words(buffer_text(&text), "2.641 s - - 0 commits");
+    expect_words(buffer_text(&text), "2.6 s - - 0 commits");
     expect_words(buffer_text(&text), "conditions unknown");
     certificate_html(&certificate, &text);
-    expect_words(buffer_text(&text), "<dd>0<dd>of 1157 acknowledged");
+    expect_words(buffer_text(&text), "<td class=\"number\">0 commits");
     ck_assert_int_eq(certificate_exit_code(&certificate), 2);
 }
 END_TEST

@@ -77,12 +77,12 @@ START_TEST(notes_and_reasons_need_verbose)
 {
     lacks(0, "cpu.", "no cgroup");
     lacks(1, "postgres.", "no way");
-    add("restart-timeout", true, NULL, "slow");
+    add("inactive-defect", true, NULL, "slow");
     ck_assert_uint_eq(occurrences(false, "\nUnavailable faults: cpu."), 1);
     ck_assert_uint_eq(occurrences(false, "\n0 errors, 0 warnings, 0 not checked\n"), 1);
     ck_assert_uint_le(occurrences(false, "\n"), 5);
     ck_assert_uint_eq(occurrences(true, "postgres.vacuum"), 3);
-    ck_assert_uint_eq(occurrences(true, "note [restart-timeout]: slow"), 1);
+    ck_assert_uint_eq(occurrences(true, "note [inactive-defect]: slow"), 1);
     OWNED_JSON json_t *json = diagnosis_json(diagnosis);
     ck_assert_int_eq(
         json_unpack(json, "{s:[!], s:[{}!], s:n}", "findings", "notes", "archive_rpo_ms"), 0);

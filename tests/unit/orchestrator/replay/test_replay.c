@@ -384,6 +384,8 @@ static const struct {
     [END_OF_RAMP] = {"fault: postgres.connect-storm, target: { role: primary }, for: 4s, "
                      "with: { kind: hold, clients: 10 }, ramp: { of: clients, to: 20 }",
                      "},\"ramp\":{\"of\":\"clients\",\"to\":\"20\",\"last\":20.0,"},
+    [END_OF_FLAPS] = {FREEZE "for: 9s, flap: { active: 2s, pause: 1s, vary: 10% }",
+                      "\"flap\":{\"active\":2000,\"pause\":1000,\"vary\":10"},
     [END_WHEN_HEALTHY] = {"pause: until-healthy", "\"until-healthy\":true,\"offset\""},
     [END_BY_PROBE] = {"pause: 2s, wait-for: { probe: writes.p99, at-most: 5ms }",
                       "\"pause\":2000,\"wait-for\":{\"probe\":\"writes.p99\",\"at-most\":5.0}"},
