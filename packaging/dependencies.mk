@@ -5,6 +5,7 @@
 # make patroni-N      the same with Patroni N, such as 4.0.5, for `ordeal lab up --patroni N`
 # make postgresql-N   download PostgreSQL N, such as 18 or 17.9, for `ordeal lab up --postgres N`
 # make s3             build the S3 server for topologies/lab-archive-s3.yaml; requires Go
+# make exporters      install Prometheus and its exporters for the tests of the alerting rules; requires Go
 
 # Everything that comes from outside, in one place: packages of Debian 12 and later, by name.
 # No name has a version, so each host gets those of its own release.
@@ -51,6 +52,9 @@ DYGRAPHS ?= /usr/share/javascript/dygraphs/dygraph.min.js
 STORE := github.com/versity/versitygw/cmd/versitygw@v1.8.0
 STORE_FOLDER := /var/cache/ordeal/bin
 
+# A newer postgres_exporter than Debian's, from the same proxy and in the same directory.
+EXPORTER := github.com/prometheus-community/postgres_exporter/cmd/postgres_exporter@v0.19.0
+
 # Patroni, from PyPI, in a virtual environment that outlives the tree.
 PATRONI_PACKAGE := patroni[etcd3,psycopg3]
 PATRONI := $(PATRONI_PACKAGE)==4.1.6
@@ -93,6 +97,7 @@ managers: deps
 # For the test of the alerting rules.
 exporters:
 	@PACKAGES="$(PACKAGES_ALERTS)" scripts/install-packages
+	@[ -x $(STORE_FOLDER)/postgres_exporter ] || GOBIN=$(STORE_FOLDER) go install $(EXPORTER)
 
 pgpool: deps
 	@PACKAGES="$(PACKAGES_PGPOOL)" scripts/install-packages
