@@ -26,7 +26,7 @@ PACKAGES_DOCS := mkdocs python3-pymdownx libjs-lunr
 PACKAGES_TEST := chromium chromium-driver cmark-gfm curl debootstrap gnupg iptables keepalived lz4 prometheus python3 \
 	python3-jsonschema python3-junitparser python3-selenium python3-yaml openssh-server sudo systemd util-linux-extra \
 	xz-utils $(PACKAGES_DOCS)
-PACKAGES_ALERTS := faketime prometheus prometheus-node-exporter prometheus-postgres-exporter
+PACKAGES_ALERTS := faketime prometheus prometheus-node-exporter prometheus-postgres-exporter victoria-metrics
 PACKAGES_PATRONI := etcd-server haproxy python3-venv
 PACKAGES_MANAGERS = $(addprefix postgresql-$(shell . tests/support/postgres.sh && echo $$pg_version)-,repmgr auto-failover) \
 	pg-auto-failover-cli

@@ -33,6 +33,6 @@ nodes:
       volumes: { system: 384MiB, data: 2GiB } }
   - { name: n3, zone: c, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
       volumes: { system: 384MiB, data: 2GiB } }
-  - { name: c1, zone: a, roles: [client], volumes: { system: 1GiB } }
+  - { name: c1, zone: d, roles: [client], volumes: { system: 1GiB } }
   # The lab's supervisor. It runs outside the other nodes, and its agent controls their power.
   - { name: p1, zone: a, roles: [power] }

@@ -34,6 +34,7 @@ static const char *const reads[] = {
     "sample.memory",
     "postgres.state",
     "postgres.backlog",
+    "postgres.commits",
     "postgres.tokens",
     "postgres.preflight",
     "postgres.needs",

@@ -35,6 +35,7 @@ const struct method postgres_methods[] = {
      .call = postgres_state,
      .before = postgres_state_before},
     {.name = "postgres.backlog", .timeout_ms = 10 * SECOND, .call = postgres_backlog},
+    {.name = "postgres.commits", .timeout_ms = 10 * SECOND, .call = postgres_commits},
     {.name = "postgres.start", .timeout_ms = MINUTE, .call = postgres_start},
     {.name = "postgres.stop", .timeout_ms = MINUTE, .call = postgres_stop},
     {.name = "postgres.fence", .timeout_ms = 20 * SECOND, .call = postgres_fence},

@@ -15,6 +15,7 @@ extern const struct method postgres_methods[];
                                 struct error *err)
 
 POSTGRES_METHOD(postgres_backlog);
+POSTGRES_METHOD(postgres_commits);
 POSTGRES_METHOD(postgres_start);
 POSTGRES_METHOD(postgres_stop);
 POSTGRES_METHOD(postgres_fence);

@@ -5,6 +5,8 @@
 #include <sys/param.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/analysis/analysis.h"
 
 enum { TOGETHER_MS = 5000 }; /* faults that follow each other more closely share their alerts */
@@ -13,15 +15,21 @@ static void list_alerts(const struct record *record, int64_t first_fault_ns,
                         struct alerts_seen *seen)
 {
     ROOM_LIST(struct alert) list = {0};
+    OWNED_JSON json_t *old_rules = json_object();
 
     RECORD_EACH (record, alert, event) {
         struct opt_int at = record_time(record, &event->head);
         int64_t at_ns = at.value - event->ago_ms * NS_PER_MS;
-        const struct alert begun = {
-            event->name, event->labels, at_ns, 0, 0, event->before || at_ns < first_fault_ns};
+        struct alert begun = {.name = event->name,
+                              .labels = event->labels,
+                              .begun_ns = at_ns,
+                              .before = event->before || at_ns < first_fault_ns};
 
-        if (at.known && (size_t) event->id == list.count)
+        if (at.known && (size_t) event->id == list.count) {
+            if (begun.before)
+                json_object_set_new_nocheck(old_rules, event->name, json_true());
             ROOM_APPEND(list, record->arena, begun);
+        }
         if (!at.known || event->id < 0 || (size_t) event->id >= list.count)
             continue;
         if (event->state == ALERT_FIRING)
@@ -29,6 +37,8 @@ static void list_alerts(const struct record *record, int64_t first_fault_ns,
         if (event->state == ALERT_ENDED)
             list.items[event->id].ended_ns = at_ns;
     }
+    EACH (alert, list)
+        alert->of_old_rule = values_has((struct values){old_rules}, alert->name);
     seen->list.count = list.count;
     seen->list.items = list.items;
 }
@@ -61,27 +71,46 @@ static const char *response_text(struct arena *arena, const struct alert_respons
     }
 }
 
+/* The fault does not explain an alert of a rule that was active without it. */
+static bool was_active(const struct alerts_seen *seen, const struct alert *alert, int64_t at_ns)
+{
+    if (alert->of_old_rule)
+        return true;
+    EACH (other, seen->list)
+        if (other->begun_ns < at_ns && (other->ended_ns == 0 || other->ended_ns > at_ns) &&
+            strcmp(other->name, alert->name) == 0)
+            return true;
+    return false;
+}
+
 struct alert_response alerts_response(const struct alerts_seen *seen, const struct injected *fault,
                                       const char *name, int64_t until_ns)
 {
     struct alert_response response = {.fault = fault};
+    const struct alert *unexplained = NULL;
 
     EACH (alert, seen->list) {
         if (alert->before || alert->begun_ns < fault->f0_ns || alert->begun_ns >= until_ns ||
             (strcmp(name, ANY_ALERT) != 0 && strcmp(name, alert->name) != 0))
             continue;
-        if (alert->fired_ns != 0 &&
-            (response.outcome != ALERT_FIRED || alert->fired_ns < response.alert->fired_ns))
-            response = (struct alert_response){fault, ALERT_FIRED, alert,
-                                               alert->fired_ns - fault->f0_ns, NULL};
+        if (strcmp(name, ANY_ALERT) == 0 && was_active(seen, alert, fault->f0_ns))
+            unexplained = alert->fired_ns != 0 ? alert : unexplained;
+        else if (alert->fired_ns != 0 &&
+                 (response.outcome != ALERT_FIRED || alert->fired_ns < response.alert->fired_ns))
+            response = (struct alert_response){.fault = fault,
+                                               .outcome = ALERT_FIRED,
+                                               .alert = alert,
+                                               .ns = alert->fired_ns - fault->f0_ns};
         else if (response.outcome == ALERT_NONE &&
                  (alert->ended_ns == 0 || alert->ended_ns >= fault->held_ns))
-            response = (struct alert_response){fault, ALERT_WAS_PENDING, alert, 0, NULL};
+            response = (struct alert_response){
+                .fault = fault, .outcome = ALERT_WAS_PENDING, .alert = alert};
     }
     if (periods_within_ns(&seen->silences, fault->f0_ns,
                           response.outcome == ALERT_FIRED ? response.alert->fired_ns + 1
                                                           : until_ns) > 0)
         response = (struct alert_response){.fault = fault, .outcome = ALERT_UNKNOWN};
+    response.unexplained = unexplained;
     response.text = response_text(seen->silences.arena, &response);
     return response;
 }
@@ -127,7 +156,7 @@ struct alerts_seen alerts_find(const struct record *record, const struct injecti
         if (running && response.outcome == ALERT_WAS_PENDING && response.alert->ended_ns == 0)
             response.text = arena_printf(record->arena, "%s is pending", response.alert->name);
         LIST_ADD(record->arena, seen.responses, fault, response.outcome, response.alert,
-                 response.ns, response.text);
+                 response.ns, response.text, response.unexplained);
     }
     return seen;
 }

@@ -10,6 +10,7 @@ struct alert {
     const char *name, *labels;
     int64_t begun_ns, fired_ns, ended_ns; /* it begins as pending, unless its rule has no `for` */
     bool before;                          /* it had begun before the first fault */
+    bool of_old_rule;                     /* so had one of its rule, with any labels */
 };
 
 enum alert_outcome { ALERT_NONE, ALERT_FIRED, ALERT_WAS_PENDING, ALERT_UNKNOWN };
@@ -20,6 +21,7 @@ struct alert_response {
     const struct alert *alert; /* the first that fired, or else one that was pending; or NULL */
     int64_t ns;                /* from the fault until it fired */
     const char *text;          /* "NAME fired after 12.3 s", "no alert" ... */
+    const struct alert *unexplained; /* one that fired and does not count, or NULL */
 };
 
 struct alerts_seen {

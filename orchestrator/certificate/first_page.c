@@ -269,10 +269,9 @@ struct first_page first_page_of(struct arena *arena, const struct certificate *c
         certificate->verdict == CERTIFIED_PASS && waivers > 0
             ? arena_printf(arena, "PASS with %zu waiver%s", waivers, waivers == 1 ? "" : "s")
             : certified_words[certificate->verdict];
-    self.page.subject =
-        arena_printf(arena, "%s, profile %s; tested %.10s with Ordeal %s, expires %.10s",
-                     certificate->cluster.name, certificate->profile.name, certificate->started,
-                     certificate->ordeal, certificate->expires);
+    self.page.subject = arena_printf(
+        arena, "%s, profile %s; tested %.10s, expires %.10s; Ordeal %s", certificate->cluster.name,
+        certificate->profile.name, certificate->started, certificate->expires, certificate->ordeal);
     EACH (promise, certificate->promises)
         LIST_ADD(arena, self.page.promises, promise,
                  promise->verdict == PROMISE_NOT_TESTED ? "not tested"

@@ -120,6 +120,9 @@ static void take_worst(struct arena *arena, const struct entries *entries, enum 
     row->scenario = worst->name;
     row->text = arena_printf(arena, "%s in %s", value_text(arena, kind, &worst->promises[kind]),
                              worst->name);
+    if (kind == PROMISED_LOGINS && row->verdict == PROMISE_KEPT &&
+        row->worst.value < entries->promise->logins_per_second.value - 0.5)
+        row->text = arena_printf(arena, "%s, within the tolerance", row->text);
     if (kind == PROMISED_DURABILITY && row->verdict == PROMISE_KEPT) {
         row->scenario = NULL;
         row->text = "0 commits lost";

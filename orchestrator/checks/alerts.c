@@ -60,6 +60,8 @@ static const char *excuse_of(const struct judging *j, const struct injected *fau
 
     if (active != NULL)
         return arena_printf(j->arena, "%s was already active before it", active->name);
+    if (j->seen.watch->no_rules && j->seen.list.count == 0)
+        return "Prometheus lists no alerting rule, and showed no alert at all";
     if (!fault->effective)
         return "its fault did not take effect";
     if (alerts_next_fault_ns(&j->analysis->faults, fault) < deadline_ns)
@@ -83,7 +85,11 @@ static void judge_step(struct judging *j, const struct injected *fault, struct r
         alerts_response(&j->seen, fault, expect.alert,
                         MIN(deadline_ns, alerts_next_fault_ns(&j->analysis->faults, fault)));
     const char *limit = limit_text(j->arena, within_ms), *old = alerts_names(&j->seen, was_before);
-    const char *excuse = excuse_of(j, fault, expect.alert, deadline_ns);
+    const char *excuse =
+        response.unexplained != NULL
+            ? arena_printf(j->arena, "%s, which fired, was already active before it",
+                           response.unexplained->name)
+            : excuse_of(j, fault, expect.alert, deadline_ns);
     bool any = strcmp(expect.alert, ANY_ALERT) == 0, fired = response.outcome == ALERT_FIRED;
 
     if (fired && j->result->value == NULL) {
@@ -109,7 +115,7 @@ static void judge_step(struct judging *j, const struct injected *fault, struct r
 
 static bool is_left(const struct alert *alert)
 {
-    return !alert->before && alert->fired_ns != 0 && alert->ended_ns == 0;
+    return !alert->of_old_rule && alert->fired_ns != 0 && alert->ended_ns == 0;
 }
 
 static void judge_end(struct judging *j, const struct record *record, struct opt_int within)
@@ -120,14 +126,17 @@ static void judge_end(struct judging *j, const struct record *record, struct opt
 
     if (!within.known && left != NULL)
         check_warning(j->result, "still firing at the end of the run: %s", left);
-    if (!within.known || j->seen.silences.count > 0)
+    if (!within.known ||
+        (recovered != NULL &&
+         periods_within_ns(&j->seen.silences, record_time(record, &recovered->head).value,
+                           INT64_MAX / 2) > 0))
         return;
     if (recovered == NULL) {
         reasons_add(&j->doubtful, "the cluster did not recover, so the alerts could not end");
         return;
     }
     EACH (alert, j->seen.list)
-        if (!alert->before && alert->fired_ns != 0 &&
+        if (!alert->of_old_rule && alert->fired_ns != 0 &&
             (last == NULL || alert->ended_ns > last->ended_ns))
             last = alert;
     int64_t ms = last != NULL
@@ -172,6 +181,8 @@ static enum status evaluate(struct analysis *analysis, struct values params,
         check_conclude(result, VERDICT_INCONCLUSIVE, "the alerts were not recorded");
         return STATUS_OK;
     }
+    if (j.seen.watch->no_rules)
+        check_unjudged(result, "whether the expected rules exist: Prometheus lists none");
     EACH (response, j.seen.responses)
         if (step_expects(record, response->fault->step).alert != NULL)
             judge_step(&j, response->fault, step_expects(record, response->fault->step));

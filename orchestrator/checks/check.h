@@ -29,6 +29,7 @@ struct check_result {
     bool leads;              /* a failure that explains those of other checks */
     bool always_counts;      /* it counts even if the scenario omits the check */
     bool follows;            /* a failure that comes from a member that has not recovered */
+    bool without_ledgers;    /* a failure in which the workers' ledgers have no part */
     bool of_growth;          /* it depends on how long the workload ran, such as used space */
     struct figures *figures; /* set by the caller, and shared by all checks of the run */
 };

@@ -227,8 +227,12 @@ static void check_nodes(struct durability *d)
 {
     const char *const *nodes = database_nodes(d->record, d->arena);
 
-    if (d->primary == NULL)
+    if (d->primary == NULL) {
+        EACH (present, d->record->present_sets)
+            if (present->problem == NULL)
+                check_scans(d, present->event);
         return;
+    }
     check_scans(d, d->primary->event);
     if (d->history.by_server)
         check_unjudged(d->result, "the standbys: only the primary was read");

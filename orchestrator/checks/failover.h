@@ -74,6 +74,8 @@ void failover_judge_crashes(struct failover *f, struct analysis *analysis);
 /* Was the load running and probing when it mattered? */
 void failover_judge_evidence(struct failover *f);
 void failover_judge_limits(struct failover *f);
+/* Only the outages that ended while the load ran. */
+void failover_judge_ended(struct failover *f);
 /* Of a run in which no write through the endpoint was acknowledged. */
 void failover_judge_no_writes(struct failover *f);
 

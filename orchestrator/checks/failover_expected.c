@@ -9,6 +9,7 @@
  */
 #include <string.h>
 
+#include "lib/base/clock.h"
 #include "orchestrator/analysis/logs/crash_cause.h"
 #include "orchestrator/analysis/outage/endpoint_cause.h"
 #include "orchestrator/checks/failover.h"
@@ -127,16 +128,24 @@ static bool clocks_may_explain(const struct failover *f, const struct incident *
 }
 
 /* It was sent and never recorded as injected: it may have taken effect all the same. */
-bool failover_has_fault_of_unknown_effect(const struct failover *f)
+/* Was a fault requested by then whose outcome is unknown? */
+static bool has_unknown_fault_by(const struct failover *f, int64_t ns)
 {
     RECORD_EACH (f->record, fault_inject, sent) {
+        struct opt_int at = record_time(f->record, &sent->head);
         bool known = false;
+
         EACH (fault, *f->faults)
             known = known || strcmp(fault->uid, sent->uid) == 0;
-        if (!known)
+        if (!known && (!at.known || at.value - NS_PER_SECOND <= ns))
             return true;
     }
     return false;
+}
+
+bool failover_has_fault_of_unknown_effect(const struct failover *f)
+{
+    return has_unknown_fault_by(f, INT64_MAX);
 }
 
 static void judge_spontaneous(struct failover *f, const struct incident *incident)
@@ -148,7 +157,7 @@ static void judge_spontaneous(struct failover *f, const struct incident *inciden
                     "the clocks are too imprecise to tell whether a fault preceded the "
                     "failover (timeline %u to %u)",
                     incident->gap.from, incident->gap.to);
-    else if (failover_has_fault_of_unknown_effect(f))
+    else if (has_unknown_fault_by(f, incident->gap.end_ns))
         reasons_add(&f->doubtful,
                     "a fault with an unknown outcome may have caused the failover "
                     "(timeline %u to %u)",
@@ -238,7 +247,8 @@ static void judge_silent_restart(struct failover *f)
             until_ns = fault->f0_ns;
     RECORD_EACH (f->record, member, member) {
         if (member->role != MEMBER_PRIMARY || member->started == NULL ||
-            record_time(f->record, &member->head).value >= until_ns)
+            record_time(f->record, &member->head).value >= until_ns ||
+            has_unknown_fault_by(f, record_time(f->record, &member->head).value))
             continue;
         if (first == NULL ||
             record_time(f->record, &member->head).value < injections_first(f->faults)->f0_ns)
@@ -254,8 +264,7 @@ static void judge_silent_restart(struct failover *f)
 
 void failover_judge_crashes(struct failover *f, struct analysis *analysis)
 {
-    if (!forbids_restarts(f->record) || failover_unplaced_faults(f) > 0 ||
-        failover_has_fault_of_unknown_effect(f))
+    if (!forbids_restarts(f->record) || failover_unplaced_faults(f) > 0)
         return;
     const struct crashes crashes = crashes_find(analysis);
     if (crashes.count == 0 && f->faults->count > 0 && !f->history->by_server)
@@ -264,6 +273,7 @@ void failover_judge_crashes(struct failover *f, struct analysis *analysis)
         const struct injected *fault = crash_cause(analysis, crash);
 
         if (fault != NULL && step_expects(f->record, fault->step).restart == RESTART_NO)
-            reasons_add(&f->wrong, "the primary crashed under %s: %s", fault->fault, crash->text);
+            reasons_add(has_unknown_fault_by(f, crash->at_ns) ? &f->doubtful : &f->wrong,
+                        "the primary crashed under %s: %s", fault->fault, crash->text);
     }
 }

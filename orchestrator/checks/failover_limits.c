@@ -303,6 +303,15 @@ static bool repeats_a_reason(const struct failover *f, const struct connection_g
 
 /* --- all of them ------------------------------------------------------------------------------ */
 
+void failover_judge_ended(struct failover *f)
+{
+    EACH (item, f->incidents)
+        if (item->gap.ended && !item->gap.open) {
+            judge_continue(f, item);
+            judge_bound(f, item);
+        }
+}
+
 void failover_judge_limits(struct failover *f)
 {
     EACH (stall, f->stalls) {

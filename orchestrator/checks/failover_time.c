@@ -268,6 +268,8 @@ static void judge_all(struct failover *f)
     failover_judge_expected(f);
     if (workload_stopped(f)) {
         reasons_add(&f->doubtful, "the load ended before the fault");
+        if (!lacks_evidence(f))
+            failover_judge_ended(f);
         return;
     }
     failover_judge_evidence(f);

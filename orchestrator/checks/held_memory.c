@@ -130,7 +130,8 @@ static const char *connection_text(const struct memory_check *all)
 /* A scenario that does not ask for it is not held up by what could not be measured. */
 static void conclude(struct memory_check *all, struct check_result *result)
 {
-    bool named = values_has(all->analysis->record->scenario->checks, "memory");
+    const struct record *record = all->analysis->record;
+    bool named = values_has(record->scenario->checks, "memory") && !record->start->default_checks;
     enum verdict unsure = named || all->damaged ? VERDICT_INCONCLUSIVE : VERDICT_SKIPPED;
     char bound[32];
 

@@ -119,6 +119,7 @@ static enum status evaluate(struct analysis *analysis, struct values params,
                     node != NULL ? node : "");
         add_spans(analysis, sources, limit_ms.value * NS_PER_MS, true, result);
     }
+    result->without_ledgers = seen.backward.count > 0;
     if (seen.backward.count > 0)
         reasons_add(&failures, "%s", seen.backward.texts[0]);
     if (!limit_ms.known)

@@ -253,19 +253,32 @@ static void refuse_rebuilds(const struct record *record, struct reasons *failure
 }
 
 /* A load whose supervisor was lost says nothing about the cluster. */
-static void judge_user_loads(const struct record *record, struct reasons *failures,
-                             struct check_result *result)
+static bool is_of_lost_load(const struct record *record, const char *text)
 {
-    const struct event_user_loads_back *back = RECORD_LAST(record, user_loads_back);
+    RECORD_EACH (record, user_load_end, end) {
+        const char *start = arena_printf(record->arena, "load %s ", end->load);
 
-    RECORD_EACH (record, user_load_end, end)
-        if (end->problem != NULL)
-            return;
-    if (back == NULL || back->failure == NULL)
-        return;
-    result->always_counts = true;
-    reasons_add(failures, "with %s as the primary, %s",
-                back->node != NULL ? back->node : "no member", back->failure);
+        if (end->problem != NULL && strncmp(text, start, strlen(start)) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void judge_user_loads(const struct record *record, struct reasons *failures,
+                             struct reasons *doubts, struct check_result *result)
+{
+    RECORD_EACH (record, user_loads_back, back) {
+        const char *text = back->failure != NULL ? back->failure : back->doubt;
+
+        if (text == NULL || is_of_lost_load(record, text))
+            continue;
+        result->always_counts = true;
+        if (back->failure != NULL)
+            reasons_add(failures, "with %s as the primary, %s",
+                        back->node != NULL ? back->node : "no member", text);
+        else
+            reasons_add(doubts, "%s", text);
+    }
 }
 
 static enum status evaluate(struct analysis *analysis, struct values params,
@@ -290,7 +303,7 @@ static enum status evaluate(struct analysis *analysis, struct values params,
             reasons_add(&failures, "step %s: %s", wait->step, wait->text);
             result->leads = true;
         }
-    judge_user_loads(analysis->record, &failures, result);
+    judge_user_loads(analysis->record, &failures, &doubts, result);
     judge_examined(analysis->record, &failures, &doubts);
     judge_redundancy(analysis, &failures, &doubts, result);
     if (values_has(params, "allow-rebuild") && !values_is_true(params, "allow-rebuild"))

@@ -486,6 +486,7 @@ static void compare(struct restoring *all, const struct tokens *tokens, struct c
     if (failure == NULL)
         failure = server_failure(all, damage);
     result->of_growth = failure == NULL;
+    result->without_ledgers = damage != NULL || ended_early(all) || time_failure(all) != NULL;
     if (failure == NULL)
         failure = time_failure(all);
     const char *doubt = doubt_of(all, tokens);
@@ -524,6 +525,7 @@ static void conclude_error(const struct run_error *error, struct check_result *r
     bool failed = strcmp(error->code, status_name(STATUS_FAILED)) == 0;
     bool advised = !failed && error->hint != NULL && error->hint[0] != '\0';
 
+    result->without_ledgers = true;
     check_conclude(result, failed ? VERDICT_FAIL : VERDICT_INCONCLUSIVE, "%s%s%s", error->message,
                    advised ? ". " : "", advised ? error->hint : "");
 }
@@ -544,10 +546,18 @@ static void evaluate_restored(struct analysis *analysis, const struct event_rest
     EACH (text, event->unchecked)
         check_warning(result, "%s", *text);
     all.missed_fork = problem == NULL ? find_missed_fork(&all, &analysis->history) : NULL;
-    if (problem == NULL)
+    if (problem == NULL) {
         compare(&all, tokens_of(analysis), result);
+        return;
+    }
+    const char *damage = first_damage(event, result);
+    result->without_ledgers = true;
+    if (damage != NULL)
+        check_conclude(result, VERDICT_FAIL, "%s", server_failure(&all, damage));
     else if (ended_early(&all))
         conclude_short(&all, early_end_text(&all), result);
+    else if (time_failure(&all) != NULL)
+        check_conclude(result, VERDICT_FAIL, "%s", time_failure(&all));
     else
         check_conclude(result, VERDICT_INCONCLUSIVE, "%s", problem);
 }

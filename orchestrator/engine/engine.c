@@ -316,7 +316,8 @@ static void journal_start(struct engine *engine)
                 .seed = (int64_t) options->seed, .wall = wall, .strict = options->strict,
                 .delay_ms = options->delay_ms, .production = options->production,
                 .settings = options->settings, .gameday = options->gameday,
-                .certifying = options->certifying, .prefix = engine->prefix);
+                .certifying = options->certifying,
+                .default_checks = engine->scenario->default_checks, .prefix = engine->prefix);
     schema_with(start, "scenario", scenario_json(engine->scenario));
     schema_with(start, "topology", topology_json(engine->topology, engine->ha.driver));
     schema_with(start, "replays", json_deep_copy(options->replays));

@@ -359,15 +359,15 @@ static enum status await_user_loads(struct engine *engine, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct ha_state state = {0};
-    const char *failure = NULL;
 
     if (user_loads_first(engine) == NULL)
         return STATUS_OK;
-    TRY(user_loads_await(engine, &failure, err));
-    if (failure != NULL)
-        TRY(engine_members(engine, arena, &state, err));
-    JOURNAL(engine->journal, user_loads_back,
-            .node = state.primary != NULL ? state.primary->name : NULL, .failure = failure);
+    TRY(engine_members(engine, arena, &state, err));
+    const char *primary = state.primary != NULL ? state.primary->name : NULL;
+    TRY(user_loads_await(engine, primary, err));
+    EACH_USER_LOAD (load, engine)
+        JOURNAL(engine->journal, user_loads_back, .node = load->failure != NULL ? primary : NULL,
+                .failure = load->failure, .doubt = load->doubt);
     return STATUS_OK;
 }
 

@@ -7,10 +7,13 @@
 
 #include "lib/data/json.h"
 
-/* Unlike /api/v1/alerts, a query selects on the server, and tells the server's time. */
+/*
+ * Unlike /api/v1/alerts, a query selects on the server, and tells the server's time. In
+ * VictoriaMetrics, timestamp() alone keeps an alert for five minutes after its end.
+ */
 const char *active_alerts_query(struct arena *arena, const char *selector)
 {
-    return arena_printf(arena, "time() - timestamp(ALERTS%s)", selector);
+    return arena_printf(arena, "time() - timestamp(ALERTS%s) and ALERTS%s", selector, selector);
 }
 
 static const json_t *other_labels(struct arena *arena, const json_t *metric)
@@ -58,7 +61,8 @@ bool active_alerts_have_rule(const json_t *data, const char *name)
         const json_t *rules = json_object_get(json_array_get(groups, i), "rules");
 
         for (size_t j = 0; j < json_array_size(rules); j++)
-            if (strcmp(json_text(json_array_get(rules, j), "name", ""), name) == 0 &&
+            if ((name[0] == '\0' ||
+                 strcmp(json_text(json_array_get(rules, j), "name", ""), name) == 0) &&
                 strcmp(json_text(json_array_get(rules, j), "type", ""), "alerting") == 0)
                 return true;
     }

@@ -22,9 +22,9 @@ static json_t *request_json(const struct prometheus_query *query)
     const char *text = query->rule != NULL ? query->rule : query->query;
 
     /* Prometheus before 2.45 ignores both filters, and lists all rules. */
-    buffer_printf(&url, "%s/api/v1/%s=", query->server.url,
-                  query->rule != NULL ? "rules?type=alert&exclude_alerts=true&rule_name%5B%5D"
-                                      : "query?query");
+    buffer_printf(&url, "%s/api/v1/%s%s", query->server.url,
+                  query->rule != NULL ? "rules?type=alert&exclude_alerts=true" : "query?query=",
+                  query->rule != NULL && text[0] != '\0' ? "&rule_name%5B%5D=" : "");
     for (const unsigned char *at = (const unsigned char *) text; *at != '\0'; at++)
         buffer_printf(&url, isalnum(*at) ? "%c" : "%%%02X", *at);
     return json_pack("{s:s, s:s, s:i, s:s*, s:s*, s:s*, s:s*}", "method", "GET", "url",

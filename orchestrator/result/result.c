@@ -71,7 +71,7 @@ static bool failure_is_proven(const struct result_check *slot, const struct reco
 {
     bool end_unknown = record->complete && RECORD_LAST(record, run_end) == NULL;
     bool from_ledgers =
-        slot->result.evidence != NULL && strcmp(slot->result.evidence, "ledger/") == 0;
+        !slot->result.without_ledgers && choice_is(slot->result.evidence, "ledger/");
 
     return slot->check->guards_data ||
            !(record->faults_unknown || end_unknown || (from_ledgers && record->ledgers_damaged));

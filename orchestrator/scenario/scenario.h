@@ -80,6 +80,7 @@ struct step {
     bool outage_refused;  /* by a policy, which allows only `for` */
     int64_t expected_ms;  /* of a wait for the WAL to replay; 0: unknown */
     bool rolling;         /* scenario_resolve() makes it one step for each standby */
+    int64_t turn;         /* the number of such a step, from 1; else 0 */
     int64_t settle_ms;    /* that its fault needs to take effect */
     const char *only_if;  /* what scenario_resolve() decides: manager, recycled-wal ...; or NULL */
     bool risks_all_data;  /* only-if: data-kept */
@@ -124,6 +125,7 @@ struct scenario {
     int64_t peak_connections; /* of those, what the load and the faults need; 0 without a fault */
     const char *reduced;      /* what was lowered for that, or NULL */
     json_t *checks;           /* name -> parameters, complete */
+    bool default_checks;      /* its file names none */
 };
 
 struct profile {

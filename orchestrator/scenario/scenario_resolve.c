@@ -101,6 +101,7 @@ static void add_rolling(struct arena *arena, const struct step *step, size_t sta
 
         part.name = arena_printf(arena, "%s.%zu", step->name, i);
         part.rolling = false;
+        part.turn = (int64_t) i;
         part.nodes = copy_of(arena, step->nodes, step->node_count, sizeof *step->nodes);
         struct target *standby =
             step->kind == STEP_SWITCHOVER ? &part.nodes[0].target : &part.target;

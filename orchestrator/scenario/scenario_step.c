@@ -720,6 +720,7 @@ static void all_checks(struct scenario_reading *reading)
 void scenario_read_checks(struct scenario_reading *reading, const struct yaml_node *checks)
 {
     reading->scenario->checks = scenario_own(reading->arena, json_object());
+    reading->scenario->default_checks = checks == NULL;
     if (checks == NULL) {
         all_checks(reading);
         return;

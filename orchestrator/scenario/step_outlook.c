@@ -56,8 +56,21 @@ const char *outlook_lack(const struct step *step, const struct topology *topolog
     return lack;
 }
 
+bool outlook_lacks_standby(const struct step *step, const struct ha_state *state)
+{
+    int64_t usable = -1; /* without the primary */
+
+    if (step->turn == 0 || state == NULL)
+        return false;
+    for (size_t i = 0; i < state->count; i++)
+        usable += !state->members[i].delayed;
+    return step->turn > usable;
+}
+
 const char *outlook_state_lack(const struct step *step, const struct ha_state *state)
 {
+    if (outlook_lacks_standby(step, state))
+        return "the remaining standby is delayed, and is left out";
     return step->optional && target_has_role(&step->target, "spare-standby") && state != NULL &&
                    !target_has_spare_standby(state)
                ? "commits need every standby"

@@ -54,5 +54,7 @@ enum expect_writes outlook_writes(const struct step *step, const struct ha *ha,
 bool outlook_stops_replication(const struct step *step);
 /* False: the action is for whichever node is primary, and also runs if none is. */
 bool outlook_has_own_target(const struct step *action);
+/* Is it the turn of a standby that a rolling step cannot use? `state` may be NULL. */
+bool outlook_lacks_standby(const struct step *step, const struct ha_state *state);
 
 #endif

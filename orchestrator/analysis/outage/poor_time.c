@@ -53,6 +53,26 @@ static void read_steps(const struct outage *outage, const struct periods *stalls
     }
 }
 
+/* What was done between two marks is spread evenly. */
+static void spread_marks(const struct service_mark *marks, size_t count, struct arena *arena,
+                         struct steps *steps)
+{
+    size_t next = 0;
+
+    steps->before = arena_array(arena, steps->count + 1, sizeof *steps->before);
+    for (size_t i = 0; i <= steps->count && count > 0; i++) {
+        int64_t at_ns = steps->from_ns + (int64_t) i * STEP_NS;
+
+        while (next < count && marks[next].at_ns <= at_ns)
+            next++;
+        const struct service_mark *a = &marks[next > 0 ? next - 1 : 0],
+                                  *b = &marks[MIN(next, count - 1)];
+        double part = a == b ? 0 : (double) (at_ns - a->at_ns) / (double) (b->at_ns - a->at_ns);
+        steps->before[i] = (struct counts){.acked = a->acked + part * (b->acked - a->acked),
+                                           .late = a->late + part * (b->late - a->late)};
+    }
+}
+
 /* Of the steps from `from` until `to`, without those from `skip` until `resume`. */
 static bool meet_limits(const struct steps *steps, size_t from, size_t skip, size_t resume,
                         size_t to)
@@ -69,39 +89,43 @@ static bool meet_limits(const struct steps *steps, size_t from, size_t skip, siz
            (steps->limits.p99_ns == 0 || (100 * late <= acked && (acked > 0 || seconds < 0.99)));
 }
 
-/* Its edges must have the rate too, or it would reach far into a slow period beside it. */
-static bool is_normal_second(const struct steps *steps, size_t at)
+/* The steps that must meet the limits together. */
+static size_t span_of(struct service_limits limits)
+{
+    return limits.in_bursts ? WINDOW : SECOND;
+}
+
+/* A second's edges must have the rate too, or it would reach far into a slow period beside it. */
+static bool is_normal_span(const struct steps *steps, size_t at)
 {
     struct steps by_rate = *steps;
-    size_t end = at + SECOND;
+    size_t end = at + span_of(steps->limits);
 
     by_rate.limits.p99_ns = 0;
-    return meet_limits(steps, at, at, at, end) && meet_limits(&by_rate, at, at, at, at + EDGE) &&
-           meet_limits(&by_rate, end - EDGE, end, end, end);
+    return meet_limits(steps, at, at, at, end) &&
+           (steps->limits.in_bursts || (meet_limits(&by_rate, at, at, at, at + EDGE) &&
+                                        meet_limits(&by_rate, end - EDGE, end, end, end)));
 }
 
 static void add_poor(const struct steps *steps, size_t from, size_t to, struct periods *poor)
 {
     if (to - from > BRIEF ||
-        !(steps->limits.ignores_hitches || meet_limits(steps, from - MIN(from, WINDOW / 2), from,
-                                                       to, MIN(to + WINDOW / 2, steps->count))))
+        !meet_limits(steps, from - MIN(from, WINDOW), from, to, MIN(to + WINDOW, steps->count)))
         periods_add(poor, steps->from_ns + (int64_t) from * STEP_NS,
                     steps->from_ns + (int64_t) to * STEP_NS);
 }
 
-static struct periods find_poor(const struct outage *outage, const struct periods *stalls,
-                                struct arena *arena, struct steps steps)
+static struct periods find_poor(struct arena *arena, struct steps steps)
 {
     struct periods poor = {.arena = arena};
-    size_t normal_until = 0;
+    size_t normal_until = 0, span = span_of(steps.limits);
 
-    read_steps(outage, stalls, arena, &steps);
-    for (size_t at = 0; at + SECOND <= steps.count; at++) {
-        if (!is_normal_second(&steps, at))
+    for (size_t at = 0; at + span <= steps.count; at++) {
+        if (!is_normal_span(&steps, at))
             continue;
         if (at > normal_until)
             add_poor(&steps, normal_until, at, &poor);
-        normal_until = at + SECOND;
+        normal_until = at + span;
     }
     if (normal_until < steps.count)
         add_poor(&steps, normal_until, steps.count, &poor);
@@ -140,6 +164,7 @@ static struct poor_time sum_up(const struct periods *poor, const struct periods 
         time.was_normal |= part->until_ns - part->from_ns >= WINDOW * STEP_NS;
     bool ends_normal =
         normal.count > 0 && normal.items[normal.count - 1].until_ns == watched.until_ns;
+    time.normal_ns = ends_normal ? watched.until_ns - normal.items[normal.count - 1].from_ns : 0;
     if (ends_normal && time.was_normal)
         time.state = SERVICE_BACK;
     else if (ends_normal ? normal.count > 1
@@ -148,22 +173,30 @@ static struct poor_time sum_up(const struct periods *poor, const struct periods 
     return time;
 }
 
+/* The span before is read too, since a normal one may begin there. */
+static struct steps steps_of(int64_t from_ns, int64_t until_ns, struct service_limits limits)
+{
+    size_t count = (size_t) (MAX(until_ns - from_ns, 0) / STEP_NS) + span_of(limits);
+
+    return (struct steps){
+        .from_ns = until_ns - (int64_t) count * STEP_NS, .count = count, .limits = limits};
+}
+
 struct poor_time poor_time_of(const struct outage *outage, const struct periods *counted,
                               struct period watched, struct service_limits limits)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     int64_t from_ns =
         counted->count > 0 ? MIN(counted->items[0].from_ns, watched.from_ns) : watched.from_ns;
-    /* The second before is read too, since a normal second may begin there. */
-    size_t count = (size_t) (MAX(watched.until_ns - from_ns, 0) / STEP_NS) + SECOND;
-    const struct steps steps = {
-        .from_ns = watched.until_ns - (int64_t) count * STEP_NS, .count = count, .limits = limits};
-    const struct periods poor = find_poor(outage, NULL, arena, steps);
+    struct steps steps = steps_of(from_ns, watched.until_ns, limits);
+
+    read_steps(outage, NULL, arena, &steps);
+    const struct periods poor = find_poor(arena, steps);
     struct poor_time time = sum_up(&poor, counted, watched), least = time;
 
     if (poor.count > 0 && outage->workload_stalls.count > 0) {
-        const struct periods certain = find_poor(outage, &outage->workload_stalls, arena, steps);
-
+        read_steps(outage, &outage->workload_stalls, arena, &steps);
+        const struct periods certain = find_poor(arena, steps);
         least = sum_up(&certain, counted, watched);
     }
     time.least_ns = MIN(least.ns, time.ns);
@@ -171,4 +204,20 @@ struct poor_time poor_time_of(const struct outage *outage, const struct periods 
         (least.state != SERVICE_NOT_BACK || least.was_normal != time.was_normal))
         time.state = SERVICE_NOT_JUDGED;
     return time;
+}
+
+struct poor_time poor_time_of_marks(const struct service_mark *marks, size_t count,
+                                    struct period counted, struct service_limits limits)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct periods all = {.arena = arena};
+
+    if (count == 0 || counted.until_ns <= counted.from_ns)
+        return (struct poor_time){0};
+    struct steps steps =
+        steps_of(counted.from_ns, MAX(counted.until_ns, marks[count - 1].at_ns), limits);
+    spread_marks(marks, count, arena, &steps);
+    const struct periods poor = find_poor(arena, steps);
+    periods_add(&all, counted.from_ns, counted.until_ns);
+    return sum_up(&poor, &all, counted);
 }

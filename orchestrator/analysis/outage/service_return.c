@@ -119,18 +119,17 @@ static struct service_return measure(const struct record *record, const struct o
                            : baseline.rate.value;
     const struct opt_int promised = promise != NULL ? promise->p99_ms : (struct opt_int){0};
     found.limits = (struct service_limits){
-        found.usual_rate * (promise != NULL ? promise->rate_percent : SERVICE_GOODPUT_PERCENT) /
-            100,
-        promised.known ? promised.value * NS_PER_MS
-                       : service_p99_limit_ns(service_usual_p99_ns(outage, &baseline)),
-        !promised.known};
+        .rate = found.usual_rate *
+                (promise != NULL ? promise->rate_percent : SERVICE_GOODPUT_PERCENT) / 100,
+        .p99_ns = promised.known ? promised.value * NS_PER_MS
+                                 : service_p99_limit_ns(service_usual_p99_ns(outage, &baseline))};
     found.last = quiet.items[quiet.count - 1];
     found.rate = poor_time_of(outage, &quiet, found.last,
                               (struct service_limits){.rate = found.limits.rate});
     if (too_short != NULL && found.rate.state != SERVICE_BACK) /* it may never have had that rate */
         return (struct service_return){.unknown = too_short};
     found.p99 = poor_time_of(outage, &quiet, found.last,
-                             (struct service_limits){0, found.limits.p99_ns, !promised.known});
+                             (struct service_limits){.p99_ns = found.limits.p99_ns});
     found.both = poor_time_of(outage, &quiet, found.last, found.limits);
     found.end = at_end_of(outage, found.last);
     if (promise != NULL)

@@ -17,11 +17,14 @@ enum { INTERVAL_MS = 700 }; /* no evaluation is missed, even if there is one eve
 enum { POLL_MS = 100, SILENCE_MS = 5000, ANSWER_MS = 20000 };
 enum { LABEL_BYTES = 300 };
 
+#define NO_RULE "it has no alerting rule named"
+
 struct known_alert {
     const char *name;
     const json_t *labels; /* with their secrets, in which alone two alerts may differ */
     enum alert_state state;
-    int64_t begun_ns, fired_ns; /* 0: before the first answer; not yet */
+    int64_t begun_ns;           /* 0: before the first answer */
+    int64_t fired_ns, ended_ns; /* 0: not yet */
 };
 
 struct alerts {
@@ -29,6 +32,7 @@ struct alerts {
     struct prometheus_request request;
     loop_handle timer;
     bool watching, silent;
+    bool no_rules;     /* the server lists none, as when another program evaluates them */
     bool out_of_space; /* no fault waits for an alert any longer */
     int64_t asked_ns, answered_ns;
     int64_t seen_ns;      /* when the last request that was answered began; 0: none was */
@@ -79,7 +83,7 @@ static enum status take_trial(void *argument, const json_t *data, struct error *
         return active_alerts_read(arena, data, &alerts, err);
     if (active_alerts_have_rule(data, query->rule))
         return STATUS_OK;
-    return error_set(err, STATUS_NOT_FOUND, "it has no alerting rule named %s", query->rule);
+    return error_set(err, STATUS_NOT_FOUND, NO_RULE " %s", query->rule);
 }
 
 static bool answers(struct engine *engine, const char *rule)
@@ -91,6 +95,9 @@ static bool answers(struct engine *engine, const char *rule)
     query.rule = rule;
     if (ask_prometheus(engine, &query, &request, &aborted) != STATUS_OK)
         return false;
+    if (choice_is(rule, "")) /* only an empty list is a no */
+        return !(request.error.code == STATUS_NOT_FOUND &&
+                 strstr(request.error.message, NO_RULE) != NULL);
     if (request.error.code != STATUS_OK)
         preflight_refuse(engine, "prometheus", NULL, request.error.hint,
                          "the scenario needs the alerts of Prometheus at %s: %s", query.server.url,
@@ -104,7 +111,8 @@ static void check(struct engine *engine, struct facts *facts)
     if (engine->topology->prometheus == NULL || !are_required(engine->scenario) ||
         !answers(engine, NULL))
         return;
-    for (size_t i = 0; i < engine->scenario->step_count; i++) {
+    alerts_of(engine)->no_rules = !answers(engine, "");
+    for (size_t i = 0; !alerts_of(engine)->no_rules && i < engine->scenario->step_count; i++) {
         const char *rule = engine->scenario->steps[i].expect.alert;
 
         if (rule != NULL && strcmp(rule, ANY_ALERT) != 0)
@@ -132,6 +140,8 @@ static void change(struct engine *engine, struct known_alert *known, enum alert_
         known->begun_ns = at_ns;
     if (state == ALERT_FIRING)
         known->fired_ns = at_ns;
+    if (state == ALERT_ENDED)
+        known->ended_ns = at_ns;
     known->state = state;
     JOURNAL(engine->journal, alert, .id = known - self->known.items,
             .name = words_within(arena, known->name, LABEL_BYTES),
@@ -245,7 +255,8 @@ static enum status begin(struct engine *engine, struct error *err)
     if (prometheus == NULL)
         return STATUS_OK;
     JOURNAL(engine->journal, alerts_begin, .url = prometheus->server.url,
-            .selector = prometheus->selector, .within_ms = prometheus->alert_within_ms);
+            .selector = prometheus->selector, .within_ms = prometheus->alert_within_ms,
+            .no_rules = self->no_rules);
     *self = (struct alerts){
         .query = query_of(engine),
         .request = {.take = take_answer, .done = on_done, .argument = engine},
@@ -338,6 +349,30 @@ static bool may_still_come(const struct alerts *self, int64_t deadline_ns)
     return self->watching && !self->silent && self->seen_ns <= deadline_ns;
 }
 
+static int64_t first_fault_ns(const struct engine *engine)
+{
+    int64_t first_ns = INT64_MAX;
+
+    for (size_t i = 0; engine->method.steps != NULL && i < engine->scenario->step_count; i++)
+        if (engine->method.steps[i].effective_ns != 0 &&
+            engine->method.steps[i].step->kind != STEP_PAUSE)
+            first_ns = MIN(first_ns, fault_begun_ns(&engine->method.steps[i]));
+    return first_ns;
+}
+
+/* Had that rule an alert before the first fault, or at `at_ns`? */
+static bool was_active(const struct engine *engine, const char *name, int64_t at_ns)
+{
+    int64_t first_ns = first_fault_ns(engine);
+
+    EACH (known, alerts_of(engine)->known)
+        if ((known->begun_ns < first_ns ||
+             (known->begun_ns < at_ns && (known->ended_ns == 0 || known->ended_ns > at_ns))) &&
+            strcmp(known->name, name) == 0)
+            return true;
+    return false;
+}
+
 bool alerts_are_awaited(const struct step_run *run)
 {
     const struct alerts *self = alerts_of(run->engine);
@@ -348,7 +383,8 @@ bool alerts_are_awaited(const struct step_run *run)
     int64_t begun_ns = fault_begun_ns(run);
     EACH (known, self->known)
         if (known->fired_ns != 0 && known->begun_ns >= begun_ns &&
-            (strcmp(expect->alert, ANY_ALERT) == 0 || strcmp(expect->alert, known->name) == 0))
+            (strcmp(expect->alert, ANY_ALERT) == 0 ? !was_active(run->engine, known->name, begun_ns)
+                                                   : strcmp(expect->alert, known->name) == 0))
             return false;
     int64_t within_ms = expect->alert_within_ms.known ? expect->alert_within_ms.value
                                                       : run->engine->limits.alert_ms;
@@ -357,14 +393,8 @@ bool alerts_are_awaited(const struct step_run *run)
 
 static bool any_is_left(const struct engine *engine)
 {
-    int64_t first_ns = INT64_MAX;
-
-    for (size_t i = 0; engine->method.steps != NULL && i < engine->scenario->step_count; i++)
-        if (engine->method.steps[i].effective_ns != 0 &&
-            engine->method.steps[i].step->kind != STEP_PAUSE)
-            first_ns = MIN(first_ns, fault_begun_ns(&engine->method.steps[i]));
     EACH (known, alerts_of(engine)->known)
-        if (known->state != ALERT_ENDED && known->begun_ns >= first_ns)
+        if (known->state != ALERT_ENDED && !was_active(engine, known->name, 0))
             return true;
     return false;
 }

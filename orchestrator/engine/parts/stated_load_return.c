@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The stated load after the faults. It comes in bursts, so a moment is normal if it belongs to 10 s
- * with a share of the earlier rate. That is the rate before the method, or the stated one if it is
- * lower, of the primary's WAL and of each program's transactions.
+ * The stated load after the faults. It must regain a share of its earlier rate. That is the rate
+ * before the method, or the stated one if it is lower, of the primary's WAL and of each program's
+ * transactions.
  */
 #include <math.h>
 #include <sys/param.h>
 
-#include "orchestrator/analysis/outage/service.h"
+#include "orchestrator/analysis/outage/poor_time.h"
 #include "orchestrator/engine/parts/stated_load.h"
 #include "orchestrator/engine/parts/user_loads.h"
 
 #define WINDOW_NS (SERVICE_WINDOW_MS * NS_PER_MS)
+#define NO_PROGRAM SIZE_MAX
 
 struct window {
     const struct stated_sample *from, *to;
@@ -46,27 +47,60 @@ static double program_rate(struct window window, size_t index)
     return (double) (to.acked - from.acked) / fmax(fmax(seconds_of(window) - 1, 1), reported);
 }
 
-/* pgbench starts transactions at random, so their count may be three standard deviations low. */
-static const char *shortfall(struct arena *arena, const struct engine *engine, struct window before,
-                             struct window now, double share)
+/* Of the program with that index, or with NO_PROGRAM of the WAL. */
+static int64_t poor_ms(struct arena *arena, const struct stated_sample *newest, size_t index,
+                       int64_t since_ns, double rate)
 {
+    size_t count = 0;
+
+    for (const struct stated_sample *at = newest; at != NULL; at = at->older)
+        count++;
+    struct service_mark *end =
+        (struct service_mark *) arena_array(arena, count, sizeof *end) + count;
+    struct service_mark *first = end;
+    for (const struct stated_sample *at = newest; at != NULL; at = at->older) {
+        double done = index == NO_PROGRAM ? at->totals.written : (double) at->programs[index].acked;
+
+        /* A program's report counts from when it was first seen. */
+        first -= index == NO_PROGRAM || first >= end - 1 || first->acked > done;
+        *first = (struct service_mark){.at_ns = at->at_ns, .acked = done};
+    }
+    /* A later moment may yet be normal. */
+    const struct period counted = {since_ns, newest->at_ns - WINDOW_NS};
+    return poor_time_of_marks(first, (size_t) (end - first), counted,
+                              (struct service_limits){.rate = rate, .in_bursts = true})
+               .ns /
+           NS_PER_MS;
+}
+
+/* pgbench starts transactions at random, so their count may be three standard deviations low. */
+static struct event_load_return compare(struct arena *arena, const struct engine *engine,
+                                        struct window before, int64_t since_ns, double share)
+{
+    const struct window now = window_until(stated_load_of(engine)->samples);
     double usual = fmin((double) engine->topology->load.wal_rate, wal_rate(before));
     const struct user_load_run *load = user_loads_first(engine);
+    struct event_load_return found = {
+        .ms = poor_ms(arena, now.to, NO_PROGRAM, since_ns, share * usual)};
 
     if (wal_rate(now) < share * usual)
-        return arena_printf(
+        found.shortfall = arena_printf(
             arena, "%.1f of %.1f MiB/s of WAL%s", wal_rate(now) / 0x1p20, usual / 0x1p20,
             engine->topology->load.running ? " (a running load must reconnect)" : "");
     for (size_t i = 0; load != NULL && i < engine->scenario->stated_loads; i++, load = load->next) {
+        if (user_load_is_rare(load))
+            continue;
         usual = program_rate(before, i);
         if (user_load_rate(load) > 0)
             usual = fmin(usual, user_load_rate(load));
-        if (!user_load_is_rare(load) &&
-            program_rate(now, i) < fmin(share * usual, usual - 3 * sqrt(usual / seconds_of(now))))
-            return arena_printf(arena, "%.1f of %.1f transactions/s of %s", program_rate(now, i),
-                                usual, load->name);
+        double least = fmin(share * usual, usual - 3 * sqrt(usual / seconds_of(now)));
+        int64_t ms = poor_ms(arena, now.to, i, since_ns, least);
+        found.ms = MAX(found.ms, ms);
+        if (found.shortfall == NULL && program_rate(now, i) < least)
+            found.shortfall = arena_printf(arena, "%.1f of %.1f transactions/s of %s",
+                                           program_rate(now, i), usual, load->name);
     }
-    return NULL;
+    return found;
 }
 
 static const char *why_stopped(const struct stated_load *self)
@@ -92,17 +126,5 @@ struct event_load_return stated_load_return(struct arena *arena, const struct en
     const struct stated_sample *start = self->samples;
     while (start->older != NULL && start->at_ns > engine->method.started_ns)
         start = start->older;
-    const struct window before = window_until(start);
-    int64_t normal_ns = self->samples->at_ns - WINDOW_NS; /* a later moment may yet be normal */
-    int64_t poor_ns = 0;
-    for (const struct stated_sample *at = self->samples;
-         at != NULL && at->at_ns - WINDOW_NS >= since_ns; at = at->older) {
-        if (shortfall(arena, engine, before, window_until(at), share) != NULL)
-            continue;
-        poor_ns += MAX(normal_ns - at->at_ns, 0);
-        normal_ns = at->at_ns - WINDOW_NS;
-    }
-    return (struct event_load_return){
-        .ms = (poor_ns + MAX(normal_ns - since_ns, 0)) / NS_PER_MS,
-        .shortfall = shortfall(arena, engine, before, window_until(self->samples), share)};
+    return compare(arena, engine, window_until(start), since_ns, share);
 }

@@ -126,42 +126,39 @@ const char *takeover_obstacle(const struct step_run *run, const struct target_sc
 
 /* ---- after it ---- */
 
-/* Of a load that reports none, it is known only that it has not exited. */
-static bool has_transactions(const struct engine *engine)
-{
-    EACH_USER_LOAD (load, engine)
-        if (load->transactions > load->mark.transactions)
-            return true;
-    return false;
-}
-
 static enum status try_primary(struct engine *engine, const struct ha_member *primary,
                                struct error *err)
 {
     struct error of_archive = {0};
-    const char *failure = NULL;
+    const char *failure = NULL, *doubt = NULL;
     bool archives = engine->topology->archive.tool != NULL || state_of(engine)->archives;
 
     user_loads_mark(engine);
     enum status archived = archives ? archive_try_segment(engine, primary, &of_archive) : STATUS_OK;
-    TRY(user_loads_await(engine, &failure, err));
+    TRY(user_loads_await(engine, primary->node->name, err));
     if (archived == STATUS_ABORTED)
         return error_set(err, archived, "%s", of_archive.message);
+    EACH_USER_LOAD (load, engine) {
+        failure = failure != NULL ? failure : load->failure;
+        doubt = doubt != NULL ? doubt : load->doubt;
+    }
     if (failure == NULL && archived == STATUS_FAILED)
         failure = of_archive.message;
+    if (archived != STATUS_OK)
+        doubt = of_archive.message;
     const char *worked =
         arena_printf(engine->arena, "commits succeeded and the other members streamed%s%s",
                      !archives || archived != STATUS_OK       ? ""
                      : engine->topology->archive.tool != NULL ? "; its WAL reached the archive"
                                                               : "; its archiver reported success",
-                     has_transactions(engine) ? "; the application worked" : "");
+                     user_loads_first(engine) != NULL ? "; the application worked" : "");
     JOURNAL(engine->journal, member_turn, .node = primary->node->name,
-            .outcome = failure != NULL         ? TURN_FAILED
-                       : archived != STATUS_OK ? TURN_UNDECIDED
-                                               : TURN_WORKED,
-            .text = failure != NULL         ? failure
-                    : archived != STATUS_OK ? of_archive.message
-                                            : worked);
+            .outcome = failure != NULL ? TURN_FAILED
+                       : doubt != NULL ? TURN_UNDECIDED
+                                       : TURN_WORKED,
+            .text = failure != NULL ? failure
+                    : doubt != NULL ? doubt
+                                    : worked);
     return STATUS_OK;
 }
 

@@ -13,8 +13,8 @@
 enum { CHECK_MS = 20000, CALL_MS = 5000, STOP_MS = 15000, STOP_POLL_MS = 50 };
 /* A load that has failed during the baseline gets this long to work, or to fail this often. */
 enum { DOUBT_MS = 3000, HOPELESS_EXITS = 3 };
-/* A load that fails is restarted and reports several times within the first. */
-enum { WORKING_MS = 2500, RETURN_MS = 30000, RETURN_POLL_MS = 100 };
+/* One client's transaction does not hide another's failure within the first. */
+enum { SETTLE_MS = 2500, RETURN_MS = 30000, RETURN_POLL_MS = 100 };
 
 struct user_loads_run {
     struct user_load_run *first;
@@ -207,12 +207,18 @@ enum status user_loads_working(struct engine *engine, struct error *err)
 
 /* ---- after a recovery ---- */
 
+static void mark(struct user_load_run *load)
+{
+    load->mark = (struct user_load_counts){load->transactions, load->failed_exits};
+    load->has_committed = false;
+}
+
 void user_loads_mark(struct engine *engine)
 {
     if (state_of(engine) != NULL)
         state_of(engine)->marked_ns = clock_boot_ns();
     EACH_USER_LOAD (load, engine)
-        load->mark = (struct user_load_counts){load->transactions, load->failed_exits};
+        mark(load);
 }
 
 /* Each load is held only to what it has shown in the baseline. */
@@ -221,43 +227,71 @@ static bool has_failed_since_mark(const struct user_load_run *load)
     return load->baseline.failed_exits == 0 && load->failed_exits > load->mark.failed_exits;
 }
 
-static bool is_idle_since_mark(const struct user_load_run *load)
+static bool is_awaited(const struct engine *engine, const struct user_load_run *load)
 {
-    return load->baseline.transactions > 0 && !user_load_is_rare(load) &&
-           load->transactions == load->mark.transactions;
+    return load->running && !state_of(engine)->stopped &&
+           (has_failed_since_mark(load) ||
+            (load->transactions == load->mark.transactions && !load->has_committed));
 }
 
-static const struct user_load_run *first_not_working(const struct engine *engine)
+/* For a load that reports no transactions. A node that does not answer gives no sign. */
+static void look_for_commits(struct engine *engine, struct user_load_run *load, const char *primary)
 {
-    EACH_USER_LOAD (load, engine)
-        if (load->running && !state_of(engine)->stopped &&
-            (has_failed_since_mark(load) || is_idle_since_mark(load)))
-            return load;
-    return NULL;
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct postgres_commits_reply *reply = NULL;
+
+    load->has_committed = CLUSTER_CALL(arena, engine->cluster, primary, postgres_commits, CALL_MS,
+                                       &reply, &(struct error){0}, .application = load->name,
+                                       .since_ms = (clock_boot_ns() - state_of(engine)->marked_ns) /
+                                                   NS_PER_MS) == STATUS_OK &&
+                          reply->seen;
 }
 
-enum status user_loads_await(struct engine *engine, const char **ret_failure, struct error *err)
+static void give_up(struct engine *engine, struct user_load_run *load, int64_t within_ms)
+{
+    if (load->has_failed || (load->baseline.transactions > 0 && !user_load_is_rare(load)))
+        load->failure = arena_printf(engine->arena, "load %s still did not work after %d s: %s",
+                                     load->name, (int) (within_ms / 1000),
+                                     load->last_error[0] != '\0' ? load->last_error
+                                                                 : "it reported no transaction");
+    else
+        load->doubt = arena_printf(
+            engine->arena,
+            "load %s reported no transaction in %d s, and no commit of it was seen; %s", load->name,
+            (int) (within_ms / 1000),
+            user_load_is_rare(load) ? "raise its rate"
+                                    : "let it print `ordeal: transactions=N` each second");
+}
+
+enum status user_loads_await(struct engine *engine, const char *primary, struct error *err)
 {
     int64_t within_ms = MAX(RETURN_MS, engine->topology->service.within_ms);
     int64_t deadline_ns = deadline_in_ms(within_ms);
 
-    *ret_failure = NULL;
-    while (user_loads_first(engine) != NULL) {
-        int64_t left_ms = deadline_left_ms(state_of(engine)->marked_ns + WORKING_MS * NS_PER_MS);
+    EACH_USER_LOAD (load, engine) {
+        load->failure = load->doubt = NULL;
+        load->has_failed = false;
+    }
+    for (bool waiting = user_loads_first(engine) != NULL; waiting;) {
+        int64_t left_ms = deadline_left_ms(state_of(engine)->marked_ns + SETTLE_MS * NS_PER_MS);
 
         TRY(cluster_pause(engine->cluster, MAX(left_ms, RETURN_POLL_MS), err));
-        const struct user_load_run *load = first_not_working(engine);
-        if (load == NULL)
-            break;
-        if (deadline_passed(deadline_ns)) {
-            *ret_failure = arena_printf(engine->arena, "load %s still did not work after %d s: %s",
-                                        load->name, (int) (within_ms / 1000),
-                                        load->last_error[0] != '\0' ? load->last_error
-                                                                    : "it reported no transaction");
-            break;
+        bool over = deadline_passed(deadline_ns);
+        waiting = false;
+        EACH_USER_LOAD (load, engine) {
+            if (is_awaited(engine, load) && load->transactions == 0 && primary != NULL)
+                look_for_commits(engine, load, primary);
+            if (!is_awaited(engine, load))
+                continue;
+            load->has_failed |= has_failed_since_mark(load);
+            if (has_failed_since_mark(load)) {
+                mark(load);
+                state_of(engine)->marked_ns = clock_boot_ns();
+            }
+            if (over)
+                give_up(engine, load, within_ms);
+            waiting = !over;
         }
-        if (has_failed_since_mark(load))
-            user_loads_mark(engine);
     }
     return STATUS_OK;
 }

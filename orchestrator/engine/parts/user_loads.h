@@ -15,7 +15,10 @@ struct user_load_run {
     char last_error[512];
     struct user_load_counts {
         int64_t transactions, failed_exits;
-    } baseline, mark; /* before the method; at user_loads_mark() */
+    } baseline, mark;            /* before the method; at user_loads_mark() */
+    bool has_committed;          /* the primary has shown that since the mark */
+    bool has_failed;             /* during user_loads_await() */
+    const char *failure, *doubt; /* the outcome of that; both are NULL if it works */
 };
 
 struct user_load_run *user_loads_first(const struct engine *engine); /* NULL if there is none */
@@ -29,10 +32,10 @@ bool user_load_is_rare(const struct user_load_run *load);
 /* From now on, their work counts for user_loads_await(). */
 void user_loads_mark(struct engine *engine);
 /*
- * Blocks until each load that worked in the baseline is seen to work again, or a limit has passed.
- * `ret_failure` is NULL if they do. Fails only if the run is aborted.
+ * Blocks until each load has shown that it works, or a limit has passed. Sets each one's `failure`
+ * and `doubt`. `primary` may be NULL. Fails only if the run is aborted.
  */
-MUST_CHECK enum status user_loads_await(struct engine *engine, const char **ret_failure,
+MUST_CHECK enum status user_loads_await(struct engine *engine, const char *primary,
                                         struct error *err);
 
 /* Tells those that are running to stop, and waits for nothing. */

@@ -212,8 +212,9 @@ void step_ended(struct step_run *run)
 void step_skip(struct step_run *run, const char *node, const char *reason)
 {
     struct engine *engine = run->engine;
-    bool optional = run->step->optional && !engine->options->strict && !run->declined &&
-                    !engine->method.refused;
+    bool optional =
+        (run->step->optional || outlook_lacks_standby(run->step, engine->method.at_start)) &&
+        !engine->options->strict && !run->declined && !engine->method.refused;
 
     engine->method.skipped = true;
     JOURNAL(engine->journal, step_skipped, .step = run->step->name, .node = node, .reason = reason,
@@ -499,6 +500,8 @@ void step_surveyed(void *argument, const struct ha_state *state)
         return;
     }
     const char *obstacle = takeover_obstacle(run, &scope);
+    if (obstacle == NULL && outlook_lacks_standby(run->step, engine->method.at_start))
+        obstacle = outlook_state_lack(run->step, engine->method.at_start);
     if (run->ramp != NULL) { /* its later levels stay on the node of the first */
         ramp_inject(run, NULL, NULL, state);
     } else if (run->step->kind == STEP_ACTION && !outlook_has_own_target(run->step)) {

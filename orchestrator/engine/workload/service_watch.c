@@ -2,9 +2,11 @@
 /*
  * Keeps the load running for long enough that the evaluation can see whether the service is normal,
  * before the first fault and after the last. This decides no verdict. It has only the workload's
- * reports of each second, so it is a little stricter than the evaluation, which has every commit.
+ * reports, so its limits are a little stricter than those of the evaluation, which has every
+ * commit.
  */
 #include <math.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "lib/base/owned.h"
@@ -13,9 +15,8 @@
 #include "orchestrator/engine/parts/stated_load.h"
 #include "orchestrator/engine/workload/workload_state.h"
 
-enum { WINDOW_MS = SERVICE_WINDOW_MS + 200, POLL_MS = 200 };
-enum { BRIEF_MS = 1800 };   /* a short hitch shows in the reports for a second longer */
-enum { LINGERS_MS = 600 };  /* a slow commit shows in the reported p99 for longer than that */
+enum { WINDOW_MS = SERVICE_WINDOW_MS + 400, POLL_MS = 200 };
+enum { MARK_MS = 150 };     /* between two marks, at least */
 enum { P99_MS = 30000 };    /* the wait for a p99 that is only reported */
 enum { FOLLOWS_MS = 2500 }; /* an outage that shows so soon after a fault belongs to it */
 
@@ -41,18 +42,33 @@ static bool rate_is_low(const struct engine *engine)
     return load_stalled(engine) || load_rate(engine) + 1 < least_rate(engine);
 }
 
-static bool p99_is_high(const struct engine *engine)
+static int64_t p99_limit_ns(const struct engine *engine)
 {
-    const struct workload_run *self = workload_of(engine);
     int64_t promised_ms = engine->topology->service.p99_ms;
-    int64_t limit_ns = promised_ms > 0 ? promised_ms * NS_PER_MS
-                                       : service_p99_limit_ns(1000 * self->service.usual_p99_us);
-    /* a p99 that is not promised is only reported, and only a certificate waits for that */
-    bool p99_counts =
-        promised_ms > 0 || (engine->options->certifying && self->service.since_ns != 0 &&
-                            !deadline_passed(self->service.since_ns + P99_MS * NS_PER_MS));
 
-    return p99_counts && 1000 * load_view(engine, NULL).p99_us > limit_ns;
+    return promised_ms > 0 ? promised_ms * NS_PER_MS
+                           : service_p99_limit_ns(1000 * workload_of(engine)->service.usual_p99_us);
+}
+
+/* A p99 that is not promised is only reported, and only a certificate waits for that. */
+static bool p99_counts(const struct engine *engine)
+{
+    int64_t since_ns = workload_of(engine)->service.since_ns;
+
+    return engine->topology->service.p99_ms > 0 ||
+           (engine->options->certifying && since_ns != 0 &&
+            !deadline_passed(since_ns + P99_MS * NS_PER_MS));
+}
+
+/*
+ * A stall shows in the reported p99 for about a second, and has made the writes late that were due
+ * until the limit before its end. Any p99 over the limit means more than 1%.
+ */
+static double late_share(const struct engine *engine)
+{
+    int64_t excess_ns = 1000 * load_view(engine, NULL).p99_us - p99_limit_ns(engine);
+
+    return excess_ns <= 0 ? 0 : fmin(1, fmax(0.02, (double) excess_ns / NS_PER_SECOND));
 }
 
 /* A step may have begun and ended since the last status. */
@@ -92,13 +108,19 @@ static void follow_baseline(const struct engine *engine, struct load_sample now)
         self->service.usual_p99_us = p99_us;
 }
 
-/* For a slow status. Whether it is more than a hitch after `calm_ms` without any. */
-static bool is_relapse(struct slow_statuses *slow, int64_t now_ns, int64_t calm_ms)
+static void add_mark(const struct engine *engine, struct load_sample now)
 {
-    if (now_ns - slow->last_ns > calm_ms * NS_PER_MS)
-        slow->first_ns = now_ns;
-    slow->last_ns = now_ns;
-    return now_ns - slow->first_ns > BRIEF_MS * NS_PER_MS;
+    struct service_mark *marks = workload_of(engine)->service.marks;
+    size_t *count = &workload_of(engine)->service.mark_count;
+    const struct service_mark last = *count > 0 ? marks[*count - 1] : (struct service_mark){0};
+
+    if (now.at_ns - last.at_ns < MARK_MS * NS_PER_MS)
+        return;
+    if (*count == SERVICE_MARKS)
+        memmove(marks, marks + 1, --*count * sizeof *marks);
+    marks[(*count)++] =
+        (struct service_mark){now.at_ns, (double) now.acked,
+                              last.late + late_share(engine) * ((double) now.acked - last.acked)};
 }
 
 void service_watch(struct engine *engine)
@@ -107,30 +129,29 @@ void service_watch(struct engine *engine)
     const struct load_sample now = self->samples[self->sample_count - 1];
 
     follow_baseline(engine, now);
+    add_mark(engine, now);
     if (is_disturbed(engine, self->service.since_ns)) {
-        self->service.since_ns = self->service.normal_ns = now.at_ns;
+        self->service.since_ns = self->service.watched_ns = now.at_ns;
         self->service.timeline = self->writer.timeline;
-        /* what the outage has queued is no hitch */
-        self->service.of_rate = self->service.of_p99 = (struct slow_statuses){0, now.at_ns};
     }
-    if (engine->phase < PHASE_BASELINE || self->service.normal_ns == 0)
-        self->service.normal_ns = now.at_ns;
-    if (rate_is_low(engine) && is_relapse(&self->service.of_rate, now.at_ns, WINDOW_MS / 2))
-        self->service.normal_ns = now.at_ns;
-    if (p99_is_high(engine) &&
-        is_relapse(&self->service.of_p99, now.at_ns,
-                   engine->topology->service.p99_ms > 0 ? WINDOW_MS / 2 : 3 * POLL_MS))
-        self->service.normal_ns = MAX(self->service.normal_ns, now.at_ns - LINGERS_MS * NS_PER_MS);
+    if (engine->phase < PHASE_BASELINE || self->service.watched_ns == 0)
+        self->service.watched_ns = now.at_ns;
 }
 
 static bool is_normal(const struct engine *engine)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct workload_run *self = workload_of(engine);
+    const struct service_mark *marks = self->service.marks;
+    size_t count = self->service.mark_count;
 
-    return self->service.normal_ns != 0 &&
-           deadline_passed(self->service.normal_ns + WINDOW_MS * NS_PER_MS) &&
-           !rate_is_low(engine) && !p99_is_high(engine) &&
+    if (count == 0 || rate_is_low(engine) || (p99_counts(engine) && late_share(engine) > 0))
+        return false;
+    const struct period watched = {MAX(self->service.watched_ns, marks[0].at_ns),
+                                   marks[count - 1].at_ns};
+    const struct service_limits limits = {.rate = least_rate(engine),
+                                          .p99_ns = p99_counts(engine) ? p99_limit_ns(engine) : 0};
+    return poor_time_of_marks(marks, count, watched, limits).normal_ns >= WINDOW_MS * NS_PER_MS &&
            (self->service.since_ns == 0 ||
             stated_load_return(arena, engine, self->service.since_ns, promised_share(engine))
                     .shortfall == NULL);

@@ -3,6 +3,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_ENGINE_WORKLOAD_WORKLOAD_STATE_H
 #define ORDEAL_ORCHESTRATOR_ENGINE_WORKLOAD_WORKLOAD_STATE_H
 
+#include "orchestrator/analysis/outage/poor_time.h"
 #include "orchestrator/engine/engine_state.h"
 
 enum { LOAD_SAMPLES = 16 };
@@ -26,6 +27,8 @@ struct load_node {
     char writer[TOPOLOGY_NAME_MAX + 1];
 };
 
+enum { SERVICE_MARKS = 256 };
+
 struct load_sample {
     int64_t at_ns, acked;
 };
@@ -44,11 +47,10 @@ struct workload_run {
     size_t sample_count;
     double baseline_rate;
     int64_t baseline_p99_us;
-    struct {               /* service_watch.c; times are on the orchestrator's clock */
-        int64_t normal_ns; /* since when the service has been normal */
-        struct slow_statuses {
-            int64_t first_ns, last_ns; /* since the last calm time */
-        } of_rate, of_p99;
+    struct {                /* service_watch.c; times are on the orchestrator's clock */
+        int64_t watched_ns; /* since when nothing has disturbed it */
+        struct service_mark marks[SERVICE_MARKS]; /* the latest statuses */
+        size_t mark_count;
         int64_t usual_p99_us; /* the lowest before the first fault */
         int64_t since_ns;     /* the end of the last fault, or of its outage */
         uint32_t timeline;

@@ -29,7 +29,7 @@ case_certify() {
     finds_nothing
     profile each-member
     certify 0 --profile "$work/profile.yaml" "$waived"
-    says 'members +n1 pass: commits succeeded'
+    says 'members +n1, n2, n3 worked as the primary'
     states '[(m["name"], m["verdict"], m["primary_in"]) for m in c["members"]] == [(n, "pass", ["each-member"]) for n in ("n1", "n2", "n3")]'
     has_no_secret "$certificate" "$work/out" "$work/err" "$work/doctor.json"
     verify 0 -t "$topology"

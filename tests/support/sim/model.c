@@ -534,6 +534,7 @@ const struct sim_method sim_postgres_methods[] = {
     {"postgres.preflight", SIM_SERVER, .serve = preflight},
     {"postgres.needs", SIM_SERVER, .reply = "{'needs':[], 'unread':0}"},
     {"postgres.describe", SIM_SERVER, .reply = "{'facts':{}, 'logins':[]}"},
+    {"postgres.commits", SIM_SERVER, .reply = "{'seen':false}"},
     {"postgres.backlog", SIM_SERVER, .serve = report_backlog},
     {"postgres.amcheck", SIM_PRIMARY, .reply = "{'relations':12, 'unchecked_databases':[]}"},
     {"postgres.pages", SIM_SERVER, .reply = "{'blocks':4000, 'bad':0, 'checksums':true}"},

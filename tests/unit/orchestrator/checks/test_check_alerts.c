@@ -130,7 +130,41 @@ START_TEST(other_runs_only_report)
 }
 END_TEST
 
+START_TEST(an_earlier_silence_excuses_no_alert_that_stays)
+{
+    silence(3000, false);
+    silence(3500, true);
+    expect_end(0, VERDICT_FAIL, "Down had not ended 1s after the recovery");
+    run_free(run);
+}
+END_TEST
+
+START_TEST(a_rule_that_flaps_explains_no_fault)
+{
+    alert("Noise", 1000, 1500, 3000);
+    alert("Noise", 5500, 6000, 0);
+    expect("any", VERDICT_INCONCLUSIVE, "Noise, which fired, was already active");
+    alert("Noise", 1000, 1500, 3000);
+    alert("Noise", 5500, 6000, 0);
+    alert("Down", 5500, 7000, 0);
+    expect("any", VERDICT_PASS, "Down fired");
+    run_free(run);
+}
+END_TEST
+
+START_TEST(without_rules_only_a_seen_alert_decides)
+{
+    json_object_set_new(run_find(run, "alerts.begin"), "no_rules", json_true());
+    expect("any", VERDICT_INCONCLUSIVE, "lists no alerting rule");
+    json_object_set_new(run_find(run, "alerts.begin"), "no_rules", json_true());
+    alert("Other", 5500, 6000, 0);
+    expect("Down", VERDICT_FAIL, "Down did not fire");
+    run_free(run);
+}
+END_TEST
+
 TEST_MAIN("check alerts", 30, setup, NULL, a_fault_that_nobody_notices_fails,
           only_a_new_alert_of_that_name_counts, time_that_was_not_watched_proves_nothing,
           a_silent_prometheus_decides_nothing, the_alerts_of_the_faults_must_end,
-          other_runs_only_report)
+          other_runs_only_report, an_earlier_silence_excuses_no_alert_that_stays,
+          a_rule_that_flaps_explains_no_fault, without_rules_only_a_seen_alert_decides)

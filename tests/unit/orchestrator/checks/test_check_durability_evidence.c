@@ -417,6 +417,17 @@ START_TEST(a_fault_that_the_journal_lacks)
 }
 END_TEST
 
+START_TEST(an_unread_primary_hides_no_damaged_index)
+{
+    struct run_builder *run = standard();
+
+    json_object_set_new(run_find_where(run, "present", "role", "primary"), "error",
+                        json_pack("{s:s}", "message", "timeout"));
+    json_object_set_new(run_find_where(run, "present", "node", "n3"), "agree", json_false());
+    expect(run, VERDICT_FAIL, "differ on n3");
+}
+END_TEST
+
 TEST_MAIN("check durability, evidence", 60, NULL, NULL, standby_lacks_a_token, standby_holds_more,
           standby_present_set_is_cut, primary_present_set_is_cut, primary_present_set_is_missing,
           the_table_of_the_primary_is_damaged, standby_was_not_read,
@@ -428,4 +439,5 @@ TEST_MAIN("check durability, evidence", 60, NULL, NULL, standby_lacks_a_token, s
           present_set_of_something_else, primary_read_on_an_older_timeline,
           standby_is_torn_in_another_way, a_client_of_two_ledgers,
           damaged_files_are_defects_of_the_run, expected_ends_are_no_defects,
-          damage_in_the_ledger_of_a_dead_worker, a_fault_that_the_journal_lacks)
+          damage_in_the_ledger_of_a_dead_worker, a_fault_that_the_journal_lacks,
+          an_unread_primary_hides_no_damaged_index)

@@ -602,6 +602,18 @@ START_TEST(faults_of_one_step_share_a_failover)
 }
 END_TEST
 
+START_TEST(a_later_fault_without_load_hides_no_outage)
+{
+    struct run_plan plan = {.second_ms = SECOND_MS,
+                            .second_never = true,
+                            .load_until_ms = 7500,
+                            .second_expect = json_object()};
+
+    expect_verdict(run_standard(&plan), "failover-time", bound(1000), VERDICT_FAIL,
+                   "exceeds the limit");
+}
+END_TEST
+
 TEST_MAIN("check failover-time, several faults", 60, NULL, NULL, two_failovers_have_their_own_times,
           the_worst_of_two_decides, each_expected_failover_must_come,
           the_second_failover_is_unwanted, a_failover_without_a_fault,
@@ -618,4 +630,5 @@ TEST_MAIN("check failover-time, several faults", 60, NULL, NULL, two_failovers_h
           a_failover_of_the_second_fault_is_none_of_the_first, two_faults_share_a_failover,
           an_abandoned_promotion, an_answer_across_the_fork, an_abandoned_promotion_answered_first,
           writes_did_not_resume_on_the_last_timeline, the_longer_of_outage_and_failover_is_judged,
-          faults_long_after_writes_stopped, faults_of_one_step_share_a_failover)
+          faults_long_after_writes_stopped, faults_of_one_step_share_a_failover,
+          a_later_fault_without_load_hides_no_outage)

@@ -260,10 +260,18 @@ START_TEST(a_damaged_sample)
 }
 END_TEST
 
+START_TEST(a_default_check_is_not_asked_for)
+{
+    json_object_set_new(run_find(run, "run.start"), "default_checks", json_true());
+    expect(NULL, VERDICT_SKIPPED, "n1: no samples were recorded");
+}
+END_TEST
+
 TEST_MAIN("check memory, held", 30, setup, NULL, given_back, not_given_back,
           swapped_out_is_not_given_back, a_connection_costs_what_it_may,
           a_connection_costs_too_much, a_moment_is_no_peak, who_just_connected_holds_little,
           who_comes_and_goes_costs_nothing, too_few_connections_prove_nothing, noise_proves_nothing,
           growth_within_the_noise, another_role_is_not_judged, a_server_that_was_not_sampled,
           a_server_that_is_down_at_the_end, a_leak_beside_a_missing_server, without_a_baseline,
-          nobody_asked, swap_that_is_not_counted_is_not_zero, a_damaged_sample)
+          nobody_asked, swap_that_is_not_counted_is_not_zero, a_damaged_sample,
+          a_default_check_is_not_asked_for)

@@ -157,7 +157,7 @@ START_TEST(a_p99_that_stays_high_reads_as_not_back)
 }
 END_TEST
 
-START_TEST(recurring_spikes_count_only_against_a_promised_p99)
+START_TEST(recurring_spikes_are_poor_service)
 {
     for (int promised = 0; promised <= 1; promised++) {
         for (int64_t at_ms = 10000; at_ms < 40000; at_ms += 3000) {
@@ -168,7 +168,7 @@ START_TEST(recurring_spikes_count_only_against_a_promised_p99)
             promise(80, 5);
             expect_verdict(run, "latency", NULL, VERDICT_FAIL, "a p99 of 50 ms");
         } else {
-            expect_summary(RUN_PASS, "p99 back after 0.0 s", false);
+            expect_summary(RUN_PASS, "p99 not back", false);
             setup();
         }
     }
@@ -269,6 +269,9 @@ START_TEST(a_restart_fails_only_where_it_is_forbidden)
             run_event_in_time(run, INT64_C(1000) * second, "member",
                               json_pack("{s:s, s:s, s:i, s:o}", "node", "n1", "role", "primary",
                                         "timeline", 1, "started", json_sprintf("%d", second)));
+        run_event_in_time(run, 9500, "fault.inject", /* it explains nothing before it */
+                          json_pack("{s:s, s:s}", "uid", "later", "step", "kill"));
+        run_event_in_time(run, 9550, "fault.failed", json_pack("{s:s}", "uid", "later"));
         expect_verdict(run, "failover-time", NULL, forbidden ? VERDICT_FAIL : VERDICT_PASS,
                        forbidden ? "the primary n1 restarted under" : NULL);
     }
@@ -279,8 +282,8 @@ TEST_MAIN("promised service", 60, setup, NULL, a_slow_successor_fails_the_promis
           the_same_successor_keeps_a_lower_promise, without_a_promise_it_warns, the_time_decides,
           a_relapse_counts, the_limit_applies_to_the_total, a_single_slow_second_is_no_relapse,
           a_promise_does_not_relax_the_brownout, a_p99_that_stays_high_reads_as_not_back,
-          recurring_spikes_count_only_against_a_promised_p99,
-          normal_service_begins_with_a_normal_second, one_normal_window_leaves_nothing_undecided,
-          a_stated_load_that_was_stopped_is_not_judged, a_promise_can_be_missed_before_any_fault,
-          a_short_run_proves_nothing, the_promised_p99_replaces_the_baselines,
-          a_stalled_client_blames_no_server, a_restart_fails_only_where_it_is_forbidden)
+          recurring_spikes_are_poor_service, normal_service_begins_with_a_normal_second,
+          one_normal_window_leaves_nothing_undecided, a_stated_load_that_was_stopped_is_not_judged,
+          a_promise_can_be_missed_before_any_fault, a_short_run_proves_nothing,
+          the_promised_p99_replaces_the_baselines, a_stalled_client_blames_no_server,
+          a_restart_fails_only_where_it_is_forbidden)

@@ -11,6 +11,7 @@
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
 #include "tests/support/runs/run_judge.h"
+#include "tests/support/runs/run_result.h"
 #include "tests/support/suite.h"
 
 enum { SEGMENT = 16 * 1024 * 1024, END_MS = 9000, LATER_MS = 9300 };
@@ -426,6 +427,28 @@ START_TEST(an_unknown_segment_size_proves_nothing)
 }
 END_TEST
 
+START_TEST(an_unread_primary_hides_no_damage)
+{
+    examined(json_pack("[{s:s, s:b, s:i, s:[s]}]", "method", "checksums", "ok", 0, "count", 900,
+                       "problems", "16384 block 3"));
+    run_drop(run, "present");
+    expect(END_MS, 0, 0, VERDICT_FAIL, "16384 block 3");
+}
+END_TEST
+
+START_TEST(a_missing_ledger_hides_no_failed_restore)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    run_event_in_time(run, 11900, "restore",
+                      json_pack("{s:s, s:{s:s, s:s}}", "node", "c1", "error", "code", "failed",
+                                "message", "no backup"));
+    run->ledgers[0].missing = true;
+    ck_assert_int_eq(result_check(run_result(arena, run), "restore")->result.verdict, VERDICT_FAIL);
+    run_free(run);
+}
+END_TEST
+
 TEST_MAIN("check restore", 20, setup, NULL, all_up_to_the_end_came_back,
           wal_that_was_waited_for_counts_toward_the_rpo, a_commit_that_does_not_come_back,
           a_restore_that_opens_short, one_that_ends_within_the_last_segment,
@@ -443,4 +466,5 @@ TEST_MAIN("check restore", 20, setup, NULL, all_up_to_the_end_came_back,
           a_restored_server_that_is_damaged, an_examination_that_could_not_be_made_is_told,
           an_archive_that_ends_before_the_run_shows_nothing, without_a_restore_nothing_is_known,
           a_damaged_ledger_is_no_pass, a_set_that_differs_from_its_event_is_no_loss,
-          the_primary_was_not_read, an_unknown_segment_size_proves_nothing)
+          the_primary_was_not_read, an_unknown_segment_size_proves_nothing,
+          an_unread_primary_hides_no_damage, a_missing_ledger_hides_no_failed_restore)

@@ -61,8 +61,10 @@ START_TEST(the_application_must_come_back)
     expect_verdict(with_load(NULL, NULL), "recovery", NULL, VERDICT_PASS, NULL);
     expect_verdict(with_load("it is refused", NULL), "recovery", NULL, VERDICT_FAIL,
                    "with n2 as the primary, it is refused");
-    expect_verdict(with_load("it is silent", "its agent died"), "recovery", NULL, VERDICT_PASS,
-                   NULL);
+    expect_verdict(with_load("load shop is silent", "its agent died"), "recovery", NULL,
+                   VERDICT_PASS, NULL);
+    expect_verdict(with_load("load other is refused", "its agent died"), "recovery", NULL,
+                   VERDICT_FAIL, "load other is refused");
 }
 END_TEST
 

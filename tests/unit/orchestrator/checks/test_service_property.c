@@ -2,6 +2,7 @@
 /* tier: fast */
 /* Random series of service after a failover. A failure names its seed. */
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "lib/base/owned.h"
 #include "tests/support/runs/run_judge.h"
@@ -15,6 +16,9 @@ struct seconds {
     int kept_percent[SECONDS];
     bool late[SECONDS];
     int within_s, brownout_s;
+    struct {
+        int from_ms, length_ms, period_ms; /* a length of 0: there are none */
+    } stalls;
 };
 
 static void add_trouble(struct seconds *series, unsigned *seed)
@@ -41,18 +45,37 @@ static struct seconds random_series(unsigned *seed)
     return series;
 }
 
+/* The writes that are due in a stall are answered at its end. */
+static void serve(struct run_builder *run, const struct seconds *series)
+{
+    enum { PIECE_MS = 10 };
+
+    for (int ms = 0; ms < 1000 * SECONDS; ms += PIECE_MS) {
+        int since_ms = ms - series->stalls.from_ms, second = ms / 1000;
+        int left_ms = since_ms < 0 || series->stalls.length_ms == 0
+                          ? 0
+                          : series->stalls.length_ms - since_ms % series->stalls.period_ms;
+        int late_ms = MAX(left_ms, series->late[second] ? 60 : 0);
+
+        if (series->stalls.length_ms == 0 && ms % 1000 != 0)
+            continue;
+        run_serve(run, &(struct run_service){.from_ms = RUN_END_MS + ms,
+                                             .until_ms =
+                                                 RUN_END_MS + ms +
+                                                 (series->stalls.length_ms == 0 ? 1000 : PIECE_MS),
+                                             .kept_percent = series->kept_percent[second],
+                                             .late_every = late_ms > 0,
+                                             .late_ms = late_ms});
+    }
+}
+
 /* 0: pass, 1: inconclusive, 2: fail. Takes the promise, which may be NULL. */
 static int rank_of(const struct seconds *series, json_t *promise, bool limits_brownout)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct run_builder *run = run_standard(&(struct run_plan){0});
 
-    for (int i = 0; i < SECONDS; i++)
-        run_serve(run, &(struct run_service){.from_ms = RUN_END_MS + INT64_C(1000) * i,
-                                             .until_ms = RUN_END_MS + INT64_C(1000) * (i + 1),
-                                             .kept_percent = series->kept_percent[i],
-                                             .late_every = series->late[i],
-                                             .late_ms = 60});
+    serve(run, series);
     if (promise != NULL)
         json_object_set_new(
             json_object_get(json_object_get(run_find(run, "run.start"), "topology"), "promise"),
@@ -108,5 +131,32 @@ START_TEST(a_promise_never_improves_a_verdict)
 }
 END_TEST
 
+START_TEST(longer_recurring_stalls_never_get_a_better_verdict)
+{
+    int changed = 0;
+
+    for (unsigned i = 1; i <= SEEDS; i++) {
+        unsigned seed = i;
+        struct seconds series = random_series(&seed);
+        int before = 0;
+
+        for (int second = 0; second < SECONDS; second++)
+            series.kept_percent[second] = 100;
+        series.stalls.from_ms = rand_r(&seed) % 1000 * 10;
+        series.stalls.period_ms = 200 + rand_r(&seed) % 1500 * 10;
+        for (int turn = 0; turn < 3; turn++) {
+            int after = rank_of(&series, promise_of(&series, 80, true), false);
+
+            ck_assert_msg(after >= before, "seed %u, stalls of %d ms", i, series.stalls.length_ms);
+            changed += turn > 0 && after > before;
+            before = after;
+            series.stalls.length_ms +=
+                10 + rand_r(&seed) % (MIN(series.stalls.period_ms, 4000) / 20 - 1) * 10;
+        }
+    }
+    ck_assert_int_gt(changed, SEEDS / 2);
+}
+END_TEST
+
 TEST_MAIN("properties of the service", 120, NULL, NULL, a_worse_series_never_gets_a_better_verdict,
-          a_promise_never_improves_a_verdict)
+          a_promise_never_improves_a_verdict, longer_recurring_stalls_never_get_a_better_verdict)

@@ -54,6 +54,10 @@ START_TEST(a_rare_program_is_not_judged)
 {
     sim_prepare("load: { wal-rate: 1kB/s, programs: [" RARE "] }\n", SHORT_FAULT);
     SIM_RULE(.method = "user-load.status", .reply = "{'transactions':0}");
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "no commit of it was seen; raise its rate");
+    sim_prepare("load: { wal-rate: 1kB/s, programs: [" RARE "] }\n", SHORT_FAULT);
+    SIM_RULE(.method = "user-load.status", .reply = "{'transactions':0}");
+    SIM_RULE(.method = "postgres.commits", .reply = "{'seen':true}");
     ASSERT_RUN(EXIT_PASS, "load job is too rare to judge in one run");
     sim_prepare("load: { programs: [" RARE "] }\n", SHORT_FAULT);
     ASSERT_RUN(EXIT_INCONCLUSIVE, "state load.wal-rate, or a rate of at least 2/s");
