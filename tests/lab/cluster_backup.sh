@@ -28,7 +28,7 @@ case_own() { # TOOL
         grep -rq "\"cluster_backup\":\"$own\"" "$work/runs" || fail "$own was not restored"
     else
         certify 2 --profile "$work/profile.yaml" --without swap,oom,multixact,connection-storm,node-kill
-        states 'c["reason"] == "not tested: archive" and p["cluster-backup"]["verdict"] == "pass"'
+        states 'c["reason"] == "not tested: archive, the promise durability, the promise failover" and p["cluster-backup"]["verdict"] == "pass"'
         states '[one["verdict"] for one in c["scenarios"]] == ["pass"] + 4 * ["unsupported"]'
         states "s['restore-cluster-backup']['note'] == 'the base backup $own was restored'"
     fi

@@ -26,7 +26,7 @@ sql n1 'CREATE DATABASE shop'
 on n1 psql -XAtq -U ordeal_admin -d shop -c 'CREATE TABLE orders (id int); GRANT ALL ON orders TO ordeal_load'
 on c1 sh -c 'cat >>/var/lib/ordeal/agent/policy.yaml' <<<"load-commands: [[/bin/sh, -c, '$program', '*']]"
 rules() { # NODE METHOD: for the load's database
-    on "$1" sed -i -e "1i host shop all all $2" -e '/^host shop /d' "$(sql "$1" 'SHOW hba_file')"
+    on "$1" sed -i -e "1i host shop ordeal_load all $2" -e '/^host shop /d' "$(sql "$1" 'SHOW hba_file')"
     sql "$1" 'SELECT pg_reload_conf()' >/dev/null
 }
 for node in n1 n2 n3; do rules $node scram-sha-256; done

@@ -18,7 +18,7 @@ plant_misspelled() {
         tee -a volume/db1/data/postgresql.conf >>volume/db2/data/postgresql.conf
 }
 
-certify() { ordeal_gives "$1" "$2" certify --profile profile.yaml -t topology.yaml -o certificate; }
+certify() { ordeal_gives "$1" "$2" certify --profile profile.yaml -t topology.yaml -o certificate -v; }
 verify() { ordeal_gives "$1" "$2" verify certificate -t topology.yaml; }
 
 # Starts a run, and kills its orchestrator. Sets app.license to SECRET meanwhile.

@@ -49,7 +49,7 @@ case_changes() { # F9
     plant_secrets n2 two
     verify 2 -t "$topology"
     for change in 'pending.superuser_reserved_connections: not set -> 0' 'settings.work_mem: not set -> 64MB' settings.commit_delay \
-        {settings.archive_command,settings.app.signing,archive.AWS_SECRET_ACCESS_KEY}': its hidden value has changed' 'logins.pg_hba.conf has'; do
+        {settings.archive_command,settings.app.signing}': its hidden value has changed' 'logins.pg_hba.conf has'; do
         says "nodes.n2.member.$change"
     done
     has_no_secret "$work/out" "$work/err"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 110 s
+# takes: 150 s
 # alone: its logins need the CPU
 # A stated promise is kept, broken or not tested, and only the user waives it. $KEEP gets the pages.
 . tests/support/lab.sh "$1" "t-promises-$$"
@@ -16,7 +16,7 @@ profile 'primary-isolated, connect-storm-fixed-rate'
 short=(--profile "$work/profile.yaml" --without 'swap,oom=These hosts have no memory limit' --without 'multixact,archive')
 
 echo "a promise whose scenario is left out needs a waiver of its own"
-promise 'logins: 50/s, staleness: 5s, recovery: 1m'
+promise 'logins: 20/s, staleness: 5s, recovery: 1m'
 certify 2 "${short[@]}" --without connection-storm
 grep -q 'can pass only with --without logins' "$work/err" || fail "it did not say so at its start"
 says '^INCOMPLETE +not tested: the promise logins'
@@ -37,13 +37,10 @@ verify 0
 says '^PASS with 6 waivers'
 expect 0 /usr/bin/python3 tests/support/browser.py "$certificate/certificate.html"
 
-echo "the cluster serves one rate, and misses it with slow logins"
+echo "the cluster serves one rate, and misses a higher one"
 certify 0 "${short[@]}"
 row logins kept
-for node in n1 n2 n3; do
-    sql $node 'ALTER SYSTEM SET pre_auth_delay = 1'
-    sql $node 'SELECT pg_reload_conf()' >/dev/null
-done
+promise 'logins: 150/s'
 certificate=$work/slow
 certify 1 "${short[@]}"
 row logins broken

@@ -16,7 +16,7 @@ reports() { # EXPRESSION, once every member has read the change
 
 as_it_is() {
     diagnose 0
-    shows 'ids == {"no-watchdog", "restart-timeout"} and not notes'
+    shows 'ids == {"no-watchdog", "restart-timeout", "zone-loss"} and not notes'
     shows 'not unchecked("rewind-login")'
     shows 'fault("n1", "patroni.config") == fault("e1", "process.kill") == "works: "'
     expect 0 "$ordeal" doctor -t "$topology"

@@ -49,7 +49,7 @@ called doctor pg_controldata python3-patroni wal-g envdir environment-file
 # The certificate is incomplete, since this is its only run.
 { cat scenarios/torn-write.yaml; printf '  %s\n' 'archive: {}' 'restore: {}'; } >"$root/runner/torn.yaml"
 printf 'schema: ordeal/profile-1\ntitle: Test\nscenarios: [./torn.yaml]\n' >"$root/runner/profile.yaml"
-expect 2 site certify --profile profile.yaml -o certificate
+expect 2 site certify -v --profile profile.yaml -o certificate
 says 'torn +pass'
 called 'the run' wal-g envdir environment-file postgres pg_controldata pg_waldump
 

@@ -19,7 +19,7 @@ certify_memory() { # EXIT_CODE SCENARIOS [,PART]
     certificate=$root/runner/results/certificate-$SECONDS
     printf 'schema: ordeal/profile-1\ntitle: Memory\nscenarios: [%s]\n' "$2" >"$root/runner/slow/memory.yaml"
     make_machine_primary
-    expect "$1" site certify --profile slow/memory.yaml -o "$certificate" \
+    expect "$1" site certify -v --profile slow/memory.yaml -o "$certificate" \
         --without "multixact,connection-storm,node-kill,archive${3-}"
     echo "table: certify $2: $(head -n 1 "$work/out")"
 }

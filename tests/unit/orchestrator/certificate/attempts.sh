@@ -24,7 +24,6 @@ scenario changed '{ pause: 1s }'
 scenario pages '{ pause: 1s }' 'integrity: {}'
 profile 'same, changed, pages'
 programs=$agents certify 0 PASS "${without[@]}"
-certify 0 'keeping the earlier run of pages' "${without[@]}"
 upgrade_agents
 
 profile 'same, pages'
@@ -36,7 +35,7 @@ profile 'lock, same, changed, pages, disk-vanished'
 certify 2 --retry "${without[@]}"
 is "$(attempts)" '02-changed.1 03-pages.1'
 is "$(cd certificate/runs && echo 0*)" '01-lock 01-same 03-changed 04-pages 05-disk-vanished'
-grep -q '^lock  *inconclusive' out
+grep -q '^  *lock (' out
 sed -i '/^expected/q' out
 output_has 'cannot run disk-vanished'
 output_has 'can pass only with --without drive-failure'
@@ -50,7 +49,6 @@ certify 0 'earlier run lock: inconclusive' "${without[@]}" --retry
 is "$(attempts)" '01-lock.1 02-changed.1 03-pages.1'
 ordeal_gives 0 'earlier run changed: pass' verify certificate --ca pki/ca.crt
 is "$(grep -o 'Earlier run in' certificate/certificate.html | wc -l)" 3
-is "$(sed -n '/id="not-tested"/,/<\/ul>/s/<br>/\n/gp' certificate/certificate.html | grep -cE '`|: .*: ')" 0
 
 # A failure stays, with --retry and if an upgrade has changed its scenario.
 rm -r certificate

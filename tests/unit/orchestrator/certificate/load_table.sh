@@ -34,7 +34,7 @@ recovery: { settle: 1s }
 checks: { durability: {} }
 YAML
 printf 'schema: ordeal/profile-1\ntitle: Two\nscenarios: [./one.yaml, ./two.yaml]\n' >profile.yaml
-certify=(certify --profile profile.yaml -t topology.yaml -o)
+certify=(certify -v --profile profile.yaml -t topology.yaml -o)
 keep=(inject postgres.write-load -t topology.yaml --target app --with rate=1MB/s --with size=8MB --with keep=yes --for 5s)
 
 echo 'load: { wal-rate: 1500kB/s }' >>topology.yaml
