@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/data/yaml_schema.h"
+#include "topologies/topology_names.h"
 
 const struct topology_node *topology_node(const struct topology *topology, const char *name)
 {

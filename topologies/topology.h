@@ -181,11 +181,6 @@ json_t *topology_roles_schema(void);
 /* The role with this name; 0, with a complaint, when there is none. */
 unsigned topology_read_role(struct yaml_errors *errors, const struct yaml_node *at,
                             const char *name);
-/* 1 to `longest` characters, and not beginning like an option or a hidden file. */
-#define TOPOLOGY_NAME_RULE "letters, digits, _, . and -, and not begin with . or -"
-bool topology_name_is_valid(const char *name, size_t longest);
-/* A host name that `address` accepts; false for an IP address. */
-bool topology_is_host_name(const char *name);
 /* How many DCS hosts have no agent. */
 size_t topology_dcs_hosts(const struct topology *topology);
 /* Those, and the nodes with the role dcs. */

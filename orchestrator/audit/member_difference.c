@@ -174,7 +174,7 @@ static const char *lines_only_in(struct arena *arena, const char *these, const c
     size_t count = 0;
 
     EACH_KEY (line, (struct values){own})
-        if (json_object_get(known, line) == NULL && ++count <= RULES_SHOWN)
+        if (!values_has((struct values){known}, line) && ++count <= RULES_SHOWN)
             list = arena_printf(arena, "%s%s`%s`", list != NULL ? list : "",
                                 list != NULL ? ", " : "", member_value_text(arena, line));
     return count > RULES_SHOWN ? arena_printf(arena, "%s and %zu more", list, count - RULES_SHOWN)
@@ -247,7 +247,7 @@ const char *member_general_value(struct arena *arena, const char *name, const ch
     for (char *rest = arena_strdup(arena, value), *line; (line = strsep(&rest, "\n")) != NULL;) {
         const char *rule = addresses ? without_address(arena, line) : line;
 
-        if (rule[0] != '\0' && json_object_get(seen, rule) == NULL)
+        if (rule[0] != '\0' && !values_has((struct values){seen}, rule))
             buffer_printf(&rules, "%s%s", rules.length > 0 ? "\n" : "", rule);
         json_object_set_new_nocheck(seen, rule, json_true());
     }

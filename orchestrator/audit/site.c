@@ -9,6 +9,7 @@
 #include "orchestrator/audit/haproxy.h"
 #include "orchestrator/audit/member.h"
 #include "topologies/ha/quorum.h"
+#include "topologies/topology_names.h"
 
 static bool has_role(const struct topology_node *node, unsigned roles)
 {

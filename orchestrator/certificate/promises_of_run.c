@@ -8,6 +8,12 @@
 
 enum { OF_A_FAILURE = 1 << PROMISED_DURABILITY | 1 << PROMISED_FAILOVER | 1 << PROMISED_RECOVERY };
 
+static bool is_failure(const struct fault *fault, const json_t *params)
+{
+    return fault_failure_kind(fault, params) != FAILURE_OTHER ||
+           (fault_causes(fault, params, NULL) & CAUSES_DRIVE_FAILURE) != 0;
+}
+
 static unsigned aimed_at_by_fault(const struct step *step)
 {
     const struct values shares = {step->shares};
@@ -16,8 +22,7 @@ static unsigned aimed_at_by_fault(const struct step *step)
     EACH_KEY (name, shares)
         if (strstr(values_text(shares, name), "promised_logins") != NULL)
             aims |= 1 << PROMISED_LOGINS;
-    if (target_has_role(&step->target, "primary") &&
-        fault_failure_kind(step->fault, step->params) != FAILURE_OTHER)
+    if (target_has_role(&step->target, "primary") && is_failure(step->fault, step->params))
         aims |= OF_A_FAILURE;
     return aims;
 }
@@ -42,7 +47,8 @@ static bool primary_failed(const struct result *result)
         const struct fault *fault = fault_find(injected->fault);
 
         if (fault != NULL && injected->effective && parts_hit_primary(result, injected) &&
-            fault_failure_kind(fault, injected->params.json) != FAILURE_OTHER)
+            (is_failure(fault, injected->params.json) ||
+             result->figures.availability.failover_ns.known))
             return result->figures.availability.interrupted;
     }
     return false;

@@ -14,6 +14,7 @@
 #include "lib/pg/pg_version.h"
 #include "orchestrator/base/terminal.h"
 #include "orchestrator/deploy/consent.h"
+#include "topologies/topology_names.h"
 
 enum { ASK_MS = 60000 };
 

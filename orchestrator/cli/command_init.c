@@ -18,6 +18,7 @@
 #include "orchestrator/deploy/site.h"
 #include "orchestrator/discovery/describe/describe.h"
 #include "orchestrator/discovery/survey.h"
+#include "topologies/topology_names.h"
 
 enum { WIDTH = 100, REPORT_MAX = 1024 * 1024 };
 

@@ -8,6 +8,7 @@
 
 #include "lib/os/host_lookup.h"
 #include "orchestrator/discovery/survey_state.h"
+#include "topologies/topology_names.h"
 
 enum { CANDIDATES_MAX = 8 };
 

@@ -20,6 +20,7 @@
 #include "orchestrator/engine/conditions.h"
 #include "orchestrator/engine/gameday/gameday.h"
 #include "orchestrator/engine/parts/parts.h"
+#include "orchestrator/engine/steps/action.h"
 #include "orchestrator/record/topology_json.h"
 #include "orchestrator/reports/junit.h"
 

@@ -14,6 +14,7 @@
 #include "orchestrator/engine/conditions.h"
 #include "orchestrator/engine/gameday/gameday.h"
 #include "orchestrator/engine/parts/parts.h"
+#include "orchestrator/engine/steps/action.h"
 #include "orchestrator/engine/steps/step_end.h"
 #include "orchestrator/scenario/plan.h"
 #include "orchestrator/scenario/step_outlook.h"

@@ -16,6 +16,7 @@
 #include "orchestrator/engine/conditions.h"
 #include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/engine/parts/user_loads.h"
+#include "orchestrator/engine/steps/action.h"
 #include "orchestrator/engine/steps/last_copy.h"
 #include "orchestrator/engine/steps/last_undo.h"
 

@@ -13,6 +13,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/engine/parts/load_table.h"
 #include "orchestrator/engine/parts/parts.h"
+#include "orchestrator/engine/steps/action.h"
 #include "orchestrator/engine/steps/last_copy.h"
 #include "orchestrator/engine/steps/last_undo.h"
 #include "orchestrator/record/owed_undo.h"

@@ -16,6 +16,7 @@
 #include "orchestrator/scenario/scenario_reading.h"
 #include "orchestrator/scenario/scenario_schema.h"
 #include "orchestrator/scenario/suggestion.h"
+#include "topologies/topology_names.h"
 
 enum { STEPS_MAX = 200, NODES_PARAMS_MAX = 4, WORDS_MAX = 200 };
 

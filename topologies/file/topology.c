@@ -12,6 +12,7 @@
 #include "lib/base/timestamp.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/file/topology_reading.h"
+#include "topologies/topology_names.h"
 
 enum { MINUTE_MS = 60000, DAY_MS = 24 * 60 * MINUTE_MS };
 

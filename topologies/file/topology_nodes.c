@@ -6,6 +6,7 @@
 #include "lib/base/path.h"
 #include "lib/pg/slot_name.h"
 #include "topologies/file/topology_reading.h"
+#include "topologies/topology_names.h"
 
 enum { AGENT_PORT = 7432, HOST_NAME_LENGTH = 253 };
 

@@ -11,6 +11,7 @@
 #include "topologies/lab/programs.h"
 #include "topologies/lab/spec_ha.h"
 #include "topologies/topology.h"
+#include "topologies/topology_names.h"
 
 enum {
     LAB_NAME_MAX = 24,  /* a control socket's path has 107 characters at most */

@@ -7,6 +7,7 @@
 #include "lib/pg/slot_name.h"
 #include "orchestrator/discovery/describe/describing.h"
 #include "topologies/ha/quorum.h"
+#include "topologies/topology_names.h"
 
 struct described_node *describe_node_at(struct describing *describing, const char *address)
 {

@@ -7,6 +7,7 @@
 #include "faults/postgres/own_slot.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/engine/parts/consumers.h"
+#include "orchestrator/engine/steps/action.h"
 
 /* PostgreSQL starts a slotsync worker at most every 10 s, and a copy awaits open transactions. */
 enum { COPY_MS = 45000, COPY_CYCLES = 4, OBSERVE_MS = 10000, POLL_MS = 250, BOOT_LEASE_MS = 60000 };

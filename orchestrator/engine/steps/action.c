@@ -19,6 +19,7 @@
 #include "lib/os/output_filter.h"
 #include "lib/os/process.h"
 #include "orchestrator/engine/engine_state.h"
+#include "orchestrator/engine/steps/action.h"
 #include "orchestrator/record/owed_undo.h"
 #include "orchestrator/scenario/step_outlook.h"
 #include "topologies/cluster/child_agent.h"

@@ -8,6 +8,7 @@
 
 #include "lib/base/units.h"
 #include "orchestrator/engine/engine_state.h"
+#include "orchestrator/engine/steps/action.h"
 
 enum { POLL_MS = 100, WATCH_LIMIT_MS = 600000 };
 enum { OUTAGE_MS = 500 }; /* the default of blind-after, and the period of load.status */

@@ -9,6 +9,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/engine/parts/parts.h"
+#include "orchestrator/engine/steps/action.h"
 #include "orchestrator/engine/steps/data_gate.h"
 #include "orchestrator/engine/steps/last_copy.h"
 #include "orchestrator/engine/steps/step_end.h"

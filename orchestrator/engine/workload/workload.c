@@ -14,6 +14,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/analysis/outage/first_attempts.h"
 #include "orchestrator/engine/parts/parts.h"
+#include "orchestrator/engine/steps/action.h"
 #include "orchestrator/engine/workload/workload_state.h"
 #include "orchestrator/scenario/load_fit.h"
 
