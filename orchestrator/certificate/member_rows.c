@@ -32,7 +32,7 @@ static struct certified_member row_of(struct arena *arena, const struct entries 
                                                  [TURN_FAILED] = TEST_FAIL};
     struct certified_member row = {.name = node, .primary_in.items = schema_no_items};
     const struct audit_finding *error = error_of(entries, node);
-    struct entry_member worst = {.text = "no scenario checked it as the primary"};
+    struct entry_member worst = {.text = "the scenario each-member would check it as the primary"};
 
     EACH (entry, *entries)
         EACH (member, entry->members) {

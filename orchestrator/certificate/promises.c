@@ -11,15 +11,15 @@ const char *const promise_names[PROMISE_KINDS] = {"durability", "failover",     
                                                   "logins",     "recovery",     "archive-outage",
                                                   "slots",      "stream-delay", "staleness"};
 
-static const char *const testers[PROMISE_KINDS] = {[PROMISED_DURABILITY] = "primary-kill",
-                                                   [PROMISED_FAILOVER] = "primary-kill",
-                                                   [PROMISED_SERVICE] = "primary-kill",
-                                                   [PROMISED_LOGINS] = "connect-storm-fixed-rate",
-                                                   [PROMISED_RECOVERY] = "primary-kill",
-                                                   [PROMISED_SLOTS] = "the profile consumers",
-                                                   [PROMISED_STREAM_DELAY] =
-                                                       "the profile consumers",
-                                                   [PROMISED_STALENESS] = "the profile consumers"};
+static const char *const testers[PROMISE_KINDS] = {
+    [PROMISED_DURABILITY] = "primary-kill",
+    [PROMISED_FAILOVER] = "primary-kill",
+    [PROMISED_SERVICE] = "primary-kill",
+    [PROMISED_LOGINS] = "connect-storm-fixed-rate",
+    [PROMISED_RECOVERY] = "primary-kill",
+    [PROMISED_SLOTS] = "the profile `consumers`",
+    [PROMISED_STREAM_DELAY] = "the profile `consumers`",
+    [PROMISED_STALENESS] = "the profile `consumers`"};
 
 /* ---- limits ---- */
 
@@ -58,12 +58,15 @@ static const char *limit_text(struct arena *arena, const struct run_promise *pro
         return service_text(arena, promise->service);
     case PROMISED_LOGINS:
         return promise->logins_per_second.known
-                   ? arena_printf(arena, "%g/s", promise->logins_per_second.value)
+                   ? arena_printf(arena, "at least %g/s", promise->logins_per_second.value)
                    : NULL;
     case PROMISED_RECOVERY:
         return duration_text(arena, promise->recovery_ms);
     case PROMISED_ARCHIVE_OUTAGE:
-        return duration_text(arena, promise->archive_outage_ms);
+        return promise->archive_outage_ms.value > 0
+                   ? arena_printf(arena, "at least %s",
+                                  duration_text(arena, promise->archive_outage_ms))
+                   : NULL;
     case PROMISED_SLOTS:
         return promise->slots == NULL || strcmp(promise->slots, "none") == 0
                    ? NULL
@@ -122,7 +125,7 @@ static void take_worst(struct arena *arena, const struct entries *entries, enum 
                              worst->name);
     if (kind == PROMISED_LOGINS && row->verdict == PROMISE_KEPT &&
         row->worst.value < entries->promise->logins_per_second.value - 0.5)
-        row->text = arena_printf(arena, "%s, within the tolerance", row->text);
+        row->text = arena_printf(arena, "%s, within 10%%", row->text);
     if (kind == PROMISED_DURABILITY && row->verdict == PROMISE_KEPT) {
         row->scenario = NULL;
         row->text = "0 commits lost";
@@ -136,7 +139,7 @@ static void explain_gap(struct arena *arena, const struct entries *entries, enum
                         struct certified_promise *row)
 {
     row->cause = GAP_OUTSIDE;
-    row->text = arena_printf(arena, "outside this profile; %s tests it", testers[kind]);
+    row->text = arena_printf(arena, "outside this profile; %s would test it", testers[kind]);
     EACH (entry, *entries)
         if ((entry->promise_aims & 1U << kind) != 0 && row->cause == GAP_OUTSIDE) {
             row->cause = GAP_MISSING;

@@ -246,7 +246,7 @@ static const char *why_passed(struct arena *arena, const struct entries *entries
     return arena_printf(
         arena, "%zu scenario%s passed, and %s", passed, passed == 1 ? "" : "s",
         lost == 0
-            ? "no acknowledged commit was lost"
+            ? "none of their faults lost an acknowledged commit"
             : arena_printf(arena, "%" PRId64 " commits were lost within their RPO limits", lost));
 }
 

@@ -10,6 +10,7 @@
 #include "lib/os/output_filter.h"
 #include "lib/os/process.h"
 #include "orchestrator/cli/access.h"
+#include "orchestrator/engine/steps/action.h"
 #include "orchestrator/engine/steps/step.h"
 
 enum status recover_actions_command(struct arena *arena, const struct invocation *invocation,
