@@ -228,9 +228,9 @@ static void check_nodes(struct durability *d)
     const char *const *nodes = database_nodes(d->record, d->arena);
 
     if (d->primary == NULL) {
-        EACH (present, d->record->present_sets)
-            if (present->problem == NULL)
-                check_scans(d, present->event);
+        EACH (other, d->record->present_sets)
+            if (other->problem == NULL)
+                check_scans(d, other->event);
         return;
     }
     check_scans(d, d->primary->event);
