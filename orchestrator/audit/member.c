@@ -95,12 +95,12 @@ static enum status ask_needs(struct facts *facts, struct texts nodes, json_t *ne
 static json_t *describe_request(struct facts *facts, const char *secret, struct texts leaders,
                                 struct values needs)
 {
+    const struct texts nobody = {0};
     json_t *list = json_array();
-    json_t *request =
-        JSON_OF(postgres_describe_request, .secret = secret,
-                .replicate_from = facts_manager_rewinds(facts) ? (struct texts){0} : leaders,
-                .as_standby = !ha_may(facts->ha->driver, HA_REPOINT) &&
-                              facts->topology->database.replication_user == NULL);
+    json_t *request = JSON_OF(postgres_describe_request, .secret = secret,
+                              .replicate_from = facts_manager_rewinds(facts) ? nobody : leaders,
+                              .as_standby = !ha_may(facts->ha->driver, HA_REPOINT) &&
+                                            facts->topology->database.replication_user == NULL);
 
     EACH_KEY (key, needs)
         json_array_append_new(list, values_member_json(needs, key));

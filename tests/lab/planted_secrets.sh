@@ -17,7 +17,7 @@ has_none() { # RUN
 arrived() { grep -q "$2" "$work/$1" || fail "$1 lacks: $2"; } # FILE PATTERN
 
 # shellcheck disable=SC2016 # for the load's shell
-load='[/bin/sh, -c, "echo load $2; cat $PGPASSFILE; exec sleep 600", sh, --token, sesame-load]'
+load='[/bin/sh, -c, "echo load $2; cat $PGPASSFILE; while echo ordeal: transactions=1; do sleep 0.2; done", sh, --token, sesame-load]'
 on c1 sh -c 'cat >>/var/lib/ordeal/agent/policy.yaml' <<<"load-commands: [$load]"
 on n1 sed -i '/^\[global\]/a repo1-s3-key-secret=sesame-archiver' "$config"
 cat >"$work/talk.yaml" <<END

@@ -39,7 +39,7 @@ plant sesame1
 printf '%s\n' 'schema: ordeal/scenario-1' 'title: One' 'workload: { kind: ledger, clients: 1, rate: 50/s }' \
     'baseline: { for: 1s }' 'method: [{ pause: 3s }]' 'recovery: { settle: 0s }' 'checks: { durability: {} }' >one.yaml
 printf 'schema: ordeal/profile-1\ntitle: One\nscenarios: [./one.yaml]\n' >profile.yaml
-load="[/usr/bin/env, TOKEN=sesame-load, sh, -c, 'printenv TOKEN; exec sleep 600']"
+load="[/usr/bin/env, TOKEN=sesame-load, sh, -c, 'printenv TOKEN; while echo ordeal: transactions=1; do sleep 0.2; done']"
 echo "load: { wal-rate: 2kB/s, programs: [{ name: app, command: $load }] }" >>topology.yaml
 allow_load() { echo "load-commands: [$load]" >>state-app/policy.yaml; } # after each start of the agents
 allow_load

@@ -20,12 +20,13 @@ as_it_is() {
     shows 'not unchecked("rewind-login")'
     shows 'fault("n1", "patroni.config") == fault("e1", "process.kill") == "works: "'
     expect 0 "$ordeal" doctor -t "$topology"
+    sed -i -E '/\[(restart-timeout|zone-loss)\]/,/^$/d' "$work/out" # for its default timeout and single proxy
     fits 20
 }
 
 timeouts() {
     configure primary_start_timeout=10
-    until_ok 20 reports 'ids == {"no-watchdog"} and not notes'
+    until_ok 20 reports 'ids == {"no-watchdog", "zone-loss"} and not notes'
     diagnose 0 "$(edited 's/failover: 45s/failover: 20s/')"
     shows '"with ttl 20" in what("failover-slow") and not found("failover-impossible")'
     diagnose 4 "$(edited 's/failover: 45s/failover: 10s/')"

@@ -38,14 +38,14 @@ is "$(cd certificate/runs && echo 0*)" '01-lock 01-same 03-changed 04-pages 05-d
 grep -q '^  *lock (' out
 sed -i '/^expected/q' out
 output_has 'cannot run disk-vanished'
-output_has 'can pass only with --without drive-failure'
+output_has 'can pass only with --without drive-failure,durability'
 output_has 'expected 3 scenarios in about'
 is "$(grep -c 1/5 out)" 0
 
-without+=(--without drive-failure)
+without+=(--without 'drive-failure,durability')
 sql '\c app' 'CREATE TABLE later ()' 'GRANT ALL ON later TO load'
 certify 2 'not tested: lock' "${without[@]}"
-certify 0 'earlier run lock: inconclusive' "${without[@]}" --retry
+certify 0 'lock: inconclusive (' "${without[@]}" --retry
 is "$(attempts)" '01-lock.1 02-changed.1 03-pages.1'
 ordeal_gives 0 'earlier run changed: pass' verify certificate --ca pki/ca.crt
 is "$(grep -o 'Earlier run in' certificate/certificate.html | wc -l)" 3
