@@ -247,9 +247,10 @@ static void look_for_commits(struct engine *engine, struct user_load_run *load, 
                           reply->seen;
 }
 
+/* A single failed exit may be that of a connection to the former primary. */
 static void give_up(struct engine *engine, struct user_load_run *load, int64_t within_ms)
 {
-    if (load->has_failed || (load->baseline.transactions > 0 && !user_load_is_rare(load)))
+    if (load->failures > 1 || (load->baseline.transactions > 0 && !user_load_is_rare(load)))
         load->failure = arena_printf(engine->arena, "load %s still did not work after %d s: %s",
                                      load->name, (int) (within_ms / 1000),
                                      load->last_error[0] != '\0' ? load->last_error
@@ -270,7 +271,7 @@ enum status user_loads_await(struct engine *engine, const char *primary, struct 
 
     EACH_USER_LOAD (load, engine) {
         load->failure = load->doubt = NULL;
-        load->has_failed = false;
+        load->failures = 0;
     }
     for (bool waiting = user_loads_first(engine) != NULL; waiting;) {
         int64_t left_ms = deadline_left_ms(state_of(engine)->marked_ns + SETTLE_MS * NS_PER_MS);
@@ -283,8 +284,8 @@ enum status user_loads_await(struct engine *engine, const char *primary, struct 
                 look_for_commits(engine, load, primary);
             if (!is_awaited(engine, load))
                 continue;
-            load->has_failed |= has_failed_since_mark(load);
             if (has_failed_since_mark(load)) {
+                load->failures++;
                 mark(load);
                 state_of(engine)->marked_ns = clock_boot_ns();
             }

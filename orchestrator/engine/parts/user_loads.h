@@ -17,7 +17,7 @@ struct user_load_run {
         int64_t transactions, failed_exits;
     } baseline, mark;            /* before the method; at user_loads_mark() */
     bool has_committed;          /* the primary has shown that since the mark */
-    bool has_failed;             /* during user_loads_await() */
+    int failures;                /* seen during user_loads_await() */
     const char *failure, *doubt; /* the outcome of that; both are NULL if it works */
 };
 

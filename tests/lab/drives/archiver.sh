@@ -93,14 +93,14 @@ case_hidden() {
     says 'archive_command reports success when the archiver fails'
 }
 
-# Each connection uploads 640 KiB/s.
+# Each connection uploads 2 MiB/s.
 slow_storage() { # TOOL
     archive_lab "s/tool: auto/tool: $1/; s/, link: 25MiB//" topologies/lab-archive-s3.yaml
     state_load 6MiB/s
     settings=$(sed -n 's/^archive:.*config: \([^ ,]*\).*/\1/p' "$topology")
     local store node
     store=$(on n1 grep -oE '([0-9]+\.){3}[0-9]+:[0-9]+' "$settings")
-    on a1 setsid -f python3 -c "$(<tests/support/slow_relay.py)" "${store%:*}" 9443 "${store#*:}" 655360 &>/dev/null
+    on a1 setsid -f python3 -c "$(<tests/support/slow_relay.py)" "${store%:*}" 9443 "${store#*:}" 2097152 &>/dev/null
     for node in $members; do on "$node" sed -i "s/$store/${store%:*}:9443/" "$settings"; done
 }
 

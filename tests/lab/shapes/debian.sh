@@ -34,7 +34,8 @@ snapshot before
 expect 0 site deploy --yes
 expect 0 site doctor
 ! grep rewind "$work/out" || fail "doctor still warns"
-head -n 1 "$work/out" | grep -q '^warning \[no-watchdog\]' || fail "doctor does not begin with the watchdog"
+head -n 1 "$work/out" | grep -qE '^warning \[(failover-slow|restart-timeout)\]' || fail "doctor does not begin with the promise"
+says '^warning \[no-watchdog\]'
 says 'primary-freeze'
 expect 0 site run primary-partition
 leaves_nothing
