@@ -349,8 +349,6 @@ static bool is_label(const char *text, const char *colon)
 {
     char prefix[LEVEL_WITHIN];
 
-    if (colon == NULL)
-        return false;
     if (is_english(text, colon) || kind_of(text, colon) != LOG_TEXT_MESSAGE || !isascii(colon[-1]))
         return true;
     snprintf(prefix, sizeof prefix, "%.*s", (int) (colon - text), text);
@@ -379,7 +377,7 @@ static enum writer put_plain(struct log_filter *filter, struct tag tag, enum wri
         enum writer wrote = *text == '\0' ? WROTE_SHOWN : recognize(filter, text, before);
         return wrote != WROTE_OMITTED ? show(filter, wrote, output) : omit(filter, output);
     }
-    if (!is_label(text, colon))
+    if (colon == NULL || !is_label(text, colon))
         return omit(filter, output);
     if (tag.part > 1) { /* it may begin within a value, so what looks like a prefix is none */
         if (!ends_in(text, colon, WORDS("DETAIL")))

@@ -44,6 +44,7 @@ struct scenario {
     bool where_possible; /* likewise, even if a policy forbids it, or with --strict */
     int64_t minimum_exposure;
     bool has_minimum_exposure;
+    bool default_checks; /* its file names none */
     size_t steady_count, stop_count, query_count, step_count;
     struct probe_use *steady, *stops;
     struct prometheus_query *queries; /* the stop conditions that are no probes */
@@ -53,7 +54,6 @@ struct scenario {
     int64_t peak_connections; /* of those, what the load and the faults need; 0 without a fault */
     const char *reduced;      /* what was lowered for that, or NULL */
     json_t *checks;           /* name -> parameters, complete */
-    bool default_checks;      /* its file names none */
 };
 
 struct profile {
