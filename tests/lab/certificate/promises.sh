@@ -7,7 +7,10 @@
 . tests/support/lab.sh "$1" "t-promises-$$"
 . tests/support/certificate.sh
 
-promise() { sed -i "/^promise:/,/^[a-z]/{/^promise:/d;/^ /d}; \$a promise: { durability: quorum, failover: 30s, $1 }" "$topology"; }
+promise() {
+    sed -i '/^promise:/,/^[a-z]/{/^promise:/d;/^ /d}' "$topology"
+    echo "promise: { durability: quorum, failover: 30s, $1 }" >>"$topology"
+}
 row() { states "[(one['verdict'], one.get('cause')) for one in c['promises'] if one['name'] == '$1'] == [('$2', ${3-None})]"; }
 keep() { [ -z "${KEEP-}" ] || { cp -r "$certificate" "$KEEP/$1" && cp "$work/out" "$KEEP/$1.txt"; }; }
 
@@ -41,6 +44,7 @@ echo "the cluster serves one rate, and misses a higher one"
 certify 0 "${short[@]}"
 row logins kept
 promise 'logins: 150/s'
+profile connect-storm-fixed-rate
 certificate=$work/slow
 certify 1 "${short[@]}"
 row logins broken
