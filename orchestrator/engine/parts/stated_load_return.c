@@ -51,6 +51,8 @@ static double program_rate(struct window window, size_t index)
 static int64_t poor_ms(struct arena *arena, const struct stated_sample *newest, size_t index,
                        int64_t since_ns, double rate)
 {
+    /* A later moment may yet be normal. */
+    const struct period counted = {since_ns, newest->at_ns - WINDOW_NS};
     size_t count = 0;
 
     for (const struct stated_sample *at = newest; at != NULL; at = at->older)
@@ -65,8 +67,6 @@ static int64_t poor_ms(struct arena *arena, const struct stated_sample *newest, 
         first -= index == NO_PROGRAM || first >= end - 1 || first->acked > done;
         *first = (struct service_mark){.at_ns = at->at_ns, .acked = done};
     }
-    /* A later moment may yet be normal. */
-    const struct period counted = {since_ns, newest->at_ns - WINDOW_NS};
     return poor_time_of_marks(first, (size_t) (end - first), counted,
                               (struct service_limits){.rate = rate, .in_bursts = true})
                .ns /
