@@ -99,6 +99,7 @@ START_TEST(the_advice_names_only_settings_that_are_off)
         {"4.0.4", "on", false, "set synchronous_mode_strict; no defect"},
         {"3.3.6", "on", true, "known defect restart-ignores-synchronous-mode"},
         {"4.0.5", "quorum", true, "known defect restart-ignores-synchronous-mode"},
+        {"4.1.6", "quorum", true, "known defect promotion-without-quorum"},
         {"3.3.7", "on", true, "`docker logs` for a container; no defect"},
         {"4.0.6", "on", true, "`docker logs` for a container; no defect"},
     };
