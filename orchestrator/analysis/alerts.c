@@ -37,8 +37,13 @@ static void list_alerts(const struct record *record, int64_t first_fault_ns,
         if (event->state == ALERT_ENDED)
             list.items[event->id].ended_ns = at_ns;
     }
-    EACH (alert, list)
+    EACH (alert, list) {
         alert->of_old_rule = values_has((struct values){old_rules}, alert->name);
+        alert->must_end = !alert->of_old_rule;
+        EACH (step, record->scenario->method)
+            alert->must_end |= !alert->before && step->expect.alert != NULL &&
+                               strcmp(step->expect.alert, alert->name) == 0;
+    }
     seen->list.count = list.count;
     seen->list.items = list.items;
 }
@@ -90,6 +95,9 @@ struct alert_response alerts_response(const struct alerts_seen *seen, const stru
     const struct alert *unexplained = NULL;
 
     EACH (alert, seen->list) {
+        if (strcmp(name, ANY_ALERT) == 0 && alert->begun_ns < fault->f0_ns &&
+            alert->fired_ns >= fault->f0_ns && alert->fired_ns < until_ns)
+            unexplained = alert; /* it was pending already */
         if (alert->before || alert->begun_ns < fault->f0_ns || alert->begun_ns >= until_ns ||
             (strcmp(name, ANY_ALERT) != 0 && strcmp(name, alert->name) != 0))
             continue;

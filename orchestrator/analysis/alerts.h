@@ -11,6 +11,7 @@ struct alert {
     int64_t begun_ns, fired_ns, ended_ns; /* it begins as pending, unless its rule has no `for` */
     bool before;                          /* it had begun before the first fault */
     bool of_old_rule;                     /* so had one of its rule, with any labels */
+    bool must_end; /* the faults explain it, or a step expects its rule by name */
 };
 
 enum alert_outcome { ALERT_NONE, ALERT_FIRED, ALERT_WAS_PENDING, ALERT_UNKNOWN };

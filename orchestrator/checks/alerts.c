@@ -115,7 +115,7 @@ static void judge_step(struct judging *j, const struct injected *fault, struct r
 
 static bool is_left(const struct alert *alert)
 {
-    return !alert->of_old_rule && alert->fired_ns != 0 && alert->ended_ns == 0;
+    return alert->must_end && alert->fired_ns != 0 && alert->ended_ns == 0;
 }
 
 static void judge_end(struct judging *j, const struct record *record, struct opt_int within)
@@ -136,7 +136,7 @@ static void judge_end(struct judging *j, const struct record *record, struct opt
         return;
     }
     EACH (alert, j->seen.list)
-        if (!alert->of_old_rule && alert->fired_ns != 0 &&
+        if (alert->must_end && alert->fired_ns != 0 &&
             (last == NULL || alert->ended_ns > last->ended_ns))
             last = alert;
     int64_t ms = last != NULL

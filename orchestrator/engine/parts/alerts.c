@@ -391,10 +391,19 @@ bool alerts_are_awaited(const struct step_run *run)
     return may_still_come(self, begun_ns + within_ms * NS_PER_MS);
 }
 
+/* Of a rule that was active before the faults, only if a step expects it by name. */
+static bool must_end(const struct engine *engine, const char *name, int64_t begun_ns)
+{
+    for (size_t i = 0; begun_ns >= first_fault_ns(engine) && i < engine->scenario->step_count; i++)
+        if (choice_is(engine->scenario->steps[i].expect.alert, name))
+            return true;
+    return !was_active(engine, name, 0);
+}
+
 static bool any_is_left(const struct engine *engine)
 {
     EACH (known, alerts_of(engine)->known)
-        if (known->state != ALERT_ENDED && !was_active(engine, known->name, 0))
+        if (known->state != ALERT_ENDED && must_end(engine, known->name, known->begun_ns))
             return true;
     return false;
 }

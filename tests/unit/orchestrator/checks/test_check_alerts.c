@@ -64,8 +64,10 @@ START_TEST(only_a_new_alert_of_that_name_counts)
 {
     alert("Other", 5500, 6000, 0);
     expect("Down", VERDICT_FAIL, "Down did not fire");
-    alert("Down", 4000, 6000, 0);
+    alert("Watchdog", 4000, 4100, 0);
     expect("any", VERDICT_FAIL, "no alert fired");
+    alert("Down", 4000, 6000, 0);
+    expect("any", VERDICT_INCONCLUSIVE, "Down, which fired, was already active");
     alert("Down", 4000, 6000, 0);
     expect("Down", VERDICT_INCONCLUSIVE, "Down was already active before");
     run_free(run);
@@ -106,6 +108,12 @@ START_TEST(the_alerts_of_the_faults_must_end)
     expect_end(11500, VERDICT_PASS, "Down ended");
     expect_end(0, VERDICT_FAIL, "Down had not ended 1s after the recovery");
     expect_end(14000, VERDICT_FAIL, "Down ended 3 s after the recovery, limit 1s");
+    alert("Down", 1000, 1500, 3000); /* for another instance */
+    alert("Down", 5500, 7000, 0);
+    run_expect(run, "alert", "Down");
+    expect_verdict(run, "alerts", json_pack("{s:i}", "ended-within", 1000), VERDICT_FAIL,
+                   "Down had not ended");
+    setup();
     run_free(run);
 }
 END_TEST
