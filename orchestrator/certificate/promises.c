@@ -108,6 +108,7 @@ static const struct entry *worst_of(const struct entries *entries, enum promise_
 
     EACH (entry, *entries)
         if ((outcomes & 1U << entry->promises[kind].outcome) != 0 &&
+            (entry->promises[kind].outcome != OUTCOME_NONE || entry->promises[kind].value.known) &&
             (worst == NULL ||
              badness(kind, &entry->promises[kind]) > badness(kind, &worst->promises[kind])))
             worst = entry;
@@ -186,8 +187,9 @@ static void judge_archive_outage(struct arena *arena, const struct entries *entr
         return;
     }
     row->cause = GAP_MISSING;
-    row->text =
-        full == NULL ? "no member archives its WAL" : "load.wal-rate in the topology would test it";
+    row->text = full == NULL && entries->wal_rate_is_stated
+                    ? "no member archives its WAL"
+                    : "load.wal-rate in the topology would test it";
 }
 
 struct promise_rows promise_rows(struct arena *arena, const struct entries *entries)

@@ -90,21 +90,24 @@ static struct promise_figure of_durability(const struct result *result, const st
 
 /*
  * The check passes a longer outage if the scenario stalls writes itself, or has a longer limit.
- * Such a limit does not excuse a slow failover after a single fault.
+ * Such a limit excuses nothing after a single fault. A failover counts from its fault, and so can
+ * take longer than its outage.
  */
 static struct promise_figure of_failover(const struct result *result, const struct entry *entry,
                                          double limit)
 {
     const struct check_result *check = &result_check(result, "failover-time")->result;
-    const struct availability *writes = &result->figures.availability;
+    const struct promise_figure judged = result->figures.promises[PROMISED_FAILOVER];
     struct promise_figure figure = of_check(check, limit);
     struct opt_real bound = check_number(check->bound);
 
-    if (!writes->interrupted || parts_imposed_outage(result, entry->tested))
+    if (!result->figures.availability.interrupted || parts_imposed_outage(result, entry->tested))
         return (struct promise_figure){0};
+    bool exceeded = judged.value.known && judged.value.value - judged.resolution > limit;
+    if (exceeded && judged.value.value > figure.value.value)
+        figure = against(judged.value, judged.resolution, limit);
     if (figure.outcome == OUTCOME_BROKEN && check->verdict == VERDICT_PASS &&
-        !(result->faults.count == 1 && (!bound.known || bound.value > limit) &&
-          in_ms(writes->failover_ns.value - writes->failover_error_ns) > limit))
+        !(exceeded && result->faults.count == 1 && (!bound.known || bound.value > limit)))
         figure.outcome = OUTCOME_DOUBTFUL;
     return figure;
 }

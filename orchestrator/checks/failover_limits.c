@@ -145,12 +145,24 @@ static void judge_continue(struct failover *f, const struct incident *incident)
                     undecided_text(f, gap, outage_interval(f->outage, gap)));
 }
 
+/* For a certificate, which holds the same time against the promise. */
+static void note_judged(const struct failover *f, int64_t ns, struct interval range)
+{
+    struct promise_figure *worst = &f->result->figures->promises[PROMISED_FAILOVER];
+    double least_ms = range.low / (double) NS_PER_MS;
+
+    if (!worst->value.known || least_ms > worst->value.value - worst->resolution)
+        *worst =
+            (struct promise_figure){.value = KNOWN(in_ms(ns)), .resolution = in_ms(ns) - least_ms};
+}
+
 static void judge_bound(struct failover *f, const struct incident *incident)
 {
     int64_t value_ns = failover_judged_ns(f, incident);
     struct interval range = failover_judged(f, incident);
     bool over = against_max(f, range) == LIMIT_EXCEEDED;
 
+    note_judged(f, value_ns, range);
     if (over && incident == f->longest && value_ns == failover_length_ns(incident))
         reasons_add(&f->wrong, "the outage exceeds the limit%s", cause_text(f, incident));
     else if (over)
@@ -278,6 +290,12 @@ static void judge_connections(struct failover *f, const struct connection_gap *i
         outlasted_stress(f, &logins)
             ? arena_printf(f->arena, "over the limit, until Ordeal ended %s", logins.fault->fault)
             : "over the limit";
+    if (failover_requires(f, item)) {
+        struct period rest =
+            stalls_outside(&f->stalls, (struct period){gap->begin_ns, gap->end_ns});
+
+        note_judged(f, rest.until_ns - rest.from_ns, range);
+    }
     if (f->max_ns != 0 && !judge_connection_limit(f, item, range, f->max_ns, over))
         return;
     if (f->max_ns != 0 && item->own && was_cut_short(f, &logins))

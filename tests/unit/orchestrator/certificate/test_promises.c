@@ -145,9 +145,10 @@ START_TEST(leaving_out_a_scenario_never_keeps_a_promise)
 END_TEST
 
 /* The built run fails over in 1.8 s. */
-static enum promise_outcome failover_of(const char *node, int promised_ms, int limit_ms)
+static enum promise_outcome outage_of_plan(const struct run_plan *plan, const char *node,
+                                           int promised_ms, int limit_ms)
 {
-    struct run_builder *run = run_standard(&(struct run_plan){0});
+    struct run_builder *run = run_standard(plan);
     json_t *topology = json_object_get(run_find(run, "run.start"), "topology");
     struct entry entry = {.name = "run"};
 
@@ -162,12 +163,21 @@ static enum promise_outcome failover_of(const char *node, int promised_ms, int l
     return entry.promises[PROMISED_FAILOVER].outcome;
 }
 
+static enum promise_outcome failover_of(const char *node, int promised_ms, int limit_ms)
+{
+    return outage_of_plan(&(struct run_plan){0}, node, promised_ms, limit_ms);
+}
+
 START_TEST(a_run_is_held_against_the_promise_and_not_its_own_limit)
 {
     ck_assert_int_eq(failover_of("n1", 2000, 2000), OUTCOME_KEPT);
     ck_assert_int_eq(failover_of("n1", 1000, 1000), OUTCOME_BROKEN);
     ck_assert_int_eq(failover_of("n1", 1000, 60000), OUTCOME_BROKEN);
     ck_assert_int_eq(failover_of("n3", 2000, 2000), OUTCOME_NONE);
+
+    const struct run_plan restart = {.no_failover = true,
+                                     .expect = json_pack("{s:s}", "writes", "return")};
+    ck_assert_int_eq(outage_of_plan(&restart, "n1", 1000, 60000), OUTCOME_BROKEN);
 }
 END_TEST
 
@@ -182,7 +192,7 @@ START_TEST(what_can_break_a_promise_comes_first)
     entries.findings = (struct audit_findings){3, findings};
     OWNED_MEMORY char *text = json_dumps(
         json_own(arena, warnings_json(arena, &entries, (struct texts){4, saved})), JSON_COMPACT);
-    ck_assert_str_eq(text, "{\"warnings\":[\"slow\",\"defect\",\"other\"],\"urgent_warnings\":1,"
+    ck_assert_str_eq(text, "{\"warnings\":[\"slow\",\"defect\",\"other\"],\"urgent_warnings\":2,"
                            "\"notes\":[\"inactive\"]}");
 }
 END_TEST
