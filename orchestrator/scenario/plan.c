@@ -31,7 +31,8 @@ static int64_t length_ms(const struct step *step)
     if (step->ramp.of != NULL)
         return scenario_ramp_ms(step);
     if (step->flap.active_ms > 0) /* its last period may begin just before `for` has passed */
-        return step->hold_ms + step->flap.active_ms;
+        return MAX(step->hold_ms, step->flap.active_ms + step->flap.pause_ms) +
+               step->flap.active_ms;
     return step->kind == STEP_PAUSE ? step->pause_ms : step->hold_ms;
 }
 

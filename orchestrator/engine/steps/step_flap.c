@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * A step that switches its fault on and off. Each period is an injection of its own, with its own
- * undo record and lease, on the nodes of the first. No period begins after `for` has passed.
+ * undo record and lease, on the nodes of the first. There are at least two periods, and no further
+ * one begins after `for` has passed.
  */
 #include "lib/data/json.h"
 #include "lib/data/random.h"
@@ -12,6 +13,7 @@ enum { OBSERVED_MS = 500 }; /* room for the last observation of a fault that bui
 struct flap_run {
     struct target_nodes nodes;
     const json_t *params;
+    bool repeated;
     uint64_t random; /* its own, so that a replay has the same periods */
 };
 
@@ -35,7 +37,10 @@ static void switch_on(struct step_run *run, const struct ha_state *state)
 /* Without a survey, which would wait for the members that the fault has just cut off. */
 static void on_pause_over(void *argument)
 {
-    switch_on(argument, &(struct ha_state){0});
+    struct step_run *run = argument;
+
+    run->flap->repeated = true;
+    switch_on(run, &(struct ha_state){0});
 }
 
 void flap_inject(struct step_run *run, const struct target_nodes *nodes, const json_t *params,
@@ -44,7 +49,7 @@ void flap_inject(struct step_run *run, const struct target_nodes *nodes, const j
     struct engine *engine = run->engine;
 
     run->flap = arena_alloc(engine->arena, sizeof *run->flap);
-    *run->flap = (struct flap_run){*nodes, json_own(engine->arena, json_deep_copy(params)),
+    *run->flap = (struct flap_run){*nodes, json_own(engine->arena, json_deep_copy(params)), false,
                                    engine->options->seed + run->index};
     switch_on(run, state);
 }
@@ -62,7 +67,7 @@ void flap_pause(struct step_run *run)
     int64_t next_ns = deadline_in_ms(varied_ms(run, run->step->flap.pause_ms));
 
     if (run->state != STEP_RUNNING || engine_aborted(run->engine) || has_failed(run) ||
-        next_ns >= run->effective_ns + run->step->hold_ms * NS_PER_MS)
+        (run->flap->repeated && next_ns >= run->effective_ns + run->step->hold_ms * NS_PER_MS))
         step_ended(run);
     else
         run->timer = loop_at(cluster_loop(run->engine->cluster), next_ns, on_pause_over, run);
