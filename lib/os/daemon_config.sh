@@ -15,7 +15,7 @@ haproxy_file() { # FILE
         case $keyword in
         global | defaults | listen | frontend | backend | peers | ring | resolvers | bind | \
             default_backend | default-server | server | server-template | \
-            use_backend | timeout | retries | maxconn | mode | balance)
+            timeout | retries | maxconn | mode | balance)
             record haproxy "$keyword ${rest%%#*}"
             ;;
         '' | '#'*) ;;
