@@ -183,10 +183,14 @@ enum status takeover_try(struct engine *engine, const char *unhealthy, struct er
 
 /* ---- after a rebuild ---- */
 
+/* The last clause of a finding may depend on which member is the primary. */
 static bool was_known(const struct engine *engine, const struct audit_finding *finding)
 {
+    const char *last = strrchr(finding->text, ';');
+    size_t length = (last != NULL ? (size_t) (last - finding->text) : strlen(finding->text)) + 1;
+
     EACH (known, state_of(engine)->known)
-        if (known->rule == finding->rule && strcmp(known->text, finding->text) == 0)
+        if (known->rule == finding->rule && strncmp(known->text, finding->text, length) == 0)
             return true;
     return false;
 }
