@@ -221,6 +221,21 @@ static enum status await_start(pid_t pid, int report, const char *program, struc
     return STATUS_SYSTEM;
 }
 
+/* Its set-up looks at every mount, and a network file system may hang. */
+static enum status await_sandbox(pid_t pid, int report, const struct process_spec *spec,
+                                 struct error *err)
+{
+    struct pollfd started = {.fd = report, .events = POLLIN};
+
+    if (TEMP_FAILURE_RETRY(poll(&started, 1, (int) spec->timeout_ms)) != 0)
+        return STATUS_OK;
+    kill(pid, SIGKILL);
+    if (poll(&started, 1, 1000) > 0) /* otherwise it hangs in the kernel */
+        waitpid(pid, NULL, 0);
+    return error_set(err, STATUS_SYSTEM,
+                     "could not start %s: a mounted file system does not answer", spec->argv[0]);
+}
+
 static enum status start_child(struct child_plan *plan, struct process *ret_process,
                                struct error *err)
 {
@@ -247,6 +262,8 @@ static enum status start_child(struct child_plan *plan, struct process *ret_proc
         return error_system(err, "could not fork for %s", plan->spec->argv[0]);
     if (!plan->spec->service)
         setpgid(pid, pid); /* as the child does: whoever comes first */
+    if (plan->spec->sandbox != NULL)
+        TRY(await_sandbox(pid, report, plan->spec, err));
     TRY(await_start(pid, report, plan->spec->argv[0], err));
     struct process process = {.pid = pid, .pidfd = open_pidfd(pid)};
     if (process.pidfd < 0) {

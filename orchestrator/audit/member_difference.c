@@ -44,6 +44,10 @@ static const struct member_kind kinds[] = {
      "Give it the archive_mode and archive_command of the other members."},
     {"archive.program", "* that cannot *", TRAIT_WRONG, TAKEOVER_UNSAFE, "no WAL would be archived",
      "Install the archiver on that member."},
+    /* So does scp, for lack of a network. It counts where other members get further. */
+    {"archive.program", "* that fails *", 0, TAKEOVER_UNSAFE,
+     "WAL would not reach the same archive",
+     "Give it the files that archive_command needs, such as the directory of envdir."},
     {"archive.content", "unreadable", TRAIT_WRONG | TRAIT_UNSURE, TAKEOVER_UNSAFE,
      "no WAL would be archived", OTHER_ARCHIVE},
     {"archive.content", "empty", TRAIT_WRONG | TRAIT_UNSURE, TAKEOVER_UNSAFE,

@@ -16,6 +16,7 @@
 #include "lib/os/sandbox.h"
 
 #define STAND_IN "/dev/stand-in"
+#define DIFFERS "differs" /* a last field; no variable, since it has no = */
 
 enum { TRIAL_MS = 10000, ASK_MS = 30000 };
 
@@ -23,6 +24,8 @@ enum { TRIAL_MS = 10000, ASK_MS = 30000 };
 static const char stand_in_script[] =
     "#!/bin/sh\ncase \"$*\" in *" TRIAL_SEGMENT "*) ;; *) exit 0 ;; esac\n"
     "{ printf '%s\\0' \"$PWD\" \"$0\" \"$@\" ''; command -p cat /proc/$$/environ; } >/dev/call$$\n"
+    "[ ! -e /dev/call ] || command -p cmp -s /dev/call /dev/call$$ || printf " DIFFERS
+    " >>/dev/call$$\n"
     "command -p mv /dev/call$$ /dev/call\n";
 
 /* As pid 1, it takes the SIGTERM of the deadline. An archiver in the background gets 0.5 s. */
@@ -98,6 +101,8 @@ static void read_call(struct arena *arena, const struct buffer *record, struct c
     while ((field += strlen(field) + 1) < end)
         if (field[0] == '\0')
             list = &trial->environment;
+        else if (list == &trial->environment && strcmp(field, DIFFERS) == 0)
+            trial->calls_differ = true;
         else
             LIST_ADD(arena, *list, arena_strdup(arena, field));
     if (trial->environment.count > 0)

@@ -16,6 +16,7 @@ struct command_trial {
     /* How it called the archiver; empty if it did not. The environment has secrets. */
     struct texts argv, environment;
     const char *directory;
+    bool calls_differ; /* these are of the last call, and an earlier one had others */
 };
 
 struct command_trial command_trial_run(struct arena *arena, const struct session *session,

@@ -16,6 +16,8 @@
 #include "lib/data/json.h"
 #include "lib/pg/archive_command.h"
 
+#define WAL_G_HIDDEN "--HIDDEN--"
+
 enum { NOT_EXECUTABLE = 126, NOT_FOUND = 127 }; /* exit codes of the shell */
 
 static const char command_query[] =
@@ -167,6 +169,22 @@ static const char *shown(const struct describing *self, const char *name, const 
                : describe_shown(self, value);
 }
 
+/* WAL-G does not print its secrets. An encryption key that its file has stays unknown. */
+static const char *setting_fact(const struct describing *self, const struct command_trial *trial,
+                                const char *name, const char *value)
+{
+    const char *start = arena_printf(self->arena, "%s=", name);
+
+    if (strcmp(value, WAL_G_HIDDEN) != 0)
+        return shown(self, name, value);
+    EACH (variable, trial->environment)
+        if (strncmp(*variable, start, strlen(start)) == 0)
+            return describe_hidden(self, *variable + strlen(start));
+    return fnmatch("*_@(LIBSODIUM|PGP)_KEY", name, FNM_EXTMATCH) == 0
+               ? NULL
+               : describe_hidden(self, value);
+}
+
 static void describe_called(const struct describing *self, const struct asking *asking)
 {
     bool wal_g = is_archiver(asking, "wal-g*");
@@ -180,7 +198,8 @@ static void describe_called(const struct describing *self, const struct asking *
     describe_set(self, "archive", "content",
                  (wal_g ? ask_wal_g : ask_pgbackrest)(asking, &settings));
     EACH_KEY (name, (struct values){settings})
-        describe_set(self, "archive", name, shown(self, name, json_text(settings, name, "")));
+        describe_set(self, "archive", name,
+                     setting_fact(self, &asking->trial, name, json_text(settings, name, "")));
     bool told = ask(asking, "", wal_g ? "--version" : "version", &text);
     text += strcspn(text, "0123456789");
     describe_set(self, "archive", "version",
@@ -194,6 +213,8 @@ static const char *why_untried(const struct asking *self, const char *command)
         return self->trial.problem;
     if (self->trial.argv.count == 0)
         return "in its trial, it did not call WAL-G, pgBackRest or Barman";
+    if (self->trial.calls_differ)
+        return "in its trial, it called archivers in more than one way";
     if (self->trial.exit_code != 0 &&
         command_trial_run(self->arena, self->session, command, STAND_IN_SUCCEEDS).exit_code != 0)
         return "in its trial, it fails even if the archiver succeeds";
@@ -213,7 +234,7 @@ static const char *try_command(const struct describing *self, const char *comman
         return "a program that cannot be run";
     outcome->untried = why_untried(&asking, command);
     if (asking.trial.argv.count == 0)
-        return "unknown";
+        return code > 0 ? "a command that fails before it calls an archiver" : "unknown";
     outcome->hides_failure = code == 0;
     describe_called(self, &asking);
     return path_base(asking.trial.argv.items[0]);

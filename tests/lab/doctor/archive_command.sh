@@ -55,6 +55,7 @@ case_forms() {
     judged unsound "if [ -f $home/off ]; then exit 0; else $push %p || echo failed; fi"
     judged unchecked "test ! -f $home/%f && cp %p $home/%f"
     judged unchecked "$push %p | cat && psql -d postgres -c 'SELECT 1'"
+    judged unchecked "$push %p; $walg --config $home/second.yaml wal-push %p"
     [ "$(on n3 ls $home | xargs)" = 'careful env forgets other variables wal-g' ] || fail "a trial has left files"
 }
 
@@ -108,9 +109,19 @@ case_default_file() {
     finds_no_error
 }
 
+case_keys() { # WAL-G prints none of them
+    local node
+    for node in n1 n2 n3; do set_on $node "archive_command = \$v\$WALG_PGP_KEY=$([ $node = n3 ] && echo other || echo usual)-key-4711 $push %p\$v\$"; done
+    finds "member-difference n3: the archiver's WALG_PGP_KEY"
+    ! grep -r key-4711 "$work/doctor.json" || fail "a key is shown"
+    for node in n1 n2; do reset_on $node archive_command; done
+}
+
 case_no_program() {
     with_command 'no-such-archiver %p'
     finds "error member-unsafe n3: the archiver's program is a program that cannot be run"
+    with_command ". $home/erased && $push %p"
+    finds "error member-unsafe n3: the archiver's program is a command that fails before it calls an archiver"
     with_command ''
     set_on n3 "archive_library = 'walg_archive'"
     finds "error member-unsafe n3: the archiver's program is walg_archive, a library that cannot be loaded"
@@ -132,4 +143,4 @@ case_verify() {
     says 'n3: archive_command reports success when the archiver fails'
 }
 
-run_cases forms harmless spelling other-archive default-file no-program verify -- "${@:2}"
+run_cases forms harmless spelling other-archive default-file no-program verify keys -- "${@:2}"

@@ -4,6 +4,7 @@
 
 #include "lib/os/container.h"
 #include "lib/os/container_data.h"
+#include "lib/os/sandbox.h"
 #include "tests/support/commands.h"
 #include "tests/support/container.h"
 #include "tests/support/suite.h"
@@ -53,6 +54,27 @@ START_TEST(a_container_is_found_anew_by_its_data_directory)
     test_container_start(&box, AS_MANAGER);
     ck_assert_int_eq(rmdir(box.data), 0);
     ck_assert_int_eq(container_of(box.data), box.init);
+}
+END_TEST
+
+static bool hang(const void *argument)
+{
+    (void) argument;
+    return usleep(30000000) == 0;
+}
+
+/* As on a network file system whose server is down. */
+START_TEST(a_sandbox_whose_set_up_hangs_is_given_up)
+{
+    OWNED_RESULT struct process_result result = {0};
+    const struct process_spec spec = {.argv = (const char *[]){"true", NULL},
+                                      .container = getpid(),
+                                      .sandbox = &(struct sandbox){.prepare = hang},
+                                      .timeout_ms = 500};
+    struct error err;
+
+    ck_assert_int_eq(process_run(&spec, &result, &err), STATUS_SYSTEM);
+    ck_assert_str_eq(err.message, "could not start true: a mounted file system does not answer");
 }
 END_TEST
 
@@ -147,6 +169,7 @@ START_TEST(a_server_names_its_data_directory_from_inside)
 END_TEST
 
 TEST_MAIN("container", 60, setup, teardown, a_container_is_found_anew_by_its_data_directory,
+          a_sandbox_whose_set_up_hangs_is_given_up,
           another_container_with_the_volume_is_not_the_member,
           a_server_on_the_host_is_in_no_container, a_pod_is_not_supported,
           the_monitor_is_the_nearest_ancestor_on_the_host, pids_are_translated,
