@@ -163,7 +163,7 @@ static void certificate_expiring(bool bad)
     facts->facts[FACT_CERTIFICATE].number = bad ? 0 : -1;
 }
 
-static void unreachable(bool bad)
+static void cannot_be_reached(bool bad)
 {
     spoil_if(bad, &facts->nodes[CLIENT].facts[FACT_FAULTS]);
 }
@@ -448,7 +448,7 @@ static const struct example {
     {"certificate-expiring", "within 1 day", .change = certificate_expiring},
     {"agent-certificate-expiring", "the agent's certificate", NULL, CLIENT, FACT_GREETING,
      "{'certificate_days': 29}", "{'certificate_days': 30}"},
-    {"unreachable", "it went wrong", .change = unreachable},
+    {"unreachable", "it went wrong", .change = cannot_be_reached},
     {"agent-version", "version 0.0.1", NULL, CLIENT, FACT_GREETING, "{'version': '0.0.1'}", "{}"},
     {"no-allow-list", "key is root", NULL, CLIENT, FACT_GREETING, "{'policy': {'allow': null}}",
      "{'policy': {'allow': []}}"},
