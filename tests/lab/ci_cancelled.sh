@@ -6,7 +6,7 @@
 # during a fault: by a signal to its shell alone, and by SIGKILL to all of its processes.
 . tests/support/lab.sh "$1" "t-ci-$$"
 
-python3 - "$work" <<'PYTHON'
+/usr/bin/python3 - "$work" <<'PYTHON'
 import re, sys, yaml
 github, gitlab = map(yaml.safe_load, re.findall(r"```yaml\n(.*?)```", open("docs/how-to/run-in-ci.md").read(), re.S))
 steps = {step.get("name"): step.get("run") for step in github["jobs"]["ordeal"]["steps"]}

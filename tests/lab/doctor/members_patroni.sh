@@ -24,7 +24,7 @@ is_synchronous() { [ "$(sql "$(primary)" "SELECT sync_state FROM pg_stat_replica
 
 # Patroni switches over only to the synchronous standby, which n3 never is.
 case_synchronous_mode() {
-    on n3 python3 -c 'import json, sys, yaml
+    on n3 /usr/bin/python3 -c 'import json, sys, yaml
 c = yaml.safe_load(open(sys.argv[1]))
 json.dump({**c, "tags": {"nosync": True}}, open(sys.argv[1], "w"))' /var/lib/ordeal/patroni/patroni.yml
     patronictl reload "$lab" n3 --force >/dev/null

@@ -9,7 +9,7 @@
 
 is() { [ "$(sql "$1" "$2")" = "$3" ]; } # NODE QUERY VALUE
 configure() { # NODE STATEMENT: in Python, on the member's configuration c
-    on "$1" python3 -c 'import json, sys, yaml
+    on "$1" /usr/bin/python3 -c 'import json, sys, yaml
 c = yaml.safe_load(open(sys.argv[1]))
 exec(sys.argv[2])
 json.dump(c, open(sys.argv[1], "w"))' /var/lib/ordeal/patroni/patroni.yml "$2"
