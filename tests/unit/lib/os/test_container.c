@@ -68,7 +68,7 @@ START_TEST(a_sandbox_whose_set_up_hangs_is_given_up)
 {
     OWNED_RESULT struct process_result result = {0};
     const struct process_spec spec = {.argv = (const char *[]){"true", NULL},
-                                      .container = getpid(),
+                                      .container = box.init,
                                       .sandbox = &(struct sandbox){.prepare = hang},
                                       .timeout_ms = 500};
     struct error err;

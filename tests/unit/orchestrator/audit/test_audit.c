@@ -86,8 +86,14 @@ static void harmless_patroni(bool bad)
 
 static void defective_patroni(bool bad)
 {
-    patroni("{'version': '4.1.5'}");
+    patroni("{'version': '4.1.5', 'synchronous_mode': true}");
     facts->state.members[STANDBY].never_synchronous = bad;
+}
+
+static void defective_quorum_mode(bool bad)
+{
+    patroni(bad ? "{'version': '4.1.6', 'synchronous_mode': 'quorum'}"
+                : "{'version': '4.1.6', 'synchronous_mode': true}");
 }
 
 static void mixed_versions(bool bad)
@@ -544,6 +550,7 @@ static const struct example {
     {"slot-phantoms", "synchronized_standby_slots is empty", .change = phantoms},
     {"slot-copy", "no copy of the logical slot debezium", .change = no_slot_copy},
     {"known-defect", "strict-mode-wildcard of Patroni 4.1.5", .change = defective_patroni},
+    {"known-defect", "promotion-without-quorum", .change = defective_quorum_mode},
     {"known-defect", "multixact-replay-deadlock", .change = mixed_versions},
     {"inactive-defect", "strict-mode-wildcard of Patroni 4.1.5", .change = harmless_patroni},
     {"known-defect", "slot-sync-blocks-promotion", NULL, STANDBY, FACT_SERVER,
