@@ -20,12 +20,17 @@
 
 enum { TRIAL_MS = 10000, ASK_MS = 30000 };
 
-/* It records fields that end with NUL; an empty one ends the arguments. Other calls succeed. */
+/*
+ * It records fields that end with NUL; an empty one ends the arguments. Other calls succeed. A
+ * retry may differ in a variable in lower case, such as its counter, since no archiver reads those.
+ */
 static const char stand_in_script[] =
     "#!/bin/sh\ncase \"$*\" in *" TRIAL_SEGMENT "*) ;; *) exit 0 ;; esac\n"
     "{ printf '%s\\0' \"$PWD\" \"$0\" \"$@\" ''; command -p cat /proc/$$/environ; } >/dev/call$$\n"
-    "[ ! -e /dev/call ] || command -p cmp -s /dev/call /dev/call$$ || printf " DIFFERS
-    " >>/dev/call$$\n"
+    "way=\"$PWD $0 $* $(command -p env | command -p grep '^[A-Z]')\"\n"
+    "[ ! -e /dev/way ] || [ \"$way\" = \"$(command -p cat /dev/way)\" ] ||\n"
+    "    { way=; printf " DIFFERS " >>/dev/call$$; }\n"
+    "printf %s \"$way\" >/dev/way\n"
     "command -p mv /dev/call$$ /dev/call\n";
 
 /* As pid 1, it takes the SIGTERM of the deadline. An archiver in the background gets 0.5 s. */

@@ -16,17 +16,17 @@ reports() { # EXPRESSION, once every member has read the change
 
 as_it_is() {
     diagnose 0
-    shows 'ids == {"known-defect", "no-watchdog", "restart-timeout", "zone-loss"} and not notes'
+    shows 'ids == {"no-watchdog", "restart-timeout", "zone-loss"} and not notes'
     shows 'not unchecked("rewind-login")'
     shows 'fault("n1", "patroni.config") == fault("e1", "process.kill") == "works: "'
     expect 0 "$ordeal" doctor -t "$topology"
-    sed -i -E '/\[(known-defect|restart-timeout|zone-loss)\]/,/^$/d' "$work/out" # for its version, default timeout and single proxy
+    sed -i -E '/\[(restart-timeout|zone-loss)\]/,/^$/d' "$work/out" # for its default timeout and single proxy
     fits 20
 }
 
 timeouts() {
     configure primary_start_timeout=10
-    until_ok 20 reports 'ids == {"known-defect", "no-watchdog", "zone-loss"} and not notes'
+    until_ok 20 reports 'ids == {"no-watchdog", "zone-loss"} and not notes'
     diagnose 0 "$(edited 's/failover: 45s/failover: 20s/')"
     shows '"with ttl 20" in what("failover-slow") and not found("failover-impossible")'
     diagnose 4 "$(edited 's/failover: 45s/failover: 10s/')"
