@@ -13,13 +13,11 @@
 /* No message quotes the URL, which may hold a password. */
 static const char *url_problem(const char *url)
 {
-    const char *host = strstr(url, "://");
-
     if (strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0)
         return "must begin with http:// or https://";
     if (strchr(url, '@') != NULL)
         return "must not hold credentials; use user and password-file, or token-file";
-    if (strchr("/:", host[3]) != NULL)
+    if (strchr("/:", url[strcspn(url, ":") + strlen("://")]) != NULL)
         return "has no host";
     if (strpbrk(url, "?# \t\r\n") != NULL || strstr(url, "/api/v1/query") != NULL)
         return "must be the server's base URL, such as http://prometheus:9090";

@@ -50,7 +50,7 @@ static int burn(void *argument, struct burden_board *board)
     (void) board;
     while (--workers > 0 && fork() > 0)
         continue;
-    for (volatile uint64_t turns = 0;; turns = turns + 1)
+    for (volatile uint64_t turns = 0; turns < UINT64_MAX; turns = turns + 1)
         continue;
     return 0;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/memory/oom_scores.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -38,6 +39,7 @@ static enum status read_score(struct process_id id, int *ret_score, struct error
     char text[16] = "";
 
     TRY(open_score(id, O_RDONLY, &fd, err));
+    assert(fd >= 0);
     if (read(fd, text, sizeof text - 1) <= 0)
         return error_set(err, STATUS_NOT_FOUND, "process %d has exited", (int) id.pid);
     *ret_score = (int) strtol(text, NULL, 10);
@@ -50,6 +52,7 @@ static enum status write_score(struct process_id id, int score, struct error *er
     char text[16];
 
     TRY(open_score(id, O_WRONLY, &fd, err));
+    assert(fd >= 0);
     int length = snprintf(text, sizeof text, "%d", score);
     if (write(fd, text, (size_t) length) == length)
         return STATUS_OK;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/os/process.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -401,7 +402,7 @@ static bool run_turn(struct run *run)
 
     poll(fds, 4, deadline_left_ms(next));
     was_ended = fds[0].revents != 0;
-    if (fds[1].revents != 0)
+    if (run->input >= 0 && fds[1].revents != 0)
         feed(run);
     if (fds[2].revents != 0)
         drain(&run->output, &run->result->output);
@@ -464,6 +465,7 @@ static enum status run_captured(const struct process_spec *spec, struct process_
     int input[2] = {-1, -1}, output[2] = {-1, -1}, errors[2] = {-1, -1};
 
     TRY(make_pipes(input, output, errors, err));
+    assert(input[0] >= 0 && input[1] >= 0 && output[0] >= 0 && errors[0] >= 0);
     struct child_plan plan = {.spec = spec,
                               .input = input[0],
                               .output = spec->inherit_output ? -1 : output[1],

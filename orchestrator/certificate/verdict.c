@@ -213,7 +213,8 @@ static const char *why_failed(struct arena *arena, const struct entries *entries
     const struct entry *failed = first_failure(entries, 0);
 
     EACH (entry, *entries)
-        if (entry->state == ENTRY_FAILED && entry->lost > 0 && failed->lost == 0)
+        if (entry->state == ENTRY_FAILED && entry->lost > 0 &&
+            (failed == NULL || failed->lost == 0))
             failed = entry;
     const char *run =
         failed == NULL ? "" : arena_printf(arena, "%s: %s", failed->name, failed->reason);

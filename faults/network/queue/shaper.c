@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/network/queue/shaper.h"
 
+#include <assert.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -141,6 +142,7 @@ void shaper_run(const struct queue *queue, const struct shaper_settings *setting
         release_until(&shaper, clock_boot_ns());
     }
     release_until(&shaper, INT64_MAX);
+    assert(STAILQ_EMPTY(&shaper.waiting));
     while (queue_receive(queue, &packet))
         queue_accept(queue, packet.id);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/lab/node/node.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/sched.h>
@@ -181,6 +182,7 @@ static void add_services(struct node *node)
     struct lab_service list[LAB_SERVICES_MAX];
 
     node->service_count = lab_services(node->arena, node->boot->spec, node->boot->node, list);
+    assert(node->service_count <= LAB_SERVICES_MAX);
     for (size_t i = 0; i < node->service_count; i++)
         node->services[i] = (struct service){.is = list[i], .process.pidfd = -1, .node = node};
 }
