@@ -49,7 +49,7 @@ POSTGRES_FOLDER := /var/cache/ordeal/postgresql
 DYGRAPHS ?= /usr/share/javascript/dygraphs/dygraph.min.js
 
 # The lab's server for S3, from the proxy for Go's modules.
-STORE := github.com/versity/versitygw/cmd/versitygw@v1.8.0
+STORE := github.com/versity/versitygw/cmd/versitygw@v1.12.0
 STORE_FOLDER := /var/cache/ordeal/bin
 
 # A newer postgres_exporter than Debian's, from the same proxy and in the same directory.
