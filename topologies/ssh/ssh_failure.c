@@ -260,9 +260,14 @@ static bool was_rejected(const struct hop *hop)
 static enum status connection_error(const char *destination, const struct hop *hop,
                                     struct error *err)
 {
-    if (hop->unresolved != NULL)
+    if (hop->unresolved != NULL) {
         error_set(err, STATUS_UNREACHABLE, "could not resolve host name %s", hop->unresolved);
-    else if (hop->unconnected != NULL)
+        return with_hint(err, STATUS_UNREACHABLE,
+                         "Check the name. If /etc/ssh/ssh_config or another file defines it, name "
+                         "that file with --ssh-config or ssh.config. If only a jump host knows it, "
+                         "name that with --jump or ssh.jump.");
+    }
+    if (hop->unconnected != NULL)
         error_set(err, STATUS_UNREACHABLE, "could not connect to %s", hop->unconnected);
     else if (hop->not_forwarded != NULL)
         error_set(err, STATUS_UNREACHABLE, "the jump host could not connect to %s: %s", destination,

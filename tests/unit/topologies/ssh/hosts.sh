@@ -74,7 +74,7 @@ done
 check "an option as a jump host" refuses 'jump host: invalid host name' -J inner,-v $host
 check_both "a closed port" refuses 'could not connect to 127.0.0.1 port 9: Connection refused*firewall' $host:9
 echo 'hosts: files' >/etc/nsswitch.new && sed -i -e '/^hosts:/d' -e '$r /etc/nsswitch.new' /etc/nsswitch.conf
-check_both "an unknown name" refuses 'could not resolve host name nowhere' nowhere
+check_both "an unknown name" refuses 'could not resolve host name nowhere*--ssh-config' nowhere
 nft 'add table ip t; add chain ip t c { type filter hook input priority 0; }; add rule ip t c tcp dport 7 drop'
 check "no answer" without_ssh refuses 'could not connect to 127.0.0.1 port 7: Connection timed out' $host:7
 
