@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* `ordeal init`: writes the topology of a running cluster. */
+/* `ordeal init`: writes or updates the topology of a running cluster. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,6 +17,7 @@
 #include "orchestrator/cli/next.h"
 #include "orchestrator/deploy/site.h"
 #include "orchestrator/discovery/describe/describe.h"
+#include "orchestrator/discovery/describe/update.h"
 #include "orchestrator/discovery/survey.h"
 #include "topologies/topology_names.h"
 
@@ -26,6 +27,7 @@ struct init {
     struct arena *arena;
     const struct invocation *invocation;
     const char *folder, *file;
+    const struct topology *old; /* with --update: what the file has */
     struct survey_request request;
     struct found_cluster cluster;
     struct description description;
@@ -44,13 +46,52 @@ static struct text_list repeated(const struct init *init, const char *option)
     return values;
 }
 
+/* With --update, the file says how to reach the cluster, unless the command line does. */
+static enum status read_old(struct init *init, struct error *err)
+{
+    struct topology *old = NULL;
+
+    if (!invocation_flag(init->invocation, "update"))
+        return STATUS_OK;
+    TRY(files_topology_named(init->arena, init->file, &old, err));
+    init->old = old;
+    init->request.port = old->database.port;
+    init->cluster.ssh = old->ssh;
+    init->cluster.endpoint_host = old->endpoint.address;
+    init->cluster.endpoint_port = old->endpoint.port;
+    return STATUS_OK;
+}
+
+static void add_old_logins(struct init *init, enum topology_role role, struct text_list *logins)
+{
+    for (size_t i = 0; init->old != NULL && i < init->old->node_count; i++) {
+        const struct topology_node *node = &init->old->nodes[i];
+        bool is_excluded = text_list_has(&init->request.excluded, node->name) ||
+                           text_list_has(&init->request.excluded, node->address);
+
+        if ((node->roles & role) != 0 && (role == ROLE_CLIENT || !is_excluded))
+            text_list_add(init->arena, logins, node->ssh);
+    }
+}
+
 static enum status read_hosts(struct init *init, struct error *err)
 {
+    const struct text_list clients = repeated(init, "client");
+
+    init->request.excluded = repeated(init, "exclude");
     for (size_t i = 0; i < invocation_count(init->invocation); i++)
         text_list_append(init->arena, &init->request.members,
                          invocation_argument(init->invocation, i));
-    init->request.clients = repeated(init, "client");
-    init->request.excluded = repeated(init, "exclude");
+    if (init->request.members.count == 0)
+        add_old_logins(init, ROLE_DATABASE, &init->request.members);
+    if (init->request.members.count == 0) {
+        error_set(err, STATUS_USAGE, "no member of the cluster was given");
+        error_hint(err, "Usage: ordeal init [USER@]HOST... --client [USER@]HOST");
+        return STATUS_USAGE;
+    }
+    add_old_logins(init, ROLE_CLIENT, &init->request.clients);
+    for (size_t i = 0; i < clients.count; i++)
+        text_list_append(init->arena, &init->request.clients, clients.items[i]);
     if (init->request.clients.count > 0)
         return files_number(init->invocation, "port", 1, UINT16_MAX, &init->request.port, err);
     error_set(err, STATUS_USAGE, "no client host was given");
@@ -85,28 +126,53 @@ static enum status read_ssh(struct init *init, struct error *err)
 
 /* ---- the file ---- */
 
-static enum status check_output(struct init *init, struct error *err)
+static enum status name_file(struct init *init, struct error *err)
 {
     const char *given = invocation_option(init->invocation, "output");
-    struct stat info;
+    const char *named = invocation_option(init->invocation, "topology");
+    bool update = invocation_flag(init->invocation, "update");
 
+    if (update && invocation_flag(init->invocation, "force"))
+        return error_set(err, STATUS_USAGE, "--update keeps the file and --force replaces it");
+    if (named != NULL && (!update || given != NULL))
+        return error_set(err, STATUS_USAGE, "--topology needs --update, and replaces --output");
     if (given != NULL && given[0] == '\0')
         return error_set(err, STATUS_USAGE, "--output is empty");
     init->folder = given != NULL ? given : ".";
     init->file = arena_printf(init->arena, "%s%stopology.yaml", given != NULL ? given : "",
                               given == NULL || given[strlen(given) - 1] == '/' ? "" : "/");
+    if (named != NULL)
+        init->file = named;
+    if (!update || access(init->file, F_OK) == 0)
+        return STATUS_OK;
+    error_set(err, STATUS_NOT_FOUND, "there is no %s to update", init->file);
+    error_hint(err, "Name the file with -t, or write one without --update.");
+    return STATUS_NOT_FOUND;
+}
+
+static enum status check_output(struct init *init, struct error *err)
+{
+    struct stat info;
+
     if (lstat(init->file, &info) != 0)
         return errno == ENOENT ? STATUS_OK : error_system(err, "could not use %s", init->file);
-    if (invocation_flag(init->invocation, "force"))
+    if (init->old != NULL || invocation_flag(init->invocation, "force"))
         return STATUS_OK;
     error_set(err, STATUS_EXISTS, "%s already exists", init->file);
-    error_hint(err, "Choose another directory with -o, or replace the file with --force.");
+    error_hint(err, "Add what is new with --update, choose another directory with -o, or replace "
+                    "the file with --force.");
     return STATUS_EXISTS;
 }
 
 static enum status survey(struct init *init, struct error *err)
 {
-    return survey_collect(init->arena, &init->request, &init->cluster, err);
+    enum status status = survey_collect(init->arena, &init->request, &init->cluster, err);
+
+    if ((status == STATUS_UNREACHABLE || status == STATUS_NOT_FOUND) && init->old != NULL &&
+        err->detail[0] == '\0')
+        error_detail(err, "If a node of %s has left the cluster, remove it from the file first.",
+                     init->file);
+    return status;
 }
 
 static enum status make_folder(struct init *init, struct error *err)
@@ -146,24 +212,24 @@ static enum status describe(struct init *init, struct error *err)
     return STATUS_OK;
 }
 
-/* The file gets its name only once it has loaded, so a failure never replaces a good one. */
-static enum status write_file(struct init *init, struct error *err)
+static const char *candidate_of(const struct init *init)
 {
-    const char *candidate = arena_printf(init->arena, "%s.new", init->file);
+    return arena_printf(init->arena, "%s.new", init->file);
+}
 
-    if (json_write_text(candidate, init->description.text, err) != STATUS_OK)
-        return err->code;
+/* The file gets its name only once it has loaded, so a failure never replaces a good one. */
+static enum status write_candidate(struct init *init, struct error *err)
+{
+    const char *candidate = candidate_of(init);
+
+    TRY(json_write_text(candidate, init->description.text, err));
     if (files_topology_named(init->arena, path_resolved(init->arena, candidate), &init->topology,
-                             err) != STATUS_OK) {
-        error_hint(err,
-                   "The cluster has values that a topology cannot hold. Correct the file, and "
-                   "rename it to %s.",
-                   init->file);
-        return err->code;
-    }
-    if (rename(candidate, init->file) != 0)
-        return error_system(err, "could not write %s", init->file);
-    return STATUS_OK;
+                             err) == STATUS_OK)
+        return STATUS_OK;
+    error_hint(err,
+               "The cluster has values that a topology cannot hold. Correct the file, and %s %s.",
+               init->old != NULL ? "copy what is new to" : "rename it to", init->file);
+    return err->code;
 }
 
 /* ---- the summary ---- */
@@ -199,28 +265,57 @@ static void summarize_cluster(const struct init *init, struct buffer *text)
                   topology->promise.durability, topology->promise.failover_ms / 1000);
 }
 
-static enum status summarize(struct init *init, struct error *err)
+static void summarize_list(struct buffer *text, const char *title, const struct text_list *list)
+{
+    if (list->count > 0)
+        buffer_printf(text, "\n%s:\n", title);
+    for (size_t i = 0; i < list->count; i++) {
+        buffer_puts(text, "  ");
+        wrap_text(text, list->items[i], 4, terminal_width(STDOUT_FILENO, WIDTH));
+    }
+}
+
+static enum status create_file(struct init *init, struct buffer *text, struct error *err)
+{
+    if (rename(candidate_of(init), init->file) != 0)
+        return error_system(err, "could not write %s", init->file);
+    summarize_cluster(init, text);
+    summarize_list(text, "Guesses, marked `# guess:` in the file", &init->description.guesses);
+    next_with_topology("", "deploy", init->file);
+    return STATUS_OK;
+}
+
+static enum status update_file(struct init *init, struct buffer *text, struct error *err)
+{
+    struct update_result result;
+
+    TRY(update_topology(init->arena, init->file, candidate_of(init), &init->description, &result,
+                        err));
+    unlink(candidate_of(init));
+    buffer_printf(text, "%s %s\n", result.added.count > 0 ? "Updated" : "Nothing to add to",
+                  init->file);
+    summarize_list(text, "Added", &result.added);
+    summarize_list(text, "Not changed; edit the file where it is out of date", &result.differences);
+    summarize_list(text, "Guesses", &result.guesses);
+    if (result.added.count > 0)
+        next_with_topology("", "deploy", init->file);
+    return STATUS_OK;
+}
+
+static enum status finish(struct init *init, struct error *err)
 {
     OWNED_BUFFER struct buffer text = BUFFER(REPORT_MAX);
-    const struct text_list *guesses = &init->description.guesses;
 
-    (void) err;
-    summarize_cluster(init, &text);
-    buffer_puts(&text, "\nGuesses, marked `# guess:` in the file:\n");
-    for (size_t i = 0; i < guesses->count; i++) {
-        buffer_puts(&text, "  ");
-        wrap_text(&text, guesses->items[i], 4, terminal_width(STDOUT_FILENO, WIDTH));
-    }
+    TRY((init->old != NULL ? update_file : create_file)(init, &text, err));
     fputs(buffer_text(&text), stdout);
-    next_with_topology("", "deploy", init->file);
     return STATUS_OK;
 }
 
 static int run(const struct invocation *invocation)
 {
     static enum status (*const steps[])(struct init *, struct error *) = {
-        read_hosts,  read_endpoint, read_ssh,   check_output, survey,
-        make_folder, describe,      write_file, summarize};
+        name_file, read_old,    read_hosts, read_endpoint,   read_ssh, check_output,
+        survey,    make_folder, describe,   write_candidate, finish};
     OWNED_ARENA struct arena *arena = arena_new();
     struct init init = {.arena = arena,
                         .invocation = invocation,
@@ -251,6 +346,11 @@ static const struct command_option options[] = {
     {.name = "exclude",
      .value = "MEMBER",
      .help = "leave out the member with this name or address; may be repeated"},
+    {.name = "update", .help = "add new nodes and a new archive to an existing topology"},
+    {.name = "topology",
+     .letter = 't',
+     .value = "FILE",
+     .help = "file for --update (default: DIR/topology.yaml)"},
     {.name = "force", .help = "replace an existing topology.yaml"},
     SSH_OPTIONS,
     {.name = NULL},
@@ -258,15 +358,18 @@ static const struct command_option options[] = {
 
 const struct command command_init = {
     .name = "init",
-    .arguments = "[USER@]HOST...",
-    .minimum = 1,
+    .arguments = "[[USER@]HOST...]",
+    .minimum = 0,
     .maximum = -1,
-    .summary = "inspect a running cluster over SSH and write its topology",
-    .text = "Logs in to HOST, which may be any member of the cluster, finds the other members, and "
-            "writes DIR/topology.yaml. It needs sudo or root, and changes nothing on the hosts. "
-            "Values that it had to guess are listed, and marked `# guess:` in the file.\n\n"
-            "The first HOST's user also applies to hosts that name none. Name further members only "
-            "if their SSH names cannot be derived from the cluster's names and addresses.",
+    .summary = "inspect a running cluster over SSH and write or update its topology",
+    .text =
+        "Logs in to HOST, which may be any member of the cluster, finds the other members, and "
+        "writes DIR/topology.yaml. It needs sudo or root, and changes nothing on the hosts. "
+        "Values that it had to guess are listed, and marked `# guess:` in the file.\n\n"
+        "The first HOST's user also applies to hosts that name none. Name further members only "
+        "if their SSH names cannot be derived from the cluster's names and addresses.\n\n"
+        "With --update, the hosts and options default to those in the file. New nodes and a new "
+        "archive are added, and other differences are listed. Your values and comments stay.",
     .options = options,
     .run = run,
 };

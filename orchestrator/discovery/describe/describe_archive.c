@@ -115,7 +115,8 @@ static void describe_absence(struct describing *describing)
         draft_guess(describing->draft, "archive",
                     "left out, because neither WAL-G nor pgBackRest was found in archive_command");
     else
-        draft_comment(describing->draft, "There is no archive section, as WAL is not archived.");
+        draft_comment(describing->draft,
+                      "Once WAL is archived, `ordeal init --update` adds the section archive.");
 }
 
 void describe_archive(struct describing *describing)

@@ -177,7 +177,7 @@ static void guess_missing(struct describing *describing)
     if (slots.count > 0)
         draft_guess(describing->draft, "nodes",
                     "the primary has unused replication slots (%s); if a member is down, start it "
-                    "and run `ordeal init --force`",
+                    "and run `ordeal init --update`",
                     text_list_join(describing->arena, &slots, ", "));
     if (describing->member_count == 1)
         draft_guess(describing->draft, "nodes",

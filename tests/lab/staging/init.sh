@@ -2,13 +2,14 @@
 # SPDX-License-Identifier: MIT
 # tier: full
 # takes: 90 s
-# ordeal init describes a Patroni cluster, and a plain one beside it, and changes nothing on the hosts.
+# ordeal init describes a Patroni cluster, and a plain one beside it, updates their files, and changes nothing on the hosts.
 . tests/support/staging.sh "$1"
 bin=$pg_bin
 plain=/var/lib/postgresql/plain
 file=$root/runner/site/topology.yaml
 
 init() { user init --client app-01 -o site --force "$@"; }
+update() { user init --update -o site "$@"; }
 has() { grep -qE "$1" "$file" || { cat "$file"; fail "not in the topology: $1"; }; }
 lacks() { ! grep -E "$1" "$file" "$work/out" "$work/err" || fail "written: $1"; }
 values() { grep -v '^ *#' "$file"; }
@@ -69,6 +70,39 @@ YAML
     is_as before
 }
 
+# Needs the topology of patroni_cluster.
+updates() {
+    cp "$file" "$work/own"
+    expect 0 update
+    [ "$(cat "$work/out")" = 'Nothing to add to site/topology.yaml' ] || fail "$(cat "$work/out")"
+    cmp "$work/own" "$file"
+
+    expect 0 init deploy@pg-01 --exclude pg-03
+    sed -i 's/failover: .*/failover: 12s # ours/; s/name: app-01/name: load/; s/$/\r/' "$file"
+    chmod 640 "$file"
+    cp -p "$file" "$work/own"
+    expect 0 user init --update -t site/topology.yaml
+    says 'node pg-03 at 10.92.0.3'
+    says 'ha.dcs: the file has 10.92.0.3; found none'
+    says '^Next: .*ordeal deploy -t site/topology.yaml'
+    has 'hosts: \[pg-01, pg-02, pg-03\]'
+    has 'ssh: deploy@pg-03.$'
+    [ "$(diff "$work/own" "$file" | grep '^<' | grep -v hosts:)" = '' ] || fail "a line was lost"
+    [ "$(stat -c %a "$file")" = 640 ] || fail "another mode"
+    [ "$(ls "$root/runner/site")" = topology.yaml ] || fail "a file was left"
+
+    iconv -t UTF-16 "$work/own" | tee "$work/wide" >"$file"
+    expect 4 update
+    says 'not UTF-8'
+    says 'Copy these from site/topology.yaml.new: node pg-03'
+    cmp "$work/wide" "$file"
+    expect 64 update --force
+    expect 64 user init -t site/topology.yaml
+    expect 64 user init --client app-01
+    expect 4 user init --update -o other
+    says 'there is no other/topology.yaml to update'
+}
+
 other_names() {
     know_only 's/^pg-02,//; s/^(pg-03),[^ ]*/\1/'
     expect 0 init deploy@10.92.0.1 --known-hosts known
@@ -93,6 +127,8 @@ other_names() {
     has 'ssh: db2$'
     has 'application-name: pg-02$'
     has '^  address: 10.92.0.9$'
+    expect 0 update
+    says '^Nothing to add'
 }
 
 refusals() {
@@ -149,6 +185,7 @@ CONF
 # With pg-03 as the client, which has PostgreSQL and pgBackRest. Nothing is archived meanwhile.
 working_archive() {
     local host
+    expect 0 user init deploy@pg-01 --port 5544 --client pg-03 --exclude pg-03 -o early
     for host in pg-01 pg-02 pg-03; do
         printf '%s\n' '[global]' repo1-type=sftp repo1-cipher-pass=cipher-secret |
             staging on "$host" tee /etc/pgbackrest.conf >/dev/null
@@ -161,6 +198,9 @@ working_archive() {
     says 'archive pgbackrest'
     has '^  program: /usr/bin/pgbackrest$'
     has '^  config: /etc/pgbackrest.conf$'
+    expect 0 user init --update -o early --exclude pg-03
+    diff <(values | grep . | sort) <(grep -v '^ *#' "$root/runner/early/topology.yaml" | grep . | sort) ||
+        fail "the update has other values than a new topology"
     lacks '[a-z]-secret'
 }
 
@@ -200,6 +240,7 @@ through_a_jump_host() {
 
 STAGING_API=password staging_up
 patroni_cluster
+updates
 other_names
 refusals
 haproxy_on_a_member

@@ -2,11 +2,14 @@
 /* tier: unit */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "faults/allow_list.h"
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/discovery/describe/describe.h"
+#include "orchestrator/discovery/describe/update.h"
 #include "orchestrator/discovery/survey_state.h"
 #include "orchestrator/patroni/patroni.h"
 #include "tests/support/suite.h"
@@ -503,6 +506,203 @@ START_TEST(names_the_variable_that_replaces_wal_e)
 }
 END_TEST
 
+/* ---- init --update ---- */
+
+#define HEAD                                                                                       \
+    "schema: ordeal/topology-1\nname: shop\ncontrol: { ca: a, certificate: b, key: c }\n"          \
+    "database: { version: 16, port: 5433, data: /pg/data, superuser: { user: me }, workload: { "   \
+    "user: w } }\n"
+#define FLOW_NODES                                                                                 \
+    "{ name: pg1, address: 10.0.0.1, roles: database }, "                                          \
+    "{ name: pg2, address: 10.0.0.2, roles: database }, "                                          \
+    "{ name: app, address: 10.0.0.9, roles: client }"
+#define NODES(dash)                                                                                \
+    dash "{ name: pg1, address: 10.0.0.1, roles: database }\n" dash                                \
+         "{ name: pg2, address: 10.0.0.2, roles: database }\n" dash                                \
+         "{ name: app, address: 10.0.0.9, roles: client }"
+
+static struct update_result result;
+static struct error refusal;
+static char after[16384];
+
+static void gain_member(const char *name, const char *address)
+{
+    cluster.count--; /* clients come last */
+    add_member(name, address)->application_name = name;
+    cluster.hosts[cluster.count++] = app;
+}
+
+static void gain_archive(void)
+{
+    for (size_t i = 0; i < cluster.count; i++)
+        tell(cluster.hosts[i], "archiver|wal-g|/wal-g|/w.yaml||\npath|/wal-g|2\npath|/w.yaml|3\n"
+                               "path|/usr/pgsql-16/bin/postgres|1\n");
+}
+
+static const char *replaced(const char *text, const char *from, const char *to)
+{
+    const char *at = strstr(text, from);
+
+    if (at == NULL)
+        return text;
+    return arena_printf(arena, "%.*s%s%s", (int) (at - text), text, to,
+                        replaced(at + strlen(from), from, to));
+}
+
+/*
+ * Updates a file with this text through a link, and leaves its new text in `after`. Returns NULL if
+ * that was refused. In any case, the file keeps its mode and every byte, and nothing else is left.
+ */
+static const struct topology *updated(const char *text)
+{
+    char folder[] = "/tmp/ordeal-update-XXXXXX";
+    struct yaml_errors errors = {.arena = arena};
+    struct topology *topology = NULL;
+    struct stat info;
+
+    ck_assert_ptr_nonnull(mkdtemp(folder));
+    const char *file = arena_printf(arena, "%s/file", folder),
+               *link = arena_printf(arena, "%s/link", folder),
+               *found = arena_printf(arena, "%s/found", folder), *kept = text;
+    description = describe_cluster(arena, &cluster);
+    ck_assert(json_write_text(file, text, NULL) == STATUS_OK && chmod(file, 0660) == 0 &&
+              symlink("file", link) == 0 &&
+              json_write_text(found, description.text, NULL) == STATUS_OK);
+    enum status status = update_topology(arena, link, found, &description, &result, &refusal);
+
+    ck_assert_int_gt(file_read_text(file, after, sizeof after), 0);
+    for (const char *at = after; *at != '\0'; at++)
+        kept += *at == *kept;
+    ck_assert_str_eq(kept, "");
+    ck_assert(strcmp(after, text) == 0 || (status == STATUS_OK && result.added.count > 0));
+    ck_assert_msg(topology_load(arena, file, &topology, &errors, NULL) == STATUS_OK, "%s",
+                  errors.texts[0]);
+    ck_assert(stat(file, &info) == 0 && (info.st_mode & ALLPERMS) == 0660);
+    ck_assert(unlink(file) == 0 && unlink(link) == 0 && unlink(found) == 0 && rmdir(folder) == 0);
+    return status == STATUS_OK ? topology : NULL;
+}
+
+static const char *listed(const struct text_list *list)
+{
+    return text_list_join(arena, list, "|");
+}
+
+START_TEST(update_adds_members_and_an_archive_once)
+{
+    use_patroni(API, "{}");
+    const char *text = describe_cluster(arena, &cluster).text;
+
+    ck_assert(updated(text) != NULL && result.added.count + result.differences.count == 0);
+    text = replaced(text, "  failover: ", "  failover: 7s # agreed with the shop, not ");
+    gain_member("pg3", "10.0.0.3");
+    gain_member("pg4", "10.0.0.4");
+    for (size_t i = 2; i < 4; i++) {
+        struct found_manager *manager = arena_alloc(arena, sizeof *manager);
+
+        *manager = *pg2->manager;
+        manager->name = cluster.hosts[i]->application_name;
+        cluster.hosts[i]->manager = manager;
+    }
+    gain_archive();
+    const struct topology *topology = updated(text);
+
+    ck_assert_str_eq(listed(&result.added), "node pg3 at 10.0.0.3|node pg4 at 10.0.0.4|"
+                                            "pg3, pg4 in endpoint.hosts|archive");
+    ck_assert_str_eq(listed(&result.differences), "");
+    ck_assert_int_eq(topology->promise.failover_ms, 7000);
+    ck_assert_str_eq(topology->archive.config, "/w.yaml");
+    ck_assert_str_eq(topology_node(topology, "pg4")->volumes[0].path, "/pg");
+    ck_assert_ptr_nonnull(strstr(after, "  hosts: [pg1, pg2, pg3, pg4]\n"));
+    ck_assert(updated(arena_strdup(arena, after)) != NULL && result.added.count == 0);
+}
+END_TEST
+
+START_TEST(update_lists_what_it_does_not_change)
+{
+    gain_archive();
+    const char *text = describe_cluster(arena, &cluster).text;
+
+    text = replaced(text, "volumes: { data: /pg }", "zone: a");
+    text = replaced(text, "tool: wal-g", "tool: wal-g\n  list-only: yes");
+    text = replaced(text, "hosts: [pg1, pg2]", "hosts: [first]");
+    text = replaced(text, "- name: pg1\n    address: 10.0.0.1", "- name: first\n    address: one");
+    pg1->servers[0].version = 17;
+    cluster.hosts[1] = app;
+    cluster.count = 2;
+    gain_member("pg3", "10.0.0.3");
+    gain_archive();
+    ck_assert_uint_eq(updated(text)->node_count, 4);
+    ck_assert_str_eq(listed(&result.added), "node pg3 at 10.0.0.3");
+    ck_assert_str_eq(listed(&result.differences),
+                     "first.address: the file has one; found 10.0.0.1|"
+                     "first.volumes: the file has none; found data=/pg|"
+                     "pg3.zone: not detected; add it|"
+                     "pg2: not found; remove it if it has left the cluster|"
+                     "endpoint.hosts: does not list pg3|"
+                     "database.version: the file has 16; found 17|"
+                     "archive.list-only: the file has yes; found none");
+}
+END_TEST
+
+START_TEST(update_follows_the_layout_of_the_file)
+{
+    const char *usual = describe_cluster(arena, &cluster).text;
+    const char *texts[] = {
+        replaced(usual, "\n", "\r\n"),
+        arena_printf(arena, "\xef\xbb\xbf%s", usual),
+        replaced(usual, "\n", "\n   "),
+        HEAD "nodes:\n" NODES("- "),
+        "---\n" HEAD "nodes: # all\n\n# ours\n\t\n" NODES("      - ") "\n...\n",
+        "\xef\xbb\xbfnodes:\n" NODES("  -   ") "\n# - { name: old }\n\n# the rest\n" HEAD,
+        HEAD
+        "endpoint:\n  hosts:\n  - pg1\n  - 'pg2' # last\n\"nodes\":\n" NODES(" - ") "\nx-a: 1\n",
+        HEAD "endpoint: {hosts: [\"pg1\",\n  \"pg2\",]}\nnodes:\n" NODES("  - ") "\n---\n",
+    };
+
+    gain_member("pg3", "10.0.0.3");
+    gain_archive();
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        const struct topology *topology = updated(texts[i]);
+
+        ck_assert_msg(topology != NULL, "%zu: %s %s", i, refusal.message, refusal.detail);
+        ck_assert_str_eq(topology->nodes[3].ssh, "deploy@pg3");
+        ck_assert_uint_eq(topology->endpoint.count, 3);
+        ck_assert_str_eq(topology->archive.tool, "wal-g");
+        ck_assert(strchr(i == 0 ? replaced(after, "\r\n", "") : after, i == 0 ? '\n' : '\r') ==
+                  NULL);
+    }
+}
+END_TEST
+
+START_TEST(update_refuses_a_layout_that_cannot_take_lines)
+{
+    const char *in_brackets = HEAD "nodes: [\n  " FLOW_NODES "\n]\n";
+    const char *in_braces = "{" HEAD "nodes: [" FLOW_NODES "]}";
+
+    gain_archive();
+    ck_assert_str_eq(updated(in_brackets)->archive.tool, "wal-g");
+    ck_assert_ptr_null(updated(replaced(in_braces, "\n", ",\n")));
+    ck_assert_ptr_nonnull(strstr(refusal.message, "would not load"));
+    gain_member("pg3", "10.0.0.3");
+    ck_assert_ptr_null(updated(in_brackets));
+    ck_assert_ptr_nonnull(strstr(refusal.hint, "/found: node pg3 at 10.0.0.3"));
+    ck_assert_ptr_null(updated(replaced(HEAD "nodes:\n" NODES("- "), "\n", "\r")));
+    ck_assert_ptr_nonnull(strstr(refusal.message, "LF or CRLF"));
+}
+END_TEST
+
+START_TEST(update_adds_an_incomplete_archive_as_a_comment)
+{
+    gain_archive();
+    ck_assert(updated(HEAD "archive:\nnodes:\n" NODES("- ")) != NULL && result.added.count == 0);
+    tell(pg1, "obstacle|environment\n");
+    ck_assert_ptr_null(updated(HEAD "nodes:\n" NODES("- "))->archive.tool);
+    ck_assert_ptr_nonnull(strstr(after, "\n#   config: /w.yaml"));
+    ck_assert(updated(arena_strdup(arena, after)) != NULL && result.added.count == 0);
+    ck_assert_ptr_nonnull(strstr(listed(&result.guesses), "archive: commented out, because"));
+}
+END_TEST
+
 TEST_MAIN("describe", 10, setup, teardown, describes_a_patroni_cluster,
           does_not_mix_names_of_hosts_and_members, marks_a_member_named_after_its_container,
           names_the_variable_that_replaces_wal_e, promises_what_the_settings_deliver,
@@ -514,4 +714,7 @@ TEST_MAIN("describe", 10, setup, teardown, describes_a_patroni_cluster,
           derives_logins_from_the_first, only_a_slot_without_an_owner_is_unused,
           a_command_that_does_nothing_is_no_archive, each_member_uses_its_own_certificate,
           allows_for_a_virtual_ip_to_move, a_virtual_ip_is_not_a_nodes_own,
-          names_the_servers_behind_an_agent_or_proxy, an_archiver_under_envdir_needs_no_file)
+          names_the_servers_behind_an_agent_or_proxy, an_archiver_under_envdir_needs_no_file,
+          update_adds_members_and_an_archive_once, update_lists_what_it_does_not_change,
+          update_follows_the_layout_of_the_file, update_refuses_a_layout_that_cannot_take_lines,
+          update_adds_an_incomplete_archive_as_a_comment)
