@@ -428,6 +428,12 @@ static void send_insert(struct client *client)
         conclude(client, true);
 }
 
+/* A standby would log an error for each write, so its own probe asks whether it still is one. */
+static bool probes_standby(const struct client *client)
+{
+    return client->group->role == LEDGER_DIRECT && client->in_recovery;
+}
+
 /*
  * A backend that waits for a standby, a lock or a disk stays when its client leaves. So that a
  * probe cannot use up max_connections, it asks the server whenever its backlog may be full. Only
@@ -445,20 +451,31 @@ static void begin(struct client *client)
     client->begun_ns = clock_boot_ns();
     in_flight(client, 1);
     client_arm(client, client->begun_ns + STATEMENT_MS * NS_PER_MS);
-    if (!may_be_full) {
+    if (!may_be_full && !probes_standby(client)) {
         send_insert(client);
         return;
     }
+    const char *question = (probes_standby(client) ? statement_server : statement_backlog)(
+        &client->worker->statement, client_style(client));
     client->state = CLIENT_CHECKING;
-    client->backlog = 0; /* a server that refuses the question must not look unavailable */
-    if (!client_send(client, statement_backlog(&client->worker->statement, client_style(client))))
+    /* a server that refuses the question must not look unavailable or read-only */
+    client->backlog = 0;
+    client->in_recovery = false;
+    if (!client_send(client, question))
         conclude(client, true);
 }
 
 static void checked_row(struct client *client, const PGresult *result)
 {
-    if (PQntuples(result) == 1)
+    if (!server_take_row(client, result) && PQntuples(result) == 1)
         client->backlog = (unsigned) strtoul(PQgetvalue(result, 0, 0), NULL, 10);
+}
+
+static void reject(struct client *client, const char *sqlstate)
+{
+    client->reply = (struct client_reply){.severity = "ERROR"};
+    snprintf(client->reply.sqlstate, sizeof(client->reply.sqlstate), "%s", sqlstate);
+    conclude(client, false);
 }
 
 static void checked(struct client *client, bool lost)
@@ -467,9 +484,10 @@ static void checked(struct client *client, bool lost)
 
     if (lost) {
         conclude(client, true);
+    } else if (client->in_recovery) {
+        reject(client, LEDGER_READ_ONLY);
     } else if (client->backlog >= backlog_limit(client)) {
-        client->reply = (struct client_reply){.severity = "ERROR", .sqlstate = LEDGER_BACKLOG};
-        conclude(client, false);
+        reject(client, LEDGER_BACKLOG);
     } else {
         if (backlog->abandoned > client->backlog)
             backlog->abandoned = client->backlog;
@@ -498,8 +516,7 @@ static void begun(struct client *client, bool lost)
         return;
     }
     if (client->worker->plan->by_url && client->in_recovery) { /* it forwards writes */
-        client->reply = (struct client_reply){.severity = "ERROR", .sqlstate = LEDGER_READ_ONLY};
-        conclude(client, false);
+        reject(client, LEDGER_READ_ONLY);
         return;
     }
     if (client->reply.needs_recheck) {

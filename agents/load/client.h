@@ -39,7 +39,7 @@ enum client_state {
     CLIENT_CONNECTING,
     CLIENT_SETTING_UP,
     CLIENT_IDLE,
-    CLIENT_CHECKING, /* asks how many writes of its group still wait on the server */
+    CLIENT_CHECKING, /* asks whether it is a standby still, or how many writes wait there */
     CLIENT_BEGINNING,
     CLIENT_COMMITTING,
     CLIENT_READING,

@@ -168,6 +168,15 @@ const char *statement_commit(struct statement *statement, struct statement_style
     return statement->text;
 }
 
+const char *statement_server(struct statement *statement, struct statement_style style)
+{
+    statement->length = 0;
+    put_begin(statement, style);
+    put(statement, statement->server);
+    put(statement, "COMMIT");
+    return statement->text;
+}
+
 const char *statement_backlog(struct statement *statement, struct statement_style style)
 {
     statement->length = 0;

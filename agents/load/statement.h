@@ -99,6 +99,7 @@ const char *statement_insert(struct statement *statement, struct statement_style
 /* Asks again what is in force, with STATEMENT_CONFIGURED. */
 const char *statement_recheck(struct statement *statement, struct statement_style style);
 const char *statement_commit(struct statement *statement, struct statement_style style);
+const char *statement_server(struct statement *statement, struct statement_style style);
 /* Counts the writes with the style's mark that the server is still executing. */
 const char *statement_backlog(struct statement *statement, struct statement_style style);
 /* Two tokens to read back; a token of client 0 is none. */
