@@ -11,7 +11,7 @@
 
 enum { SCREEN_LINES = 24 };
 
-/* How much is shown. The summary takes the first one with which it fits. */
+/* How much is shown. The summary takes the first one with which it fits. A cause is never cut. */
 static const struct brevity {
     size_t items, lines; /* of each list; of each item */
     bool passes;         /* a line for each check that passed, else one for all of them */
@@ -86,7 +86,7 @@ static void put_body(const struct text *text, const struct brevity *brevity)
         text_load(text, load);
     if (result->figures.limit != NULL)
         limit_table_text((struct server_limits){1, result->figures.limit}, text->out);
-    buffer_puts(text->out, "\n");
+    buffer_puts(text->out, brevity->items > 1 ? "\n" : "");
     put_checks(*text, VERDICT_FAIL, brevity->items);
     put_checks(*text, VERDICT_INCONCLUSIVE, brevity->items);
     put_checks(*text, VERDICT_PASS, brevity->passes ? result->checks.count : 0);

@@ -89,12 +89,10 @@ void text_entry(const struct text *text, const char *label, const char *format, 
 
 struct text text_for_cause(const struct text *text)
 {
-    enum { CAUSE_LINES = 5 };
-    struct text longer = *text;
+    struct text whole = *text;
 
-    /* With one line for each entry, the summary has only just room for them all. */
-    longer.lines = text->lines > CAUSE_LINES || text->lines == 1 ? text->lines : CAUSE_LINES;
-    return longer;
+    whole.lines = TEXT_UNLIMITED;
+    return whole;
 }
 
 void text_list(const struct text *text, const char *label, struct texts texts, size_t most)

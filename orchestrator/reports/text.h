@@ -20,9 +20,9 @@ struct text {
 /* "  label          words", wrapped. Control characters are replaced. */
 void text_entry(const struct text *text, const char *label, const char *format, ...)
     PRINTF_LIKE(3, 4);
-/* An entry for each of the first `most` texts, and the number of the others. */
 /* The same with room for a whole cause, however brief the other entries are. */
 struct text text_for_cause(const struct text *text);
+/* An entry for each of the first `most` texts, and the number of the others. */
 void text_list(const struct text *text, const char *label, struct texts texts, size_t most);
 /* "NOT RECOVERED" for "not-recovered". */
 const char *verdict_word(struct arena *arena, const char *name);

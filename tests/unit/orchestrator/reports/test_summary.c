@@ -129,6 +129,21 @@ START_TEST(it_fits_however_much_went_wrong)
 }
 END_TEST
 
+START_TEST(a_cause_is_whole_however_brief_the_rest_is)
+{
+    OWNED_BUFFER struct buffer cause = BUFFER(1024);
+
+    for (int i = 0; i < 40; i++)
+        buffer_puts(&cause, "a long cause, ");
+    buffer_puts(&cause, "and its end");
+    for (int i = 0; i < 4; i++)
+        run_event_in_time(run, 100, "preflight",
+                          json_pack("{s:s, s:s+}", "level", "warn", "text",
+                                    arena_printf(arena, "%d: ", i), buffer_text(&cause)));
+    expect_words(summary(), "and its end");
+}
+END_TEST
+
 START_TEST(the_full_report_has_the_evidence)
 {
     const char *text = run_report(run_result(arena, run), &report_full);
@@ -173,5 +188,5 @@ TEST_MAIN("summary", 60, setup, teardown, a_pass_lists_only_the_checks_that_coun
           a_baseline_has_no_outage_and_nothing_aborted, a_failure_leads_with_its_reason,
           a_refusal_lists_no_check, a_run_that_was_cut_off_has_its_figures,
           a_leftover_has_its_remedy, a_skipped_step_is_named, it_fits_however_much_went_wrong,
-          the_full_report_has_the_evidence, color_for_a_terminal, every_format_is_written,
-          the_watch_does_not_deny_short_outages)
+          a_cause_is_whole_however_brief_the_rest_is, the_full_report_has_the_evidence,
+          color_for_a_terminal, every_format_is_written, the_watch_does_not_deny_short_outages)
