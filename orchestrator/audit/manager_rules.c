@@ -48,6 +48,12 @@ static void durability(const struct audit *audit)
     advise(audit, audit->facts->ha->settings.durability_advice, "");
 }
 
+static void overrides(const struct audit *audit)
+{
+    if (audit->facts->ha->settings.overridden != NULL)
+        audit_found(audit, "%s", audit->facts->ha->settings.overridden);
+}
+
 static void restart_timeout(const struct audit *audit)
 {
     advise(audit, audit->facts->ha->settings.restart_advice, "");
@@ -230,6 +236,13 @@ const struct audit_rule manager_rules[] = {
      .fix = change_either,
      .check = restart_timeout,
      .applies = promises_failover},
+    {.id = "manager-overrides",
+     .source = FACT_MANAGER_SETTINGS,
+     .why = "The configuration shows other timeouts than a failover takes, and only the HA "
+            "manager's log says so.",
+     .fix = "Keep ttl >= 20, retry_timeout >= 3, and loop_wait + 2 * retry_timeout <= ttl.",
+     .check = overrides,
+     .applies = uses_dcs},
     {.id = "no-watchdog",
      .source = FACT_MANAGER_SETTINGS,
      .risk = RISK_SPLIT_BRAIN,

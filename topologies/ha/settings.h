@@ -21,6 +21,7 @@ struct ha_settings {
     const char *durability_advice; /* commits can be acknowledged without a standby */
     const char *failover_advice;   /* the promised failover time cannot be relied on */
     const char *restart_advice;    /* nor can it when a crashed primary does not start again */
+    const char *overridden;        /* the manager uses other values than it was given */
     json_t *values;                /* the manager's settings by their own names, or NULL */
 };
 

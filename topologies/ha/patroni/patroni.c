@@ -193,6 +193,7 @@ static enum status patroni_inspect(struct ha *ha, struct arena *arena, struct er
         config = patroni_config_read(first_body(&configs), version);
         keep_settings(ha, arena, &config, json_object_get(first_body(&configs), "slots"), version);
         keep_slot_ttl(ha, first_body(&configs), version);
+        ha->settings.overridden = patroni_overridden(arena, first_body(&configs), &config);
     }
     TRY(refuse_silent(&configs, err));
     TRY(refuse_silent(&clusters, err));

@@ -79,6 +79,23 @@ struct patroni_config patroni_config_read(const json_t *json, const char *versio
     return config;
 }
 
+const char *patroni_overridden(struct arena *arena, const json_t *json,
+                               const struct patroni_config *config)
+{
+    const char *const names[] = {"ttl", "loop_wait", "retry_timeout"};
+    const int64_t used[] = {config->ttl, config->loop_wait, config->retry_timeout};
+    const struct patroni_config as_written = patroni_config_read(json, "0");
+    const int64_t given[] = {as_written.ttl, as_written.loop_wait, as_written.retry_timeout};
+    const char *text = NULL;
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (given[i] != used[i])
+            text = arena_printf(arena, "%s %s %" PRId64 " instead of %" PRId64,
+                                text == NULL ? "Patroni uses" : arena_printf(arena, "%s,", text),
+                                names[i], used[i], given[i]);
+    return text;
+}
+
 json_t *patroni_config_json(const struct patroni_config *config)
 {
     static const char *const modes[] = {

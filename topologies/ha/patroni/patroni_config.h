@@ -21,6 +21,9 @@ struct patroni_config {
 int64_t patroni_number(const json_t *config, const char *key, int64_t fallback);
 /* The answer of GET /config, with the defaults and corrections of Patroni of that version. */
 struct patroni_config patroni_config_read(const json_t *json, const char *version);
+/* A sentence about the timeouts of `json` that differ in `config`, or NULL. */
+const char *patroni_overridden(struct arena *arena, const json_t *json,
+                               const struct patroni_config *config);
 /* By Patroni's names; patroni_config_read() gives the same back. */
 json_t *patroni_config_json(const struct patroni_config *config);
 bool patroni_predict(const struct patroni_config *config, const struct topology *topology,

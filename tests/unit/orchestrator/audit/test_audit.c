@@ -236,6 +236,15 @@ static void restart_timeout(bool bad)
     patroni(bad ? "{'primary_start_timeout': 28}" : "{'primary_start_timeout': 27}");
 }
 
+static void overridden(bool bad)
+{
+    OWNED_JSON json_t *json = json_pack("{s:i, s:i}", "ttl", bad ? 10 : 20, "retry_timeout", 5);
+    const struct patroni_config config = patroni_config_read(json, "4.1.6");
+
+    patroni("{}");
+    ha.settings.overridden = patroni_overridden(facts->arena, json, &config);
+}
+
 static void no_watchdog(bool bad)
 {
     ha.settings.watchdog_ms = bad ? 0 : 1000;
@@ -475,6 +484,7 @@ static const struct example {
     {"failover-impossible", "detected after 46 s", .change = slow_detection},
     {"failover-slow", "with ttl 36", .change = longer_ttl},
     {"failover-slow", "route 21 s", .change = slow_proxy},
+    {"manager-overrides", "Patroni uses ttl 20 instead of 10", .change = overridden},
     {"restart-timeout", "set it to 27,", .change = restart_timeout},
     {"no-watchdog", "Patroni has no watchdog", .change = no_watchdog},
     {"dcs-members", "4 DCS members", .change = even_dcs},
