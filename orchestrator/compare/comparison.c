@@ -2,6 +2,7 @@
 #include "orchestrator/compare/comparison.h"
 
 #include <inttypes.h>
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -45,6 +46,12 @@ static bool is_wanted(const struct comparison *comparison, const char *name)
     return wanted == NULL || *wanted != NULL;
 }
 
+/* A test without an outage needs no line that says so, unless the user has asked for it. */
+static bool is_worth_a_line(const struct comparison *comparison, const struct measure *measure)
+{
+    return comparison->wanted != NULL || measure->value >= measure->step;
+}
+
 static void list_measures(struct arena *arena, struct comparison *comparison,
                           const struct measures *measures)
 {
@@ -53,12 +60,13 @@ static void list_measures(struct arena *arena, struct comparison *comparison,
                    comparison->line_count + measures->count, sizeof *comparison->lines);
     for (size_t i = 0; i < measures->count; i++)
         if (is_wanted(comparison, measures->items[i].name) &&
+            is_worth_a_line(comparison, &measures->items[i]) &&
             !is_listed(comparison, measures->items[i].name))
             comparison->lines[comparison->line_count++].measure = measures->items[i];
 }
 
 static struct paired compare(struct arena *arena, const struct comparison *comparison,
-                             const char *name)
+                             const struct measure *measure)
 {
     double *values[SERVERS];
     size_t count = 0;
@@ -66,13 +74,15 @@ static struct paired compare(struct arena *arena, const struct comparison *compa
     for (int i = 0; i < SERVERS; i++)
         values[i] = arena_array(arena, comparison->round_count + 1, sizeof(double));
     for (size_t i = 0; i < comparison->round_count; i++) {
-        const struct measure *a = value_in(&comparison->rounds[i], SERVER_A, name);
-        const struct measure *b = value_in(&comparison->rounds[i], SERVER_B, name);
+        const struct measure *a = value_in(&comparison->rounds[i], SERVER_A, measure->name);
+        const struct measure *b = value_in(&comparison->rounds[i], SERVER_B, measure->name);
         if (a == NULL || b == NULL)
             continue;
         values[SERVER_A][count] = a->value;
         values[SERVER_B][count++] = b->value;
     }
+    if (measure->step > 0)
+        return paired_difference(values[SERVER_A], values[SERVER_B], count, measure->step);
     return paired_ratio(values[SERVER_A], values[SERVER_B], count);
 }
 
@@ -110,7 +120,7 @@ void comparison_judge(struct arena *arena, struct comparison *comparisons, size_
     struct paired *paired = arena_array(arena, lines + 1, sizeof *paired);
     for (size_t i = 0; i < count; i++)
         for (size_t j = 0; j < comparisons[i].line_count; j++)
-            paired[at++] = compare(arena, &comparisons[i], comparisons[i].lines[j].measure.name);
+            paired[at++] = compare(arena, &comparisons[i], &comparisons[i].lines[j].measure);
     paired_judge(paired, lines);
     at = 0;
     for (size_t i = 0; i < count; i++)
@@ -118,9 +128,20 @@ void comparison_judge(struct arena *arena, struct comparison *comparisons, size_
             comparisons[i].lines[j].paired = paired[at++];
 }
 
-static bool is_wide(const struct paired *paired)
+/* Of a measure that can be zero: as much as for a ratio, and at least a step. */
+static double tolerance(const struct comparison_line *line)
 {
-    return paired->count >= PAIRED_LEAST && paired->high > paired->low * COMPARISON_BLUNT;
+    return fmax(line->measure.step, line->paired.first * (COMPARISON_BLUNT - 1));
+}
+
+static bool is_wide(const struct comparison_line *line)
+{
+    const struct paired *paired = &line->paired;
+
+    if (paired->count < PAIRED_LEAST)
+        return false;
+    return line->measure.step > 0 ? paired->high - paired->low > 2 * tolerance(line)
+                                  : paired->high > paired->low * COMPARISON_BLUNT;
 }
 
 bool comparison_is_blunt(struct arena *arena, const struct comparison *comparison)
@@ -129,22 +150,28 @@ bool comparison_is_blunt(struct arena *arena, const struct comparison *compariso
 
     read_rounds(arena, &until_now);
     for (size_t i = 0; i < until_now.line_count; i++) {
-        struct paired paired = compare(arena, &until_now, until_now.lines[i].measure.name);
-        if (is_wide(&paired))
+        struct comparison_line line = until_now.lines[i];
+
+        line.paired = compare(arena, &until_now, &line.measure);
+        if (is_wide(&line))
             return true;
     }
     return false;
 }
 
-/* A narrow interval may lie far from 1, and too few rounds still not rule out chance. */
-static bool reaches_far(const struct paired *paired)
+/* A narrow interval may lie far from equality, and too few rounds still not rule out chance. */
+static bool reaches_far(const struct comparison_line *line)
 {
+    const struct paired *paired = &line->paired;
+
+    if (line->measure.step > 0)
+        return fmax(paired->high, -paired->low) > tolerance(line);
     return paired->high > COMPARISON_BLUNT || paired->low < 1 / COMPARISON_BLUNT;
 }
 
-static const char *why_unclear(const struct paired *paired)
+static const char *why_unclear(const struct comparison_line *line)
 {
-    return is_wide(paired) ? "too noisy to tell" : "too few rounds to tell";
+    return is_wide(line) ? "too noisy to tell" : "too few rounds to tell";
 }
 
 static const char *finding_of(const struct comparison_line *line)
@@ -154,8 +181,9 @@ static const char *finding_of(const struct comparison_line *line)
     if (paired->count < PAIRED_LEAST)
         return "unknown";
     if (paired->differs)
-        return line->measure.more_is_better == (paired->ratio < 1) ? "worse" : "better";
-    return is_wide(paired) || reaches_far(paired) ? "unclear" : "none";
+        return line->measure.more_is_better == (paired->second < paired->first) ? "worse"
+                                                                                : "better";
+    return is_wide(line) || reaches_far(line) ? "unclear" : "none";
 }
 
 static bool is_finding(const struct comparison_line *line, const char *finding)
@@ -226,12 +254,34 @@ static void put_missing(const struct comparison *comparison, struct buffer *text
         }
 }
 
-static void put_value(struct buffer *text, double value, const char *unit)
+/* Long times in seconds, since %g would give them an exponent. */
+static double shown_scale(const struct comparison_line *line)
+{
+    bool is_long = fmax(line->paired.first, line->paired.second) >= 1000 || line->measure.step > 0;
+
+    return is_long && strcmp(line->measure.unit, "ms") == 0 ? 1000 : 1;
+}
+
+static void put_value(struct buffer *text, const struct comparison_line *line, double value)
 {
     char number[32];
 
-    snprintf(number, sizeof number, "%.4g %s", value, unit);
+    snprintf(number, sizeof number, "%.4g%s%s", value / shown_scale(line),
+             line->measure.unit[0] != '\0' ? " " : "",
+             shown_scale(line) > 1 ? "s" : line->measure.unit);
     buffer_printf(text, " %12s", number);
+}
+
+/* B / A, or B - A with its sign. */
+static void put_change(struct buffer *text, const struct comparison_line *line)
+{
+    const struct paired *paired = &line->paired;
+
+    if (line->measure.step > 0)
+        buffer_printf(text, "%+.3g%s", (paired->second - paired->first) / shown_scale(line),
+                      shown_scale(line) > 1 ? " s" : "");
+    else
+        buffer_printf(text, "%.3g", paired->ratio);
 }
 
 static void put_line(const struct comparison_line *line, size_t counted, struct buffer *text)
@@ -244,15 +294,23 @@ static void put_line(const struct comparison_line *line, size_t counted, struct 
                       paired->count == 1 ? "round" : "rounds", PAIRED_LEAST);
         return;
     }
-    put_value(text, paired->first, line->measure.unit);
-    put_value(text, paired->second, line->measure.unit);
-    if (paired->differs)
-        buffer_printf(text, "  %s: B is %.3g times A", finding_of(line), paired->ratio);
-    else
+    put_value(text, line, paired->first);
+    put_value(text, line, paired->second);
+    if (paired->differs) {
+        buffer_printf(text, "  %s: %s is ", finding_of(line),
+                      line->measure.step > 0 ? "B - A" : "B");
+        put_change(text, line);
+        buffer_puts(text, line->measure.step > 0 ? "" : " times A");
+    } else {
         buffer_printf(text, "  %s",
-                      is_finding(line, "unclear") ? why_unclear(paired)
+                      is_finding(line, "unclear") ? why_unclear(line)
                                                   : "no significant difference");
-    buffer_printf(text, " (%.3g to %.3g)\n", paired->low, paired->high);
+    }
+    if (line->measure.step > 0)
+        buffer_printf(text, " (%+.3g to %+.3g)\n", paired->low / shown_scale(line),
+                      paired->high / shown_scale(line));
+    else
+        buffer_printf(text, " (%.3g to %.3g)\n", paired->low, paired->high);
     if (paired->count < counted)
         buffer_printf(text, "%-26s  measured on both in %zu of these rounds\n", "", paired->count);
 }
@@ -260,6 +318,14 @@ static void put_line(const struct comparison_line *line, size_t counted, struct 
 static bool has_settings(const struct comparison *comparison, int server)
 {
     return server == SERVER_B && comparison->settings != NULL;
+}
+
+static bool has_difference(const struct comparison *comparison)
+{
+    for (size_t i = 0; i < comparison->line_count; i++)
+        if (comparison->lines[i].measure.step > 0)
+            return true;
+    return false;
 }
 
 void comparison_text(const struct comparison *comparison, struct buffer *text)
@@ -276,8 +342,8 @@ void comparison_text(const struct comparison *comparison, struct buffer *text)
         buffer_puts(text, "nothing was compared: the rounds that count have no measures\n");
         return;
     }
-    buffer_printf(text, "\n%-26s %12s %12s  B / A (95 %% confidence interval)\n", "measure", "A",
-                  "B");
+    buffer_printf(text, "\n%-26s %12s %12s  B / A%s (95 %% confidence interval)\n", "measure", "A",
+                  "B", has_difference(comparison) ? ", or B - A" : "");
     for (size_t i = 0; i < comparison->line_count; i++)
         put_line(&comparison->lines[i], comparison->counted, text);
 }
@@ -299,11 +365,12 @@ void comparison_table(const struct comparison *comparisons, size_t count, struct
                 continue;
             buffer_printf(text, "%-36s %-26s ", settings, line->measure.name);
             if (line->paired.differs)
-                buffer_printf(text, "%.3g, %s\n", line->paired.ratio, finding_of(line));
+                put_change(text, line);
+            if (line->paired.differs)
+                buffer_printf(text, ", %s\n", finding_of(line));
             else
                 buffer_printf(text, "%s\n",
-                              is_finding(line, "unknown") ? "not measured"
-                                                          : why_unclear(&line->paired));
+                              is_finding(line, "unknown") ? "not measured" : why_unclear(line));
             settings = "";
             differs = true;
         }
@@ -345,12 +412,14 @@ static json_t *line_json(const struct comparison_line *line)
         json_pack("{s:s, s:s, s:s, s:I, s:s}", "measure", line->measure.name, "unit",
                   line->measure.unit, "better", line->measure.more_is_better ? "more" : "less",
                   "rounds", (json_int_t) paired->count, "difference", finding_of(line));
+    bool is_ratio = line->measure.step == 0;
 
     if (paired->count >= PAIRED_LEAST)
-        json_object_update_new(object,
-                               json_pack("{s:f, s:f, s:f, s:f, s:f, s:f}", "A", paired->first, "B",
-                                         paired->second, "ratio", paired->ratio, "low", paired->low,
-                                         "high", paired->high, "chance", paired->chance));
+        json_object_update_new(
+            object, json_pack("{s:f, s:f, s:f, s:f, s:f, s:f}", "A", paired->first, "B",
+                              paired->second, is_ratio ? "ratio" : "change",
+                              is_ratio ? paired->ratio : paired->second - paired->first, "low",
+                              paired->low, "high", paired->high, "chance", paired->chance));
     return object;
 }
 

@@ -40,7 +40,7 @@ struct comparison {
     const char *folder;
     const char *servers[SERVERS]; /* names of their topologies */
     const char *scenarios[SERVERS];
-    const char *settings; /* of PostgreSQL, that B's runs were done with; NULL: none */
+    const char *settings; /* that B's runs were done with; NULL: none */
     int64_t seed;
     const char *const *wanted; /* names of measures, NULL-terminated; NULL: all that there are */
     size_t wished;             /* rounds that were to count; grows with --rounds-max */

@@ -48,9 +48,9 @@ double student_bound(double part, size_t degrees)
 /* --- one measure ------------------------------------------------------------------------------ */
 
 /* The least favourable of all equal servers: those that differ by just the margin. */
-static double chance_of(double mean, double error, size_t degrees)
+static double chance_of(double mean, double error, size_t degrees, double margin)
 {
-    double margin = log1p(PAIRED_MARGIN), distance = fabs(mean);
+    double distance = fabs(mean);
 
     if (distance <= margin)
         return 1;
@@ -58,28 +58,55 @@ static double chance_of(double mean, double error, size_t degrees)
            (1 - student_within((distance + margin) / error, degrees)) / 2;
 }
 
+static double itself(double value)
+{
+    return value;
+}
+
+/* On a scale, with the variance that rounding to steps adds: equal counts prove no equal means. */
+static struct paired estimate(const double *first, const double *second, size_t count,
+                              double (*scale)(double), double step)
+{
+    double sums[2] = {0}, squares = 0, pairs = (double) count;
+
+    for (size_t i = 0; i < count; i++) {
+        sums[0] += scale(first[i]);
+        sums[1] += scale(second[i]);
+    }
+    double mean = (sums[1] - sums[0]) / pairs;
+    for (size_t i = 0; i < count; i++)
+        squares += pow(scale(second[i]) - scale(first[i]) - mean, 2);
+    double error = sqrt((squares / (pairs - 1) + step * step / 12) / pairs);
+    double reach = error * student_bound(PAIRED_CONFIDENCE, count - 1);
+    double margin = step > 0 ? PAIRED_MARGIN * sums[0] / pairs : log1p(PAIRED_MARGIN);
+    return (struct paired){.count = count,
+                           .first = sums[0] / pairs,
+                           .second = sums[1] / pairs,
+                           .low = mean - reach,
+                           .high = mean + reach,
+                           .chance = chance_of(mean, error, count - 1, margin)};
+}
+
 struct paired paired_ratio(const double *first, const double *second, size_t count)
 {
-    double sums[2] = {0}, squares = 0;
-
     if (count < PAIRED_LEAST)
         return (struct paired){.count = count};
-    for (size_t i = 0; i < count; i++) {
-        sums[0] += log(first[i]);
-        sums[1] += log(second[i]);
-    }
-    double mean = (sums[1] - sums[0]) / (double) count;
-    for (size_t i = 0; i < count; i++)
-        squares += pow(log(second[i] / first[i]) - mean, 2);
-    double error = sqrt(squares / (double) (count - 1) / (double) count);
-    double reach = error * student_bound(PAIRED_CONFIDENCE, count - 1);
+    const struct paired logs = estimate(first, second, count, log, 0);
     return (struct paired){.count = count,
-                           .first = exp(sums[0] / (double) count),
-                           .second = exp(sums[1] / (double) count),
-                           .ratio = exp(mean),
-                           .low = exp(mean - reach),
-                           .high = exp(mean + reach),
-                           .chance = chance_of(mean, error, count - 1)};
+                           .first = exp(logs.first),
+                           .second = exp(logs.second),
+                           .ratio = exp(logs.second - logs.first),
+                           .low = exp(logs.low),
+                           .high = exp(logs.high),
+                           .chance = logs.chance};
+}
+
+struct paired paired_difference(const double *first, const double *second, size_t count,
+                                double step)
+{
+    if (count < PAIRED_LEAST)
+        return (struct paired){.count = count};
+    return estimate(first, second, count, itself, step);
 }
 
 /* --- all of them ------------------------------------------------------------------------------ */

@@ -12,6 +12,8 @@
  * Student's (Biometrika 6, 1908), whose distribution is a finite sum for a whole number of degrees
  * of freedom (Abramowitz and Stegun, Handbook of Mathematical Functions, 26.7.3 and 26.7.4).
  *
+ * A measure that can be zero has no quotient, so the difference within a round is the observation.
+ *
  * A difference has to be more than PAIRED_MARGIN: two servers that are built alike differ by as
  * much. `chance` is the largest probability with which servers within the margin look as different
  * as these. Many measures give chance many tries, so they are judged together, by Holm's method
@@ -32,15 +34,18 @@ enum { PAIRED_LEAST = 3 }; /* pairs; with fewer nothing is known */
 
 struct paired {
     size_t count;         /* pairs */
-    double first, second; /* geometric means */
-    double ratio;         /* second / first */
-    double low, high;     /* its interval */
+    double first, second; /* geometric means; of paired_difference(), arithmetic ones */
+    double ratio;         /* second / first; of paired_difference(), 0 */
+    double low, high;     /* the interval of the ratio, or of second - first */
     double chance;        /* 0 to 1 */
     bool differs;         /* paired_judge() */
 };
 
 /* All values above 0. With fewer than PAIRED_LEAST pairs `count` alone is filled in. */
 struct paired paired_ratio(const double *first, const double *second, size_t count);
+/* The same for values that can be zero, and that are known only in multiples of `step`. */
+struct paired paired_difference(const double *first, const double *second, size_t count,
+                                double step);
 /* Those with too few pairs are left out. */
 void paired_judge(struct paired *ratios, size_t count);
 

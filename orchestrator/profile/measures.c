@@ -16,7 +16,7 @@ const struct measure *measures_find(const struct measures *measures, const char 
 
 static void add(struct arena *arena, struct measures *measures, struct measure measure)
 {
-    if (!(measure.value > 0))
+    if (!(measure.value > 0) && measure.step == 0)
         return;
     if (measures->count == measures->room) {
         size_t room = measures->room == 0 ? 16 : measures->room * 2;
@@ -63,9 +63,9 @@ static void add_service(struct arena *arena, const char *prefix, const struct se
                         struct measures *measures)
 {
     const struct measure items[] = {
-        {"commits", "1/s", true, service->rate.value},
-        {"commit-p50", "ms", false, in_ms(service->p50_ns)},
-        {"commit-p99", "ms", false, service->p99_ns.value / (double) NS_PER_MS}};
+        {"commits", "1/s", true, service->rate.value, 0},
+        {"commit-p50", "ms", false, in_ms(service->p50_ns), 0},
+        {"commit-p99", "ms", false, service->p99_ns.value / (double) NS_PER_MS, 0}};
 
     for (size_t i = 0; service->count >= SERVICE_LEAST && i < sizeof items / sizeof items[0]; i++) {
         struct measure measure = items[i];
@@ -110,20 +110,51 @@ static void add_workload(struct arena *arena, struct analysis *analysis, struct 
             add_pause(arena, record, outage, step->name, measures);
 }
 
+/* ---- outages ---- */
+
+/* A rebuild counts from the erase, and any other return from the end of the faults. */
+static struct opt_real redundancy_ms(const struct result *result)
+{
+    if (result->figures.redundancy == NULL)
+        return check_number(result_check(result, "recovery")->result.value);
+    return (struct opt_real){.known = true, .value = (double) result->figures.redundancy->ms};
+}
+
+static void add_outages(struct arena *arena, const struct result *result, struct measures *measures)
+{
+    enum { STEP_MS = 1000 };
+    const struct availability *writes = &result->figures.availability;
+    const struct outage *outage = outage_of(result->analysis);
+    const struct opt_real back_ms = redundancy_ms(result);
+    double failovers = 0;
+
+    if (!writes->measured)
+        return;
+    for (size_t i = 0; i < outage->gap_count; i++)
+        failovers += outage->gaps[i].ended && outage->gaps[i].to > outage->gaps[i].from;
+    if (writes->failover_ns.known)
+        add(arena, measures,
+            (struct measure){"failover", "ms", false, in_ms(writes->failover_ns.value), 0});
+    add(arena, measures,
+        (struct measure){"without-writes", "ms", false, in_ms(writes->total_ns), STEP_MS});
+    add(arena, measures, (struct measure){"failovers", "", false, failovers, 1});
+    if (back_ms.known)
+        add(arena, measures, (struct measure){"redundancy", "ms", false, back_ms.value, STEP_MS});
+}
+
 struct measures measures_of(struct arena *arena, const struct result *result)
 {
-    struct opt_int failover_ns = result->figures.availability.failover_ns;
     struct measures measures = {0};
 
     add_workload(arena, result->analysis, &measures);
-    if (failover_ns.known)
-        add(arena, &measures, (struct measure){"failover", "ms", false, in_ms(failover_ns.value)});
+    add_outages(arena, result, &measures);
     EACH (fault, result->faults)
         if (!step_is_ramp(result->analysis->record, fault->step))
             add_fault(arena, fault, &measures);
     const struct server_limit *limit = result->figures.limit;
     if (limit != NULL && limit->gave_way.known)
         add(arena, &measures,
-            (struct measure){"limit", arena_strdup(arena, limit->unit), true, limit->held.value});
+            (struct measure){"limit", arena_strdup(arena, limit->unit), true, limit->held.value,
+                             0});
     return measures;
 }

@@ -25,9 +25,9 @@ static void measured(struct comparison_round *round, int server, size_t index, d
 {
     /* a little noise, the same in no two rounds */
     double noise = 1 + 0.002 * (double) ((index * 7 + (size_t) server * 3) % 5);
-    const struct measure items[] = {{"commit-p50", "ms", false, 3 * noise * factor},
-                                    {"storm.connections", "1/s", true, 500 * noise / factor},
-                                    {"storm.p99", "ms", false, 20 * noise}};
+    const struct measure items[] = {{"commit-p50", "ms", false, 3 * noise * factor, 0},
+                                    {"storm.connections", "1/s", true, 500 * noise / factor, 0},
+                                    {"storm.p99", "ms", false, 20 * noise, 0}};
     struct measures *measures = &round->measures[server];
 
     measures->count = sizeof items / sizeof items[0];
@@ -278,6 +278,43 @@ START_TEST(only_measures_that_are_wanted_are_judged)
 }
 END_TEST
 
+/* In each round, B has so many more failovers than A, which has none, of 25 s each. */
+static void build_outages(double failovers)
+{
+    for (size_t i = 0; i <= ROUNDS; i++)
+        for (int server = 0; server < SERVERS; server++) {
+            double count = server == SERVER_B ? failovers : 0;
+            const struct measure items[] = {
+                {"without-writes", "ms", false, count * (25000 + 100 * (double) i), 1000},
+                {"failovers", "", false, count, 1}};
+            struct measures *measures = &comparison.rounds[i].measures[server];
+
+            measures->count = 2;
+            memcpy(measures->items, items, sizeof items);
+        }
+}
+
+START_TEST(measures_that_can_be_zero_are_compared_as_differences)
+{
+    build_outages(1);
+    EXPECT(EXIT_FAIL, "0 s      25.35 s  worse: B - A is +25.4 s (+25 to +25.7)",
+           "0            1  worse: B - A is +1 (+0.697 to +1.3)");
+    OWNED_JSON json_t *json = comparison_json(&comparison);
+    const json_t *line = json_array_get(json_object_get(json, "measures"), 1);
+    ck_assert_double_eq(json_number_value(json_object_get(line, "change")), 1);
+    ck_assert_ptr_null(json_object_get(line, "ratio"));
+}
+END_TEST
+
+START_TEST(no_outage_on_either_side_has_a_line_only_on_request)
+{
+    build_outages(0);
+    EXPECT(EXIT_INCONCLUSIVE, "nothing was compared");
+    comparison.wanted = (const char *const[]){"failovers", NULL};
+    EXPECT(EXIT_PASS, "0            0  no significant difference (-0.303 to +0.303)");
+}
+END_TEST
+
 START_TEST(machines_are_told_the_same)
 {
     build(1.1);
@@ -393,7 +430,9 @@ START_TEST(the_workload_is_measured_until_the_method_begins)
     expect_measure(&measures, "commit-p50", 1.9, 2.1);
     expect_measure(&measures, "commit-p99", 1.9, 2.1);
     expect_measure(&measures, "failover", 1800, 1800);
-    ck_assert_uint_eq(measures.count, 4);
+    expect_measure(&measures, "failovers", 1, 1);
+    expect_measure(&measures, "without-writes", 1000, 5000);
+    ck_assert_uint_eq(measures.count, 7);
 }
 END_TEST
 
@@ -465,6 +504,8 @@ TEST_MAIN("comparison", 60, setup, teardown, equal_servers_show_no_difference,
           a_large_ratio_that_is_not_proved_is_inconclusive, a_measure_that_nobody_has_is_no_pass,
           a_measure_of_few_rounds_is_no_pass, only_uneven_rounds_ask_for_more,
           one_uneven_measure_is_no_pass, only_measures_that_are_wanted_are_judged,
-          machines_are_told_the_same, a_matrix_has_a_line_for_each_difference,
-          a_matrix_is_judged_as_one, the_workload_is_measured_until_the_method_begins,
-          a_pause_is_measured_by_itself, stresses_say_what_they_measured)
+          measures_that_can_be_zero_are_compared_as_differences,
+          no_outage_on_either_side_has_a_line_only_on_request, machines_are_told_the_same,
+          a_matrix_has_a_line_for_each_difference, a_matrix_is_judged_as_one,
+          the_workload_is_measured_until_the_method_begins, a_pause_is_measured_by_itself,
+          stresses_say_what_they_measured)

@@ -154,6 +154,40 @@ START_TEST(equal_servers_are_told_apart_in_at_most_one_of_a_hundred)
 }
 END_TEST
 
+START_TEST(a_difference_has_its_interval)
+{
+    static const double first[] = {0, 10, 20}, second[] = {4, 15, 26};
+    struct paired paired = paired_difference(first, second, 3, 1);
+
+    expect_near(paired.first, 10, 1e-9);
+    expect_near(paired.second, 15, 1e-9);
+    expect_near(paired.high - 5, 4.3027 * sqrt((1 + 1.0 / 12) / 3), 1e-3);
+    expect_near(paired.low + paired.high, 10, 1e-9);
+}
+END_TEST
+
+/* Few rounds can all differ by one, and by chance alone. */
+START_TEST(equal_counts_are_told_apart_in_at_most_one_of_a_hundred)
+{
+    uint64_t random = 6;
+
+    for (size_t rounds = PAIRED_LEAST; rounds <= ROUNDS; rounds++) {
+        size_t alarms = 0;
+
+        for (size_t j = 0; j < COMPARISONS; j++) {
+            double counts[2][ROUNDS];
+
+            for (size_t i = 0; i < 2 * rounds; i++)
+                counts[i % 2][i / 2] = uniform(&random) < 0.3;
+            struct paired paired = paired_difference(counts[0], counts[1], rounds, 1);
+            paired_judge(&paired, 1);
+            alarms += paired.differs;
+        }
+        ck_assert_msg(alarms <= COMPARISONS * PAIRED_LEVEL, "%zu in %zu rounds", alarms, rounds);
+    }
+}
+END_TEST
+
 START_TEST(a_server_that_is_a_tenth_slower_is_found)
 {
     uint64_t random = 6;
@@ -168,5 +202,6 @@ END_TEST
 TEST_MAIN("paired", 60, NULL, NULL, students_t_is_that_of_the_tables, a_ratio_has_its_interval,
           two_pairs_say_nothing, a_difference_within_the_margin_is_none,
           many_measures_are_judged_together,
-          equal_servers_are_told_apart_in_at_most_one_of_a_hundred,
+          equal_servers_are_told_apart_in_at_most_one_of_a_hundred, a_difference_has_its_interval,
+          equal_counts_are_told_apart_in_at_most_one_of_a_hundred,
           a_server_that_is_a_tenth_slower_is_found)
