@@ -204,6 +204,8 @@ static enum status check_key(const char *key, struct error *err)
               key);
     if (near != NULL)
         error_hint(err, "Did you mean %s?", near);
+    else
+        error_hint(err, "Write a setting of PostgreSQL as " PATRONI_PARAMETERS "%.64s.", key);
     return STATUS_INVALID;
 }
 
@@ -248,6 +250,22 @@ enum status patroni_keys_parse(const char *text, json_t **ret_changes, struct er
     }
     *ret_changes = json_incref(changes);
     return STATUS_OK;
+}
+
+static enum status stop_at_key(const char *name, struct error *err)
+{
+    (void) err;
+    return is_parameter(name) || find(keys, COUNT(keys), name) != NULL ? STATUS_CONFLICT
+                                                                       : STATUS_OK;
+}
+
+bool patroni_keys_named(const char *text)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *list = NULL;
+
+    return setting_list_split(with_semicolons(arena, text), stop_at_key, &list, NULL) ==
+           STATUS_CONFLICT;
 }
 
 static enum status check_timing(const json_t *config, struct error *err)

@@ -3,12 +3,14 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/param.h>
+#include <unistd.h>
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/cli/access.h"
 #include "orchestrator/compare/comparison.h"
+#include "orchestrator/engine/dry_run.h"
 
 enum { ROUNDS = 10, ROUNDS_MAX = 1000 };
 
@@ -125,6 +127,24 @@ static enum status load_all(struct comparing *comparing, struct error *err)
         status = files_seed(invocation, comparing->a.scenario, &comparing->a.seed, err);
     b.seed = comparing->a.seed;
     return status == STATUS_OK ? load_settings(comparing, &b, err) : status;
+}
+
+/* A wrong name or value shows before the first run, and not after a run of A. */
+static enum status check_settings(const struct comparing *comparing, struct error *err)
+{
+    struct dry_runner runner = {0};
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0; i < comparing->count && status == STATUS_OK; i++) {
+        struct engine_options b = comparing->b[i];
+
+        b.folder = arena_printf(comparing->arena, "%s/preflight", comparing->folder);
+        if (b.settings != NULL)
+            status = engine_dry_run(comparing->arena, &runner, b, NULL, NULL, err);
+    }
+    if (dry_runner_close(&runner))
+        return error_set(err, STATUS_ABORTED, "interrupted");
+    return status;
 }
 
 /* ---- rounds ---- */
@@ -316,6 +336,11 @@ static enum status compare(struct comparing *comparing, struct error *err)
                            name, &comparing->folder, err);
     if (status != STATUS_OK)
         return status;
+    status = check_settings(comparing, err);
+    if (status != STATUS_OK) {
+        rmdir(comparing->folder);
+        return status;
+    }
     fprintf(stderr, "run directory %s\n", comparing->folder);
     make_comparisons(comparing);
     status = run_rounds(comparing, err);
@@ -344,8 +369,8 @@ static const struct command_option options[] = {
      .help = "scenario to run on both clusters in each round; a second --with applies to B"},
     {.name = "set",
      .value = "SETTINGS",
-     .help = "PostgreSQL settings for B, such as 'work_mem=64kB'; repeat it to compare several "
-             "variants of B"},
+     .help = "settings of PostgreSQL or Patroni for B, such as 'work_mem=64kB' or 'loop_wait=2'; "
+             "repeat it to compare several variants of B"},
     {.name = "rounds",
      .value = "N",
      .help = "number of measured rounds, after one warm-up round (default: 10)"},
@@ -374,12 +399,14 @@ const struct command command_compare_servers = {
         "one twice to see the "
         "random variation. Each round runs the scenario on both, one after the other, so that a "
         "host that slows down affects both alike. A round counts if both runs passed.\n\n"
-        "For each measure, the result is the ratio of B to A with its 95 % confidence interval. A "
+        "For each measure, the result is the ratio of B to A with its 95 % confidence interval. "
+        "Measures that can be zero are compared as B - A. A "
         "difference is reported if it exceeds 2 % and is significant at the 1 % level, corrected "
         "for the number of measures.\n\n"
         "With a second --with, B runs a different scenario, for example to compare one server with "
         "and without a setting or a pooler. Measures of steps with the same name are compared.\n\n"
-        "--set applies PostgreSQL settings to every database node during B's runs. Each --set "
+        "--set changes PostgreSQL's settings on every database node, or Patroni's dynamic "
+        "configuration, during B's runs. Each --set "
         "defines one variant of B; each round runs A once and each variant once.\n\n"
         "The exit code is 1 if B is worse in any measure or a run failed. It is 2 if a measure is "
         "too noisy or fewer than half of the rounds count. Use --measure to compare fewer "

@@ -129,7 +129,8 @@ static const struct command_option options[] = {
              "interval"},
     {.name = "set",
      .value = "SETTINGS",
-     .help = "PostgreSQL settings for all database nodes during the run, such as 'work_mem=64kB; "
+     .help = "settings of PostgreSQL or Patroni for all database nodes during the run, such as "
+             "'work_mem=64kB; "
              "jit=off'"},
     {.name = "strict",
      .help = "treat skipped optional steps and scenarios, and checks that a URL rules out, "

@@ -11,6 +11,7 @@
 #include "orchestrator/base/hint.h"
 #include "orchestrator/base/terminal.h"
 #include "orchestrator/engine/engine_state.h"
+#include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/scenario/step_outlook.h"
 #include "orchestrator/scenario/step_possible.h"
 #include "orchestrator/scenario/wal_plan.h"
@@ -26,6 +27,8 @@ static enum status inspect(struct arena *arena, struct engine *engine, const str
     if (status != STATUS_OK &&
         (preflight->refusals == 0 || preflight->refusals != preflight->refusals_of_scenario))
         return status;
+    if (status == STATUS_OK)
+        TRY(settings_check(engine, err));
     if (facts == NULL)
         return STATUS_OK;
     for (size_t i = 0; i < scenario->step_count && obstacle == NULL; i++)

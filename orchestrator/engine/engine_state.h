@@ -183,6 +183,7 @@ void preflight_warn_of_limit(struct engine *engine, const char *id, const char *
                              const char *fix);
 void preflight_refuse(struct engine *engine, const char *finding, const char *node,
                       const char *hint, const char *format, ...) PRINTF_LIKE(5, 6);
+void preflight_journal_settings(struct engine *engine); /* of the HA manager */
 /* STATUS_REFUSED with the first refusal, if there has been one. */
 MUST_CHECK enum status preflight_outcome(const struct engine *engine, struct error *err);
 /* For owners_ask(); `argument` is the engine. An optional step only causes a warning. */

@@ -185,7 +185,7 @@ static void check_power(struct inspection *inspection)
 
 /* ---- the HA manager ---- */
 
-static void journal_settings(struct engine *engine)
+void preflight_journal_settings(struct engine *engine)
 {
     const struct ha_settings *settings = &engine->ha.settings;
 
@@ -203,7 +203,7 @@ static enum status inspect_manager(struct inspection *inspection, struct error *
     TRY(facts_ask_manager(inspection->facts, engine->arena, err));
     apply_rules(inspection, FACT_MANAGER);
     if (engine->ha.settings.values != NULL)
-        journal_settings(engine);
+        preflight_journal_settings(engine);
     apply_rules(inspection, FACT_MANAGER_SETTINGS);
     return STATUS_OK;
 }

@@ -327,7 +327,7 @@ static bool all_connected(const struct engine *engine)
 }
 
 /* Returns when the recovery began: now, or when the last node had booted. */
-static int64_t undo_everything(struct engine *engine)
+static int64_t undo_everything(struct engine *engine, bool keep_settings)
 {
     int64_t began_ns = clock_boot_ns();
     bool booting = !all_connected(engine);
@@ -339,9 +339,10 @@ static int64_t undo_everything(struct engine *engine)
     recovery_reach_nodes(engine);
     if (booting && all_connected(engine))
         began_ns = clock_boot_ns();
-    run_part_end(engine, &part_settings);
-    /* It would also undo the consumer's slots, an erase and the stated load. */
-    if (!consumers_have_slots(engine) && engine->method.last_undos == NULL &&
+    if (!keep_settings)
+        run_part_end(engine, &part_settings);
+    /* It would also undo those settings, the consumer's slots, an erase and the stated load. */
+    if (!keep_settings && !consumers_have_slots(engine) && engine->method.last_undos == NULL &&
         (!stated_load_is_measured(engine) || !engine_is_clean(engine)))
         recovery_undo_unknown(engine);
     return began_ns;
@@ -465,11 +466,14 @@ enum status recovery_run(struct engine *engine, struct error *err)
         stated_load_stop(engine);
     stated_load_method_ended(engine);
     actions_undo(engine); /* first: the undo of a fault may need the server */
-    int64_t began_ns = undo_everything(engine);
+    bool keep_settings = settings_pace_recovery(engine);
+    int64_t began_ns = undo_everything(engine, keep_settings);
     if (engine_aborted(engine)) /* nothing more is measured, and they may slow the recovery */
         run_part_end(engine, &part_user_loads);
     enum status status = await_recovery(engine, began_ns, err);
     engine->recovered = status == STATUS_OK;
+    if (keep_settings)
+        run_part_end(engine, &part_settings);
     last_copy_end(engine, err);
     action_watch_end(engine);
     run_part_end(engine, &part_units);

@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "faults/patroni/patroni_keys.h"
 #include "orchestrator/record/end_condition.h"
 #include "orchestrator/record/record_loading.h"
 
@@ -89,10 +90,14 @@ static void check_faults(struct record *record)
 
 static void check_members(struct record *record)
 {
+    const char *settings = record->start->settings;
+    const struct event_settings *holder = RECORD_LAST(record, settings);
+    bool has_holder = settings != NULL && holder != NULL && patroni_keys_named(settings);
+
     EACH (node, record->topology->nodes) {
         if ((node->roles & 1U << NODE_DATABASE) == 0)
             continue;
-        if (record->start->settings != NULL)
+        if (settings != NULL && (!has_holder || strcmp(holder->node, node->name) == 0))
             require(record, EVENT_settings_end, "node", node->name);
         if (RECORD_LAST(record, consumer_start) != NULL)
             require(record, EVENT_slot_end, "node", node->name);

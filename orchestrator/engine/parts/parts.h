@@ -8,7 +8,13 @@
 
 #include "orchestrator/engine/engine_state.h"
 
-extern const struct run_part part_integrity, part_settings;
+extern const struct run_part part_integrity;
+
+extern const struct run_part part_settings;
+/* Its confirm(), for a dry run. */
+MUST_CHECK enum status settings_check(struct engine *engine, struct error *err);
+/* They are the HA manager's, and so must last until the cluster is back. */
+bool settings_pace_recovery(const struct engine *engine);
 
 extern const struct run_part part_alerts;
 /* The step expects an alert, which has not fired yet, and still can in time. */

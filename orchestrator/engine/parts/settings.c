@@ -1,23 +1,25 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The settings of --set, on every database node, from before the load until the recovery. They are
- * a condition of the run, and explain no outage. If a node loses them, the run has tested something
- * else and says so. The fault postgres.settings gives them a lease and an undo record.
+ * The settings of --set, from before the load. They are a condition of the run, and explain no
+ * outage. If a node loses them, the run has tested something else and says so. A fault gives them a
+ * lease and an undo record: postgres.settings on every database node until the recovery, or
+ * patroni.config on one of them until the cluster is back, since the manager's settings pace that.
  */
 #include <string.h>
 
 #include "faults/fault.h"
+#include "faults/patroni/patroni_keys.h"
 #include "lib/data/json.h"
 #include "orchestrator/engine/parts/parts.h"
 
-enum { OBSERVE_MS = 60000 };
+enum { OBSERVE_MS = 60000, RELOAD_MS = 1000 };
 
-#define FAULT "postgres.settings"
 #define EACH_SETTING(each, engine)                                                                 \
     for (struct injection *each = state_of(engine)->injections; each != NULL; each = each->next)
 
 struct settings_run {
-    struct injection *injections; /* one for each database node */
+    struct injection *injections;
+    struct ha_settings before; /* of the manager, while they are changed */
 };
 
 static struct settings_run *state_of(const struct engine *engine)
@@ -25,12 +27,33 @@ static struct settings_run *state_of(const struct engine *engine)
     return run_part_state(engine, &part_settings);
 }
 
+static bool is_of_manager(const struct engine *engine)
+{
+    return engine->options->settings != NULL && patroni_keys_named(engine->options->settings);
+}
+
+static const struct fault *fault_of(const struct engine *engine)
+{
+    return fault_find(is_of_manager(engine) ? "patroni.config" : "postgres.settings");
+}
+
+/* The manager's settings are lost with the node that holds them, and most tests hit the primary. */
+static bool holds_settings(const struct engine *engine, const struct topology_node *node)
+{
+    const struct ha_state *state = engine->preflight.state;
+    size_t last = state->count - 1;
+
+    if (!is_of_manager(engine))
+        return (node->roles & ROLE_DATABASE) != 0;
+    return node == state->members[last - (last > 0 && state->members[last].primary)].node;
+}
+
 static json_t *params_json(const struct engine *engine)
 {
     json_t *params = json_pack("{s:s}", "settings", engine->options->settings);
     struct error error = {0};
 
-    if (fault_validate(fault_find(FAULT), params, &error) != STATUS_OK)
+    if (fault_validate(fault_of(engine), params, &error) != STATUS_OK)
         journal_note(engine->journal, "%s", error.message); /* the agent refuses it */
     return params;
 }
@@ -39,7 +62,7 @@ static json_t *params_json(const struct engine *engine)
 
 static enum status check_steps(const struct engine *engine, struct error *err)
 {
-    const struct fault *fault = fault_find(FAULT);
+    const struct fault *fault = fault_of(engine);
 
     for (size_t i = 0; i < engine->scenario->step_count; i++) {
         const struct step *step = &engine->scenario->steps[i];
@@ -53,7 +76,8 @@ static enum status check_steps(const struct engine *engine, struct error *err)
     return STATUS_OK;
 }
 
-static enum status check_node(struct injection *injection, struct error *err)
+static enum status check_node(const struct engine *engine, struct injection *injection,
+                              struct error *err)
 {
     injection_ask(injection, true);
     TRY(injection_await(injection, INJECTION_ASKING, INT64_MAX, err));
@@ -62,31 +86,31 @@ static enum status check_node(struct injection *injection, struct error *err)
     *err = injection->error;
     if (injection->state == INJECTION_SKIPPED && err->code == STATUS_UNSUPPORTED) {
         err->code = STATUS_REFUSED;
-        error_hint(
-            err,
-            "--set cannot change settings that need a restart or that the HA manager depends on.");
+        if (!is_of_manager(engine))
+            error_hint(err, "--set cannot change settings that need a restart or that the HA "
+                            "manager depends on.");
     }
     return err->code;
 }
 
-static enum status settings_check(struct engine *engine, struct error *err)
+enum status settings_check(struct engine *engine, struct error *err)
 {
-    struct injection **last = &state_of(engine)->injections;
     const char *name = NULL;
 
-    if (engine->options->settings == NULL)
+    if (engine->options->settings == NULL || state_of(engine) == NULL)
         return STATUS_OK;
+    struct injection **last = &state_of(engine)->injections;
     enum status status = check_steps(engine, err);
     for (size_t i = 0; status == STATUS_OK && i < engine->topology->node_count; i++) {
         const struct topology_node *node = &engine->topology->nodes[i];
 
-        if ((node->roles & ROLE_DATABASE) == 0)
+        if (!holds_settings(engine, node))
             continue;
         name = node->name;
-        *last = injection_new(engine_injector(engine), fault_find(FAULT),
+        *last = injection_new(engine_injector(engine), fault_of(engine),
                               arena_printf(engine->arena, "%s-set-%zu", engine->prefix, i + 1),
                               node, params_json(engine), method_longest_ms(engine));
-        status = check_node(*last, err);
+        status = check_node(engine, *last, err);
         last = &(*last)->next;
     }
     if (status == STATUS_OK)
@@ -114,6 +138,28 @@ static enum status await_set(struct engine *engine, const struct injection *inje
     return error_set(err, STATUS_FAILED, "%s, %s", effect->state, effect->text);
 }
 
+/* Each member reads the DCS once in a cycle. */
+static enum status await_cycle(struct engine *engine, struct error *err)
+{
+    return cluster_pause(engine->cluster, engine->ha.settings.cycle_ms + RELOAD_MS, err);
+}
+
+/* The steps keep the durations that the preflight gave them, so that A and B get the same faults.
+ */
+static enum status follow_manager(struct engine *engine, struct error *err)
+{
+    state_of(engine)->before = engine->ha.settings;
+    TRY(await_cycle(engine, err));
+    TRY(ha_inspect(&engine->ha, engine->arena, err));
+    preflight_journal_settings(engine);
+    return STATUS_OK;
+}
+
+bool settings_pace_recovery(const struct engine *engine)
+{
+    return is_of_manager(engine) && !engine_aborted(engine);
+}
+
 static enum status settings_begin(struct engine *engine, struct error *err)
 {
     TRY(cluster_pause(engine->cluster, 0, err)); /* nothing is sent after an abort */
@@ -122,7 +168,7 @@ static enum status settings_begin(struct engine *engine, struct error *err)
     EACH_SETTING (injection, engine)
         if (await_set(engine, injection, err) != STATUS_OK)
             return error_context(err, "--set, %s", injection->node->name);
-    return STATUS_OK;
+    return is_of_manager(engine) ? follow_manager(engine, err) : STATUS_OK;
 }
 
 /* A reboot or a rebuild of the node removes the settings. */
@@ -154,6 +200,11 @@ static void settings_end(struct engine *engine)
             injection->state == INJECTION_UNDO_FAILED && injection->error.code != STATUS_NOT_FOUND)
             journal_note(engine->journal, "could not restore the settings of %s: %s",
                          injection->node->name, injection->error.message);
+    if (state_of(engine)->before.values == NULL)
+        return;
+    if (!engine_aborted(engine) && await_cycle(engine, NULL) != STATUS_OK)
+        journal_note(engine->journal, "did not wait until all members had the former settings");
+    engine->ha.settings = state_of(engine)->before;
 }
 
 const struct run_part part_settings = {
