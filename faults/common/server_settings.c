@@ -103,6 +103,23 @@ enum status server_settings_check(const json_t *setting, const json_t *seen, boo
     return STATUS_OK;
 }
 
+enum status server_settings_try(PGconn *connection, const json_t *list, int64_t deadline_ns,
+                                struct error *err)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const char *values[] = {json_text(json_array_get(list, i), "name", ""),
+                                json_text(json_array_get(list, i), "value", "")};
+        struct error why = {0};
+
+        if (values[1][0] != '\0' &&
+            pg_query_params(connection, "SELECT set_config($1, $2, true)", 2, values, deadline_ns,
+                            NULL, &why) == STATUS_DATABASE &&
+            strcmp(why.detail, "22023") == 0)
+            return error_set(err, STATUS_INVALID, "%s", why.message);
+    }
+    return STATUS_OK;
+}
+
 /* --- changing it ----------------------------------------------------------------------------- */
 
 /* The server opens the old file for writing before it renames the new one over it. */

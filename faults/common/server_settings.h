@@ -28,6 +28,9 @@ MUST_CHECK enum status server_settings_read(PGconn *connection, const json_t *li
  */
 MUST_CHECK enum status server_settings_check(const json_t *setting, const json_t *seen,
                                              bool restart, struct error *err);
+/* STATUS_INVALID if the server rejects a value. It judges only those that a session may set. */
+MUST_CHECK enum status server_settings_try(PGconn *connection, const json_t *list,
+                                           int64_t deadline_ns, struct error *err);
 /* STATUS_UNSUPPORTED, with the cause, if this server's owner has disabled ALTER SYSTEM. */
 MUST_CHECK enum status server_settings_alterable(PGconn *connection, const char *data_directory,
                                                  int64_t deadline_ns, struct error *err);

@@ -73,7 +73,7 @@ static enum status check_parameters(const struct fault_context *context, const j
     for (size_t i = 0; i < json_array_size(list); i++)
         TRY(check_parameter(json_array_get(list, i),
                             json_array_get(json_object_get(seen, "settings"), i), err));
-    return STATUS_OK;
+    return server_settings_try(connection, list, context->deadline_ns, err);
 }
 
 /* Patroni copies a value into postgresql.conf; it rewrites booleans and numbers at most. */

@@ -98,7 +98,7 @@ static enum status examine(const struct fault_context *context, bool restart, js
         TRY(server_settings_check(json_array_get(list, i),
                                   json_array_get(json_object_get(*ret_seen, "settings"), i),
                                   restart, err));
-    return STATUS_OK;
+    return server_settings_try(connection, list, context->deadline_ns, err);
 }
 
 /* A server that does not answer now is no reason not to try later. */

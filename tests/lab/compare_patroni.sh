@@ -27,7 +27,7 @@ case_refused() { # F38
     refuses 64 'work_mem=64kB; ttl=40' 'as postgresql.parameters.work_mem'
     refuses 4 ttl=20 'Patroni would override loop_wait 10 and retry_timeout 10 with ttl 20'
     refuses 4 loop_wiat=2 'no setting loop_wiat'
-    refuses 4 work_mem=much 'work_mem'
+    refuses 4 work_mem=much 'invalid value for parameter "work_mem"'
 }
 
 case_run() {
