@@ -40,9 +40,10 @@ static void no_section(const struct audit *audit)
     if (member_may_lead(ha_member_of(&audit->facts->state, audit->node)) &&
         strcmp(settings->archive_mode, "off") != 0 &&
         !archive_command_discards(settings->archive_command))
-        audit_found(audit,
-                    "WAL is archived, but the topology has no archive section, so Ordeal cannot "
-                    "check whether the archive is another cluster's; `ordeal init` writes one");
+        audit_found(
+            audit,
+            "WAL is archived, but the topology has no archive section, so Ordeal cannot "
+            "check whether the archive is another cluster's; `ordeal init --update` adds one");
 }
 
 static void list_only(const struct audit *audit)
@@ -235,7 +236,7 @@ const struct audit_rule archive_rules[] = {
      .risk = RISK_DATA,
      .preflight = true,
      .why = "If this cluster is a copy that kept the original's archive, a run writes there.",
-     .fix = "Let `ordeal init` write a new topology, and copy its archive section; if that is "
+     .fix = "Let `ordeal init --update` add the archive section; if that is "
             "commented out, complete it. With another "
             "archiver than WAL-G or pgBackRest, check yourself that the archive is this cluster's.",
      .check = no_section,
