@@ -16,6 +16,7 @@
 #include "orchestrator/scenario/scenario.h"
 #include "orchestrator/scenario/scenario_reading.h"
 #include "orchestrator/scenario/scenario_schema.h"
+#include "topologies/file/topology_policy.h"
 
 enum {
     LOADS_MAX = 8,
@@ -372,11 +373,7 @@ const json_t *scenario_check_programs(const struct topology *topology, struct ya
 
 const struct topology_node *scenario_load_node(const json_t *load, const struct topology *topology)
 {
-    const char *name = json_text(load, "node", NULL);
-    const struct topology_node *node =
-        name != NULL ? topology_node(topology, name) : topology_first(topology, ROLE_CLIENT);
-
-    return node != NULL && (node->roles & ROLE_CLIENT) != 0 ? node : NULL;
+    return topology_load_node(topology, json_text(load, "node", NULL));
 }
 
 /* ---- as a file again ---- */

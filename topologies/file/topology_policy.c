@@ -90,6 +90,33 @@ static void add_listings(struct arena *arena, json_t *list, const struct topolog
     add_question(list, any.archiver->list_wal, &any);
 }
 
+const struct topology_node *topology_load_node(const struct topology *topology, const char *name)
+{
+    const struct topology_node *node =
+        name != NULL ? topology_node(topology, name) : topology_first(topology, ROLE_CLIENT);
+
+    return node != NULL && (node->roles & ROLE_CLIENT) != 0 ? node : NULL;
+}
+
+static const char *text_in(const struct yaml_node *mapping, const char *key)
+{
+    const struct yaml_node *value = yaml_get(mapping, key);
+
+    return value != NULL ? value->text : NULL;
+}
+
+static void add_for_loads(json_t *list, const struct topology *topology,
+                          const struct topology_node *node)
+{
+    const struct yaml_node *loads = topology->load.programs;
+
+    for (size_t i = 0; loads != NULL && i < loads->count; i++)
+        if (topology_load_node(topology, text_in(loads->items[i], "node")) == node)
+            add(list, "user-load.start",
+                json_pack("{s:{s:s*}}", "load", "password-file",
+                          text_in(loads->items[i], "password-file")));
+}
+
 const json_t *topology_unlisted(struct arena *arena, const struct topology *topology,
                                 const struct topology_node *node, const json_t *allowed)
 {
@@ -99,6 +126,7 @@ const json_t *topology_unlisted(struct arena *arena, const struct topology *topo
     bool is_reader = topology->archive.tool != NULL && node == archiver_reader(topology);
 
     add(needed, "session.open", topology_session(topology, node, "", 0));
+    add_for_loads(needed, topology, node);
     if (is_member && !topology->archive.list_only)
         add_for_member(arena, needed, topology_on(arena, topology, node->name));
     if (is_reader)

@@ -5,6 +5,8 @@
 
 #include "topologies/topology.h"
 
+/* The client that runs a load whose `node` is `name`, or NULL. Without a name, it is the first. */
+const struct topology_node *topology_load_node(const struct topology *topology, const char *name);
 /* The entries that `allowed` lacks; all of them if it is no list. They belong to the arena. */
 const json_t *topology_unlisted(struct arena *arena, const struct topology *topology,
                                 const struct topology_node *node, const json_t *allowed);
