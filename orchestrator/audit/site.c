@@ -205,6 +205,10 @@ static void proxy_routes(const struct audit *audit)
 
     if (!has_role(audit->node, ROLE_PROXY) || host->haproxy == NULL)
         return;
+    if (facts->state.count == 0) {
+        audit_unchecked(audit, "the members are not known");
+        return;
+    }
     const struct text_list lines = lines_of(facts->arena, host->haproxy);
     const struct haproxy_checks backend =
         haproxy_checks_read(facts->arena, &lines, audit->topology->endpoint.port);

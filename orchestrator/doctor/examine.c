@@ -3,14 +3,19 @@
  * Collects the facts. It first looks without a session: a session would take a node away from a
  * run whose connection to it is down for a moment.
  */
+#include <string.h>
+
 #include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "lib/rpc/tls.h"
 #include "orchestrator/audit/member.h"
 #include "orchestrator/audit/origin_facts.h"
 #include "orchestrator/doctor/doctor.h"
 #include "orchestrator/scenario/owners.h"
+#include "orchestrator/scenario/scenario_reading.h"
 
-enum { CONNECT_MS = 10000 /* as a run */ };
+enum { CONNECT_MS = 10000, PERMIT_MS = 20000 }; /* as a run */
 
 static const char no_agent[] = "the agent does not answer";
 
@@ -155,6 +160,51 @@ static void on_refused(void *argument, const struct owner_refusal *refusal)
                           .hint = refusal->hint[0] != '\0' ? refusal->hint : NULL};
 }
 
+/* `what` needs the request, which the node must accept before any run. Takes `params`. */
+static void ask_for_load(struct facts *facts, const struct topology_node *node, const char *what,
+                         const char *method, json_t *params)
+{
+    OWNED_JSON json_t *request = params;
+    OWNED_JSON json_t *reply = NULL;
+    struct error error = {0};
+
+    if (node == NULL)
+        return;
+    struct fact *consent = &facts->nodes[node - facts->topology->nodes].facts[FACT_CONSENT];
+    if (consent->state != FACT_KNOWN)
+        return;
+    enum status status = cluster_call(facts->ha->cluster, node->name, method, json_incref(request),
+                                      PERMIT_MS, &reply, &error);
+    if (status == STATUS_OK && strcmp(method, "node.permits") == 0)
+        status = owners_answer(reply, &error);
+    if (status != STATUS_OK)
+        *consent = fact_of_status(facts->arena, error_context(&error, "%s", what), &error);
+}
+
+/* Every run has the topology's load, so a client that refuses it refuses every run. */
+static void ask_for_loads(struct facts *facts)
+{
+    const struct topology *topology = facts->topology;
+    const char *run = cluster_run(facts->ha->cluster);
+    const struct values loads = {scenario_check_programs(
+        topology, &(struct yaml_errors){.arena = facts->arena, .file = ""})};
+    const struct planned_fault generator = {.fault = "postgres.write-load",
+                                            .params = {json_own(facts->arena, json_object())}};
+
+    if (scenario_generates_wal(&(struct scenario){0}, topology))
+        ask_for_load(facts, topology_first(topology, ROLE_CLIENT), "load.wal-rate",
+                     REQUEST_OF(node_permits, .run = run, .faults = {1, &generator}));
+    for (size_t i = 0; i < values_count(loads); i++) {
+        const struct values load = values_at(loads, i);
+        json_t *spec = values_json(load);
+
+        json_object_del(spec, "node");
+        ask_for_load(facts, scenario_load_node(load.json, topology),
+                     arena_printf(facts->arena, "load %s", values_text(load, "name")),
+                     "user-load.check", json_pack("{s:s, s:o}", "run", run, "load", spec));
+    }
+}
+
 static void ask_consent(struct facts *facts)
 {
     for (size_t i = 0; i < facts->topology->node_count; i++)
@@ -162,6 +212,35 @@ static void ask_consent(struct facts *facts)
             facts->nodes[i].facts[FACT_CONSENT].state = FACT_KNOWN;
     owners_ask(facts->arena, facts->ha->cluster, facts->topology, &(struct scenario){0}, on_refused,
                facts);
+    ask_for_loads(facts);
+}
+
+/*
+ * An agent whose policy does not allow the session refuses every question, which says nothing about
+ * its node. Without one of the members, nothing is known about the cluster as a whole either.
+ * Returns whether all members may be asked.
+ */
+static bool ask_hosts(struct facts *facts)
+{
+    const char *hidden = NULL;
+
+    facts_ask_nodes(facts, FACT_HOST, "node.facts");
+    for (size_t i = 0; i < facts->topology->node_count; i++) {
+        struct node_facts *node = &facts->nodes[i];
+
+        if (node->facts[FACT_HOST].failure != STATUS_REFUSED)
+            continue;
+        node->facts[FACT_HOST] = fact_not_asked(NULL);
+        skip_node(node, "the node's policy does not allow the question");
+        if ((node->node->roles & ROLE_DATABASE) != 0)
+            hidden = "the policy of a member does not allow the question";
+    }
+    if (hidden == NULL)
+        return true;
+    skip(facts->facts, FACT_MANAGER, FACT_APPLICATION, hidden);
+    for (size_t i = 0; i < facts->topology->node_count; i++)
+        skip(facts->nodes[i].facts, FACT_REWIND, FACT_SERVER, hidden);
+    return false;
 }
 
 static void ask_cluster(struct facts *facts)
@@ -193,24 +272,18 @@ static void read_clocks(struct facts *facts)
     facts->facts[FACT_CLOCKS].state = FACT_KNOWN;
 }
 
-static void ask_for_description(struct facts *facts)
+static void ask_with_sessions(struct facts *facts)
 {
     await_each(facts, deadline_in_ms(CONNECT_MS), FACT_CONSENT, "the agent refused a session");
     ask_consent(facts);
+    if (facts->topology->url == NULL && !ask_hosts(facts))
+        return;
     ask_cluster(facts);
-    if (facts->topology->url == NULL)
-        facts_ask_nodes(facts, FACT_HOST, "node.facts");
     members_ask(facts);
-}
-
-static void ask_for_rules(struct facts *facts, struct diagnosis *diagnosis)
-{
     members_ask_application(facts);
     facts_ask_origin(facts);
     facts_ask_scratch(facts);
     facts_ask_restorer(facts);
-    diagnosis_ask_faults(diagnosis);
-    read_clocks(facts);
 }
 
 static void drop_event(void *argument, const char *event, const char *node, json_t *details)
@@ -235,8 +308,9 @@ struct diagnosis *doctor_examine(struct arena *arena, const struct topology *top
     }
     if (look(facts, run) && dial(facts, &(struct cluster_options){
                                             .run = run, .production = production, .purge = true})) {
-        ask_for_description(facts);
-        ask_for_rules(facts, diagnosis);
+        ask_with_sessions(facts);
+        diagnosis_ask_faults(diagnosis);
+        read_clocks(facts);
         hang_up(facts);
     } else {
         diagnosis_ask_faults(diagnosis); /* asks nobody, and records why */
