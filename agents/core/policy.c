@@ -180,8 +180,8 @@ enum status policy_allows_entries(const struct policy *policy, const json_t *nee
                              : "this node is not marked as a target, and its policy",
               allow_entry_name(arena, json_array_get(missing, 0)));
     error_hint(err,
-               "The node's administrator can add the entry to 'allow' in %s. `ordeal doctor` "
-               "prints all that the topology needs.",
+               "The node's administrator can add the entry to 'allow' in %s. `ordeal deploy` "
+               "offers to add all that the topology needs.",
                policy->path);
     return STATUS_REFUSED;
 }

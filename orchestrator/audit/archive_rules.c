@@ -227,8 +227,8 @@ const struct audit_rule archive_rules[] = {
      .risk = RISK_DATA,
      .preflight = true,
      .why = "If this cluster is a copy that kept the original's archive, a run writes there.",
-     .fix = "Check that the archiver can list the archive, and add any line shown here to "
-            "`allow` in the members' policies.",
+     .fix = "Check that the archiver can list the archive. `ordeal deploy` offers to add any line "
+            "shown here to the members' policies.",
      .check = origin_unchecked,
      .applies = has_section},
     {.id = "no-archive-section",

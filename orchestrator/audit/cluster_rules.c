@@ -268,7 +268,8 @@ const struct audit_rule cluster_rules[] = {
      .of_runs = true,
      .preflight = true,
      .why = "The agent runs only the commands and reads only the files that its policy lists.",
-     .fix = "The node's administrator can add the missing lines below `allow:` in that file.",
+     .fix = "Run `ordeal deploy`, which offers to add the missing lines, or add them below "
+            "`allow:` in that file.",
      .check = not_listed},
     {.id = "run-in-progress",
      .source = FACT_FAULTS,

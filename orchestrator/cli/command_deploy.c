@@ -110,10 +110,12 @@ const struct command command_deploy = {
     .text =
         "Inspects the nodes, shows what it will do and asks. It then creates a CA and "
         "certificates, copies and starts the agents, and adds database roles and missing pg_hba "
-        "rules. A node without a policy gets one that allows all faults; an existing policy is "
-        "never changed.\n\n"
-        "Run it again to finish after a failure, to upgrade the agents, or to renew certificates "
-        "that expire within 30 days. It refuses while a fault is active.",
+        "rules. A node without a policy gets one that allows all faults. To an existing policy it "
+        "adds only the commands and files that the topology needs, and with --yes only if nobody "
+        "has edited that policy.\n\n"
+        "Run it again after a change of the topology, to finish after a failure, to upgrade the "
+        "agents, or to renew certificates that expire within 30 days. It refuses while a fault is "
+        "active.",
     .options = deploy_options,
     .run = run_deploy,
 };

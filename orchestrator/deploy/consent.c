@@ -95,20 +95,47 @@ static const char *who(struct arena *arena)
     return text;
 }
 
-const char *consent_policy(struct arena *arena, bool yes, bool target, const json_t *allow)
+static const char *signature(struct arena *arena, bool yes)
 {
     time_t now = time(NULL);
     struct tm utc;
     char when[32];
-    const char *key = json_array_size(allow) > 0 ? "allow:\n" : "allow: []\n";
 
     strftime(when, sizeof when, "%F %R UTC", gmtime_r(&now, &utc));
-    return arena_printf(
-        arena,
-        "# Consent given by %s on %s, %s.\n"
-        "# `ordeal deploy` never changes this file. Edit it to restrict faults.\n"
-        "schema: ordeal/policy-1\n"
-        "target: %s\n%s%s",
-        who(arena), when, yes ? "with `ordeal deploy --yes`" : "at the prompt of `ordeal deploy`",
-        target ? "yes" : "no", allow != NULL ? key : "", allow_list_lines(arena, allow));
+    return arena_printf(arena, "by %s on %s, %s", who(arena), when,
+                        yes ? "with `ordeal deploy --yes`" : "at the prompt of `ordeal deploy`");
+}
+
+static const char notice[] = "# `ordeal deploy` only adds to `allow`. Edit this file to restrict "
+                             "faults; `--yes` then leaves it alone.\n";
+
+const char *consent_policy(struct arena *arena, bool yes, bool target, const json_t *allow)
+{
+    const char *key = json_array_size(allow) > 0 ? "allow:\n" : "allow: []\n";
+
+    return arena_printf(arena, "# Consent given %s.\n%sschema: ordeal/policy-1\ntarget: %s\n%s%s",
+                        signature(arena, yes), notice, target ? "yes" : "no",
+                        allow != NULL ? key : "", allow_list_lines(arena, allow));
+}
+
+const char *consent_entries(struct arena *arena, bool yes, const json_t *entries)
+{
+    return arena_printf(arena, "  # Added %s: the next %zu.\n%s", signature(arena, yes),
+                        json_array_size(entries), allow_list_lines(arena, entries));
+}
+
+const char *consent_updated(struct arena *arena, const char *policy)
+{
+    static const char old[] =
+        "# `ordeal deploy` never changes this file. Edit it to restrict faults.\n";
+    const char *at = strstr(policy, old);
+
+    if (at == NULL)
+        return policy;
+    return arena_printf(arena, "%.*s%s%s", (int) (at - policy), policy, notice, at + strlen(old));
+}
+
+bool consent_is_target(const struct topology_node *node)
+{
+    return node->roles != ROLE_POWER;
 }

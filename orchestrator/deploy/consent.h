@@ -21,5 +21,11 @@ void changes_print(const struct changes *changes);
 MUST_CHECK enum status consent_ask(const char *question, bool yes, struct error *err);
 /* The policy file that records this user's consent. `allow`: the entries of its list, or NULL. */
 const char *consent_policy(struct arena *arena, bool yes, bool target, const json_t *allow);
+/* Lines for the list of a policy that exists: a comment that records the consent, and `entries`. */
+const char *consent_entries(struct arena *arena, bool yes, const json_t *entries);
+/* The policy without the comment of earlier releases that deploy never changes it. */
+const char *consent_updated(struct arena *arena, const char *policy);
+/* Does a new policy allow faults on this node? None acts on one that only drives the power. */
+bool consent_is_target(const struct topology_node *node);
 
 #endif

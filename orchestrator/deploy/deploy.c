@@ -14,6 +14,7 @@
 #include "orchestrator/deploy/certificates.h"
 #include "orchestrator/deploy/consent.h"
 #include "orchestrator/deploy/database.h"
+#include "orchestrator/deploy/extension.h"
 #include "orchestrator/discovery/manager.h"
 #include "topologies/file/topology_policy.h"
 
@@ -27,6 +28,7 @@ struct deployment {
     struct bundle bundle;
     struct inspection *inspections;       /* for each host */
     struct payloads *files;               /* for each host */
+    struct extension *extensions;         /* for each host */
     const struct hello_policy **policies; /* for each host, as its agent reports it in the end */
     struct certificate_plan certificates;
     struct database_plan *database;
@@ -181,12 +183,6 @@ static enum status list_files(struct deployment *deployment, struct error *err)
     return STATUS_OK;
 }
 
-/* No fault acts on a node that only drives the others' power. */
-static bool is_target(const struct topology_node *node)
-{
-    return node->roles != ROLE_POWER;
-}
-
 static const json_t *new_list(const struct deployment *deployment, size_t index)
 {
     const struct site *site = deployment->site;
@@ -201,7 +197,8 @@ static bool needs_policy(const struct deployment *deployment, size_t index)
 
     if (inspection_has(inspection, "policy"))
         return false;
-    return is_target(deployment->site->hosts[index].node) || !inspection_has(inspection, "started");
+    return consent_is_target(deployment->site->hosts[index].node) ||
+           !inspection_has(inspection, "started");
 }
 
 /* A change of several lines; changes_print() ends the last one. */
@@ -220,7 +217,7 @@ static void plan_policy(const struct deployment *deployment, size_t index, struc
     const struct topology_node *node = deployment->site->hosts[index].node;
     const json_t *list = new_list(deployment, index);
 
-    if (is_target(node))
+    if (consent_is_target(node))
         changes_add(arena, changes, node->name,
                     "allow ALL FAULTS, including reboots and erasing volumes, in " POLICY);
     if (database_production(deployment->database) != NULL)
@@ -235,6 +232,7 @@ static void plan_host(const struct deployment *deployment, size_t index, struct 
     const struct topology_node *node = deployment->site->hosts[index].node;
     const struct inspection *inspection = &deployment->inspections[index];
     const struct payloads *files = &deployment->files[index];
+    const struct extension *extension = &deployment->extensions[index];
     int64_t programs = agent_bytes_missing(arena, inspection, &deployment->bundle.files);
     bool renewed = deployment->certificates.new_nodes[index];
 
@@ -258,9 +256,16 @@ static void plan_host(const struct deployment *deployment, size_t index, struct 
                          inspection->systemd ? "as ordeald.service" : "under its own supervisor"));
     if (needs_policy(deployment, index))
         plan_policy(deployment, index, changes);
+    if (extension->entries != NULL)
+        add_with_list(
+            arena, changes, node->name,
+            arena_printf(arena,
+                         "also let the agent run and read this, by adding it to %s%s:", POLICY,
+                         extension->edited ? ", which an administrator wrote or edited" : ""),
+            extension->entries);
 }
 
-/* Only the programs and certificates can differ, so PostgreSQL is not needed. */
+/* Only the programs, certificates and lists can differ, so PostgreSQL is not needed. */
 static bool is_upgrade(const struct deployment *deployment)
 {
     for (size_t i = 0; i < deployment->site->count; i++)
@@ -277,6 +282,7 @@ static enum status plan(struct deployment *deployment, struct changes *changes, 
     enum status status = certificates_plan(site->arena, site->topology, deployment->options->renew,
                                            &deployment->certificates, &local, err);
 
+    deployment->extensions = extensions_plan(site, deployment->inspections, deployment->options);
     if (status == STATUS_OK)
         status = list_files(deployment, err);
     if (status == STATUS_OK)
@@ -322,8 +328,8 @@ static void record_consent(const struct deployment *deployment)
         if (!needs_policy(deployment, i))
             continue;
         const char *policy =
-            consent_policy(site->arena, deployment->options->yes, is_target(site->hosts[i].node),
-                           new_list(deployment, i));
+            consent_policy(site->arena, deployment->options->yes,
+                           consent_is_target(site->hosts[i].node), new_list(deployment, i));
         if (database_production(deployment->database) != NULL)
             policy = arena_printf(site->arena, "%sproduction: yes\n", policy);
         commands[i] = NODE_COMMAND(site->arena, "consent");
@@ -343,6 +349,7 @@ static enum status apply(struct deployment *deployment, struct error *err)
     agents_copy(site, deployment->inspections, deployment->files);
     record_consent(deployment);
     agents_start(site, deployment->inspections, deployment->files);
+    extensions_apply(site, deployment->extensions);
     if (database_postponed(deployment->database) == NULL) {
         fputs("preparing PostgreSQL and testing logins\n", stderr);
         TRY(database_deploy(site, deployment->database, deployment->agreed, err));
@@ -350,10 +357,14 @@ static enum status apply(struct deployment *deployment, struct error *err)
     return agents_confirm(site, deployment->policies, err);
 }
 
-/* Only the node's administrator extends a policy. Returns whether it lets the topology run. */
-static bool advise(const struct site *site, const struct topology_node *node,
-                   const struct hello_policy *policy, struct changes *advice)
+/* What is left for the node's administrator. Returns whether the policy lets the topology run. */
+static bool advise(const struct deployment *deployment, size_t index, struct changes *advice)
 {
+    const struct site *site = deployment->site;
+    const struct topology_node *node = site->hosts[index].node;
+    const struct hello_policy *policy = deployment->policies[index];
+    const char *obstacle = deployment->extensions[index].obstacle;
+
     if (policy->error != NULL) {
         changes_add(site->arena, advice, node->name,
                     terminal_plain(arena_strdup(site->arena, policy->error)));
@@ -367,6 +378,8 @@ static bool advise(const struct site *site, const struct topology_node *node,
     const json_t *allowed = policy->allow.json;
     const json_t *missing = topology_unlisted(site->arena, site->topology, node, allowed);
     const json_t *wanted = topology_unlisted_listings(site->arena, site->topology, node, allowed);
+    if (json_is_array(allowed) && json_array_size(wanted) > 0 && obstacle != NULL)
+        changes_add(site->arena, advice, node->name, obstacle);
     if (json_array_size(missing) == 0 && json_array_size(wanted) > 0)
         add_with_list(site->arena, advice, node->name,
                       "To check which cluster wrote the archive, add to `allow:` in " POLICY ":",
@@ -389,8 +402,7 @@ static const bool *find_ready(const struct deployment *deployment, struct change
     bool *ready = arena_array(site->arena, site->count, sizeof *ready);
 
     for (size_t i = 0; i < site->count; i++)
-        ready[i] = site_host_ok(&site->hosts[i]) &&
-                   advise(site, site->hosts[i].node, deployment->policies[i], advice);
+        ready[i] = site_host_ok(&site->hosts[i]) && advise(deployment, i, advice);
     if (manager == NULL || manager->state_path == NULL)
         return ready;
     const char **problems = agents_api_problems(site, manager->state_path, ready);
@@ -416,14 +428,13 @@ static void print_outcome(const struct deployment *deployment)
     const char *postponed = database_postponed(deployment->database);
 
     for (size_t i = 0; i < site->count; i++) {
-        const char *policy =
-            inspection_fact(site->arena, &deployment->inspections[i], "policy", "");
+        const struct extension *extension = &deployment->extensions[i];
 
         if (!site_host_ok(&site->hosts[i]))
             continue;
         printf("%s: %s%s\n", site->hosts[i].node->name,
                ready[i] && postponed == NULL ? "ready" : "deployed, but not ready",
-               strcmp(policy, "other") == 0 ? "; its own policy was kept" : "");
+               extension->edited && extension->entries == NULL ? "; its own policy was kept" : "");
     }
     if (postponed != NULL)
         changes_add(site->arena, &advice, "PostgreSQL",

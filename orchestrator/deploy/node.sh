@@ -16,7 +16,7 @@ agent_files="journal guardian.sock before.json runs before.json.tmp"
 
 exists() { [ -e "$1" ] || [ -L "$1" ]; }
 is_ours() { grep -qxF "own $1" "$added" 2>/dev/null; }
-policy_is_ours() { [ "$(sha256sum <"$policy")" = "$(cat "$records/policy.sha256" 2>/dev/null)" ]; }
+policy_is_ours() { grep -qxF "$(sha256sum <"$policy")" "$records/policy.sha256" 2>/dev/null; }
 
 # A journal line is "1 CHECKSUM open|closed UID ...", and an open one ends in a JSON object. A power
 # loss or a full disk may have cut it short; that fault never started, and is never closed.
@@ -143,13 +143,38 @@ activate() { # PATH...: all files of the new version
     "$programs/ordeald" --version >/dev/null
 }
 
+receive_policy() {
+    rm -f "$records/policy.new"
+    (umask 077 && cat >"$records/policy.new") # a listed command may contain a password
+    sync "$records/policy.new"
+}
+
 # Writes stdin as the policy unless the node has one.
 consent() {
     ! exists "$policy" || return 0
-    (umask 077 && cat >"$records/policy.new") # a listed command may contain a password
+    receive_policy
     sha256sum <"$records/policy.new" >"$records/policy.sha256"
-    sync "$records/policy.new" "$records/policy.sha256"
+    sync "$records/policy.sha256"
     mv -nT "$records/policy.new" "$policy"
+}
+
+# Prints nothing for a link, which something else manages, or for a file that the agent distrusts.
+read_policy() { find "$policy" -maxdepth 0 -type f -user 0 ! -perm /022 -exec cat {} +; }
+
+# Writes stdin over the policy that the plan has seen. One that deploy wrote remains its own, also
+# after an interruption: meanwhile, the record has both checksums.
+replace_policy() { # SHA256 deployed|other
+    receive_policy
+    new=$(sha256sum <"$records/policy.new")
+    if [ "$(read_policy | sha256sum)" != "$1  -" ] || { [ "$2" = deployed ] && ! policy_is_ours; }; then
+        rm "$records/policy.new"
+        echo "it has changed since deploy made its plan" >&2
+        exit 1
+    fi
+    [ "$2" = other ] || { echo "$new" >>"$records/policy.sha256" && sync "$records/policy.sha256"; }
+    mv -fT "$records/policy.new" "$policy"
+    sync "$state"
+    [ "$2" = other ] || sed -i '$!d' "$records/policy.sha256"
 }
 
 started() { # DIGEST: of the files that the agent runs with

@@ -105,8 +105,10 @@ says "The orchestrator's key is root here"
 expect 0 site doctor
 says 'no-allow-list.* pg-03: '
 
-# --- a list is never extended ---
+# --- --yes extends no edited list ---
 staging runner sh -c '{ cat site/topology.yaml; echo "logs: { postgresql: /var/log/other.log }"; } >site/logs.yaml'
+staging on pg-01 cat $policy >"$work/written"
+staging on pg-01 sed -i '1i# Reviewed.' $policy
 staging on pg-01 cat $policy >"$work/listed"
 expect 0 user deploy --yes -t site/logs.yaml
 says '^pg-01: deployed, but not ready'
@@ -120,7 +122,7 @@ staging on pg-01 sed -i 's/^target: .*/target: no/' $policy
 expect 0 site deploy --yes
 says '^pg-01: deployed, but not ready'
 says 'has .target: yes'
-staging on pg-01 tee $policy <"$work/listed" >/dev/null
+staging on pg-01 tee $policy <"$work/written" >/dev/null
 
 # --- again, upgrade, renew ---
 first=$(agent_of pg-01)

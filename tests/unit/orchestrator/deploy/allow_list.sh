@@ -106,10 +106,11 @@ power_password=second-secret
 pgbackrest=(/usr/bin/pgbackrest "--config=$work/pgbackrest.conf" --stanza=main)
 as_postgres "${pgbackrest[@]}" stanza-create >/dev/null
 archive_with pgbackrest "${pgbackrest[0]}" "${pgbackrest[*]:1} archive-push"
+for number in 11 12 13; do on $number sed -i '1i# Reviewed.' $policy; done
 on 11 cat $policy >before
 check 'a later deploy' exits_with 0 'db: deployed, but not ready' ordeal deploy --yes
 cp out advice
-check 'deploy extends no list' cmp before <(on 11 cat $policy)
+check '--yes extends no edited list' cmp before <(on 11 cat $policy)
 check 'doctor names the lines' exits_with 4 'not-listed*Next: *ordeal doctor -t ' ordeal doctor
 cp out printed
 check 'the same as deploy' same_lines
