@@ -35,7 +35,7 @@
 # var/log/patroni.log.
 #
 # Environment of up, with the default first:
-#   STAGING_SHAPE=own|autobase|pigsty|debian|debian-13|pgdg|stand-ins|clone|spilo|docker
+#   STAGING_SHAPE=own|autobase|pigsty|debian|debian-13|pgdg|stand-ins|clone|unarchived|spilo|docker
 #                                     its file in shapes/ says what differs
 #   STAGING_HBA=dcs|yml|file          where the pg_hba rules are kept
 #   STAGING_SUDO=nopasswd|password
@@ -408,7 +408,7 @@ do_up() {
     local host names=() started=()
     [ ! -e "$root/switch" ] || die "$root has been used; up needs an empty directory"
     [ -x "$venv/bin/patroni" ] || die "Patroni is not installed; run: make patroni"
-    keep_option SHAPE own autobase pigsty debian debian-13 pgdg stand-ins clone spilo docker
+    keep_option SHAPE own autobase pigsty debian debian-13 pgdg stand-ins clone unarchived spilo docker
     keep_option HBA dcs yml file
     keep_option SUDO nopasswd password
     keep_option API open password

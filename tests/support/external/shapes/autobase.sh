@@ -7,7 +7,6 @@ endpoint=$virtual_ip:5000
 api_scheme=https
 data=$home/$pg_version/main
 config=/etc/postgresql/$pg_version/main
-wal_g=$(command -v wal-g || true)
 archiver="/usr/local/bin/wal-g --config $home/.walg.json"
 
 patroni_yml() { # HOST
@@ -72,20 +71,7 @@ bootstrap:
 YAML
 }
 
-add_wal_g() { # HOST
-    [ -n "$wal_g" ] || return 0
-    put "$1" /usr/local/bin/wal-g 755 </dev/null
-    among_hosts mount --bind -o ro "$wal_g" "$root/$1/root/usr/local/bin/wal-g"
-    install -d -o postgres "$root/archive"
-    among_hosts mount --mkdir --bind "$root/archive" "$root/$1/root/srv/archive"
-}
-
-# The home of postgres is another file system than /var/tmp, as on the members.
-make_client_root() {
-    overlay_this_machine "$1"
-    add_wal_g "$1"
-    add_plain_init "$1" <<<"mount -t tmpfs -o uid=postgres,mode=755 tmpfs $home"
-}
+make_client_root() { make_restoring_client "$1"; }
 
 add_shape() { # HOST
     issue_certificate "$1" /etc/tls

@@ -3,6 +3,7 @@
 # What the shapes of staging.sh share. A shape replaces some of its variables and functions.
 STAGING_INIT=systemd
 virtual_ip=10.92.0.100
+wal_g=$(command -v wal-g || true)
 
 # The primary's pg_stat_replication would also count the WAL streams of pg_basebackup.
 is_healthy() {
@@ -19,6 +20,21 @@ mount_debian_root() { # HOST: with Debian's packages of a member
         nftables iproute2 procps e2fsprogs)
     mount_root "$1" "$lower"
     add_logins "$1"
+}
+
+add_wal_g() { # HOST
+    [ -n "$wal_g" ] || return 0
+    put "$1" /usr/local/bin/wal-g 755 </dev/null
+    among_hosts mount --bind -o ro "$wal_g" "$root/$1/root/usr/local/bin/wal-g"
+    install -d -o postgres "$root/archive"
+    among_hosts mount --mkdir --bind "$root/archive" "$root/$1/root/srv/archive"
+}
+
+# The home of postgres is another file system than /var/tmp, as on the members.
+make_restoring_client() {
+    overlay_this_machine "$1"
+    add_wal_g "$1"
+    add_plain_init "$1" <<<"mount -t tmpfs -o uid=postgres,mode=755 tmpfs $home"
 }
 
 issue_certificate() { # HOST DIRECTORY
