@@ -23,6 +23,14 @@ const struct node_manager *node_manager_find(const char *process)
     return &unknown;
 }
 
+const struct node_manager *manager_of_settings(const char *text)
+{
+    EACH_MANAGER (manager)
+        if (text != NULL && manager->names_setting != NULL && manager->names_setting(text))
+            return manager;
+    return NULL;
+}
+
 const struct schema *manager_change_schema(void)
 {
     static struct schema_field fields[MANAGER_COUNT + 1];

@@ -63,6 +63,11 @@ struct node_manager {
     enum status (*restart_others)(const json_t *change, bool primary, int64_t deadline_ns,
                                   struct error *err);
 
+    /* --set changes its own settings with this fault, if a list of settings names one of them. */
+    const char *settings_fault;
+    bool (*names_setting)(const char *text);
+    enum status (*parse_settings)(const char *text, json_t **ret_changes, struct error *err);
+
     /* It writes the configuration files that begin with this text. */
     const char *file_header;
     const char *reload_command, *restart_command; /* take the cluster's and a member's name */
@@ -95,6 +100,8 @@ extern const struct node_manager *const manager_table[MANAGER_COUNT + 1]; /* up 
 
 /* For an unknown daemon or NULL, a descriptor without a name and without capabilities. */
 const struct node_manager *node_manager_find(const char *process);
+/* The manager whose settings `text` names; NULL for those of PostgreSQL, and for NULL. */
+const struct node_manager *manager_of_settings(const char *text);
 
 /* For EMBEDDED in a record: the change of at most one manager, under that manager's name. */
 struct manager_change {

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "faults/common/setting_list.h"
-#include "faults/patroni/patroni_keys.h"
+#include "faults/manager.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
@@ -223,9 +223,9 @@ enum status files_settings(const struct invocation *invocation, size_t index,
     OWNED_JSON json_t *list = NULL;
 
     *ret_settings = invocation_repeated(invocation, "set", index);
-    if (*ret_settings == NULL || (patroni_keys_named(*ret_settings)
-                                      ? patroni_keys_parse
-                                      : setting_list_parse)(*ret_settings, &list, err) == STATUS_OK)
+    const struct node_manager *manager = manager_of_settings(*ret_settings);
+    if (*ret_settings == NULL || (manager != NULL ? manager->parse_settings : setting_list_parse)(
+                                     *ret_settings, &list, err) == STATUS_OK)
         return STATUS_OK;
     error_context(err, "--set");
     err->code = STATUS_USAGE;

@@ -5,7 +5,7 @@
  */
 #include <string.h>
 
-#include "faults/patroni/patroni_keys.h"
+#include "faults/manager.h"
 #include "orchestrator/record/end_condition.h"
 #include "orchestrator/record/record_loading.h"
 
@@ -92,7 +92,7 @@ static void check_members(struct record *record)
 {
     const char *settings = record->start->settings;
     const struct event_settings *holder = RECORD_LAST(record, settings);
-    bool has_holder = settings != NULL && holder != NULL && patroni_keys_named(settings);
+    bool has_holder = holder != NULL && manager_of_settings(settings) != NULL;
 
     EACH (node, record->topology->nodes) {
         if ((node->roles & 1U << NODE_DATABASE) == 0)

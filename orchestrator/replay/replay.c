@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "faults/common/setting_list.h"
-#include "faults/patroni/patroni_keys.h"
+#include "faults/manager.h"
 #include "lib/base/owned.h"
 #include "lib/base/utf8.h"
 #include "lib/base/version.h"
@@ -243,7 +243,7 @@ const char *replay_settings(struct arena *arena, const char *recorded)
 {
     OWNED_JSON json_t *list = NULL;
 
-    if (recorded == NULL || patroni_keys_named(recorded) ||
+    if (recorded == NULL || manager_of_settings(recorded) != NULL ||
         setting_list_parse(recorded, &list, NULL) == STATUS_OK)
         return recorded;
     return requoted(arena, recorded);

@@ -3,7 +3,7 @@
 # tier: soak
 # takes: 300 s
 # --set with Patroni's settings, on a lab with its stock timeouts. The comparisons themselves take
-# a quarter of an hour each.
+# ten minutes each.
 . tests/support/lab.sh "$1" "t-compare-patroni-$$"
 . tests/support/patroni.sh
 
@@ -14,7 +14,7 @@ patronictl show-config >"$work/before"
 faster='ttl=20; loop_wait=2; retry_timeout=5'
 
 is_as_before() { patronictl show-config | cmp -s - "$work/before"; }
-compare() { "$ordeal" compare-servers "$lab" "$lab" --with power-loss-primary "$@"; }
+compare() { "$ordeal" compare-servers "$lab" "$lab" --with primary-kill "$@"; }
 
 refuses() { # CODE SETTINGS MESSAGE: although the first --set is sound
     expect "$1" compare --set loop_wait=2 --set "$2" -o "$work/never"
@@ -62,20 +62,20 @@ case_overridden() { # F40
 }
 
 finding() { # SETTINGS
-    compare --set "$1" --rounds 4 --measure failover -o "$(mktemp -u -p "$work")" >"$work/out" 2>"$work/err" || true
+    compare --set "$1" --rounds 4 --measure without-writes -o "$(mktemp -u -p "$work")" >"$work/out" 2>"$work/err" || true
     sed 's/^/table: /' "$work/out"
     says '^4 of 4 rounds count'
     is_as_before || fail "Patroni's configuration has changed"
 }
 
 case_better() {
-    finding "$faster"
-    says '^failover .* better: '
+    finding loop_wait=2
+    says '^without-writes .* better: '
 }
 
 case_same() {
     finding maximum_lag_on_failover=2097152
-    says '^failover .* (no significant difference|to tell) '
+    says '^without-writes .* (no significant difference|to tell) '
 }
 
 run_cases refused run killed overridden + better same -- "${@:2}"

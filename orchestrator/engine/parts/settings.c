@@ -2,13 +2,13 @@
 /*
  * The settings of --set, from before the load. They are a condition of the run, and explain no
  * outage. If a node loses them, the run has tested something else and says so. A fault gives them a
- * lease and an undo record: postgres.settings on every database node until the recovery, or
- * patroni.config on one of them until the cluster is back, since the manager's settings pace that.
+ * lease and an undo record: postgres.settings on every database node until the recovery, or the HA
+ * manager's on one of them until the cluster is back, since its settings pace that.
  */
 #include <string.h>
 
 #include "faults/fault.h"
-#include "faults/patroni/patroni_keys.h"
+#include "faults/manager.h"
 #include "lib/data/json.h"
 #include "orchestrator/engine/parts/parts.h"
 
@@ -29,12 +29,14 @@ static struct settings_run *state_of(const struct engine *engine)
 
 static bool is_of_manager(const struct engine *engine)
 {
-    return engine->options->settings != NULL && patroni_keys_named(engine->options->settings);
+    return manager_of_settings(engine->options->settings) != NULL;
 }
 
 static const struct fault *fault_of(const struct engine *engine)
 {
-    return fault_find(is_of_manager(engine) ? "patroni.config" : "postgres.settings");
+    const struct node_manager *manager = manager_of_settings(engine->options->settings);
+
+    return fault_find(manager != NULL ? manager->settings_fault : "postgres.settings");
 }
 
 /* The manager's settings are lost with the node that holds them, and most tests hit the primary. */
