@@ -14,8 +14,8 @@
 #include "lib/data/json.h"
 #include "lib/rpc/keyed_hash.h"
 #include "orchestrator/analysis/samples/drive_health.h"
+#include "orchestrator/audit/description.h"
 #include "orchestrator/base/directories.h"
-#include "orchestrator/certificate/description.h"
 #include "orchestrator/certificate/manifest.h"
 
 static const char schema[] = "ordeal/certification-1";
@@ -175,29 +175,37 @@ enum status state_open(struct arena *arena, const char *directory, const struct 
     return STATUS_OK;
 }
 
-static bool is_state(const char *path)
+/* Empty if the directory has none. */
+static struct values state_in(struct arena *arena, const char *directory)
 {
-    OWNED_JSON json_t *json = NULL;
-    const char *found = json_read_file(path, &json, NULL) == STATUS_OK
-                            ? values_text((struct values){json}, "schema")
-                            : NULL;
+    json_t *json = NULL;
 
-    return found != NULL && strcmp(found, schema) == 0;
+    if (json_read_file(arena_printf(arena, "%s/" CERTIFICATE_STATE, directory), &json, NULL) !=
+        STATUS_OK)
+        return (struct values){0};
+    const struct values state = {json_own(arena, json)};
+    return choice_is(values_text(state, "schema"), schema) ? state : (struct values){0};
 }
 
 const char *state_runs(struct arena *arena, const char *directory)
 {
-    return is_state(arena_printf(arena, "%s/" CERTIFICATE_STATE, directory))
+    return state_in(arena, directory).json != NULL
                ? arena_printf(arena, "%s/" CERTIFICATE_RUNS, directory)
                : directory;
+}
+
+struct values state_description(struct arena *arena, const char *directory)
+{
+    return values_in(state_in(arena, arena_printf(arena, "%s/..", state_runs(arena, directory))),
+                     "cluster");
 }
 
 bool state_holds(const char *directory)
 {
     OWNED_ARENA struct arena *arena = arena_new();
 
-    return is_state(arena_printf(arena, "%s/../" CERTIFICATE_STATE, directory)) ||
-           is_state(arena_printf(arena, "%s/../../" CERTIFICATE_STATE, directory));
+    return state_in(arena, arena_printf(arena, "%s/..", directory)).json != NULL ||
+           state_in(arena, arena_printf(arena, "%s/../..", directory)).json != NULL;
 }
 
 /* ---- the cluster ---- */

@@ -48,6 +48,8 @@ MUST_CHECK enum status state_set_aside(struct state *state, const char *run,
 const char *state_path(const struct state *state, const char *relative);
 /* The directory of a certification's runs; any other directory is returned as it is. */
 const char *state_runs(struct arena *arena, const char *directory);
+/* The cluster of a certification, given its directory or that of its runs; else empty. */
+struct values state_description(struct arena *arena, const char *directory);
 /* Does this directory belong to a certification, which has signed its files or will? */
 bool state_holds(const char *directory);
 

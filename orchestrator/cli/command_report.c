@@ -6,7 +6,7 @@
 #include "lib/base/owned.h"
 #include "orchestrator/certificate/state.h"
 #include "orchestrator/cli/command.h"
-#include "orchestrator/profile/baseline.h"
+#include "orchestrator/compare/baseline.h"
 #include "orchestrator/profile/sequence_reports.h"
 #include "orchestrator/record/recorded_verdict.h"
 #include "orchestrator/reports/baseline_report.h"
@@ -88,8 +88,10 @@ static int report_sequence(const struct request *request)
     enum status written = request->rewrite ? sequence_write_reports(&sequence, &err) : STATUS_OK;
     if (written != STATUS_OK)
         junit_write_unfinished(request->folder, "ordeal", err.message);
-    if (request->baseline != NULL)
+    if (request->baseline != NULL) {
+        sequence.description = state_description(request->arena, request->folder);
         sequence.baseline = compare(request, &sequence);
+    }
     enum status shown = sequence_print(&sequence, format, written == STATUS_OK ? &err : NULL);
     return written == STATUS_OK && shown == STATUS_OK ? sequence.exit_code : command_fail(&err);
 }
@@ -131,6 +133,8 @@ static int run_report(const struct invocation *invocation)
         (earlier != NULL &&
          baseline_load(arena, state_runs(arena, earlier), &baseline, &err) != STATUS_OK))
         return command_fail(&err);
+    if (earlier != NULL)
+        baseline.description = state_description(arena, earlier);
     if (!request.rewrite)
         fprintf(stderr, "%s is evidence of a certificate, so its files are not rewritten\n",
                 folder);
@@ -143,7 +147,7 @@ static const struct command_option options[] = {
      .help = "what to print: text (the summary), full, json, junit, markdown or html"},
     {.name = "baseline",
      .value = "RUN",
-     .help = "also list the checks that newly fail, with the figures of both runs"},
+     .help = "also list the settings, figures and checks that differ from an earlier run"},
     {.name = "verbose", .letter = 'v', .help = "same as --format full"},
     {.name = "json", .help = "same as --format json"},
     {.name = NULL},
@@ -155,15 +159,19 @@ const struct command command_report = {
     .minimum = 1,
     .maximum = 1,
     .summary = "evaluate a recorded run again",
-    .text = "Evaluates the checks of the run's scenario from the run directory alone, writes "
-            "summary.txt, report.txt, result.json, junit.xml, report.md and report.html into it, "
-            "and exits "
-            "with the run's exit code. If the run was recorded with another verdict, the report "
-            "says so.\n\n"
-            "RUN may also be the directory of a profile or of repeats. Then every run in it is "
-            "evaluated again, and the whole is reported in any format but full.\n\n"
-            "The comparison with a baseline is only printed. It changes neither the exit code nor "
-            "any file.",
+    .text =
+        "Evaluates the checks of the run's scenario from the run directory alone, writes "
+        "summary.txt, report.txt, result.json, junit.xml, report.md and report.html into it, "
+        "and exits "
+        "with the run's exit code. If the run was recorded with another verdict, the report "
+        "says so.\n\n"
+        "RUN may also be the directory of a profile, of repeats or of a certificate. Then every "
+        "run in it is evaluated again, and the whole is reported in any format but full.\n\n"
+        "--baseline takes the same kinds of directory. It lists the settings of PostgreSQL and "
+        "of the HA manager that have changed, and each scenario's figures before and now, with "
+        "the phase of the outage that moved. A difference is called better or worse only with "
+        "at least 3 runs on each side. The comparison is only printed. It changes neither the "
+        "exit code nor any file.",
     .options = options,
     .run = run_report,
 };

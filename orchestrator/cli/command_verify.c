@@ -2,8 +2,8 @@
 /* `ordeal verify DIR` */
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "orchestrator/audit/description.h"
 #include "orchestrator/audit/site.h"
-#include "orchestrator/certificate/description.h"
 #include "orchestrator/certificate/render.h"
 #include "orchestrator/certificate/verification.h"
 #include "orchestrator/cli/files.h"

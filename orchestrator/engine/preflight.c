@@ -14,6 +14,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/capacity.h"
+#include "orchestrator/audit/description.h"
 #include "orchestrator/audit/rebuild.h"
 #include "orchestrator/audit/site.h"
 #include "orchestrator/base/hint.h"
@@ -408,6 +409,20 @@ static void check_remote_apply(struct inspection *inspection)
                      "replay cannot fall behind the commits");
 }
 
+/* For `report --baseline`. No verdict depends on it. */
+static void describe_cluster(const struct inspection *inspection)
+{
+    struct engine *engine = inspection->engine;
+    OWNED_JSON json_t *description = description_of(inspection->facts);
+    struct error error = {0};
+
+    if (json_write_file(
+            arena_printf(engine->arena, "%s/" DESCRIPTION_FILE, engine->options->folder),
+            description, &error) != STATUS_OK)
+        journal_warn(engine->journal, "the cluster's settings were not recorded: %s",
+                     error.message);
+}
+
 enum status preflight_run(struct engine *engine, struct error *err)
 {
     struct arena *arena = engine->arena;
@@ -441,8 +456,10 @@ enum status preflight_run(struct engine *engine, struct error *err)
         part->check(engine, inspection.facts);
     if (engine->preflight.lacks == 0) /* otherwise the scenario could not run with them either */
         check_needs(&inspection);
-    if (engine->preflight.refusals == 0)
+    if (engine->preflight.refusals == 0) {
+        describe_cluster(&inspection);
         return journal_failure(engine->journal, err);
+    }
     engine->preflight.refused_lack = engine->preflight.refusals == engine->preflight.lacks;
     return preflight_outcome(engine, err);
 }

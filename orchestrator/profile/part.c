@@ -77,6 +77,16 @@ static void take_faults(struct arena *arena, struct part *part, const struct res
                                         fault->undone_ns};
 }
 
+static void take_phases(struct part *part, const struct availability *writes)
+{
+    for (size_t i = 0; i < OUTAGE_PHASES; i++) {
+        part->phases[i] = figure_of(writes->measured && !writes->interrupted, 0);
+        EACH (span, writes->outages)
+            if (span->phases != NULL && span->end_ns - span->begin_ns == writes->established_ns)
+                part->phases[i] = figure_of(true, span->phases->ns[i]);
+    }
+}
+
 /* Nothing is evaluated in a run that was refused. */
 static void take_checks(struct arena *arena, struct part *part, const struct result *result)
 {
@@ -124,7 +134,18 @@ static const char *quorum_text(struct arena *arena, const struct result *result)
 static void take_cluster(struct arena *arena, struct part *part, const struct result *result)
 {
     const struct result_versions *versions = &result->versions;
+    const struct event_ha_settings *manager =
+        result->analysis == NULL ? NULL : RECORD_FIRST(result->analysis->record, ha_settings);
 
+    if (manager != NULL) {
+        json_t *settings = values_json(manager->values);
+
+        json_object_del(settings, "permanent_slots");
+        part->manager.json = json_own(
+            arena, json_pack("{s:s, s:o}", "manager", manager->manager, "settings", settings));
+    }
+    if (result->run->settings != NULL)
+        part->settings = arena_strdup(arena, result->run->settings);
     part->cluster = cluster_text(arena, result);
     part->nodes = nodes_text(arena, result);
     part->quorum = quorum_text(arena, result);
@@ -173,6 +194,8 @@ void part_take(struct arena *arena, struct part *part, const struct result *resu
     part->outage = figure_of(writes->measured, writes->outage_ns);
     part->uninterrupted = !writes->interrupted;
     part->failover = figure_of(writes->failover_ns.known, writes->failover_ns.value);
+    part->failover_error = figure_of(writes->failover_ns.known, writes->failover_error_ns);
+    part->unended = writes->open;
     part->resolution = figure_of(writes->measured, writes->resolution_ns);
     part->recovery = (struct figure){recovery.known, recovery.value};
     part->has_lost = result->figures.commits.verified;
@@ -182,6 +205,7 @@ void part_take(struct arena *arena, struct part *part, const struct result *resu
     part->restore = result->figures.restore;
     part->measures = measures_of(arena, result);
     part->junit = junit_of_result(arena, result);
+    take_phases(part, writes);
     take_faults(arena, part, result);
     take_checks(arena, part, result);
     take_cluster(arena, part, result);

@@ -16,6 +16,7 @@
 
 #include "lib/base/arena.h"
 #include "lib/base/buffer.h"
+#include "orchestrator/analysis/outage/phases.h"
 #include "orchestrator/engine/engine.h"
 #include "orchestrator/profile/measures.h"
 #include "orchestrator/reports/junit.h"
@@ -50,6 +51,9 @@ struct part {
     struct figure outage, failover, resolution; /* resolution: of the outage and the failover */
     struct figure recovery;                     /* until every member was back */
     bool uninterrupted; /* no outage above the resolution: `outage` is the longest gap */
+    bool unended;       /* writes had not returned: `outage` is a lower bound */
+    struct figure failover_error;
+    struct figure phases[OUTAGE_PHASES]; /* of the longest outage of established sessions */
     bool has_lost;
     int64_t lost;
     size_t fault_count;
@@ -60,7 +64,9 @@ struct part {
     int64_t window_min_ms, window_max_ms; /* if `predicted` */
     const char *title, *started, *cluster, *ordeal; /* NULL unless it was evaluated */
     const char *nodes, *quorum, *archiver;          /* each is NULL if the run does not tell */
-    const struct small_timeline *timeline;          /* or NULL */
+    const char *settings;                           /* of --set, or NULL */
+    struct values manager; /* as `ha` in a description, if the driver can read its settings */
+    const struct small_timeline *timeline; /* or NULL */
     struct {
         size_t count;
         struct part_check *items;

@@ -27,6 +27,7 @@ struct sequence {
     const char *reason;                 /* for it, if no run gives it; else NULL */
     const char *recorded_verdict;       /* of the whole, if runs.json has another; else NULL */
     bool unrecorded;                    /* it was loaded from a directory without runs.json */
+    struct values description;          /* of the cluster, if a certificate has one for all runs */
     const struct baseline *baseline;    /* only in a report that is printed with --baseline */
 };
 

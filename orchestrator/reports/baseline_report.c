@@ -2,6 +2,7 @@
 #include "orchestrator/reports/baseline_report.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -69,6 +70,16 @@ const char *baseline_headline(struct arena *arena, const struct baseline *baseli
                         baseline->folder);
 }
 
+const char *baseline_settings_title(struct arena *arena, const struct baseline *baseline)
+{
+    size_t count = baseline->settings.count;
+
+    if (count > 0)
+        return arena_printf(arena, "%zu setting%s changed", count, count == 1 ? "" : "s");
+    return baseline->not_compared.count > 0 ? "no setting changed, as far as they were compared"
+                                            : "no setting changed";
+}
+
 static bool is_listed(const struct baseline *baseline, const struct compared_check *check)
 {
     return !baseline->several || check->change != CHANGE_NONE;
@@ -91,6 +102,58 @@ static void put_row(struct arena *arena, struct baseline_row row, struct buffer 
              arena_printf(arena, "  %-16s %-24s %-24s %-18s %s", row.name, row.before, row.now,
                           row.limit, row.change),
              out);
+}
+
+static void put_settings(struct arena *arena, const struct baseline *baseline, struct buffer *out)
+{
+    buffer_printf(out, "\n%s\n", baseline_settings_title(arena, baseline));
+    EACH (setting, baseline->settings)
+        put_line(arena, arena_printf(arena, "  %s", *setting), out);
+    EACH (text, baseline->not_compared)
+        text_entry(&(struct text){.arena = arena, .out = out, .lines = TEXT_UNLIMITED},
+                   "not compared", "%s", *text);
+}
+
+/* In columns; the only character of a cell that takes two bytes is the sign before an error. */
+static int width_of(const char *cell)
+{
+    return (int) strlen(cell) - (strstr(cell, "\u00b1") != NULL);
+}
+
+static int indent_of(const struct figure_row *row)
+{
+    return row->part_of != NULL ? 2 : 0;
+}
+
+static void put_figures(struct arena *arena, const struct baseline *baseline, struct buffer *out)
+{
+    const struct figure_rows rows = baseline_figure_rows(arena, baseline);
+    const char *scenario = NULL, *note = baseline_figure_note(arena, baseline);
+    int name = 16, before = 8, now = 3;
+
+    if (rows.count == 0)
+        return;
+    EACH (row, rows) {
+        name = MAX(name, width_of(row->name) + indent_of(row));
+        before = MAX(before, width_of(row->before));
+        now = MAX(now, width_of(row->now));
+    }
+    buffer_printf(out, "\n  %-*s  %-*s  %-*s  change\n", name, "figure", before, "baseline", now,
+                  "now");
+    EACH (row, rows) {
+        if (baseline->several && scenario != row->scenario)
+            put_line(arena, row->scenario, out);
+        scenario = row->scenario;
+        put_line(arena,
+                 arena_printf(arena, "  %*s%-*s  %s%*s  %s%*s  %s", indent_of(row), "",
+                              name - indent_of(row), row->name, row->before,
+                              before - width_of(row->before), "", row->now,
+                              now - width_of(row->now), "", row->change),
+                 out);
+    }
+    if (note != NULL)
+        text_entry(&(struct text){.arena = arena, .out = out, .lines = TEXT_UNLIMITED}, "note",
+                   "%s", note);
 }
 
 void baseline_text(const struct baseline *baseline, struct buffer *out)
@@ -117,9 +180,33 @@ void baseline_text(const struct baseline *baseline, struct buffer *out)
         row.name = check->check;
         put_row(arena, row, out);
     }
+    put_settings(arena, baseline, out);
+    put_figures(arena, baseline, out);
 }
 
 /* --- Markdown --------------------------------------------------------------------------------- */
+
+static void markdown_changes(struct arena *arena, const struct baseline *baseline,
+                             struct buffer *out)
+{
+    const struct figure_rows rows = baseline_figure_rows(arena, baseline);
+    const char *note = baseline_figure_note(arena, baseline);
+
+    markdown_paragraph(out, "Settings", baseline_settings_title(arena, baseline));
+    if (baseline->settings.count > 0)
+        markdown_table(out, CELLS("Baseline -> now"));
+    EACH (setting, baseline->settings)
+        markdown_row(out, CELLS(*setting));
+    EACH (text, baseline->not_compared)
+        markdown_paragraph(out, "Not compared", *text);
+    if (rows.count > 0)
+        markdown_table(out, CELLS("Figure", "Baseline", "Now", "Change"));
+    EACH (row, rows)
+        markdown_row(out, CELLS(baseline_figure_name(arena, baseline, row), row->before, row->now,
+                                row->change));
+    if (note != NULL)
+        markdown_paragraph(out, "Note", note);
+}
 
 void baseline_markdown(const struct baseline *baseline, struct buffer *out)
 {
@@ -140,6 +227,7 @@ void baseline_markdown(const struct baseline *baseline, struct buffer *out)
             markdown_table(out, CELLS("Check", "Baseline", "Now", "Limit", "Change"));
         markdown_row(out, CELLS(row.name, row.before, row.now, row.limit, row.change));
     }
+    markdown_changes(arena, baseline, out);
 }
 
 /* --- JSON ------------------------------------------------------------------------------------- */
@@ -166,18 +254,28 @@ static json_t *check_json(const struct compared_check *check)
                      outcome_json(&check->before), "now", outcome_json(&check->now));
 }
 
+static json_t *texts_json(struct texts texts)
+{
+    json_t *list = json_array();
+
+    EACH (text, texts)
+        json_array_append_new(list, json_lossy_string(*text));
+    return list;
+}
+
 void baseline_json(const struct baseline *baseline, json_t *report)
 {
     if (baseline == NULL)
         return;
-    json_t *checks = json_array(), *warnings = json_array();
+    json_t *checks = json_array();
     EACH (check, *baseline)
         json_array_append_new(checks, check_json(check));
-    EACH (warning, baseline->warnings)
-        json_array_append_new(warnings, json_lossy_string(*warning));
     json_object_set_new(report, "baseline",
-                        json_pack("{s:o, s:I, s:o, s:o}", "folder",
+                        json_pack("{s:o, s:I, s:o, s:o, s:o, s:o, s:o}", "folder",
                                   json_lossy_string(baseline->folder), "newly_failing",
                                   (json_int_t) baseline->newly_failing, "checks", checks,
-                                  "warnings", warnings));
+                                  "warnings", texts_json(baseline->warnings), "settings",
+                                  texts_json(baseline->settings), "not_compared",
+                                  texts_json(baseline->not_compared), "figures",
+                                  baseline_figures_json(baseline)));
 }

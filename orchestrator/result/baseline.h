@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The checks of a run or a profile beside those of an earlier one. profile/baseline.c makes it. */
+/* A run or a profile beside an earlier one. compare/baseline.c makes it. */
 #ifndef ORDEAL_ORCHESTRATOR_RESULT_BASELINE_H
 #define ORDEAL_ORCHESTRATOR_RESULT_BASELINE_H
 
@@ -28,13 +28,51 @@ struct compared_check {
     enum check_change change;
 };
 
+enum figure_change {
+    FIGURE_UNKNOWN, /* one side has no value, or only a lower bound */
+    FIGURE_WITHIN_ERROR,
+    FIGURE_WITHIN_SPREAD,
+    FIGURE_WITHIN_MARGIN, /* by which equal clusters differ */
+    FIGURE_UNCLEAR,       /* outside these, but the runs are too few to rule out chance */
+    FIGURE_BETTER,
+    FIGURE_WORSE
+};
+
+/* One figure over the runs of one side that have it. */
+struct figure_sample {
+    size_t runs;
+    double mean, min, max;
+    double variance; /* 0 for one run */
+    double error;    /* the mean of the stated errors; 0: none is stated */
+    bool at_least;   /* in some run it is a lower bound */
+};
+
+struct compared_figure {
+    const char *scenario, *name, *unit; /* the unit of a count is "" */
+    struct figure_sample before, now;
+    enum figure_change change;
+    struct opt_real reach; /* half the confidence interval of now.mean - before.mean */
+    bool minor;            /* of the undisturbed workload, which every scenario has */
+    struct {
+        size_t count;
+        struct compared_figure *items;
+    } phases;                            /* of an outage; they have no `change` */
+    const struct compared_figure *moved; /* the phase that explains most of a change, or NULL */
+};
+
 struct baseline {
     const char *folder;
     bool several; /* scenarios */
     size_t newly_failing, fallen;
     size_t count;
     struct compared_check *items; /* in the order of the runs */
-    struct texts warnings;        /* why the figures may not be comparable */
+    struct {
+        size_t count;
+        const struct compared_figure *const *items;
+    } figures;
+    struct texts settings;     /* "work_mem: 4MB -> 8MB (n1, n2)" */
+    struct texts not_compared; /* sentences about settings that are not known */
+    struct texts warnings;     /* why the figures may not be comparable */
 };
 
 #endif

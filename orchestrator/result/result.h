@@ -16,7 +16,6 @@
 #include "orchestrator/analysis/time_series.h"
 #include "orchestrator/analysis/user_loads.h"
 #include "orchestrator/checks/check.h"
-#include "orchestrator/result/baseline.h"
 #include "orchestrator/result/gameday.h"
 #include "orchestrator/result/plots.h"
 #include "orchestrator/result/service.h"

@@ -18,8 +18,8 @@ junit_agrees "$run" 0
 # the directory is named first and last
 [ "$(head -n 1 "$work/err")" = "run directory $run" ] || fail "first line: $(head -n 1 "$work/err")"
 [ "$(grep -c '^run directory' "$work/err")" = 1 ] || fail "the run directory is printed more than once"
-for file in journal.ndjson schedule.txt result.json summary.txt report.txt nodes/n1-before.json nodes/n1-after.json \
-    ledger/present-n1.tokens ledger/present-n2.tokens ledger/c1-worker-1.ledger; do
+for file in journal.ndjson schedule.txt cluster.json result.json summary.txt report.txt nodes/n1-before.json \
+    nodes/n1-after.json ledger/present-n1.tokens ledger/present-n2.tokens ledger/c1-worker-1.ledger; do
     [ -s "$run/$file" ] || fail "no $file"
 done
 
@@ -54,7 +54,8 @@ reported "$run" '^  probes +[1-9][0-9.]+ writes/s through the endpoint, [0-2]\.[
 reported "$run" '^  samples +14 files, [0-9]+ gaps?'
 
 # judged again, the same verdict; and the cluster is as healthy as before, under its new primary
-expect 0 "$ordeal" report "$run"
+expect 0 "$ordeal" report "$run" --baseline "$run"
+says '^no setting changed$'
 expect 0 "$ordeal" status -t "$labs/$lab/topology.yaml"
 says 'the cluster is healthy'
 says '^n1 +sync standby +timeline 2'

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* What `doctor` and `verify` make of the members' descriptions. */
+#include "orchestrator/audit/description.h"
 #include "orchestrator/audit/member.h"
-#include "orchestrator/certificate/description.h"
 #include "tests/unit/orchestrator/audit/healthy_cluster.h"
 
 static void setup(void)

@@ -2,7 +2,7 @@
 /* tier: unit */
 /* The advice of these rules, and their values in a certificate. test_audit.c has their limits. */
 #include "lib/base/file.h"
-#include "orchestrator/certificate/description.h"
+#include "orchestrator/audit/description.h"
 #include "orchestrator/certificate/state.h"
 #include "orchestrator/doctor/doctor.h"
 #include "tests/unit/orchestrator/audit/healthy_cluster.h"

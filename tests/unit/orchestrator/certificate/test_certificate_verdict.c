@@ -5,7 +5,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/certificate/description.h"
+#include "orchestrator/audit/description.h"
 #include "orchestrator/certificate/render.h"
 #include "orchestrator/certificate/verdict.h"
 #include "tests/support/runs/run_result.h"

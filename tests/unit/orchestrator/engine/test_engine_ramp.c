@@ -2,7 +2,7 @@
 /* tier: unit */
 /* Ramps on a simulated server, on which something happens from a certain level on. */
 #include "lib/base/file.h"
-#include "orchestrator/profile/baseline.h"
+#include "orchestrator/compare/baseline.h"
 #include "orchestrator/replay/replay.h"
 #include "tests/support/sim/sim_run.h"
 

@@ -6,8 +6,8 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "orchestrator/audit/description.h"
 #include "orchestrator/audit/member.h"
-#include "orchestrator/certificate/description.h"
 
 static void add_paths(struct arena *arena, struct values object, const char *prefix, json_t *flat)
 {
@@ -122,7 +122,8 @@ static void compare_data(struct values before, struct values now, json_t *change
 
 struct member_comparison {
     struct arena *arena;
-    bool same_key; /* otherwise equal hidden values have different hashes */
+    const char *source; /* what `omitted` calls the description that lacks something */
+    bool same_key;      /* otherwise equal hidden values have different hashes */
     struct values skipped;
     json_t *changed, *unknown;
     struct description_changes *changes;
@@ -179,6 +180,12 @@ static void compare_facts(struct member_comparison *self, const char *path, cons
             compare_fact(self, arena_printf(self->arena, "%s.%s", path, name), name, was, is);
 }
 
+static void omit(const struct member_comparison *self, const char *what, const char *why)
+{
+    LIST_ADD(self->arena, self->changes->omitted,
+             arena_printf(self->arena, "%s: %s %s", what, self->source, why));
+}
+
 /* Afterward, `skipped` also has the descriptions, and the load, which may be hidden too. */
 static void compare_members(struct member_comparison self, struct values before, struct values now,
                             json_t *skipped)
@@ -206,26 +213,24 @@ static void compare_members(struct member_comparison self, struct values before,
     json_object_set_new(skipped, "load", json_true());
     json_object_set_new(skipped, "key_id", json_true());
     if (!described)
-        LIST_ADD(self.arena, self.changes->omitted,
-                 "most settings, the rules for logins, libraries, collations and the archiver's "
-                 "configuration: the certificate does not describe them");
+        omit(&self,
+             "most settings, the rules for logins, libraries, collations and the archiver's "
+             "configuration",
+             "does not describe them");
     if (self.earlier)
-        LIST_ADD(self.arena, self.changes->omitted,
-                 "the settings of databases and roles, and those that the archiver reports: the "
-                 "certificate does not describe them");
+        omit(&self, "the settings of databases and roles, and those that the archiver reports",
+             "does not describe them");
     if (lacks_services)
-        LIST_ADD(self.arena, self.changes->omitted,
-                 "the proxy and the DCS: the certificate does not describe them");
+        omit(&self, "the proxy and the DCS", "does not describe them");
     if (self.hides)
-        LIST_ADD(self.arena, self.changes->omitted,
-                 "values that may hold a secret, such as archive_command or a load's programs: the "
-                 "certificate was made with another key of the orchestrator");
+        omit(&self, "values that may hold a secret, such as archive_command or a load's programs",
+             "was made with another key of the orchestrator");
 }
 
 /* ---- the whole ---- */
 
 static struct description_changes compare(struct arena *arena, struct values before,
-                                          struct values now, json_t *skipped)
+                                          struct values now, json_t *skipped, const char *source)
 {
     const struct values old = {description_flatten(arena, before)},
                         new = {description_flatten(arena, now)};
@@ -240,8 +245,8 @@ static struct description_changes compare(struct arena *arena, struct values bef
                             json_true());
     if (!is_within("data_mib", (struct values){skipped}))
         compare_data(before, now, changed, skipped);
-    compare_members((struct member_comparison){arena, .changed = changed, .unknown = unknown,
-                                               .changes = &changes},
+    compare_members((struct member_comparison){arena, source, .changed = changed,
+                                               .unknown = unknown, .changes = &changes},
                     before, now, skipped);
     EACH_KEY (path, new) {
         if (!json_equal(json_own(arena, values_member_json(new, path)), json_null()) ||
@@ -268,7 +273,48 @@ static struct description_changes compare(struct arena *arena, struct values bef
 struct description_changes description_compare(struct arena *arena, struct values before,
                                                struct values now)
 {
-    return compare(arena, before, now, json_own(arena, json_object()));
+    return compare(arena, before, now, json_own(arena, json_object()), "the certificate");
+}
+
+static bool is_described(struct values object, const char *key)
+{
+    OWNED_JSON json_t *value = values_member_json(object, key);
+
+    return !json_equal(value, json_null());
+}
+
+/* Without the members that are null or absent on either side. */
+static json_t *common_members(struct values these, struct values others)
+{
+    json_t *common = json_object();
+
+    EACH_KEY (key, these)
+        if (is_described(these, key) && is_described(others, key))
+            json_object_set_new(common, key, values_member_json(these, key));
+    return common;
+}
+
+static struct values common_part(struct arena *arena, struct values these, struct values others)
+{
+    const struct values own = values_in(these, "nodes"), theirs = values_in(others, "nodes");
+    json_t *common = json_own(arena, common_members(these, others));
+    json_t *nodes = json_own(arena, json_object());
+
+    EACH_KEY (name, own)
+        json_object_set_new(
+            nodes, name,
+            common_members(values_in(own, name),
+                           values_in(values_has(theirs, name) ? theirs : own, name)));
+    if (values_has((struct values){common}, "nodes"))
+        json_object_set(common, "nodes", nodes);
+    return (struct values){common};
+}
+
+struct description_changes description_compare_stored(struct arena *arena, struct values before,
+                                                      struct values now)
+{
+    return compare(arena, common_part(arena, before, now), common_part(arena, now, before),
+                   json_own(arena, json_object()), "at least one side");
 }
 
 /* A restart puts these into effect. */
@@ -303,5 +349,5 @@ struct description_changes description_compare_tested(struct arena *arena, struc
         json_object_set_new(skipped, arena_printf(arena, "nodes.%s.host.wal", name), json_true());
         LIST_ADD(arena, *moved_wal, name);
     }
-    return compare(arena, before, now, skipped);
+    return compare(arena, before, now, skipped, "the certificate");
 }

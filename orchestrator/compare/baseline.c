@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/profile/baseline.h"
+#include "orchestrator/compare/baseline.h"
 
 #include <assert.h>
 #include <math.h>
@@ -11,14 +11,15 @@ struct comparing {
     struct arena *arena;
     const struct sequence *before, *now;
     struct baseline *baseline;
-    const char **warnings;
 };
 
 struct sequence baseline_single(struct arena *arena, const struct result *result)
 {
     struct part *part = arena_alloc(arena, sizeof *part);
 
-    *part = (struct part){.name = result->run->scenario.name, .folder = result->folder};
+    *part = (struct part){.name = result->run->scenario.name,
+                          .folder = result->folder,
+                          .exit_code = result->exit_code};
     part_take(arena, part, result);
     return (struct sequence){
         .arena = arena, .folder = result->folder, .wanted = 1, .count = 1, .parts = part};
@@ -114,7 +115,7 @@ static bool has_one_scenario(const struct sequence *runs)
 
 static void warn(const struct comparing *self, const char *text)
 {
-    self->warnings[self->baseline->warnings.count++] = text;
+    LIST_ADD(self->arena, self->baseline->warnings, text);
 }
 
 /* Two single scenarios are compared whatever they are called: their files may have been renamed. */
@@ -149,6 +150,7 @@ static struct interval limit_range(const struct sequence *runs, const char *scen
 
 static void add_scenario(const struct comparing *self, const char *scenario, const char *earlier)
 {
+    baseline_add_figures(self->baseline, self->before, earlier, self->now, scenario);
     for (const struct check *const *check = check_list(); *check != NULL; check++) {
         const struct part_check *before = worst_of(self->before, earlier, (*check)->name),
                                 *now = worst_of(self->now, scenario, (*check)->name);
@@ -203,18 +205,17 @@ const struct baseline *baseline_compare(const struct sequence *before, const str
 {
     struct arena *arena = now->arena;
     struct baseline *baseline = arena_alloc(arena, sizeof *baseline);
-    const char **warnings = arena_array(arena, before->wanted + now->wanted + 1, sizeof *warnings);
-    const struct comparing self = {arena, before, now, baseline, warnings};
+    const struct comparing self = {arena, before, now, baseline};
 
     *baseline =
         (struct baseline){.folder = before->folder,
                           .several = !has_one_scenario(now),
                           .items = arena_array(arena, count_checks(before) + count_checks(now) + 1,
-                                               sizeof *baseline->items),
-                          .warnings = {0, warnings}};
+                                               sizeof *baseline->items)};
     for (const struct part *part = now->parts; part < now->parts + now->wanted; part++)
         if (first_named(now, part->name) == part)
             add_scenario(&self, part->name, counterpart(&self, part->name));
     add_warnings(&self);
+    baseline_add_settings(baseline, before, now);
     return baseline;
 }

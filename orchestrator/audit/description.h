@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What a certificate states of its cluster. What a failover, a rebuild or a reboot changes belongs
- * under a server's `at_start`, which is never compared. A node's `member` is that of member.h. A
- * description has no secret. What could not be read is null.
+ * What a certificate or a run states of its cluster. What a failover, a rebuild or a reboot changes
+ * belongs under a server's `at_start`, which is never compared. A node's `member` is that of
+ * member.h. A description has no secret. What could not be read, or was not asked for, is null.
  *
  * Issued certificates are compared with it: add a new fact under a new key that is always present,
  * and keep the keys and the form of the existing values.
  */
-#ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_DESCRIPTION_H
-#define ORDEAL_ORCHESTRATOR_CERTIFICATE_DESCRIPTION_H
+#ifndef ORDEAL_ORCHESTRATOR_AUDIT_DESCRIPTION_H
+#define ORDEAL_ORCHESTRATOR_AUDIT_DESCRIPTION_H
 
 #include "orchestrator/audit/facts.h"
-#include "orchestrator/certificate/documents.h"
+
+#define DESCRIPTION_FILE "cluster.json" /* in a run directory */
 
 /* The caller owns it. */
 json_t *description_of(const struct facts *facts);
@@ -29,6 +30,9 @@ struct description_changes {
 /* Ignores the keys that the release which wrote `before` did not know. */
 struct description_changes description_compare(struct arena *arena, struct values before,
                                                struct values now);
+/* The same for two stored descriptions: what either of them lacks is not a change. */
+struct description_changes description_compare_stored(struct arena *arena, struct values before,
+                                                      struct values now);
 /* The same for another cluster, without names, addresses and the location of the archive. */
 struct description_changes description_compare_by_role(struct arena *arena, struct values certified,
                                                        struct values other);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/certificate/description.h"
+#include "orchestrator/audit/description.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "lib/data/json.h"
+#include "orchestrator/audit/description.h"
 #include "orchestrator/audit/member.h"
-#include "orchestrator/certificate/description.h"
 
 /* A mount point is a name, and so are the standbys in synchronous_standby_names. */
 static const char *general_value(struct arena *arena, const char *path, const char *value)
