@@ -314,12 +314,13 @@ static size_t count_long_outages(const struct availability *writes)
 
 static void put_outage(const struct text *text, const struct availability *writes)
 {
+    const struct text longer = text_for_cause(text);
     const char *length = text_seconds(text, writes->outage_ns);
 
     if (writes->response != NULL)
         text_entry(text, "response", "%s", writes->response);
     if (writes->flapping != NULL)
-        text_entry(text, "flapping", "%s", writes->flapping->text);
+        text_entry(&longer, "flapping", "%s", writes->flapping->text);
     else if (!writes->interrupted)
         text_entry(text, "outage", "none");
     else if (text->result->run->topology.connection != NULL

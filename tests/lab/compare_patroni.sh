@@ -2,19 +2,18 @@
 # SPDX-License-Identifier: MIT
 # tier: soak
 # takes: 300 s
-# --set with Patroni's settings, on a lab with its stock timeouts. The comparisons themselves take
-# ten minutes each.
+# --set with Patroni's settings, on a lab with a long ttl. Each comparison takes over ten minutes.
 . tests/support/lab.sh "$1" "t-compare-patroni-$$"
 . tests/support/patroni.sh
 
-sed -E 's/ttl: 20/ttl: 30/; s/(loop_wait|retry_timeout): 5/\1: 10/; s/failover: 45s/failover: 60s/' \
-    topologies/lab-patroni.yaml >"$work/stock.yaml"
-lab_up -t "$work/stock.yaml"
+sed 's/ttl: 20/ttl: 45/; s/failover: 45s/failover: 75s/' topologies/lab-patroni.yaml >"$work/slow.yaml"
+sed 's|clients: 8, rate: 300/s|clients: 2, rate: 50/s|' scenarios/power-loss-primary.yaml >"$work/power-loss.yaml"
+lab_up -t "$work/slow.yaml"
 patronictl show-config >"$work/before"
-faster='ttl=20; loop_wait=2; retry_timeout=5'
+faster=ttl=20
 
 is_as_before() { patronictl show-config | cmp -s - "$work/before"; }
-compare() { "$ordeal" compare-servers "$lab" "$lab" --with primary-kill "$@"; }
+compare() { "$ordeal" compare-servers "$lab" "$lab" --with "$work/power-loss.yaml" "$@"; }
 
 refuses() { # CODE SETTINGS MESSAGE: although the first --set is sound
     expect "$1" compare --set loop_wait=2 --set "$2" -o "$work/never"
@@ -25,7 +24,7 @@ refuses() { # CODE SETTINGS MESSAGE: although the first --set is sound
 case_refused() { # F38
     refuses 64 ttl=10 'ttl: Patroni does not use a value below 20'
     refuses 64 'work_mem=64kB; ttl=40' 'as postgresql.parameters.work_mem'
-    refuses 4 ttl=20 'Patroni would override loop_wait 10 and retry_timeout 10 with ttl 20'
+    refuses 4 retry_timeout=30 'Patroni would override loop_wait 5 and retry_timeout 30 with ttl 45'
     refuses 4 loop_wiat=2 'no setting loop_wiat'
     refuses 4 work_mem=much 'invalid value for parameter "work_mem"'
 }
@@ -62,20 +61,20 @@ case_overridden() { # F40
 }
 
 finding() { # SETTINGS
-    compare --set "$1" --rounds 4 --measure without-writes -o "$(mktemp -u -p "$work")" >"$work/out" 2>"$work/err" || true
+    compare --set "$1" --rounds 4 --measure failover -o "$(mktemp -u -p "$work")" >"$work/out" 2>"$work/err" || true
     sed 's/^/table: /' "$work/out"
     says '^4 of 4 rounds count'
     is_as_before || fail "Patroni's configuration has changed"
 }
 
 case_better() {
-    finding loop_wait=2
-    says '^without-writes .* better: '
+    finding "$faster"
+    says '^failover .* better: '
 }
 
 case_same() {
     finding maximum_lag_on_failover=2097152
-    says '^without-writes .* (no significant difference|to tell) '
+    says '^failover .* (no significant difference|to tell) '
 }
 
 run_cases refused run killed overridden + better same -- "${@:2}"

@@ -12,7 +12,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/engine/parts/parts.h"
 
-enum { OBSERVE_MS = 60000, RELOAD_MS = 1000 };
+enum { OBSERVE_MS = 60000 };
 
 #define EACH_SETTING(each, engine)                                                                 \
     for (struct injection *each = state_of(engine)->injections; each != NULL; each = each->next)
@@ -140,10 +140,13 @@ static enum status await_set(struct engine *engine, const struct injection *inje
     return error_set(err, STATUS_FAILED, "%s, %s", effect->state, effect->text);
 }
 
-/* Each member reads the DCS once in a cycle. */
-static enum status await_cycle(struct engine *engine, struct error *err)
+/* A change starts the manager's cycle anew, so the faults would always come at the same point of
+ * it. */
+static enum status pause_at_random(struct engine *engine, struct error *err)
 {
-    return cluster_pause(engine->cluster, engine->ha.settings.cycle_ms + RELOAD_MS, err);
+    int64_t cycle_ms = engine->ha.settings.cycle_ms;
+
+    return cluster_pause(engine->cluster, clock_boot_ns() / 1000 % (cycle_ms + 1), err);
 }
 
 /* The steps keep the durations that the preflight gave them, so that A and B get the same faults.
@@ -151,10 +154,9 @@ static enum status await_cycle(struct engine *engine, struct error *err)
 static enum status follow_manager(struct engine *engine, struct error *err)
 {
     state_of(engine)->before = engine->ha.settings;
-    TRY(await_cycle(engine, err));
     TRY(ha_inspect(&engine->ha, engine->arena, err));
     preflight_journal_settings(engine);
-    return STATUS_OK;
+    return pause_at_random(engine, err);
 }
 
 bool settings_pace_recovery(const struct engine *engine)
@@ -204,9 +206,9 @@ static void settings_end(struct engine *engine)
                          injection->node->name, injection->error.message);
     if (state_of(engine)->before.values == NULL)
         return;
-    if (!engine_aborted(engine) && await_cycle(engine, NULL) != STATUS_OK)
-        journal_note(engine->journal, "did not wait until all members had the former settings");
     engine->ha.settings = state_of(engine)->before;
+    if (!engine_aborted(engine))
+        pause_at_random(engine, NULL); /* for the next run */
 }
 
 const struct run_part part_settings = {
