@@ -245,8 +245,7 @@ const struct audit_rule archive_rules[] = {
      .source = FACT_TOPOLOGY,
      .why = "Scenarios that need the archive are refused, or left out of a certification.",
      .fix = "Give the first client PostgreSQL, the archiver and access to the archive. Then remove "
-            "list-only, and run `ordeal undeploy` and `ordeal deploy`, which writes policies that "
-            "allow backups.",
+            "list-only, and run `ordeal deploy`, which lets the policies allow backups.",
      .check = list_only},
     {.id = "archiver",
      .source = FACT_SERVER,

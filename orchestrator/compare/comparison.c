@@ -350,7 +350,8 @@ void comparison_text(const struct comparison *comparison, struct buffer *text)
 
 void comparison_table(const struct comparison *comparisons, size_t count, struct buffer *text)
 {
-    buffer_printf(text, "%-36s %-26s B / A\n", "settings of B", "differs in");
+    buffer_printf(text, "%-36s %-26s B / A, or B - A with its sign\n", "settings of B",
+                  "differs in");
     for (size_t i = 0; i < count; i++) {
         const char *settings = comparisons[i].settings;
         bool differs = false;

@@ -472,8 +472,6 @@ enum status recovery_run(struct engine *engine, struct error *err)
         run_part_end(engine, &part_user_loads);
     enum status status = await_recovery(engine, began_ns, err);
     engine->recovered = status == STATUS_OK;
-    if (keep_settings)
-        run_part_end(engine, &part_settings);
     last_copy_end(engine, err);
     action_watch_end(engine);
     run_part_end(engine, &part_units);
@@ -482,8 +480,12 @@ enum status recovery_run(struct engine *engine, struct error *err)
     injections_end(engine);
     run_part_end(engine, &part_user_loads);
     run_part_end(engine, &part_workload);
+    if (keep_settings)
+        run_part_end(engine, &part_settings);
     run_part_end(engine, &part_stated_load);
     run_part_end(engine, &part_consumers);
+    if (keep_settings)
+        recovery_undo_unknown(engine);
     run_part_end(engine, &part_alerts);
     return status == STATUS_OK ? await_reaction_after_abort(engine, err) : status;
 }

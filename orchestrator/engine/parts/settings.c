@@ -45,9 +45,8 @@ static bool holds_settings(const struct engine *engine, const struct topology_no
     const struct ha_state *state = engine->preflight.state;
     size_t last = state->count - 1;
 
-    if (!is_of_manager(engine))
-        return (node->roles & ROLE_DATABASE) != 0;
-    return node == state->members[last - (last > 0 && state->members[last].primary)].node;
+    return !is_of_manager(engine) ||
+           node == state->members[last - (last > 0 && state->members[last].primary)].node;
 }
 
 static json_t *params_json(const struct engine *engine)
@@ -102,18 +101,25 @@ enum status settings_check(struct engine *engine, struct error *err)
     if (engine->options->settings == NULL || state_of(engine) == NULL)
         return STATUS_OK;
     struct injection **last = &state_of(engine)->injections;
+    int64_t hold_ms = method_longest_ms(engine);
+    if (is_of_manager(engine))
+        hold_ms += engine_data_limit_ms(engine, engine->scenario->recovery_ms);
     enum status status = check_steps(engine, err);
     for (size_t i = 0; status == STATUS_OK && i < engine->topology->node_count; i++) {
         const struct topology_node *node = &engine->topology->nodes[i];
 
-        if (!holds_settings(engine, node))
+        if ((node->roles & ROLE_DATABASE) == 0)
             continue;
         name = node->name;
-        *last = injection_new(engine_injector(engine), fault_of(engine),
-                              arena_printf(engine->arena, "%s-set-%zu", engine->prefix, i + 1),
-                              node, params_json(engine), method_longest_ms(engine));
-        status = check_node(engine, *last, err);
-        last = &(*last)->next;
+        struct injection *injection =
+            injection_new(engine_injector(engine), fault_of(engine),
+                          arena_printf(engine->arena, "%s-set-%zu", engine->prefix, i + 1), node,
+                          params_json(engine), hold_ms);
+        status = check_node(engine, injection, err); /* every member must allow the change */
+        if (holds_settings(engine, node)) {
+            *last = injection;
+            last = &injection->next;
+        }
     }
     if (status == STATUS_OK)
         return STATUS_OK;

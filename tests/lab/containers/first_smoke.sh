@@ -14,7 +14,7 @@ says 'app-01, which lacks /'
 read -ra missing < <(sed -En 's/,//g; s/.*which lacks ([^;]+);.*/\1/p' "$work/out")
 expect 0 site deploy --yes
 run_doctor
-says '^warning \[archive-list-only\].*remove list-only, and run `ordeal undeploy.*`ordeal deploy'
+says '^warning \[archive-list-only\].*remove list-only, and run `ordeal deploy'
 
 copy_to_client "${missing[@]}"
 staging runner sed -i '/^  list-only:/d' site/topology.yaml

@@ -342,7 +342,8 @@ END_TEST
 START_TEST(a_matrix_has_a_line_for_each_difference)
 {
     static const char wanted[] =
-        "settings of B                        differs in                 B / A\n"
+        "settings of B                        differs in                 B / A, or B - A with its "
+        "sign\n"
         "jit=off                              nothing\n"
         "work_mem=64kB                        commit-p50                 1.1, worse\n"
         "                                     storm.connections          0.908, worse\n";
