@@ -120,6 +120,13 @@ static struct opt_real redundancy_ms(const struct result *result)
     return (struct opt_real){.known = true, .value = (double) result->figures.redundancy->ms};
 }
 
+/* A member that is promoted again has not failed over. A connection string shows no members. */
+static bool is_failover(const struct result *result, const struct gap *gap)
+{
+    return gap->ended && gap->to > gap->from &&
+           (gap->to_node != gap->from_node || result->run->topology.connection != NULL);
+}
+
 static void add_outages(struct arena *arena, const struct result *result, struct measures *measures)
 {
     enum { STEP_MS = 1000 };
@@ -131,7 +138,7 @@ static void add_outages(struct arena *arena, const struct result *result, struct
     if (!writes->measured)
         return;
     for (size_t i = 0; i < outage->gap_count; i++)
-        failovers += outage->gaps[i].ended && outage->gaps[i].to > outage->gaps[i].from;
+        failovers += is_failover(result, &outage->gaps[i]);
     if (writes->failover_ns.known)
         add(arena, measures,
             (struct measure){"failover", "ms", false, in_ms(writes->failover_ns.value), 0});
