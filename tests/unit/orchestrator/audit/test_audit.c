@@ -430,7 +430,7 @@ static const struct example {
     {"no-rewind", "both are off", .change = no_hints},
     {"foreign-archive", "has written to the archive: a file", .change = foreign_archive},
     {"archive-origin", "the archive's WAL: no listing", .change = foreign_archive},
-    {"no-archive-section", "`ordeal init`", NULL, PRIMARY, FACT_SERVER,
+    {"no-archive-section", "`ordeal init --update`", NULL, PRIMARY, FACT_SERVER,
      "{'settings': {'archive_command': 'push %p'}}",
      "{'settings': {'archive_command': 'push %p', 'archive_mode': 'off'}}"},
     {"archive-list-only", "no backup is checked", .change = list_only},

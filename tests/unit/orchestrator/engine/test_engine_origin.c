@@ -79,7 +79,7 @@ START_TEST(a_policy_that_does_not_let_the_primary_list_only_warns)
 {
     sim_prepare("archive: { tool: pgbackrest, program: /pgbackrest }\n", SHORT_FAULT);
     SIM_RULE(.method = "archive.ask", .node = "n1", .status = STATUS_REFUSED);
-    ASSERT_RUN(EXIT_PASS, "to `allow` in the members' policies");
+    ASSERT_RUN(EXIT_PASS, "to the members' policies");
     ASSERT_SENT(1, "archive.list", NULL);
 }
 END_TEST
