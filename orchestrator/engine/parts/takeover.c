@@ -187,10 +187,11 @@ enum status takeover_try(struct engine *engine, const char *unhealthy, struct er
 static bool was_known(const struct engine *engine, const struct audit_finding *finding)
 {
     const char *last = strrchr(finding->text, ';');
-    size_t length = (last != NULL ? (size_t) (last - finding->text) : strlen(finding->text)) + 1;
+    size_t length = last != NULL ? (size_t) (last - finding->text) : strlen(finding->text);
 
     EACH (known, state_of(engine)->known)
-        if (known->rule == finding->rule && strncmp(known->text, finding->text, length) == 0)
+        if (known->rule == finding->rule && strncmp(known->text, finding->text, length) == 0 &&
+            known->text[length] == finding->text[length])
             return true;
     return false;
 }
