@@ -136,9 +136,8 @@ void text_headline(const struct text *text)
         [RUN_ABORTED] = yellow, [RUN_REFUSED] = yellow, [RUN_NOT_RECOVERED] = red};
     const struct result *result = text->result;
     const char *word = verdict_word(text->arena, run_verdict_name(result->verdict));
-    struct text in_full = *text;
+    const struct text in_full = text_for_cause(text);
 
-    in_full.lines = TEXT_UNLIMITED;
     put_wrapped(&in_full, word,
                 arena_printf(text->arena, "  %s%s", result->reason,
                              result->verdict == RUN_REFUSED ? "; nothing was changed" : ""),
@@ -191,9 +190,8 @@ bool text_is_reason(const struct result *result, const struct result_check *slot
 void text_identity(const struct text *text)
 {
     const struct event_run_start *run = text->result->run;
-    struct text in_full = *text;
+    const struct text in_full = text_for_cause(text);
 
-    in_full.lines = TEXT_UNLIMITED;
     text_entry(text, "scenario", "%s", run->scenario.title);
     if (run->topology.connection != NULL)
         text_entry(text, "server", "%s", run->topology.connection->server);
@@ -250,9 +248,8 @@ const char *text_fault_time(const struct text *text, const struct injected *faul
 /* They are what the run was for, so none is shortened. */
 void text_stresses(const struct text *text)
 {
-    struct text in_full = *text;
+    const struct text in_full = text_for_cause(text);
 
-    in_full.lines = TEXT_UNLIMITED;
     EACH (stress, text->result->stresses)
         text_entry(&in_full, "result", "%s", stress->text);
 }
