@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
+ * Several processes first sort out the valid files (page_readers.h). The others are read again
+ * here.
+ *
  * A read that overlaps a write can return a mix of the old and the new page, and the kernel can
  * hold a writer in the middle of a page for any time. So an invalid page is damaged only if it has
  * the same bytes after every write that was in progress has ended. The server's wait events show
@@ -20,6 +23,7 @@
 #include "agents/postgres/copy/tree.h"
 #include "agents/postgres/postgres_local.h"
 #include "agents/verify/orphan_file.h"
+#include "agents/verify/page_readers.h"
 #include "agents/verify/postgres_checks.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -30,33 +34,26 @@
 
 #define DIGITS "0123456789"
 
-enum { CHUNK_PAGES = 32 }; /* fits the CPU's cache, and a set of them fits uint32_t */
-
 struct reader {
     struct page_scan *scan;
     unsigned char *pages, *earlier; /* a chunk, and its previous reading */
     int root;                       /* of the container, within which all paths lie; -1: none */
     struct acting *acting;
-    bool *has_version; /* set when the tablespace being read has this server's directory */
+    bool *has_version; /* set when the tablespace being listed has this server's directory */
+    struct arena *arena;
+    struct relation_files *listed;
 };
 
-struct relation_file {
+struct open_file {
     const char *path;
     int fd;
     uint32_t first_block;
 };
 
-/* A container's user may have no access to the host's path of its volume. */
-static int open_path(const struct reader *reader, const char *path, int flags)
-{
-    return reader->root >= 0 ? container_open_file(reader->root, path, flags)
-                             : open(path, flags | O_CLOEXEC);
-}
-
 /* 0 if there is no such entry. */
 static mode_t type_of(const struct reader *reader, const char *path)
 {
-    OWNED_FD int fd = open_path(reader, path, O_PATH | O_NOFOLLOW);
+    OWNED_FD int fd = page_readers_open(reader->root, path, O_PATH | O_NOFOLLOW);
     struct stat info;
 
     return fd >= 0 && fstat(fd, &info) == 0 ? info.st_mode & S_IFMT : 0;
@@ -117,7 +114,7 @@ static bool is_unlogged(const struct reader *reader, const char *path)
 }
 
 /* The LSNs of an unlogged index come from a counter that has nothing to do with the WAL. */
-static const char *problem_of(const struct reader *reader, const struct relation_file *file,
+static const char *problem_of(const struct reader *reader, const struct open_file *file,
                               const unsigned char *page, uint32_t block)
 {
     struct data_page_rules rules = reader->scan->rules;
@@ -144,7 +141,7 @@ static void report(struct page_scan *scan, const char *path, uint32_t block, con
     json_array_append_new(scan->problems, json_lossy_string(text));
 }
 
-static enum status read_chunk(const struct reader *reader, const struct relation_file *file,
+static enum status read_chunk(const struct reader *reader, const struct open_file *file,
                               uint32_t block, size_t *ret_length, struct error *err)
 {
     size_t bytes = reader->scan->rules.bytes, length = 0;
@@ -166,7 +163,7 @@ static enum status read_chunk(const struct reader *reader, const struct relation
  * Returns those of the `suspects`, a bit for each page of the chunk, that are still undecided.
  * `settled`: the writes that overlapped the earlier reading have ended.
  */
-static uint32_t check_pages(const struct reader *reader, const struct relation_file *file,
+static uint32_t check_pages(const struct reader *reader, const struct open_file *file,
                             uint32_t block, size_t length, uint32_t suspects, bool settled)
 {
     size_t bytes = reader->scan->rules.bytes;
@@ -189,7 +186,7 @@ static uint32_t check_pages(const struct reader *reader, const struct relation_f
 }
 
 /* Most suspects are only newer than the known end of the WAL, so the first round does not wait. */
-static enum status scan_chunk(const struct reader *reader, const struct relation_file *file,
+static enum status scan_chunk(const struct reader *reader, const struct open_file *file,
                               uint32_t block, struct error *err)
 {
     struct page_scan *scan = reader->scan;
@@ -273,23 +270,22 @@ static enum status forget_if_orphan(const struct reader *reader, const char *pat
     return acting_begin(scan->session, reader->acting, err);
 }
 
-static enum status scan_file(const struct reader *reader, const char *path, struct error *err)
+static enum status scan_file(const struct reader *reader, const struct relation_file *listed,
+                             struct error *err)
 {
-    long segment = segment_of(path_base(path));
+    const char *path = listed->path;
     off_t bytes = (off_t) reader->scan->rules.bytes;
     json_int_t earlier = reader->scan->bad;
     struct stat info;
 
-    if (segment < 0)
-        return STATUS_OK;
-    OWNED_FD int fd = open_path(reader, path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
+    OWNED_FD int fd = page_readers_open(reader->root, path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
     if (fd < 0 || fstat(fd, &info) != 0)
         return fail_unless_dropped(reader, path, err);
     off_t blocks = info.st_size / bytes;
     if (!S_ISREG(info.st_mode) || blocks > reader->scan->segment_blocks)
         return error_set(err, STATUS_INVALID, "%s is not a regular file of at most segment_size",
                          path);
-    const struct relation_file file = {path, fd, (uint32_t) segment * reader->scan->segment_blocks};
+    const struct open_file file = {path, fd, listed->first_block};
     posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL);
     for (off_t block = 0; block * bytes < info.st_size; block += CHUNK_PAGES)
         TRY(scan_chunk(reader, &file, (uint32_t) block, err));
@@ -298,14 +294,41 @@ static enum status scan_file(const struct reader *reader, const char *path, stru
     return STATUS_OK;
 }
 
+/* `listing` is how the search for the files has ended. Damage in those that it found comes first.
+ */
+static enum status scan_listed(const struct reader *reader, enum status listing, struct error *err)
+{
+    struct relation_files suspects = {0};
+
+    TRY(page_readers_run(reader->arena, reader->scan, reader->root, *reader->listed, update_wal_end,
+                         &suspects, err));
+    *reader->listed = (struct relation_files){0};
+    if (suspects.count > 0)
+        work_begin("verifying pages again", 0, NULL);
+    EACH (file, suspects)
+        TRY(scan_file(reader, file, err));
+    return listing;
+}
+
 /* ---- directories ---- */
 
-static enum status scan_entries(const struct reader *reader, const char *directory,
+static enum status list_file(const struct reader *reader, const char *path, struct error *err)
+{
+    long segment = segment_of(path_base(path));
+
+    (void) err;
+    if (segment >= 0)
+        LIST_ADD(reader->arena, *reader->listed, arena_strdup(reader->arena, path),
+                 (uint32_t) segment * reader->scan->segment_blocks);
+    return STATUS_OK;
+}
+
+static enum status list_entries(const struct reader *reader, const char *directory,
                                 enum status (*visit)(const struct reader *reader, const char *path,
                                                      struct error *err),
                                 struct error *err)
 {
-    int fd = open_path(reader, directory, O_RDONLY | O_DIRECTORY);
+    int fd = page_readers_open(reader->root, directory, O_RDONLY | O_DIRECTORY);
     OWNED_DIR DIR *entries = fd >= 0 ? fdopendir(fd) : NULL;
 
     if (entries == NULL)
@@ -326,11 +349,11 @@ static bool is_oid(const char *name)
     return name[strspn(name, DIGITS)] == '\0';
 }
 
-static enum status scan_database(const struct reader *reader, const char *path, struct error *err)
+static enum status list_database(const struct reader *reader, const char *path, struct error *err)
 {
     if (!is_oid(path_base(path)))
         return STATUS_OK;
-    return scan_entries(reader, path, scan_file, err);
+    return list_entries(reader, path, list_file, err);
 }
 
 static int major_version(const struct page_scan *scan)
@@ -340,7 +363,7 @@ static int major_version(const struct page_scan *scan)
 }
 
 /* Servers of other major versions may share a tablespace's directory. */
-static enum status scan_version(const struct reader *reader, const char *path, struct error *err)
+static enum status list_version(const struct reader *reader, const char *path, struct error *err)
 {
     char own[32];
 
@@ -348,15 +371,15 @@ static enum status scan_version(const struct reader *reader, const char *path, s
     if (strncmp(path_base(path), own, strlen(own)) != 0)
         return STATUS_OK;
     *reader->has_version = true;
-    return scan_entries(reader, path, scan_database, err);
+    return list_entries(reader, path, list_database, err);
 }
 
-static enum status scan_tablespace(const struct reader *reader, const char *path, struct error *err)
+static enum status list_tablespace(const struct reader *reader, const char *path, struct error *err)
 {
     if (!is_oid(path_base(path)))
         return STATUS_OK;
     *reader->has_version = false;
-    TRY(scan_entries(reader, path, scan_version, err));
+    TRY(list_entries(reader, path, list_version, err));
     if (*reader->has_version || type_of(reader, path) == 0)
         return STATUS_OK;
     return error_set(err, STATUS_NOT_FOUND, "tablespace %s has no directory PG_%d_*", path,
@@ -372,22 +395,28 @@ enum status page_scan_run(struct page_scan *scan, struct error *err)
                                              scan->session->database.container_data);
     OWNED_FD int root = container != 0 ? container_root(container) : -1;
     bool has_version = false;
+    struct relation_files listed = {0};
     const struct reader reader = {scan,
                                   arena_array(arena, CHUNK_PAGES, scan->rules.bytes),
                                   arena_array(arena, CHUNK_PAGES, scan->rules.bytes),
                                   root,
                                   &acting,
-                                  &has_version};
+                                  &has_version,
+                                  arena,
+                                  &listed};
 
     if (container != 0 && root < 0)
         return error_set(err, STATUS_NOT_FOUND, "the container of PostgreSQL is not running");
     work_begin("verifying pages", 0, NULL);
     TRY(acting_begin(scan->session, &acting, err));
-    TRY(scan_entries(&reader, tree_path(arena, data, "base"), scan_database, err));
-    TRY(scan_entries(&reader, tree_path(arena, data, "pg_tblspc"), scan_tablespace, err));
+    enum status status = list_entries(&reader, tree_path(arena, data, "base"), list_database, err);
+    if (status == STATUS_OK)
+        status = list_entries(&reader, tree_path(arena, data, "pg_tblspc"), list_tablespace, err);
+    TRY(scan_listed(&reader, status, err));
     if (scan->blocks == 0)
         return error_set(err, STATUS_NOT_FOUND, "found no files of a database in %s", data);
-    TRY(scan_entries(&reader, tree_path(arena, data, "global"), scan_file, err));
+    status = list_entries(&reader, tree_path(arena, data, "global"), list_file, err);
+    TRY(scan_listed(&reader, status, err));
     /* A container that ends takes its mounts along, and all files then look dropped. */
     if (type_of(&reader, tree_path(arena, data, "base")) == 0)
         return error_set(err, STATUS_NOT_FOUND, "%s disappeared during the check", data);
