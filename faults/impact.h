@@ -51,6 +51,7 @@ struct forecast {
     unsigned impact;        /* enum fault_impact, or-ed */
     int64_t preparation_ms; /* by which its injection may take longer */
     bool lacks_swap;        /* it needs swap, and the host has none */
+    bool risks_oomd;        /* systemd-oomd may kill PostgreSQL's whole cgroup */
 };
 
 void forecast_add(struct forecast *forecast, const char *format, ...) PRINTF_LIKE(2, 3);

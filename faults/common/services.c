@@ -150,3 +150,14 @@ void service_forecast(const struct fault_context *context, const char *process, 
         }
     }
 }
+
+void service_forecast_oomd(const struct fault_context *context, struct forecast *forecast)
+{
+    pid_t postmaster = context->data_directory != NULL ? pg_postmaster(context->data_directory) : 0;
+    const char *unit = postmaster > 0 ? unit_watched_by_oomd(context->arena, postmaster) : NULL;
+
+    forecast->risks_oomd = unit != NULL;
+    if (unit != NULL)
+        forecast_add(forecast, "systemd-oomd watches %s, and may kill all of PostgreSQL's cgroup",
+                     unit);
+}

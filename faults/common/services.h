@@ -33,5 +33,7 @@ const char *service_advice(struct arena *arena, const struct service *service);
 /* What systemd does when `process`, a word of process_set.h, ends in this way. */
 void service_forecast(const struct fault_context *context, const char *process, enum unit_end end,
                       struct forecast *forecast);
+/* For every fault that makes memory scarce. */
+void service_forecast_oomd(const struct fault_context *context, struct forecast *forecast);
 
 #endif

@@ -10,6 +10,7 @@
 
 #include "faults/common/burden.h"
 #include "faults/common/needs.h"
+#include "faults/common/services.h"
 #include "faults/memory/headroom.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -41,6 +42,7 @@ static void forecast(const struct fault_context *context, const struct fault_par
     OWNED_ARENA struct arena *arena = arena_new();
     const char *group = NULL;
 
+    service_forecast_oomd(context, ret_forecast);
     if (needs_own_group(arena, context, "memory", &group, NULL) == STATUS_OK)
         headroom_forecast(group, params->keep, ret_forecast);
 }

@@ -374,6 +374,7 @@ static void forecast(const struct fault_context *context, const struct fault_par
                      struct forecast *ret_forecast)
 {
     (void) params;
+    service_forecast_oomd(context, ret_forecast);
     service_forecast(context, "backend", UNIT_OUT_OF_MEMORY, ret_forecast);
     ret_forecast->impact = 0; /* an OOM kill is only a risk */
 }

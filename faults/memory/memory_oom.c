@@ -200,6 +200,7 @@ static void forecast(const struct fault_context *context, const struct fault_par
     enum status status = is_named(params) ? find_named(process_word(params), &named, NULL)
                                           : needs_own_group(arena, context, "memory", &group, NULL);
 
+    service_forecast_oomd(context, ret_forecast);
     if (status == STATUS_OK && group == NULL)
         status = needs_group_of(arena, named.pid, "it", "memory", &group, NULL);
     forecast_service(context, params, ret_forecast);

@@ -486,6 +486,7 @@ static void forecast(const struct fault_context *context, const struct fault_par
     const struct set_point *point = given_set_point(params);
     struct host host;
 
+    service_forecast_oomd(context, ret_forecast);
     if (examine(arena, context, params, &host, NULL) != STATUS_OK) {
         ret_forecast->lacks_swap = pressure_swaps(point->law) && host.limits.swap_bytes <= 0;
         return;

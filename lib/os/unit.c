@@ -100,6 +100,8 @@ enum status unit_show(struct arena *arena, const char *name, struct unit *ret_un
         .restart = property(arena, lines, "Restart"),
         .oom_policy = property(arena, lines, "OOMPolicy"),
         .kill_mode = property(arena, lines, "KillMode"),
+        .managed_oom_swap = property(arena, lines, "ManagedOOMSwap"),
+        .managed_oom_memory_pressure = property(arena, lines, "ManagedOOMMemoryPressure"),
         .start_limit_burst = property(arena, lines, "StartLimitBurst"),
         .start_limit_interval = property(arena, lines, "StartLimitIntervalUSec"),
         .main_pid = (pid_t) strtol(property(arena, lines, "MainPID"), NULL, 10),
@@ -119,6 +121,21 @@ enum status unit_of(struct arena *arena, pid_t pid, struct unit *ret_unit, struc
     }
     error_set(err, STATUS_NOT_FOUND, "process %d has no systemd service", (int) pid);
     return STATUS_NOT_FOUND;
+}
+
+const char *unit_watched_by_oomd(struct arena *arena, pid_t pid)
+{
+    if (!unit_surely_runs("systemd-oomd.service"))
+        return NULL;
+    for (char *rest = systemd_cgroup(arena, "", pid), *name; (name = strsep(&rest, "/")) != NULL;) {
+        struct unit unit;
+
+        if (unit_show(arena, name[0] != '\0' ? name : "-.slice", &unit, NULL) == STATUS_OK &&
+            (strcmp(unit.managed_oom_swap, "kill") == 0 ||
+             strcmp(unit.managed_oom_memory_pressure, "kill") == 0))
+            return unit.name;
+    }
+    return NULL;
 }
 
 /* systemd keeps this link, for journald, until the unit is inactive or has failed. */

@@ -18,6 +18,7 @@ struct unit {
     const char *name, *control_group, *drop_in_paths;
     const char *active_state, *result, *job, *unit_file_state;
     const char *restart, *oom_policy, *kill_mode;
+    const char *managed_oom_swap, *managed_oom_memory_pressure;
     const char *start_limit_burst, *start_limit_interval;
     pid_t main_pid;
 };
@@ -36,6 +37,8 @@ MUST_CHECK enum status unit_of(struct arena *arena, pid_t pid, struct unit *ret_
                                struct error *err);
 MUST_CHECK enum status unit_show(struct arena *arena, const char *name, struct unit *ret_unit,
                                  struct error *err);
+/* The unit around the process for which a running systemd-oomd kills, or NULL. */
+const char *unit_watched_by_oomd(struct arena *arena, pid_t pid);
 /* Without a call of systemctl. False says nothing. */
 bool unit_surely_runs(const char *name);
 /* It is stopped, and systemd is not about to start it. */

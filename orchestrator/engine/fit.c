@@ -260,6 +260,25 @@ static enum status record_limits(struct engine *engine, const struct scenario *r
     return journal_amend_start(engine->journal, engine->options->folder, "scenario", now, err);
 }
 
+static void warn_of_oomd(struct engine *engine, const struct scenario *scenario)
+{
+    for (size_t i = 0; i < engine->topology->node_count; i++) {
+        const struct topology_node *node = &engine->topology->nodes[i];
+        bool risks = false;
+
+        for (size_t j = 0; j < scenario->step_count; j++)
+            risks = risks || outlook_on(&scenario->steps[j], engine->topology, node)->risks_oomd;
+        if (risks)
+            preflight_warn_of_limit(
+                engine, "systemd-oomd",
+                arena_printf(engine->arena,
+                             "under a memory fault on %s, systemd-oomd may kill all of "
+                             "PostgreSQL's cgroup before the kernel acts",
+                             node->name),
+                "`oomctl` shows the watched units; ManagedOOMPreference=omit exempts a unit.");
+    }
+}
+
 enum status fit_settings(struct engine *engine, struct error *err)
 {
     const struct scenario *before = engine->scenario;
@@ -272,6 +291,7 @@ enum status fit_settings(struct engine *engine, struct error *err)
     const char *stays_down = outlook_stays_down(engine->arena, scenario, engine->topology);
     if (stays_down != NULL)
         preflight_warn(engine, "manager-stays-down", NULL, stays_down, NULL);
+    warn_of_oomd(engine, scenario);
     engine->scenario = scenario;
     TRY(record_limits(engine, before, err));
     refuse_risk(engine);

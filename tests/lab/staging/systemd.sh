@@ -50,6 +50,19 @@ stock_unit() {
     says 'the ramp allocates'
 }
 
+oomd() { # O16
+    make_machine_primary
+    machine systemctl set-property --runtime system.slice ManagedOOMMemoryPressure=kill
+    expect 0 site plan slow/memory-to-swap.yaml
+    ! grep -q oomd "$work/out" || fail "it warns of a systemd-oomd that does not run"
+    machine systemctl start systemd-oomd
+    until_ok 30 eval 'machine oomctl | grep -q "Path: /system.slice$"'
+    expect 0 site plan slow/memory-to-swap.yaml
+    says 'systemd-oomd watches system.slice'
+    machine systemctl stop systemd-oomd.socket systemd-oomd
+    machine systemctl revert system.slice
+}
+
 swapping_and_postmaster_oom() {
     certify_memory 0 'memory-to-swap, primary-oom'
     says 'memory-to-swap +pass'
@@ -114,6 +127,6 @@ without_swap() {
     machine swapon -a
 }
 
-[ $# -gt 1 ] || set -- "$1" stock_unit swapping_and_postmaster_oom backend_oom patroni_kill limits \
+[ $# -gt 1 ] || set -- "$1" stock_unit oomd swapping_and_postmaster_oom backend_oom patroni_kill limits \
     unit_that_stays_down strict_overcommit without_swap
 test_machine "${@:2}"

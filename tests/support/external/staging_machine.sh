@@ -4,7 +4,7 @@
 # it: kernel, systemd, and the unit of Patroni. Only Patroni's program is that of the other members.
 machine=pg-03
 machine_packages=(systemd-sysv udev dbus linux-image-cloud-amd64 openssh-server sudo postgresql patroni lvm2
-    nftables iproute2 procps e2fsprogs)
+    nftables iproute2 procps e2fsprogs systemd-oomd)
 machine_files=$root/$machine
 
 is_machine() { [ "$1" = "$machine" ] && [ "$(cat "$root/options/MACHINE" 2>/dev/null)" = yes ]; }
@@ -32,6 +32,7 @@ FSTAB
     in_root "$machine" rm -rf /etc/postgresql/$pg_version "$home/$pg_version" # as pg_dropcluster would
     in_root "$machine" chown root: "$home"
     in_root "$machine" systemctl -q enable systemd-networkd.service patroni.service
+    in_root "$machine" systemctl -q disable systemd-oomd.service systemd-oomd.socket
     in_root "$machine" systemctl -q mask apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer fstrim.timer \
         e2scrub_reap.service
 }

@@ -36,5 +36,13 @@ START_TEST(a_host_without_swap_gets_the_other_parameters)
 }
 END_TEST
 
+START_TEST(systemd_oomd_is_a_warning_before_the_fault)
+{
+    prepare();
+    SIM_RULE(.method = "fault.forecast", .node = "n2", .reply = "{'risks_oomd':true}");
+    ASSERT_RUN(EXIT_PASS, "on n2, systemd-oomd may kill");
+}
+END_TEST
+
 TEST_MAIN("swap", 60, NULL, sim_remove, a_host_with_swap_gets_swapped,
-          a_host_without_swap_gets_the_other_parameters)
+          a_host_without_swap_gets_the_other_parameters, systemd_oomd_is_a_warning_before_the_fault)
