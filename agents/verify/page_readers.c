@@ -22,7 +22,7 @@
 #include "lib/os/process.h"
 #include "lib/os/work.h"
 
-enum { READERS_MIN = 2, READERS_MAX = 8, READER_NICE = 10 };
+enum { READERS_MIN = 4, READERS_MAX = 8, READER_NICE = 10 };
 enum { RANGE_PAGES = 128 * CHUNK_PAGES, REFRESH_MS = 100 };
 
 struct file_progress {
@@ -125,7 +125,7 @@ static int run_reader(void *argument)
 
 /* ---- all of them ---- */
 
-/* Half of the cores are left to the server. */
+/* Half of a large host's cores are left to the server. A few readers wait for the drive in turn. */
 static size_t count_readers(void)
 {
     return MAX(READERS_MIN, MIN((size_t) cores_usable_by(getpid()) / 2, READERS_MAX));
