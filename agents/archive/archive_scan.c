@@ -20,6 +20,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "lib/data/array.h"
 #include "lib/data/json.h"
 #include "lib/os/own_process.h"
@@ -200,17 +201,12 @@ static enum status read_object(struct scan *scan, const char *object, struct err
     }
 }
 
-static int by_path(const void *left, const void *right)
-{
-    return strcmp(*(const char *const *) left, *(const char *const *) right);
-}
-
 static enum status read_listed(struct scan *scan, struct listing *listing, struct error *err)
 {
     if (access(scan->request->folder, R_OK) != 0)
         return error_system(err, "could not read directory %s", scan->request->folder);
     if (listing->count > 1)
-        qsort(listing->items, listing->count, sizeof *listing->items, by_path);
+        qsort(listing->items, listing->count, sizeof *listing->items, text_compare);
     work_begin("reading the archive", (int64_t) listing->count, "files");
     EACH (object, *listing)
         TRY(read_object(scan, *object, err));

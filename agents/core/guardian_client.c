@@ -14,6 +14,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "lib/protocol/protocol.h"
 
 enum { RECORDS_MAX = 64, INPUT_MAX = 1024 * 1024, CHUNK = 4096 };
@@ -213,17 +214,9 @@ static bool next_number(const char **cursor, int64_t *ret_number)
     return *end == '\0';
 }
 
-/* The cursor behind the first word, when that is `kind`. */
-static const char *behind(const char *line, const char *kind)
-{
-    size_t length = strlen(kind);
-
-    return strncmp(line, kind, length) == 0 && line[length] == ' ' ? line + length + 1 : NULL;
-}
-
 bool guardian_record_parse(const char *line, struct guardian_record *ret_record)
 {
-    const char *cursor = behind(line, "record");
+    const char *cursor = text_after_word(line, "record");
     struct guardian_record record = {0};
 
     if (cursor == NULL || !next_word(&cursor, record.uid, sizeof record.uid) ||
@@ -330,7 +323,7 @@ static void take_closed(struct guardian_link *link, const char *cursor)
 
 static void take_event(struct guardian_link *link, const char *line)
 {
-    const char *closed = behind(line, "closed"), *lever = behind(line, "lever");
+    const char *closed = text_after_word(line, "closed"), *lever = text_after_word(line, "lever");
     struct guardian_record record;
 
     if (strcmp(line, "ok") == 0 || read_refusal(line, NULL) != STATUS_OK)

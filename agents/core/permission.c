@@ -7,6 +7,7 @@
 #include "agents/core/policy.h"
 #include "faults/allow_list.h"
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "lib/data/json.h"
 
 /* --- what a method does to the node; one that is not listed changes it ------------------------ */
@@ -86,19 +87,11 @@ static const char *const serves[] = {"load.start",
                                      "power",
                                      NULL};
 
-static bool is_in(const char *const *methods, const char *method)
-{
-    for (; *methods != NULL; methods++)
-        if (strcmp(*methods, method) == 0)
-            return true;
-    return false;
-}
-
 static bool is_repair(const char *method, const json_t *params)
 {
     if (strcmp(method, "load.prepare") == 0)
         return json_flag(params, "drop", false);
-    return is_in(repairs, method);
+    return text_is_one_of(method, repairs);
 }
 
 static enum permission_use use_of(const char *method, const json_t *params)
@@ -107,7 +100,7 @@ static enum permission_use use_of(const char *method, const json_t *params)
         strcmp(method, "fault.inject") == 0 ? fault_find(json_text(params, "fault", "")) : NULL;
     bool elsewhere = fault != NULL && fault->executor == EXECUTE_POWER;
 
-    return elsewhere || is_in(serves, method) ? USE_SERVE : USE_CHANGE;
+    return elsewhere || text_is_one_of(method, serves) ? USE_SERVE : USE_CHANGE;
 }
 
 /* --- the answers ----------------------------------------------------------------------------- */
@@ -170,11 +163,11 @@ enum status permission_of_method(const char *state_folder, const struct session 
     enum permission_use use = use_of(method, params);
     enum status status = STATUS_OK;
 
-    if (is_in(always, method))
+    if (text_is_one_of(method, always))
         return STATUS_OK;
     if (is_repair(method, params))
         status = check_use(state_folder, session, use, err);
-    else if (!is_in(reads, method))
+    else if (!text_is_one_of(method, reads))
         status = permission_of_run(state_folder, session, use, err);
     return status == STATUS_OK ? permission_of_entries(state_folder, session, method, params, err)
                                : status;

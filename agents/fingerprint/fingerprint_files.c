@@ -10,20 +10,13 @@
 #include "agents/fingerprint/fingerprint.h"
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "lib/os/entries.h"
 #include "lib/protocol/kept_copy.h"
 
 /* What an agent has in its state folder while it lives; spools are evidence, no residue. */
 static const char *const furniture[] = {"journal", "guardian.sock", "policy.yaml", "halt",
-                                        "runs",    "before.json",   "pki"};
-
-static bool is_furniture(const char *name)
-{
-    for (size_t i = 0; i < sizeof furniture / sizeof furniture[0]; i++)
-        if (strcmp(name, furniture[i]) == 0)
-            return true;
-    return false;
-}
+                                        "runs",    "before.json",   "pki",         NULL};
 
 static bool ends_with(const char *text, const char *end)
 {
@@ -55,7 +48,7 @@ static bool is_ours(const struct session *session, const char *name)
 static bool is_state_residue(const struct session *session, const char *name)
 {
     (void) session;
-    return !is_furniture(name);
+    return !text_is_one_of(name, furniture);
 }
 
 static void add_folder(struct arena *arena, const struct session *session, const char *path,

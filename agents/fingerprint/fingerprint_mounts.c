@@ -7,6 +7,7 @@
 #include "faults/disk/disk_device.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
+#include "lib/base/text.h"
 
 static const char own_prefix[] = "ordeal";
 
@@ -74,9 +75,7 @@ static void add_mount(struct arena *arena, json_t *mounts, const struct mount_en
 
 static bool is_named_ours(const char *path)
 {
-    const char *slash = strrchr(path, '/');
-
-    return strncmp(slash == NULL ? path : slash + 1, own_prefix, strlen(own_prefix)) == 0;
+    return text_starts_with(path_base(path), own_prefix);
 }
 
 /*

@@ -4,17 +4,13 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
 
 enum { PASSWORD_SIZE = 256, TOKEN_SIZE = 8192, PORT_MAX = 65535 };
 
 #define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-
-static bool consists_of(const char *text, const char *characters)
-{
-    return text[0] != '\0' && text[strspn(text, characters)] == '\0';
-}
 
 static enum status check_target(const struct http_request *request, struct error *err)
 {
@@ -23,9 +19,9 @@ static enum status check_target(const struct http_request *request, struct error
     if (request->path == NULL || request->address == NULL)
         return error_set(err, STATUS_INVALID, "give either url, or address, port and path");
     for (size_t i = 0; i < 2; i++)
-        if (hosts[i] != NULL && !consists_of(hosts[i], LETTERS_AND_DIGITS ".-_:"))
+        if (hosts[i] != NULL && !text_consists_of(hosts[i], LETTERS_AND_DIGITS ".-_:"))
             return error_set(err, STATUS_INVALID, "'%s' is not a host name or address", hosts[i]);
-    if (request->path[0] != '/' || !consists_of(request->path, LETTERS_AND_DIGITS "/-_"))
+    if (request->path[0] != '/' || !text_consists_of(request->path, LETTERS_AND_DIGITS "/-_"))
         return error_set(err, STATUS_INVALID, "'%s' is not a plain absolute path", request->path);
     if (request->port < 1 || request->port > PORT_MAX)
         return error_set(err, STATUS_INVALID, "port %d is not between 1 and %d", request->port,
@@ -35,7 +31,7 @@ static enum status check_target(const struct http_request *request, struct error
 
 static enum status check_request(const struct http_request *request, struct error *err)
 {
-    if (!consists_of(request->method, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"))
+    if (!text_consists_of(request->method, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"))
         return error_set(err, STATUS_INVALID, "'%s' is not an HTTP method", request->method);
     if (request->timeout_ms < 1)
         return error_set(err, STATUS_INVALID, "timeout_ms must be at least 1");

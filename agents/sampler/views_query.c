@@ -4,6 +4,7 @@
 
 #include "agents/sampler/views.h"
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "lib/data/ledger_server.h"
 
 /* A member of a sample: an expression, or a subselect of one value. */
@@ -138,12 +139,10 @@ void views_query(int version, struct buffer *query)
 /* These need no privilege and no WAL function, which some services refuse. */
 static bool is_public(const struct part *part)
 {
-    static const char *const names[] = {"activity", "standbys", "databases", "slru", "horizon"};
+    static const char *const names[] = {"activity", "standbys", "databases",
+                                        "slru",     "horizon",  NULL};
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (strcmp(part->name, names[i]) == 0)
-            return true;
-    return false;
+    return text_is_one_of(part->name, names);
 }
 
 enum status views_url_query(PGconn *connection, int64_t deadline_ns, struct buffer *query,

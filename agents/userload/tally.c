@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/text.h"
 #include "lib/base/utf8.h"
 #include "lib/protocol/protocol.h"
 
@@ -26,13 +27,6 @@ static const char *number_at(const char *text, double *ret_number)
         return NULL;
     *ret_number = number;
     return end;
-}
-
-/* NULL unless the text begins with the prefix. */
-static const char *after(const char *text, const char *prefix)
-{
-    return text != NULL && strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix)
-                                                                      : NULL;
 }
 
 static void add(struct tally_count *count, double more)
@@ -58,7 +52,7 @@ void tally_start(struct tally *tally, int64_t now_ns)
 
 static bool field(const char *line, const char *key, double *ret_number)
 {
-    const char *end = number_at(after(strstr(line, key), key), ret_number);
+    const char *end = number_at(text_after(strstr(line, key), key), ret_number);
 
     return end != NULL && (*end == '\0' || isspace((unsigned char) *end));
 }
@@ -67,7 +61,7 @@ static bool take_report(struct tally *tally, const char *line)
 {
     double transactions = 0, errors = 0, latency_ms = 0;
 
-    if (after(line, "ordeal: ") == NULL)
+    if (text_after(line, "ordeal: ") == NULL)
         return false;
     bool has_transactions = field(line, " transactions=", &transactions);
     bool has_errors = field(line, " errors=", &errors);
@@ -100,17 +94,17 @@ static double interval_s(struct tally_execution *execution, double time_s, int64
 static bool take_progress(struct tally *tally, const char *line, int64_t now_ns)
 {
     double time_s = 0, rate = 0, latency_ms = 0, failed = 0;
-    const char *rest = after(number_at(after(line, "progress: "), &time_s), " s, ");
+    const char *rest = text_after(number_at(text_after(line, "progress: "), &time_s), " s, ");
 
-    rest = after(number_at(rest, &rate), " tps");
+    rest = text_after(number_at(rest, &rate), " tps");
     if (rest == NULL)
         return false;
     double transactions = rate * interval_s(&tally->execution, time_s, now_ns);
     add(&tally->transactions, transactions);
-    if (number_at(after(rest, ", lat "), &latency_ms) != NULL)
+    if (number_at(text_after(rest, ", lat "), &latency_ms) != NULL)
         add_latency(tally, transactions, latency_ms);
     for (; (rest = strchr(rest, ',')) != NULL; rest++)
-        if (after(number_at(after(rest, ", "), &failed), " failed") != NULL)
+        if (text_after(number_at(text_after(rest, ", "), &failed), " failed") != NULL)
             add(&tally->errors, failed);
     return true;
 }
@@ -121,7 +115,7 @@ static bool take_total(const char *line, const char *label, struct tally_count *
 {
     double total = 0;
 
-    if (number_at(after(line, label), &total) == NULL)
+    if (number_at(text_after(line, label), &total) == NULL)
         return false;
     add(count, fmax(*before + total - count->value, 0));
     *before = count->value;
@@ -143,10 +137,10 @@ static int count_aborts(const char *line)
     int count = 0;
 
     for (const char *at = line; (at = strstr(at, "client ")) != NULL; at++) {
-        const char *rest = number_at(after(at, "client "), &number);
-        const char *script = number_at(after(rest, " script "), &number);
+        const char *rest = number_at(text_after(at, "client "), &number);
+        const char *script = number_at(text_after(rest, " script "), &number);
 
-        count += after(script != NULL ? script : rest, " aborted") != NULL;
+        count += text_after(script != NULL ? script : rest, " aborted") != NULL;
     }
     return count;
 }

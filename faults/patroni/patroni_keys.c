@@ -10,6 +10,7 @@
 #include "faults/common/setting_list.h"
 #include "faults/patroni/patroni_edit.h"
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "lib/data/param.h"
 
@@ -171,11 +172,6 @@ enum status patroni_check_not_rewritten(const json_t *config, const char *name, 
 
 /* --- the list -------------------------------------------------------------------------------- */
 
-static bool is_parameter(const char *key)
-{
-    return strncmp(key, PATRONI_PARAMETERS, strlen(PATRONI_PARAMETERS)) == 0;
-}
-
 static enum status check_parameter(const char *name, struct error *err)
 {
     if (patroni_controls(name))
@@ -189,7 +185,7 @@ static enum status check_key(const char *key, struct error *err)
 {
     const char *names[COUNT(keys) + 1] = {0};
 
-    if (is_parameter(key))
+    if (text_starts_with(key, PATRONI_PARAMETERS))
         return check_parameter(key + strlen(PATRONI_PARAMETERS), err);
     if (find(keys, COUNT(keys), key) != NULL)
         return STATUS_OK;
@@ -255,8 +251,9 @@ enum status patroni_keys_parse(const char *text, json_t **ret_changes, struct er
 static enum status stop_at_key(const char *name, struct error *err)
 {
     (void) err;
-    return is_parameter(name) || find(keys, COUNT(keys), name) != NULL ? STATUS_CONFLICT
-                                                                       : STATUS_OK;
+    return text_starts_with(name, PATRONI_PARAMETERS) || find(keys, COUNT(keys), name) != NULL
+               ? STATUS_CONFLICT
+               : STATUS_OK;
 }
 
 bool patroni_keys_named(const char *text)
@@ -290,7 +287,7 @@ enum status patroni_keys_check(const json_t *config, const json_t *changes, stru
 
     for (size_t i = 0; i < json_array_size(changes); i++) {
         const char *key = json_text(json_array_get(changes, i), "key", "");
-        if (is_parameter(key))
+        if (text_starts_with(key, PATRONI_PARAMETERS))
             TRY(patroni_check_not_rewritten(after, key + strlen(PATRONI_PARAMETERS), err));
         else if (strcmp(key, "ttl") == 0 || strcmp(key, "loop_wait") == 0 ||
                  strcmp(key, "retry_timeout") == 0)

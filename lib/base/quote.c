@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/text.h"
+
 #define LOWER "abcdefghijklmnopqrstuvwxyz"
 #define BLANKS " \t\n\r\f"
 #define DIGITS "0123456789"
@@ -53,17 +55,12 @@ static const char *quote(struct arena *arena, const struct syntax *syntax, const
     return quoted;
 }
 
-static bool consists_of(const char *text, const char *characters)
-{
-    return text[0] != '\0' && text[strspn(text, characters)] == '\0';
-}
-
 const char *quote_shell(struct arena *arena, const char *word)
 {
     static const struct syntax shell = {"'", "'", "'", {"'\\''"}};
     bool assignment = word[strspn(word, NAME "+")] == '=';
 
-    if (consists_of(word, NAME "@%+=:,./-") && !assignment)
+    if (text_consists_of(word, NAME "@%+=:,./-") && !assignment)
         return arena_strdup(arena, word);
     return quote(arena, &shell, word);
 }
@@ -115,7 +112,7 @@ static bool may_be_reserved(const char *name)
 
 const char *quote_identifier_if_needed(struct arena *arena, const char *name)
 {
-    bool plain = consists_of(name, LOWER DIGITS "_") && strchr(DIGITS, name[0]) == NULL;
+    bool plain = text_consists_of(name, LOWER DIGITS "_") && strchr(DIGITS, name[0]) == NULL;
 
     return plain && !may_be_reserved(name) ? arena_strdup(arena, name)
                                            : quote_identifier(arena, name);
@@ -200,8 +197,8 @@ const char *quote_conninfo(struct arena *arena, const char *value)
 {
     static const struct syntax conninfo = {"'", "'", "'\\", {"\\'", "\\\\"}};
 
-    return consists_of(value, NAME "@+:,./-") ? arena_strdup(arena, value)
-                                              : quote(arena, &conninfo, value);
+    return text_consists_of(value, NAME "@+:,./-") ? arena_strdup(arena, value)
+                                                   : quote(arena, &conninfo, value);
 }
 
 const char *quote_server_option(struct arena *arena, const char *word)

@@ -5,19 +5,12 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "lib/base/utf8.h"
 
 static const char *text_of(struct arena *arena, const char *text, struct json_redaction how)
 {
     return strpbrk(text, " \t\n=:'\"$") == NULL ? text : utf8_repair(how.redact(arena, text));
-}
-
-static bool is_kept(const char *const *kept, const char *key)
-{
-    for (; kept != NULL && *kept != NULL; kept++)
-        if (strcmp(*kept, key) == 0)
-            return true;
-    return false;
 }
 
 /* Keys that differ only in their secrets are numbered. */
@@ -45,7 +38,8 @@ static json_t *copy_of(struct arena *arena, json_t *json, struct json_redaction 
     json_object_foreach(json, key, member)
     {
         add_member(arena, copy, text_of(arena, key, how),
-                   is_kept(how.kept, key) ? json_deep_copy(member) : copy_of(arena, member, how));
+                   text_is_one_of(key, how.kept) ? json_deep_copy(member)
+                                                 : copy_of(arena, member, how));
     }
     return copy;
 }

@@ -8,6 +8,7 @@
 
 #include "lib/base/crc32c.h"
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "lib/data/ledger_prefetch.h"
 
 uint32_t ledger_crc(const struct ledger_record *record)
@@ -46,32 +47,27 @@ enum ledger_level ledger_level_from_name(const char *name)
 
 /* --- classification -------------------------------------------------------------------------- */
 
-static bool is(const char *text, const char *expected)
-{
-    return text != NULL && strcmp(text, expected) == 0;
-}
-
 /* Severities below FATAL leave the session alive. */
 static bool statement_failed(const struct ledger_evidence *evidence)
 {
-    return !evidence->connection_lost && is(evidence->severity, "ERROR");
+    return !evidence->connection_lost && text_equals(evidence->severity, "ERROR");
 }
 
 /* Class 08 and 40003 say by themselves that the outcome is not known. */
 static bool says_unknown(const char *sqlstate)
 {
-    return sqlstate != NULL && (strncmp(sqlstate, "08", 2) == 0 || is(sqlstate, "40003"));
+    return sqlstate != NULL && (strncmp(sqlstate, "08", 2) == 0 || text_equals(sqlstate, "40003"));
 }
 
 static enum ledger_class classify_commit(const struct ledger_evidence *evidence)
 {
-    if (is(evidence->tag, "COMMIT"))
+    if (text_equals(evidence->tag, "COMMIT"))
         return evidence->sync_wait_notice || evidence->warnings_hidden ? LEDGER_WEAK : LEDGER_ACKED;
     /* The wait begins after the local commit: whatever follows its notice cannot undo that. */
     if (evidence->sync_wait_notice)
         return LEDGER_IN_DOUBT;
     /* A failed block answers COMMIT with success and this tag. */
-    if (is(evidence->tag, "ROLLBACK"))
+    if (text_equals(evidence->tag, "ROLLBACK"))
         return LEDGER_ABORTED;
     if (statement_failed(evidence) && !says_unknown(evidence->sqlstate))
         return LEDGER_ABORTED;

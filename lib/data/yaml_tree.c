@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "lib/data/array.h"
 #include "lib/data/yaml_source.h"
 
@@ -104,14 +105,6 @@ static void account(struct reader *reader, const struct yaml_node *at, struct ex
 
 /* ---- scalars and tags ---- */
 
-static bool is_one_of(const char *text, const char *const *words)
-{
-    for (; *words != NULL; words++)
-        if (strcmp(text, *words) == 0)
-            return true;
-    return false;
-}
-
 /* "str" for !!str, "" without a tag. The field's type decides how a value is read, not its tag. */
 static const char *read_tag(struct reader *reader, const struct yaml_node *node,
                             const yaml_char_t *written)
@@ -127,7 +120,7 @@ static const char *read_tag(struct reader *reader, const struct yaml_node *node,
         return tag == NULL ? "" : "str";
     bool core = strncmp(tag, prefix, sizeof prefix - 1) == 0;
     const char *name = core ? tag + sizeof prefix - 1 : tag;
-    if (!core || !is_one_of(name, standard[node->kind]))
+    if (!core || !text_is_one_of(name, standard[node->kind]))
         FAIL(reader, node, "tag %s%s is not supported here; quote a value that begins with !",
              core ? "!!" : "", name);
     return name;
@@ -146,7 +139,7 @@ static struct yaml_node *read_scalar(struct reader *reader, const yaml_event_t *
     node->text = arena_strndup(reader->arena, text, length);
     node->quoted = tag[0] != '\0' ? strcmp(tag, "str") == 0
                                   : event->data.scalar.style != YAML_PLAIN_SCALAR_STYLE;
-    node->null = !node->quoted && is_one_of(text, nulls);
+    node->null = !node->quoted && text_is_one_of(text, nulls);
     return node;
 }
 

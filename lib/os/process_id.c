@@ -11,6 +11,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "lib/kernel/proc.h"
 #include "lib/os/process.h"
 
@@ -192,11 +193,8 @@ const char **process_environment(struct arena *arena, pid_t pid)
 static bool is_marked(pid_t pid, const char *mark)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const char **entry = process_environment(arena, pid);
 
-    while (*entry != NULL && strcmp(*entry, mark) != 0)
-        entry++;
-    return *entry != NULL;
+    return text_is_one_of(mark, process_environment(arena, pid));
 }
 
 size_t process_kill_marked(const char *mark)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/quote.h"
+#include "lib/base/text.h"
 #include "lib/data/json.h"
 
 #define SPACE " \t\n\r\f\v"
@@ -76,15 +77,10 @@ static bool read_uri(struct arena *arena, const char *text, json_t *options)
     return valid;
 }
 
-static bool starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 json_t *conninfo_parse(struct arena *arena, const char *text)
 {
     json_t *options = json_own(arena, json_object());
-    bool is_uri = starts_with(text, "postgresql://") || starts_with(text, "postgres://");
+    bool is_uri = text_starts_with(text, "postgresql://") || text_starts_with(text, "postgres://");
 
     if (!(is_uri ? read_uri(arena, text, options) : read_keywords(arena, text, options)))
         json_object_clear(options);

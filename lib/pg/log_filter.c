@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/base/text.h"
 #include "lib/data/log_time.h"
 #include "lib/pg/log_messages.h"
 
@@ -31,15 +32,11 @@ enum writer {
     WROTE_HEAD   /* of another program's message, whose further lines are indented */
 };
 
-static bool starts(const char *text, const char *word)
-{
-    return strncmp(text, word, strlen(word)) == 0;
-}
-
 static bool ends_in(const char *text, const char *end, const char *const *words)
 {
     for (; *words != NULL; words++)
-        if ((size_t) (end - text) >= strlen(*words) && starts(end - strlen(*words), *words))
+        if ((size_t) (end - text) >= strlen(*words) &&
+            text_starts_with(end - strlen(*words), *words))
             return true;
     return false;
 }
@@ -71,7 +68,7 @@ static const char *find_label(const char *line)
     for (const char *colon = line; (colon = strchr(colon, ':')) != NULL; colon++) {
         const char *end = colon - (colon > line && colon[-1] == ' '), *word = end;
 
-        if (!starts(colon, ":  "))
+        if (!text_starts_with(colon, ":  "))
             continue;
         while (word > line && (isupper((unsigned char) word[-1]) || !isascii(word[-1])))
             word--;
@@ -98,7 +95,7 @@ static const char *after_label(const char *colon)
 {
     const char *text = colon + strlen(":  ");
     bool code = strspn(text, DIGITS CAPITALS) == SQLSTATE_BYTES &&
-                isdigit((unsigned char) text[3]) && starts(text + SQLSTATE_BYTES, ": ");
+                isdigit((unsigned char) text[3]) && text_starts_with(text + SQLSTATE_BYTES, ": ");
 
     return code ? text + SQLSTATE_BYTES + 2 : text;
 }
@@ -231,15 +228,15 @@ static void put_json(struct buffer *output, char *line)
             break;
         put_span(output, end == line ? key : end, value);
         end = value_end(value, '\\');
-        if (starts(key, "\"error_severity\""))
+        if (text_starts_with(key, "\"error_severity\""))
             message = kind_of(value, end - 1);
         if (*value != '"' || ends_in(key, colon, names))
             put_span(output, value, end);
         else if (ends_in(key, colon, WORDS("\"statement\"", "\"internal_query\"")))
             put_string(output, LOG_TEXT_SQL, value, '\\');
         else
-            put_string(output, starts(key, "\"message\"") ? message : LOG_TEXT_MESSAGE, value,
-                       '\\');
+            put_string(output, text_starts_with(key, "\"message\"") ? message : LOG_TEXT_MESSAGE,
+                       value, '\\');
     }
     buffer_puts(output, "}\n");
 }
@@ -262,14 +259,15 @@ static struct tag tag_of(const char *line)
         line[bracket - 1] == ' ' || (label != NULL && label < line + bracket))
         return (struct tag){0};
     struct tag tag = {.pid = strtoul(line + bracket + 1, &end, 10)};
-    if (!starts(end, "]: "))
+    if (!text_starts_with(end, "]: "))
         return (struct tag){0};
     end += strlen("]: ");
     tag.length = (size_t) (end - line);
     if (*end != '[' || strtoul(end + 1, &end, 10) == 0)
         return tag;
     unsigned long part = *end == '-' ? strtoul(end + 1, &end, 10) : 1;
-    return starts(end, "] ") ? (struct tag){(size_t) (end - line) + 2, tag.pid, part} : tag;
+    return text_starts_with(end, "] ") ? (struct tag){(size_t) (end - line) + 2, tag.pid, part}
+                                       : tag;
 }
 
 static enum writer show(struct log_filter *filter, enum writer wrote, struct buffer *output)
@@ -300,7 +298,8 @@ static bool has_level(const char *text)
         if (at == NULL)
             continue;
         const char *after = at + strlen(*level);
-        if (at == text ? starts(after, ": ") : has_prefix && strchr(":]\" ", *after) != NULL)
+        if (at == text ? text_starts_with(after, ": ")
+                       : has_prefix && strchr(":]\" ", *after) != NULL)
             return true;
     }
     return false;
@@ -311,7 +310,7 @@ static bool is_exception(const char *text)
 {
     size_t name = strspn(text, "abcdefghijklmnopqrstuvwxyz._" CAPITALS DIGITS);
 
-    return text[name] == '\0' || starts(text + name, ": ");
+    return text[name] == '\0' || text_starts_with(text + name, ": ");
 }
 
 /* WROTE_OMITTED for a line of an unknown form. */
@@ -320,14 +319,15 @@ static enum writer recognize(const struct log_filter *filter, const char *text, 
     if (strchr(text, '\t') != NULL || strstr(text, "#011") != NULL)
         return WROTE_OMITTED;
     if (log_line_begins(text, WORDS("  File \"/", "  File \"<", "  File \"~\", line #")) ||
-        (before == WROTE_FRAME && starts(text, "    ")))
+        (before == WROTE_FRAME && text_starts_with(text, "    ")))
         return WROTE_FRAME;
     if (*text == ' ')
         return before == WROTE_HEAD ? WROTE_HEAD : WROTE_OMITTED;
     if ((filter->of_manager && has_level(text)) ||
         log_line_begins(text, WORDS("ERROR: [#]: ", "P#  ERROR: ", "#-#-# #:#:#.# P#  ERROR: ")))
         return WROTE_HEAD;
-    return log_line_is_of_program(text) || starts(text, "Traceback (most recent call last):") ||
+    return log_line_is_of_program(text) ||
+                   text_starts_with(text, "Traceback (most recent call last):") ||
                    (before == WROTE_FRAME && is_exception(text)) ||
                    ends_in(filter->line, text, WORDS(" systemd[1]: "))
                ? WROTE_SHOWN
@@ -337,7 +337,7 @@ static enum writer recognize(const struct log_filter *filter, const char *text, 
 /* `postgres --single` does not end its prompt's line, and Patroni quotes pg_rewind's output. */
 static const char *after_lead(const char *text)
 {
-    while (starts(text, "backend> "))
+    while (text_starts_with(text, "backend> "))
         text += strlen("backend> ");
     return log_line_begins(text, WORDS("#-#-# #:#:#,# ~:  stderr=", "INFO:  stderr=pg_"))
                ? strchr(text, '=') + 1
@@ -395,9 +395,9 @@ static enum writer put_plain(struct log_filter *filter, struct tag tag, enum wri
 /* PostgreSQL indents further lines by a tab, which rsyslog and journalctl replace. */
 static bool is_continuation(const struct log_filter *filter, const char *text, enum writer before)
 {
-    return *text == '\t' || starts(text, "#011") ||
+    return *text == '\t' || text_starts_with(text, "#011") ||
            (filter->tagged && before != WROTE_HEAD && before != WROTE_FRAME &&
-            starts(text, "        "));
+            text_starts_with(text, "        "));
 }
 
 static void put_line(struct log_filter *filter, struct buffer *output)

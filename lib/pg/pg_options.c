@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 
 /* What libpq has gained from version 14 to 18. */
 static const struct newer_option {
@@ -69,11 +70,6 @@ enum status pg_options_check_environment(struct error *err)
             return too_new(option, option->variable, err);
     }
     return STATUS_OK;
-}
-
-static bool starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
 /* Of an unknown keyword in a service file, libpq reports only the line number. */
@@ -159,12 +155,12 @@ static int printable_length(const char *message, const char *quoted)
 {
     size_t start = 0;
 
-    if ((starts_with(message, "definition of service") && strchr(message, '=') == NULL) ||
-        starts_with(message, "service file") ||
-        starts_with(message, "syntax error in service file") ||
-        starts_with(message, "weak sslmode"))
+    if ((text_starts_with(message, "definition of service") && strchr(message, '=') == NULL) ||
+        text_starts_with(message, "service file") ||
+        text_starts_with(message, "syntax error in service file") ||
+        text_starts_with(message, "weak sslmode"))
         return (int) strcspn(message, "\n");
-    if (starts_with(message, "invalid \"") && pg_option_exists(quoted))
+    if (text_starts_with(message, "invalid \"") && pg_option_exists(quoted))
         start = strlen("invalid \"\"") + strlen(quoted);
     return (int) (start + strcspn(message + start, "\"\n"));
 }
@@ -187,7 +183,7 @@ enum status pg_options_error(const char *message, const char *text, struct error
     const char *quote = strchr(message, '"');
     const char *quoted =
         quote != NULL ? arena_strndup(arena, quote + 1, strcspn(quote + 1, "\"")) : "";
-    bool in_file = starts_with(message, "syntax error in service file");
+    bool in_file = text_starts_with(message, "syntax error in service file");
     const char *keyword = in_file ? keyword_in_file(arena, quoted, message) : quoted;
     int length = printable_length(message, quoted);
 
@@ -195,13 +191,13 @@ enum status pg_options_error(const char *message, const char *text, struct error
     for (const struct newer_option *option = newer; option->keyword != NULL; option++)
         if (option->since > pg_libpq_version() && strcmp(option->keyword, keyword) == 0)
             return too_new(option, in_file ? quoted : "the connection string", err);
-    if (starts_with(message, "invalid connection option")) {
+    if (text_starts_with(message, "invalid connection option")) {
         message = arena_printf(arena, "unknown keyword %s", keyword_name(arena, quoted, text));
         length = (int) strlen(message);
     }
     error_set(err, STATUS_INVALID, "invalid connection string: %.*s%s (libpq %d)", length, message,
               message[length] == '"' ? "..." : "", pg_libpq_version());
-    if (starts_with(message, "weak sslmode"))
+    if (text_starts_with(message, "weak sslmode"))
         error_hint(err, "Set sslmode=verify-full.");
     else
         error_hint(err,

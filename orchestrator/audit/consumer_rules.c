@@ -1,12 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Rules about logical slots: would one survive a failover, and what could its consumer get? */
+#include "lib/base/text.h"
 #include "orchestrator/audit/audit.h"
-
-/* Not every version of PostgreSQL has all of these settings. */
-static bool is(const char *setting, const char *value)
-{
-    return setting != NULL && strcmp(setting, value) == 0;
-}
 
 /* The primary needs a standby's settings, too, for the time after a failover. */
 const char *slot_obstacle(const struct facts *facts, const struct ha_member *member)
@@ -17,19 +12,20 @@ const char *slot_obstacle(const struct facts *facts, const struct ha_member *mem
 
     if (server == NULL)
         return NULL;
-    if (is(server->settings.wal_level, "replica") && server->version_number < 190000)
+    /* not every version of PostgreSQL has all of these settings */
+    if (text_equals(server->settings.wal_level, "replica") && server->version_number < 190000)
         return "wal_level is replica, so there can be no logical slot";
     if (promises_slots(promise, "none"))
         return NULL;
-    if (server->in_recovery && is(server->settings.primary_slot_name, ""))
+    if (server->in_recovery && text_equals(server->settings.primary_slot_name, ""))
         return "a logical slot would not survive a failover: primary_slot_name is empty";
     if (!promises_slots(promise, "native"))
         return NULL;
     if (server->version_number < 170000)
         return "failover slots need PostgreSQL 17 or later";
-    if (is(server->settings.sync_replication_slots, "off"))
+    if (text_equals(server->settings.sync_replication_slots, "off"))
         return "a logical slot would not survive a failover: sync_replication_slots is off";
-    if (is(server->settings.hot_standby_feedback, "off"))
+    if (text_equals(server->settings.hot_standby_feedback, "off"))
         return "a logical slot would not survive a failover: hot_standby_feedback is off";
     if (member->server.lacks_dbname)
         return "a logical slot would not survive a failover: primary_conninfo has no dbname";
@@ -63,7 +59,7 @@ static void slot_phantoms(const struct audit *audit)
         audit_found(audit, "a permanent slot's consumer does not wait for the standbys");
     else if (promises_slots(&audit->topology->consumers, "native") &&
              ha_is_candidate(ha_member_of(&audit->facts->state, audit->node)) &&
-             is(audit->server->settings.synchronized_standby_slots, ""))
+             text_equals(audit->server->settings.synchronized_standby_slots, ""))
         audit_found(audit, "synchronized_standby_slots is empty");
 }
 

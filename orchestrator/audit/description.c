@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/crc32c.h"
+#include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "lib/protocol/protocol.h"
 #include "orchestrator/audit/member.h"
@@ -39,11 +40,6 @@ static const char *timeout_text(struct arena *arena, const struct host_drive *dr
     return ms.known ? arena_printf(arena, "%.10g s", (double) ms.value / 1000) : NULL;
 }
 
-static int compare_texts(const void *left, const void *right)
-{
-    return strcmp(*(const char *const *) left, *(const char *const *) right);
-}
-
 /* Sorted; NULL if no drive has such a text. */
 static json_t *drives_json(struct arena *arena, const struct host_mount *mount,
                            const char *(*text_of)(struct arena *, const struct host_drive *) )
@@ -55,7 +51,7 @@ static json_t *drives_json(struct arena *arena, const struct host_mount *mount,
         texts[count] = text_of(arena, drive);
         count += texts[count] != NULL;
     }
-    qsort(texts, count, sizeof *texts, compare_texts);
+    qsort(texts, count, sizeof *texts, text_compare);
     return count > 0 ? json_from_argv(texts) : NULL;
 }
 

@@ -61,8 +61,3 @@ const char *text_list_join(struct arena *arena, const struct text_list *list, co
         text = arena_printf(arena, "%s%s%s", text, separator, list->items[i]);
     return text;
 }
-
-bool text_equals(const char *one, const char *other)
-{
-    return one == NULL || other == NULL ? one == other : strcmp(one, other) == 0;
-}

@@ -4,6 +4,7 @@
 #define ORDEAL_ORCHESTRATOR_BASE_TEXT_LIST_H
 
 #include "lib/base/arena.h"
+#include "lib/base/text.h"
 
 struct text_list {
     size_t count;
@@ -22,7 +23,5 @@ struct text_list text_list_split(struct arena *arena, const char *text, const ch
 struct text_list text_list_words(struct arena *arena, const char *text, const char *separators);
 const char *text_list_join(struct arena *arena, const struct text_list *list,
                            const char *separator);
-/* Two texts are equal, or both NULL. */
-bool text_equals(const char *one, const char *other);
 
 #endif

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "lib/base/utf8.h"
 #include "lib/data/json.h"
 
@@ -123,11 +124,6 @@ enum status manifest_create(struct arena *arena, const char *directory, json_t *
     return STATUS_OK;
 }
 
-static int compare_names(const void *left, const void *right)
-{
-    return strcmp(*(const char *const *) left, *(const char *const *) right);
-}
-
 static const char **sorted_names(struct arena *arena, json_t *manifest)
 {
     const char **names = arena_array(arena, json_object_size(manifest) + 1, sizeof *names);
@@ -135,7 +131,7 @@ static const char **sorted_names(struct arena *arena, json_t *manifest)
 
     EACH_KEY (name, (struct values){manifest})
         names[count++] = name;
-    qsort(names, count, sizeof *names, compare_names);
+    qsort(names, count, sizeof *names, text_compare);
     return names;
 }
 

@@ -7,6 +7,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/cli/command.h"
@@ -31,17 +32,12 @@ static const struct command_option lab_options[] = {OPTION_FILE, OPTION_NAME, {.
 static const struct command_option status_options[] = {
     OPTION_FILE, OPTION_NAME, {.name = "json", .help = "print one JSON object"}, {.name = NULL}};
 
-static const char *without_prefix(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : text;
-}
-
 /* A path, or a shipped lab: "node", "lab-node.yaml" and "topologies/lab-node.yaml" are the same. */
 static enum status find_file(struct arena *arena, const char *given, const char **ret_file,
                              struct error *err)
 {
     const char *wanted = given != NULL ? given : "quorum";
-    char *name = arena_strdup(arena, without_prefix(without_prefix(wanted, "topologies/"), "lab-"));
+    char *name = arena_strdup(arena, text_without(text_without(wanted, "topologies/"), "lab-"));
     char *suffix = strrchr(name, '.');
 
     *ret_file = given;

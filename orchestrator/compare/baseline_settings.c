@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "orchestrator/audit/description.h"
 #include "orchestrator/compare/baseline.h"
@@ -67,23 +68,19 @@ struct changes {
     struct change *items;
 };
 
-static const char *without(const char *path, const char *prefix)
-{
-    return strncmp(path, prefix, strlen(prefix)) == 0 ? path + strlen(prefix) : path;
-}
-
 /* Each of description_changes begins with its path in the description. */
 static struct change locate(struct arena *arena, struct values description, const char *text)
 {
-    if (without(text, "ha.settings.") != text)
+    if (text_without(text, "ha.settings.") != text)
         return (struct change){values_text(description, "ha.manager"),
-                               without(text, "ha.settings.")};
+                               text_without(text, "ha.settings.")};
     EACH_KEY (name, values_in(description, "nodes")) {
-        const char *rest = without(text, arena_printf(arena, "nodes.%s.", name));
+        const char *rest = text_without(text, arena_printf(arena, "nodes.%s.", name));
 
         if (rest != text)
             return (struct change){
-                name, without(without(without(rest, "postgresql."), "member."), "settings.")};
+                name, text_without(text_without(text_without(rest, "postgresql."), "member."),
+                                   "settings.")};
     }
     return (struct change){NULL, text};
 }

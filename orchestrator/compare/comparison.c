@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/text.h"
 #include "lib/base/version.h"
 #include "orchestrator/base/exit_code.h"
 
@@ -39,11 +40,7 @@ static bool is_listed(const struct comparison *comparison, const char *name)
 
 static bool is_wanted(const struct comparison *comparison, const char *name)
 {
-    const char *const *wanted = comparison->wanted;
-
-    while (wanted != NULL && *wanted != NULL && strcmp(*wanted, name) != 0)
-        wanted++;
-    return wanted == NULL || *wanted != NULL;
+    return comparison->wanted == NULL || text_is_one_of(name, comparison->wanted);
 }
 
 /* A test without an outage needs no line that says so, unless the user has asked for it. */

@@ -6,13 +6,9 @@
 
 #include "lib/base/owned.h"
 #include "lib/base/redact.h"
+#include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "lib/schema/values.h"
-
-static int by_text(const void *left, const void *right)
-{
-    return strcmp(*(const char *const *) left, *(const char *const *) right);
-}
 
 /*
  * A value goes as a whole, so that the redaction of the journal leaves the next labels alone. With
@@ -35,7 +31,7 @@ const char *labels_text(struct arena *arena, const json_t *labels)
     EACH_KEY (name, (struct values){labels})
         if (strcmp(name, "__name__") != 0)
             pairs[count++] = label_text(arena, name, json_text(labels, name, ""));
-    qsort(pairs, count, sizeof *pairs, by_text);
+    qsort(pairs, count, sizeof *pairs, text_compare);
     for (size_t i = 0; i < count; i++)
         buffer_printf(&text, "%s%s", i > 0 ? ", " : "", pairs[i]);
     return arena_strdup(arena, buffer_text(&text));

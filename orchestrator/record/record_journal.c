@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "orchestrator/record/record_loading.h"
 
@@ -17,11 +18,6 @@ struct reading {
 
 /* --- one event -------------------------------------------------------------------------------- */
 
-static bool begins_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 static void on_problem(void *argument, enum schema_problem problem, const char *key,
                        const char *text)
 {
@@ -31,7 +27,8 @@ static void on_problem(void *argument, enum schema_problem problem, const char *
     record_defect(reading->record, "journal.ndjson line %zu, %s: \"%.60s\" %s", reading->line,
                   reading->name, key, text);
     /* an unknown key there may be a misspelled optional one, which changes what is expected */
-    if (reading->line == 1 && (begins_with(key, "scenario") || begins_with(key, "topology")))
+    if (reading->line == 1 &&
+        (text_starts_with(key, "scenario") || text_starts_with(key, "topology")))
         reading->record->plan_unknown = true;
 }
 

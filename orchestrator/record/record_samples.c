@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/text.h"
 #include "lib/schema/schema_text.h"
 
 #define SCHEMA_FILE "orchestrator/record/samples.def"
@@ -128,34 +129,29 @@ static const char *take_end(struct record_stream *stream, const char *text)
     return problem;
 }
 
-static bool starts_with(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
-}
-
 /* Every line begins with its timestamp, and the next key says what it is. */
 static const char *take_line(struct indexer *indexer, const char *text, size_t length)
 {
     char *rest = NULL;
 
-    if (!starts_with(text, LINE_START) || text[length - 2] != '}' || length > UINT32_MAX)
+    if (!text_starts_with(text, LINE_START) || text[length - 2] != '}' || length > UINT32_MAX)
         return "not a sample";
     int64_t t_ns = strtoll(text + strlen(LINE_START), &rest, 10);
     if (rest == text + strlen(LINE_START) || *rest != ',' || t_ns < 0 || t_ns > SCHEMA_MOST_NS)
         return "invalid timestamp";
-    bool end = starts_with(rest, ",\"end\"");
+    bool end = text_starts_with(rest, ",\"end\"");
     /* a sampler that has lost samples repeats its header, also if only its end follows */
     indexer->stream->cut_off =
         !end || (indexer->header_number > 1 && indexer->header_number + 1 == indexer->line.number);
-    if (starts_with(rest, ",\"samples\"")) {
+    if (text_starts_with(rest, ",\"samples\"")) {
         indexer->header_number = indexer->line.number;
         return take_header(indexer, text);
     }
-    if (starts_with(rest, ",\"gap\""))
+    if (text_starts_with(rest, ",\"gap\""))
         return take_gap(indexer, text);
     if (end)
         return take_end(indexer->stream, text);
-    if (starts_with(rest, ",\"down\""))
+    if (text_starts_with(rest, ",\"down\""))
         return NULL;
     if (indexer->stream->period_ns == 0)
         return "the file has no header";

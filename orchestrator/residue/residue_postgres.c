@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/path.h"
 #include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "lib/pg/setting_secrets.h"
@@ -63,9 +64,7 @@ static bool is_of_the_manager(const struct residue_item *item)
 
 static bool is_in_auto_conf(const char *file)
 {
-    const char *slash = strrchr(file, '/');
-
-    return strcmp(slash == NULL ? file : slash + 1, "postgresql.auto.conf") == 0;
+    return strcmp(path_base(file), "postgresql.auto.conf") == 0;
 }
 
 /* A manager adds these lines, with their defaults, when it first starts a node as a standby. */

@@ -12,6 +12,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/base/redact.h"
+#include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "orchestrator/scenario/scenario.h"
 #include "orchestrator/scenario/scenario_reading.h"
@@ -39,11 +40,6 @@ struct loads_reading {
     struct yaml_errors *errors;
     size_t script_bytes;
 };
-
-static bool consists_of(const char *text, const char *characters)
-{
-    return text[0] != '\0' && text[strspn(text, characters)] == '\0';
-}
 
 /* ---- scripts ---- */
 
@@ -182,7 +178,7 @@ static json_t *read_variables(struct yaml_errors *errors, const struct yaml_node
     for (size_t i = 0; i < mapping->count; i++) {
         const struct yaml_node *name = mapping->keys[i], *value = mapping->items[i];
 
-        if (!consists_of(name->text, ALPHANUMERIC "_"))
+        if (!text_consists_of(name->text, ALPHANUMERIC "_"))
             yaml_complain(errors, name, "a variable's name has only letters, digits and _");
         else if (value->kind != YAML_SCALAR || value->text[0] == '\0')
             yaml_complain(errors, value, "variable %s needs a single value", name->text);
@@ -236,7 +232,7 @@ const struct yaml_field scenario_load_fields[] = {
 
 static void check_name(struct yaml_errors *errors, const struct yaml_node *at, const json_t *others)
 {
-    if (!consists_of(at->text, SCENARIO_NAME_CHARACTERS) || at->text[0] == '.' ||
+    if (!text_consists_of(at->text, SCENARIO_NAME_CHARACTERS) || at->text[0] == '.' ||
         strlen(at->text) > NAME_LENGTH_MAX)
         yaml_complain(
             errors, at,

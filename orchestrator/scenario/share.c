@@ -7,6 +7,7 @@
 
 #include "lib/base/arena.h"
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 
 static const char *const base_names[SHARE_BASES] = {
     "cores",           "client_cores",   "max_connections", "free_connections",
@@ -19,12 +20,6 @@ const struct capacity capacity_assumed = {
 
 static const char times[] = " x ", percent_of[] = "% of ";
 static const char at_least[] = "at least ", at_most[] = "at most ";
-
-/* What follows the prefix, or NULL. */
-static const char *after(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
-}
 
 bool share_is_relative(const struct param *param, const char *text)
 {
@@ -52,7 +47,7 @@ static enum status read_term(const struct param *param, const char *text,
         return STATUS_OK;
     }
     double factor = strtod(text, &end);
-    const char *base = after(end, *end == '%' ? percent_of : times);
+    const char *base = text_after(end, *end == '%' ? percent_of : times);
     for (size_t i = 0; i < SHARE_BASES; i++) {
         if ((i >= SHARE_MEMORY) != (param->type == PARAM_SIZE))
             continue;
@@ -81,7 +76,7 @@ static enum status resolve_one(const struct param *param, const char *text,
     TRY(read_term(param, strsep(&rest, ","), capacity, &size, err));
     for (const char *clause; (clause = strsep(&rest, ",")) != NULL;) {
         clause += strspn(clause, " ");
-        const char *lower = after(clause, at_least), *upper = after(clause, at_most);
+        const char *lower = text_after(clause, at_least), *upper = text_after(clause, at_most);
         struct term limit = {0};
 
         if (lower == NULL && upper == NULL)

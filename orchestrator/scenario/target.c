@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "lib/data/param.h"
 #include "topologies/ha/quorum.h"
 #include "topologies/ha/role_text.h"
@@ -178,14 +179,6 @@ bool target_is_part_of_zone(const struct target *target)
 
 /* ---- resolving ---- */
 
-static bool named(const char *const *names, const char *name)
-{
-    for (; *names != NULL; names++)
-        if (strcmp(*names, name) == 0)
-            return true;
-    return false;
-}
-
 static bool excluded(const struct target_scope *scope, const struct topology_node *node)
 {
     for (size_t i = 0; i < scope->exclude_count; i++)
@@ -213,7 +206,7 @@ static bool fits(const struct target *target, const struct target_scope *scope,
     if (excluded(scope, node))
         return false;
     if (target->nodes != NULL)
-        return named(target->nodes, node->name);
+        return text_is_one_of(node->name, target->nodes);
     if (target->zone != NULL && !in_zone(target->zone, scope->state, node))
         return false;
     if (target->role == NULL)
@@ -234,7 +227,7 @@ bool target_may_be(const struct target *target, const struct topology_node *node
     const struct candidate candidate = {.node = node};
 
     if (target->nodes != NULL)
-        return named(target->nodes, node->name);
+        return text_is_one_of(node->name, target->nodes);
     if (target->zone != NULL && strcmp(target->zone, TARGET_ZONE_OF_PRIMARY) != 0 &&
         strcmp(target->zone, node->zone) != 0)
         return false;

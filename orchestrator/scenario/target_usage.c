@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Follows the TCP connections from the clients or the HA manager to the daemons that they use. */
+#include "lib/base/text.h"
 #include "orchestrator/scenario/target.h"
 
 #include <inttypes.h>
@@ -20,13 +21,6 @@ static const char *const proxies[] = {"haproxy", "pgbouncer", NULL};
 static const char *const stores[] = {"etcd", "consul", NULL};
 static const char *const relays[] = {"haproxy", "pgbouncer", "etcd", "consul", NULL};
 
-static bool is_among(const char *name, const char *const *names)
-{
-    while (*names != NULL && strcmp(*names, name) != 0)
-        names++;
-    return *names != NULL;
-}
-
 static const char *process_of(const struct target *target)
 {
     return target->process != NULL ? target->process : target->with_process;
@@ -34,7 +28,7 @@ static const char *process_of(const struct target *target)
 
 static bool means(const struct target *target, const char *role, const char *const *daemons)
 {
-    return process_of(target) != NULL ? is_among(process_of(target), daemons)
+    return process_of(target) != NULL ? text_is_one_of(process_of(target), daemons)
                                       : target_has_role(target, role);
 }
 
@@ -169,7 +163,7 @@ static void pass_relays(const struct target_scope *scope, json_t *path)
 {
     EACH_NODE (node, scope)
         for (const char *const *daemon = relays; *daemon != NULL; daemon++)
-            if (!((node->roles & ROLE_DCS) != 0 && is_among(*daemon, stores)) &&
+            if (!((node->roles & ROLE_DCS) != 0 && text_is_one_of(*daemon, stores)) &&
                 weight_of(path, ends_of(scope, node, *daemon, "accepted")) > 0)
                 extend(path, ends_of(scope, node, *daemon, "opened"), 0, 1);
 }

@@ -20,6 +20,7 @@
 #include "faults/common/tcp_probe.h"
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
+#include "lib/base/text.h"
 #include "lib/base/units.h"
 #include "lib/rpc/relay.h"
 #include "topologies/cluster/cluster_link.h"
@@ -159,22 +160,17 @@ static void relay_connected(struct tunnel *tunnel, const char *ends)
     link_use_tunnel(tunnel->link, take_fd(&tunnel->stream.fd));
 }
 
-static const char *after(const char *line, const char *start)
-{
-    return strncmp(line, start, strlen(start)) == 0 ? line + strlen(start) : NULL;
-}
-
 static void take_line(struct tunnel *tunnel)
 {
     const char *why, *ends;
 
     tunnel->line[tunnel->line_length] = '\0';
     tunnel->line_length = 0;
-    if ((why = after(tunnel->line, RELAY_MARK "waiting ")) != NULL)
+    if ((why = text_after(tunnel->line, RELAY_MARK "waiting ")) != NULL)
         relay_waits(tunnel, why);
-    else if ((ends = after(tunnel->line, RELAY_MARK "connected ")) != NULL)
+    else if ((ends = text_after(tunnel->line, RELAY_MARK "connected ")) != NULL)
         relay_connected(tunnel, ends);
-    else if (after(tunnel->line, RELAY_MARK "missing") != NULL)
+    else if (text_after(tunnel->line, RELAY_MARK "missing") != NULL)
         relay_is_missing(tunnel);
 }
 
@@ -364,16 +360,11 @@ json_t *tunnels_json(const struct cluster *cluster)
 
 /* ---- which links get one ---- */
 
-static bool is_same(const char *one, const char *other)
-{
-    return one == NULL || other == NULL ? one == other : strcmp(one, other) == 0;
-}
-
 static bool same_options(const struct topology_ssh *one, const struct topology_ssh *other)
 {
-    return is_same(one->user, other->user) && one->port == other->port &&
-           is_same(one->key, other->key) && is_same(one->known_hosts, other->known_hosts) &&
-           is_same(one->config, other->config) && is_same(one->jump, other->jump);
+    return text_equals(one->user, other->user) && one->port == other->port &&
+           text_equals(one->key, other->key) && text_equals(one->known_hosts, other->known_hosts) &&
+           text_equals(one->config, other->config) && text_equals(one->jump, other->jump);
 }
 
 static struct topology_ssh copy_options(struct arena *arena, struct topology_ssh options)
@@ -428,7 +419,7 @@ static void add_tunnel(struct link *link)
 
 bool cluster_is_via(const struct cluster *cluster, const char *word)
 {
-    return is_same(cluster->topology->control.via, word);
+    return text_equals(cluster->topology->control.via, word);
 }
 
 /* If probing fails, as for IPv6 on a host without it, no port counts as open. */

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "topologies/ssh/backend.h"
 #include "topologies/ssh/ssh_client.h"
 
@@ -52,11 +53,6 @@ static const struct phrase {
     {SSH_LOG_COMMAND, FIELD(command), false},
 };
 
-static bool starts_with(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
-}
-
 static bool is_routine(const char *line)
 {
     static const char *const starts[] = {
@@ -64,7 +60,7 @@ static bool is_routine(const char *line)
         "OpenSSH", "no such identity",    "Killed by sign", "Connection closed by UNKNOWN"};
 
     for (size_t i = 0; i < sizeof starts / sizeof starts[0]; i++)
-        if (starts_with(line, starts[i]))
+        if (text_starts_with(line, starts[i]))
             return true;
     return line[0] == '\0';
 }
@@ -88,7 +84,7 @@ static void match_phrases(struct hop *hop, const char *line)
         const char **field = (const char **) (void *) ((char *) hop + phrases[i].field);
 
         if (found != NULL && *field == NULL &&
-            starts_with(line, "debug") == starts_with(phrases[i].text, "debug"))
+            text_starts_with(line, "debug") == text_starts_with(phrases[i].text, "debug"))
             *field = phrases[i].whole ? line : found + strlen(phrases[i].text);
     }
 }
@@ -102,9 +98,9 @@ static void read_line(struct hop *hop, char *line)
         hop->last = line;
     if (hop->command != NULL) /* the command wrote the rest */
         return;
-    if (starts_with(line, SSH_LOG_HOP))
+    if (text_starts_with(line, SSH_LOG_HOP))
         begin_hop(hop, line + strlen(SSH_LOG_HOP));
-    else if (starts_with(line, SSH_LOG_AUTHENTICATED))
+    else if (text_starts_with(line, SSH_LOG_AUTHENTICATED))
         *hop = (struct hop){.host = hop->host, .port = hop->port, .user = hop->user};
     else
         match_phrases(hop, line);
@@ -243,7 +239,7 @@ static enum status config_error(const struct ssh_client *client, const char *lin
                                 struct error *err)
 {
     const struct memory_file *copy = client->config_copy;
-    bool in_copy = copy != NULL && starts_with(line, copy->path);
+    bool in_copy = copy != NULL && text_starts_with(line, copy->path);
 
     return error_set(err, STATUS_INVALID, "ssh rejects its configuration: %s%s",
                      in_copy ? client->options.config : "",

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/text.h"
 #include "lib/data/ledger_server.h"
 
 /* Any proxy needs a moment to notice a new primary. */
@@ -19,13 +20,6 @@ struct outcomes {
     bool misrouted;
 };
 
-static bool is_listed(const char *const *names, const char *name)
-{
-    while (*names != NULL && strcmp(*names, name) != 0)
-        names++;
-    return *names != NULL;
-}
-
 /* The node of an attempt that never had a session says nothing about the routing. */
 static void add_outcome(struct outcomes *outcomes, const struct failed_attempt *attempt)
 {
@@ -36,7 +30,7 @@ static void add_outcome(struct outcomes *outcomes, const struct failed_attempt *
 
     if (attempt->scheduled_ns < writer->from_ns)
         return;
-    if (!is_listed(outcomes->databases, node))
+    if (!text_is_one_of(node, outcomes->databases))
         node = old_timeline ? primaries_owner(outcomes->primaries, attempt->timeline) : NULL;
     bool elsewhere = reached && node != NULL && strcmp(node, writer->node) != 0;
     outcomes->count++;

@@ -5,6 +5,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "orchestrator/analysis/samples/samples.h"
 
 enum { LEAST_SAMPLES = 2, BEFORE_MS = 4000 };
@@ -42,11 +43,6 @@ struct tally {
     enum outage_phase phase;
     ROOM_LIST(struct seen) events;
 };
-
-static bool equals(const char *text, const char *other)
-{
-    return text != NULL && strcmp(text, other) == 0;
-}
 
 static bool is_in_phase(const struct tally *tally, int64_t ns)
 {
@@ -100,9 +96,9 @@ static const char *sampled_event(struct tally *tally, struct record_stream *stre
         EACH (group, at.postgres->views.activity) {
             const char *type = group->wait_event_type;
 
-            if (equals(group->backend_type, process) && type != NULL && group->wait_event != NULL &&
-                !equals(type, "Activity") && !equals(type, "Client") &&
-                !equals(group->wait_event, "PgSleep"))
+            if (text_equals(group->backend_type, process) && type != NULL &&
+                group->wait_event != NULL && !text_equals(type, "Activity") &&
+                !text_equals(type, "Client") && !text_equals(group->wait_event, "PgSleep"))
                 count(tally, arena_printf(tally->arena, "%s:%s", type, group->wait_event), at.ns);
         }
     return take_prevailing(tally, stream);
@@ -112,7 +108,7 @@ static const char *sampled_event(struct tally *tally, struct record_stream *stre
 static const char *sampled_child(struct tally *tally, struct record_stream *stream)
 {
     for (struct sample_cursor at = samples_of(tally, stream); samples_next(&at);)
-        if (equals(at.kernel->startup, "restoring"))
+        if (text_equals(at.kernel->startup, "restoring"))
             count(tally, RESTORING, at.ns);
     return take_prevailing(tally, stream);
 }
@@ -137,10 +133,10 @@ struct phase_wait wait_in_phase(struct analysis *analysis, const struct outage_p
     OWNED_ARENA struct arena *arena = arena_new();
     struct tally tally = {.arena = arena, .phases = phases, .phase = phase};
 
-    if (equals(process, "postmaster"))
+    if (text_equals(process, "postmaster"))
         return shutdown_wait(&tally, samples_stream(analysis, node, "kernel"));
     const char *event = sampled_event(&tally, samples_stream(analysis, node, "postgres"), process);
-    bool startup = equals(process, "startup");
+    bool startup = text_equals(process, "startup");
 
     if (event == NULL && startup)
         event = sampled_child(&tally, samples_stream(analysis, node, "kernel"));

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/text.h"
 #include "lib/base/utf8.h"
 
 enum { MOST_EVENTS = 256, SHOWN_EVENTS = 6, NAME_SIZE = 96 };
@@ -31,11 +32,6 @@ struct wait_series *wait_series_new(struct arena *scratch, size_t intervals)
     waits->samples = arena_array(scratch, intervals, sizeof *waits->samples);
     waits->ends = arena_array(scratch, intervals, sizeof *waits->ends);
     return waits;
-}
-
-static bool equals(const char *text, const char *other)
-{
-    return text != NULL && strcmp(text, other) == 0;
 }
 
 /* NULL when there are too many. */
@@ -67,8 +63,9 @@ void wait_series_add(struct wait_series *waits, const struct sample_views *views
     waits->samples[first]++;
     waits->ends[first] = end;
     EACH (group, views->activity) {
-        bool counts = equals(group->backend_type, "client backend") &&
-                      equals(group->state, "active") && !equals(group->wait_event, "PgSleep");
+        bool counts = text_equals(group->backend_type, "client backend") &&
+                      text_equals(group->state, "active") &&
+                      !text_equals(group->wait_event, "PgSleep");
         struct event_sums *sums = counts ? sums_of(waits, group) : NULL;
 
         if (sums != NULL) {

@@ -7,6 +7,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/path.h"
+#include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "orchestrator/deploy/database/hba_text.h"
 #include "orchestrator/deploy/database/plan.h"
@@ -400,9 +401,9 @@ void hba_apply(struct database_plan *plan)
 static bool names_hba_file(const char *record)
 {
     FOR_EACH_MANAGER (manager)
-        if (value_after(record, manager->name) != NULL)
+        if (text_after_word(record, manager->name) != NULL)
             return true;
-    return value_after(record, "hba") != NULL;
+    return text_after_word(record, "hba") != NULL;
 }
 
 /* pg_rewind and pg_basebackup carry the data directory's files, and managers keep backups. */
@@ -454,7 +455,7 @@ static void find_marked_files(struct database_plan *plan)
 static bool has_hba_records(const struct database_host *host)
 {
     FOR_EACH_TEXT (host->records, line)
-        if (names_hba_file(line) || value_after(line, "dcs") != NULL)
+        if (names_hba_file(line) || text_after_word(line, "dcs") != NULL)
             return true;
     return false;
 }
@@ -491,7 +492,7 @@ void hba_plan_removal(struct database_plan *plan, struct buffer *text)
         if (is_recorded_in_dcs(host))
             in_dcs = host->hba.manager;
         FOR_EACH_TEXT (changes(host) ? host->hba.marked : NULL, line)
-            if (!is_managed(host) || value_after(line, "hba") == NULL)
+            if (!is_managed(host) || text_after_word(line, "hba") == NULL)
                 group_host(places, strchrnul(line, ' ') + 1, host);
     }
     describe_places(plan, "remove Ordeal's pg_hba rules from", places, in_dcs, text);
@@ -501,8 +502,8 @@ static void edit_marked_files(struct database_plan *plan, const char *kind)
 {
     FOR_EACH_HOST (plan, host)
         FOR_EACH_TEXT (host->hba.marked, line)
-            if (value_after(line, kind) != NULL)
-                edit_file(plan, host, kind, value_after(line, kind));
+            if (text_after_word(line, kind) != NULL)
+                edit_file(plan, host, kind, text_after_word(line, kind));
 }
 
 /* Without the record of the DCS, a later undeploy needs no manager on a member that is down. */

@@ -4,6 +4,7 @@
 #include <arpa/inet.h>
 #include <string.h>
 
+#include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "orchestrator/deploy/database/hba_text.h"
 
@@ -26,13 +27,6 @@ static struct address parse_address(const char *text)
     else if (inet_pton(AF_INET6, text, address.bytes) == 1)
         address.size = sizeof(struct in6_addr);
     return address;
-}
-
-static bool is_one_of(const char *word, const char *const *words)
-{
-    while (*words != NULL && strcmp(*words, word) != 0)
-        words++;
-    return *words != NULL;
 }
 
 static enum match match_if(bool condition)
@@ -61,19 +55,20 @@ static enum match match_type(const char *type, const struct hba_login *login)
 {
     if (login->address == NULL)
         return match_if(strcmp(type, "local") == 0);
-    return match_if(is_one_of(type, (const char *[]){"host", "hostnogssenc",
-                                                     login->tls ? "hostssl" : "hostnossl", NULL}));
+    return match_if(
+        text_is_one_of(type, (const char *[]){"host", "hostnogssenc",
+                                              login->tls ? "hostssl" : "hostnossl", NULL}));
 }
 
 static enum match match_database(const char *word, const struct hba_login *login)
 {
     if (login->database == NULL || strcmp(word, "replication") == 0)
         return match_if(login->database == NULL && strcmp(word, "replication") == 0);
-    if (is_one_of(word, (const char *[]){"sameuser", "samerole", "samegroup", NULL}))
+    if (text_is_one_of(word, (const char *[]){"sameuser", "samerole", "samegroup", NULL}))
         return match_if(strcmp(login->database, login->user) == 0);
     if (word[0] == '/')
         return MATCH_MAYBE;
-    return match_if(is_one_of(word, (const char *[]){"all", login->database, NULL}));
+    return match_if(text_is_one_of(word, (const char *[]){"all", login->database, NULL}));
 }
 
 /* Ordeal's roles are members of no other role. */
@@ -112,8 +107,8 @@ static enum match match_rule(const json_t *rule, const struct hba_login *login)
 static bool takes_password(const json_t *rule)
 {
     return !json_flag(rule, "clientcert", false) &&
-           is_one_of(json_text(rule, "auth_method", ""),
-                     (const char *[]){"scram-sha-256", "md5", "password", "trust", NULL});
+           text_is_one_of(json_text(rule, "auth_method", ""),
+                          (const char *[]){"scram-sha-256", "md5", "password", "trust", NULL});
 }
 
 const char *hba_method(const json_t *rules, const struct hba_login *login)
@@ -143,9 +138,9 @@ static const char *only_name(const json_t *rule, const char *field)
 
 static bool admits_remote_clients(const json_t *rule, const json_t *own_roles)
 {
-    return !is_one_of(json_text(rule, "address", ""),
-                      (const char *[]){"", "127.0.0.0", "127.0.0.1", "::1", "localhost", "samehost",
-                                       NULL}) &&
+    return !text_is_one_of(json_text(rule, "address", ""),
+                           (const char *[]){"", "127.0.0.0", "127.0.0.1", "::1", "localhost",
+                                            "samehost", NULL}) &&
            strcmp(json_text(rule, "auth_method", ""), "reject") != 0 &&
            strcmp(only_name(rule, "database"), "replication") != 0 &&
            json_object_get(own_roles, only_name(rule, "user_name")) == NULL;
@@ -170,8 +165,8 @@ bool hba_requires_certificates(const json_t *rules, const json_t *own_roles)
 const char *hba_token(struct arena *arena, const char *name)
 {
     bool is_plain = name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")] == '\0' &&
-                    !is_one_of(name, (const char *[]){"all", "replication", "sameuser", "samerole",
-                                                      "samegroup", NULL});
+                    !text_is_one_of(name, (const char *[]){"all", "replication", "sameuser",
+                                                           "samerole", "samegroup", NULL});
 
     return is_plain ? name : arena_printf(arena, "\"%s\"", name);
 }

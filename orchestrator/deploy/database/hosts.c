@@ -5,6 +5,7 @@
 #include "lib/base/embed.h"
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
+#include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "lib/os/container.h"
 #include "lib/os/owner.h"
@@ -140,8 +141,8 @@ json_t *host_recorded(const struct database_plan *plan, const struct database_ho
     json_t *values = json_own(plan->arena, json_array());
 
     FOR_EACH_TEXT (host->records, line)
-        if (value_after(line, kind) != NULL)
-            list_add(values, value_after(line, kind));
+        if (text_after_word(line, kind) != NULL)
+            list_add(values, text_after_word(line, kind));
     return values;
 }
 
@@ -189,11 +190,4 @@ const char *list_text(struct arena *arena, const json_t *list, const char *separ
         buffer_printf(&text, "%s%s", i > 0 ? separator : "",
                       json_string_value(json_array_get(list, i)));
     return arena_strdup(arena, buffer_text(&text));
-}
-
-const char *value_after(const char *line, const char *key)
-{
-    size_t length = strlen(key);
-
-    return strncmp(line, key, length) == 0 && line[length] == ' ' ? line + length + 1 : NULL;
 }

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "lib/base/path.h"
+#include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "lib/pgwire/scram.h"
 #include "orchestrator/deploy/database/standby_files.h"
@@ -283,7 +284,7 @@ void passwords_describe_removal(const struct database_plan *plan, struct buffer 
 
     FOR_EACH_HOST (plan, host)
         for (size_t i = 0; site_host_ok(host->site) && i < json_array_size(host->records); i++) {
-            path = value_after(json_string_value(json_array_get(host->records, i)), "password");
+            path = text_after_word(json_string_value(json_array_get(host->records, i)), "password");
             if (path != NULL && json_object_get(paths, path) == NULL)
                 json_object_set_new_nocheck(paths, path, json_array());
             if (path != NULL)

@@ -142,8 +142,6 @@ bool list_has(const json_t *list, const char *text);
 bool list_add(json_t *list, const char *text);
 /* "a, b" */
 const char *list_text(struct arena *arena, const json_t *list, const char *separator);
-/* The text after "KEY " in `line`, or NULL. */
-const char *value_after(const char *line, const char *key);
 
 /* ---- survey.c ---- */
 

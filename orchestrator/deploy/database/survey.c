@@ -2,6 +2,7 @@
 /* Reads what the hosts and their servers have. Changes nothing. */
 #include <string.h>
 
+#include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "lib/os/container.h"
 #include "lib/os/host_lookup.h"
@@ -61,7 +62,7 @@ static void read_accounts(struct database_plan *plan)
 static void read_line(const struct database_plan *plan, struct database_host *host,
                       const char *line)
 {
-    const char *record = value_after(line, "record"), *file = value_after(line, "file");
+    const char *record = text_after_word(line, "record"), *file = text_after_word(line, "file");
 
     if (record != NULL)
         list_add(host->records, record);

@@ -2,6 +2,7 @@
 /* Turns the `host` rules of an earlier deploy into `hostssl`, unless that could lock out a user. */
 #include <string.h>
 
+#include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "orchestrator/deploy/database/logins.h"
 #include "orchestrator/deploy/database/pooler.h"
@@ -54,7 +55,7 @@ void tls_rules_plan(struct database_plan *plan)
     json_t *rules = json_own(plan->arena, json_array());
 
     FOR_EACH_TEXT (plan->rules, rule) {
-        const char *rest = value_after(rule, "host");
+        const char *rest = text_after_word(rule, "host");
         bool changes = rest != NULL && tls_is_offered(plan) && !is_needed_without_tls(plan, rule);
 
         list_add(rules, changes ? arena_printf(plan->arena, "hostssl %s", rest) : rule);

@@ -7,15 +7,11 @@
 #include <unistd.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "topologies/lab/lab.h"
 #include "topologies/lab/state.h"
 
 enum { LABS_MAX = 256 };
-
-static int by_name(const void *one, const void *other)
-{
-    return strcmp(*(const char *const *) one, *(const char *const *) other);
-}
 
 static bool is_wanted(const char *name, bool only_up)
 {
@@ -40,7 +36,7 @@ enum status lab_list(struct arena *arena, bool only_up, const char ***ret_names,
         if (is_wanted(entry->d_name, only_up))
             names[count++] = arena_strdup(arena, entry->d_name);
     if (count > 1)
-        qsort(names, count, sizeof(char *), by_name);
+        qsort(names, count, sizeof(char *), text_compare);
     *ret_names = names;
     *ret_count = count;
     return STATUS_OK;
