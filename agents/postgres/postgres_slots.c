@@ -81,14 +81,6 @@ static enum status drop(PGconn *connection, const char *name, int64_t deadline_n
     return STATUS_OK;
 }
 
-static bool contains(struct texts names, const char *name)
-{
-    EACH (item, names)
-        if (strcmp(*item, name) == 0)
-            return true;
-    return false;
-}
-
 static enum status drop_others(PGconn *connection, struct texts keep, int64_t deadline_ns,
                                json_t *dropped, struct error *err)
 {
@@ -101,7 +93,7 @@ static enum status drop_others(PGconn *connection, struct texts keep, int64_t de
 
     for (int i = 0; status == STATUS_OK && i < PQntuples(result); i++) {
         const char *name = PQgetvalue(result, i, 0);
-        if (contains(keep, name))
+        if (texts_has(keep, name))
             continue;
         status = drop(connection, name, deadline_ns, err);
         if (status == STATUS_OK)

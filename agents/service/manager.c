@@ -12,6 +12,7 @@
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
+#include "lib/schema/schema.h"
 
 void manager_forget(void)
 {
@@ -49,19 +50,10 @@ static bool in_systemd_unit(void)
            file_read_text("/proc/1/comm", init, sizeof init) > 0 && strcmp(init, "systemd\n") == 0;
 }
 
-static size_t count_words(const char *const *words)
-{
-    size_t count = 0;
-
-    while (words[count] != NULL)
-        count++;
-    return count;
-}
-
 static const char *const *joined(struct arena *arena, const char *const *first,
                                  const char *const *second)
 {
-    size_t before = count_words(first), after = count_words(second);
+    size_t before = texts_of_argv(first).count, after = texts_of_argv(second).count;
     const char **words = arena_array(arena, before + after + 1, sizeof *words);
 
     for (size_t i = 0; i < before + after; i++)

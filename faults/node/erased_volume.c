@@ -122,14 +122,6 @@ static bool leads_to_member(const struct erased_volume *volume, const char *path
     return false;
 }
 
-static bool is_tablespace(const struct erased_volume *volume, const char *path)
-{
-    EACH (tablespace, volume->member->tablespaces)
-        if (strcmp(*tablespace, path) == 0)
-            return true;
-    return false;
-}
-
 static bool is_data(const struct erased_volume *volume, const char *directory, const char *name)
 {
     const struct member_directories *member = volume->member;
@@ -137,8 +129,9 @@ static bool is_data(const struct erased_volume *volume, const char *directory, c
 
     if (choice_is(member->wal, directory))
         return pg_is_wal_entry(name);
-    return is_tablespace(volume, path) || (choice_is(member->data, directory) &&
-                                           pg_is_data_entry(name) && !choice_is(member->wal, path));
+    return texts_has(volume->member->tablespaces, path) ||
+           (choice_is(member->data, directory) && pg_is_data_entry(name) &&
+            !choice_is(member->wal, path));
 }
 
 /* The data directory is the last to be set aside. */

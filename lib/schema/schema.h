@@ -65,6 +65,7 @@ const void *schema_append(struct arena *arena, const void *items, size_t count, 
 extern const void *const schema_no_items;
 /* `argv` ends with NULL. The result is absent if `argv` is NULL. */
 struct texts texts_of_argv(const char *const *argv);
+bool texts_has(struct texts texts, const char *text);
 /* The arena takes `array`, whose items are strings. */
 struct texts texts_of_json(struct arena *arena, json_t *array);
 

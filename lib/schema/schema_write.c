@@ -29,6 +29,14 @@ struct texts texts_of_argv(const char *const *argv)
     return texts;
 }
 
+bool texts_has(struct texts texts, const char *text)
+{
+    EACH (item, texts)
+        if (strcmp(*item, text) == 0)
+            return true;
+    return false;
+}
+
 struct texts texts_of_json(struct arena *arena, json_t *array)
 {
     return texts_of_argv(json_argv(arena, json_own(arena, array)));

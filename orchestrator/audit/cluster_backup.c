@@ -116,14 +116,6 @@ static struct texts taken_by_runs(const struct facts *facts, const char *run_dir
     return names;
 }
 
-static bool is_among(struct texts names, const char *name)
-{
-    EACH (one, names)
-        if (strcmp(*one, name) == 0)
-            return true;
-    return false;
-}
-
 /* ---- the choice ---- */
 
 static struct opt_int wal_since_mib(const struct facts *facts, const char *first)
@@ -189,7 +181,7 @@ struct cluster_backup cluster_backup_find(struct facts *facts, const char *run_d
     for (size_t rank = 1; rank <= json_array_size(own); rank++) {
         const struct values backup = {archiver_newest(own, rank)};
 
-        if (is_among(taken, values_text(backup, "name")))
+        if (texts_has(taken, values_text(backup, "name")))
             continue;
         if (values_has(backup, "problem"))
             return unknown(facts, values_text(backup, "problem"));

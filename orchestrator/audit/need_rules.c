@@ -117,14 +117,6 @@ static const struct postgres_preflight_reply *primary_of(const struct audit *aud
     return facts_preflight(audit->facts, audit->facts->state.primary);
 }
 
-static bool is_among(const char *name, struct texts names)
-{
-    EACH (other, names)
-        if (strcmp(*other, name) == 0)
-            return true;
-    return false;
-}
-
 static void no_programs(const struct audit *audit)
 {
     const struct topology_node *node = archiver_reader(audit->topology);
@@ -136,7 +128,7 @@ static void no_programs(const struct audit *audit)
                          "the restoring node cannot run PostgreSQL %d: %s",
                          (int) audit->topology->database.version, host->server_problem);
     EACH (name, preloaded)
-        if (is_among(*name, host->missing_libraries))
+        if (texts_has(host->missing_libraries, *name))
             audit_found_with(audit, node,
                              "Install the package that has that library on the members.",
                              "the restoring node lacks %s of archive.restore-libraries", *name);
@@ -148,7 +140,7 @@ static void no_amcheck_for_restore(const struct audit *audit)
 
     if (host->missing_libraries.items == NULL)
         audit_unchecked(audit, "the directory of PostgreSQL's libraries was not found");
-    else if (is_among("amcheck", host->missing_libraries))
+    else if (texts_has(host->missing_libraries, "amcheck"))
         audit_found_with(audit, archiver_reader(audit->topology),
                          packages_postgres_fix(audit->facts, "contrib"),
                          "the restoring node lacks the module amcheck");
@@ -170,8 +162,9 @@ static void find_locales(const struct audit *audit, bool essential, bool report,
     struct arena *arena = audit->facts->arena;
 
     EACH (locale, server->locales) {
-        bool icu = locale->icu && host->lacks_icu && !is_among("ICU", *seen);
-        bool libc = is_among(locale->name, host->missing_locales) && !is_among(locale->name, *seen);
+        bool icu = locale->icu && host->lacks_icu && !texts_has(*seen, "ICU");
+        bool libc =
+            texts_has(host->missing_locales, locale->name) && !texts_has(*seen, locale->name);
 
         if (restore_depends_on(audit, locale->database) != essential)
             continue;

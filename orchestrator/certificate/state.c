@@ -238,9 +238,8 @@ static bool is_of_drives(const struct audit_finding *finding)
 
 static enum status add_warning(struct state *state, const char *text, struct error *err)
 {
-    EACH (warning, state->saved.warnings)
-        if (strcmp(*warning, text) == 0)
-            return STATUS_OK;
+    if (texts_has(state->saved.warnings, text))
+        return STATUS_OK;
     json_t *list = json_from_argv(state->saved.warnings.items);
     json_array_append_new(list, json_lossy_string(text));
     state->saved.warnings = texts_of_json(state->arena, list);

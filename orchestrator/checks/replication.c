@@ -196,11 +196,10 @@ static bool has_slot(const struct replication *all, const char *name, const char
 {
     const struct run_standby *standby = standby_of(all->event, holder);
 
-    for (size_t i = 0; standby != NULL && i < standby->slots.count; i++)
-        if (strcmp(standby->slots.items[i], name) == 0)
-            return true;
+    if (standby != NULL)
+        return texts_has(standby->slots, name);
     EACH (slot, all->event->slots)
-        if (standby == NULL && strcmp(slot->name, name) == 0)
+        if (strcmp(slot->name, name) == 0)
             return true;
     return false;
 }

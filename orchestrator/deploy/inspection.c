@@ -16,10 +16,8 @@ EMBED_TEXT(deploy_service_script, "orchestrator/deploy/service.sh");
 
 static const char **copy_of(struct arena *arena, const char *const *words)
 {
-    size_t count = 0;
+    size_t count = texts_of_argv(words).count;
 
-    while (words[count] != NULL)
-        count++;
     return arena_grow(arena, words, count, count + 1, sizeof *words);
 }
 

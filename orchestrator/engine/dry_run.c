@@ -60,10 +60,8 @@ static void add_notice(struct arena *arena, struct dry_runner *runner, const cha
         runner->notices.items[runner->notices.count++] =
             (struct dry_notice){.effect = effect, .text = arena_strdup(arena, text)};
     }
-    EACH (name, runner->notices.items[at].scenarios)
-        if (strcmp(*name, scenario) == 0)
-            return;
-    LIST_ADD(arena, runner->notices.items[at].scenarios, scenario);
+    if (!texts_has(runner->notices.items[at].scenarios, scenario))
+        LIST_ADD(arena, runner->notices.items[at].scenarios, scenario);
 }
 
 /* A certification prints the first reason itself, as the obstacle. */

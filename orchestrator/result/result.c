@@ -24,9 +24,8 @@ void texts_add(struct arena *arena, struct texts *texts, const char *format, ...
     va_start(args, format);
     utf8_format(text, sizeof text, format, args);
     va_end(args);
-    EACH (known, *texts)
-        if (strcmp(*known, text) == 0)
-            return;
+    if (texts_has(*texts, text))
+        return;
     const char **items =
         arena_grow(arena, texts->items, texts->count, texts->count + 1, sizeof *items);
     items[texts->count++] = arena_strdup(arena, text);

@@ -16,21 +16,13 @@ static int64_t earliest_ns(const struct record *record, const struct event *even
     return at_ns - error_ns;
 }
 
-static bool has_target(const struct event_step_start *step, const char *node)
-{
-    EACH (target, step->targets)
-        if (strcmp(*target, node) == 0)
-            return true;
-    return false;
-}
-
 /* A later step on a node may start its server, and so may the recovery. */
 static int64_t left_alone_until_ns(const struct record *record, const char *node, int64_t from_ns)
 {
     RECORD_EVENTS (record, event) {
         bool may_start =
-            event->kind == EVENT_phase ||
-            (event->kind == EVENT_step_start && has_target(EVENT_AS(event, step_start), node));
+            event->kind == EVENT_phase || (event->kind == EVENT_step_start &&
+                                           texts_has(EVENT_AS(event, step_start)->targets, node));
         if (may_start && record_time(record, event).value > from_ns)
             return earliest_ns(record, event);
     }
