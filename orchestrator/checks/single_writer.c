@@ -26,6 +26,7 @@
 #include <sys/param.h>
 
 #include "lib/base/clock.h"
+#include "lib/data/array.h"
 #include "orchestrator/analysis/interval.h"
 #include "orchestrator/analysis/ledger/count_text.h"
 #include "orchestrator/analysis/writers/second_writer.h"
@@ -100,12 +101,9 @@ static void compare_write(struct single_writer *all)
 
 static void add_overlap(struct single_writer *all, size_t early, size_t late)
 {
-    size_t count = all->overlaps.count++;
+    const struct overlap overlap = {.early = early, .late = late};
 
-    if ((count & (count - 1)) == 0)
-        all->overlaps.items = arena_grow(all->arena, all->overlaps.items, count,
-                                         count == 0 ? 1 : 2 * count, sizeof(struct overlap));
-    all->overlaps.items[count] = (struct overlap){.early = early, .late = late};
+    ARRAY_APPEND(all->arena, all->overlaps.items, all->overlaps.count, overlap);
 }
 
 static void find_overlaps(struct single_writer *all)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/data/array.h"
 #include "lib/schema/schema_text.h"
 
 #define SCHEMA_FILE "orchestrator/record/archive.def"
@@ -45,7 +46,7 @@ struct record_archive record_archive_load(struct arena *arena, const struct reco
         fopen(arena_printf(arena, "%s/" RECORD_ARCHIVE_FILE, record->folder), "re");
     OWNED_MEMORY char *text = NULL;
     struct record_archive archive = {0};
-    size_t size = 0, room = 0;
+    size_t size = 0;
 
     while (file != NULL && archive.problem == NULL && getline(&text, &size, file) > 0) {
         struct archive_object object = {.line = archive.count + 1};
@@ -54,11 +55,7 @@ struct record_archive record_archive_load(struct arena *arena, const struct reco
         if (problem != NULL)
             archive.problem =
                 arena_printf(arena, RECORD_ARCHIVE_FILE " line %zu: %s", object.line, problem);
-        if (archive.count == room) {
-            room = 2 * room + 256;
-            archive.items = arena_grow(arena, archive.items, archive.count, room, sizeof object);
-        }
-        archive.items[archive.count++] = object;
+        ARRAY_APPEND(arena, archive.items, archive.count, object);
     }
     if (file == NULL || ferror(file))
         archive.problem =

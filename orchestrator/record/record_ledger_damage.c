@@ -5,19 +5,9 @@
 
 #include "orchestrator/record/record_loading.h"
 
-static void add_problem(struct record *record, const char *text)
-{
-    struct texts *problems = &record->ledger_problems;
-    const char **items = arena_grow(record->arena, problems->items, problems->count,
-                                    problems->count + 1, sizeof *items);
-
-    items[problems->count++] = text;
-    problems->items = items;
-}
-
 static void add_damage(struct record *record, const char *text)
 {
-    add_problem(record, text);
+    LIST_ADD(record->arena, record->ledger_problems, text);
     record->ledgers_damaged = true;
     record_defect(record, "%s", text);
 }
@@ -31,7 +21,7 @@ static void add_absence(struct record *record, const char *text)
         add_damage(record, text);
         return;
     }
-    add_problem(record, text);
+    LIST_ADD(record->arena, record->ledger_problems, text);
     record->ledgers_damaged = true;
 }
 
@@ -94,7 +84,7 @@ void record_check_ledgers(struct record *record)
     const struct event_load_end *end = RECORD_LAST(record, load_end);
 
     if (end == NULL)
-        add_problem(record, "the end of the load was not recorded");
+        LIST_ADD(record->arena, record->ledger_problems, "the end of the load was not recorded");
     else
         check_all_exist(record, end);
     RECORD_EACH (record, ledger_missing, missing)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/data/array.h"
 #include "lib/data/ledger_server.h"
 #include "orchestrator/record/record_loading.h"
 
@@ -31,12 +32,8 @@ static void note_server(struct record *record, uint64_t identity, const char *no
             return;
     if (identity == 0 || strcmp(node, LEDGER_UNKNOWN_NODE) == 0)
         return;
-    if ((count & (count - 1)) == 0) /* full at each power of two */
-        record->servers.items =
-            arena_grow(record->arena, record->servers.items, count, count == 0 ? 1 : 2 * count,
-                       sizeof(struct record_server));
-    record->servers.items[record->servers.count++] =
-        (struct record_server){identity, arena_strdup(record->arena, node)};
+    const struct record_server server = {identity, arena_strdup(record->arena, node)};
+    ARRAY_APPEND(record->arena, record->servers.items, record->servers.count, server);
 }
 
 static void note_beat(const struct first_pass *pass, const struct ledger *ledger, int64_t at_ns)

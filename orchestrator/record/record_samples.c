@@ -17,6 +17,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/text.h"
+#include "lib/data/array.h"
 #include "lib/schema/schema_text.h"
 
 #define SCHEMA_FILE "orchestrator/record/samples.def"
@@ -37,22 +38,16 @@ struct indexer {
     struct record_stream *stream;
     struct sample_visitor visitor;
     struct sample_line line; /* the current one */
-    size_t gap_room;
-    uint32_t header_number; /* of the line with the last header */
-    int64_t last_ns;        /* of the previous sample, node's clock */
-    int64_t marked_ns;      /* end of the last marked gap */
+    uint32_t header_number;  /* of the line with the last header */
+    int64_t last_ns;         /* of the previous sample, node's clock */
+    int64_t marked_ns;       /* end of the last marked gap */
 };
 
 static void add_gap(struct indexer *indexer, struct stream_gap gap)
 {
     struct record_stream *stream = indexer->stream;
 
-    if (stream->gaps.count == indexer->gap_room) {
-        indexer->gap_room = 2 * indexer->gap_room + 8;
-        stream->gaps.items = arena_grow(stream->arena, stream->gaps.items, stream->gaps.count,
-                                        indexer->gap_room, sizeof gap);
-    }
-    stream->gaps.items[stream->gaps.count++] = gap;
+    ARRAY_APPEND(stream->arena, stream->gaps.items, stream->gaps.count, gap);
     stream->thinned |= strcmp(gap.why, "thinned") == 0;
 }
 

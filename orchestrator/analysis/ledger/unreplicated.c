@@ -36,15 +36,6 @@ const char *unreplicated_advice(const struct record *record)
            "Patroni's log, or `docker logs` for a container";
 }
 
-static void add_text(struct arena *arena, struct texts *texts, const char *text)
-{
-    const char **items =
-        arena_grow(arena, texts->items, texts->count, texts->count + 1, sizeof *items);
-
-    items[texts->count++] = text;
-    texts->items = items;
-}
-
 static void set_zero(struct findings *all, const struct record *record,
                      const struct injections *faults)
 {
@@ -96,9 +87,9 @@ static void report_empty(struct findings *all, const char *node, const struct co
     if (span->count > 0)
         add_commits(all, node, setting, span);
     if (all->strict && span->count > 0)
-        add_text(all->arena, &all->found.failures, commits_text(all, node, setting, span));
+        LIST_ADD(all->arena, all->found.failures, commits_text(all, node, setting, span));
     else if (span->count > 0 || sampled_ns > 0)
-        add_text(all->arena, &all->found.warnings,
+        LIST_ADD(all->arena, all->found.warnings,
                  arena_printf(all->arena,
                               "%s had no synchronous standby for about %.1f s (%s) and "
                               "acknowledged %s in that time",
@@ -113,9 +104,9 @@ static void report_commits(struct findings *all, const char *node, const char *s
         return;
     add_commits(all, node, setting, span);
     if (all->strict)
-        add_text(all->arena, &all->found.failures, commits_text(all, node, setting, span));
+        LIST_ADD(all->arena, all->found.failures, commits_text(all, node, setting, span));
     else
-        add_text(all->arena, &all->found.warnings, commits_text(all, node, setting, span));
+        LIST_ADD(all->arena, all->found.warnings, commits_text(all, node, setting, span));
 }
 
 /* Why the samples of a node's server cannot be read; NULL: they can, or the run took none. */
@@ -139,9 +130,9 @@ static void report_unsampled(struct findings *all, struct analysis *analysis, co
 {
     const char *problem = all->strict ? samples_problem(analysis, node) : NULL;
 
-    add_text(all->arena, &all->found.unsampled, node);
+    LIST_ADD(all->arena, all->found.unsampled, node);
     if (problem != NULL)
-        add_text(all->arena, &all->found.doubts,
+        LIST_ADD(all->arena, all->found.doubts,
                  arena_printf(all->arena, "synchronous_standby_names on %s is unknown: %s", node,
                               problem));
 }
@@ -160,7 +151,7 @@ static void report_node(struct findings *all, const struct tokens *tokens, size_
                        &writer->below[level]);
     report_commits(all, node, "not yet flushed by the standbys", &writer->early);
     if (writer->file_lost > 0)
-        add_text(all->arena, &all->found.warnings,
+        LIST_ADD(all->arena, all->found.warnings,
                  arena_printf(all->arena,
                               "sessions on %s reloaded an empty postgresql.conf, so "
                               "synchronous_standby_names is unknown for %s",

@@ -2,6 +2,7 @@
 #include "orchestrator/analysis/samples/memory.h"
 
 #include "lib/base/clock.h"
+#include "lib/data/array.h"
 #include "orchestrator/analysis/samples/samples.h"
 
 enum { BASELINE_MS = 60000, BASELINE_LEAST_MS = 1000, WINDOW_MOST_MS = 2 * MEMORY_WINDOW_MS };
@@ -19,7 +20,7 @@ struct sample {
 struct samples {
     struct arena *arena;
     struct sample_cursor cursor; /* they are read as far as they are needed */
-    size_t count, room;
+    size_t count;
     struct sample *items;
 };
 
@@ -68,15 +69,8 @@ static struct sample sample_of(const struct sample_cursor *at)
 /* Reads up to the sample with that index; false when there are fewer. */
 static bool read_up_to(struct samples *samples, size_t index)
 {
-    while (samples->count <= index && samples_next(&samples->cursor)) {
-        if (samples->count == samples->room) {
-            size_t room = samples->room == 0 ? 128 : 2 * samples->room;
-            samples->items = arena_grow(samples->arena, samples->items, samples->room, room,
-                                        sizeof *samples->items);
-            samples->room = room;
-        }
-        samples->items[samples->count++] = sample_of(&samples->cursor);
-    }
+    while (samples->count <= index && samples_next(&samples->cursor))
+        ARRAY_APPEND(samples->arena, samples->items, samples->count, sample_of(&samples->cursor));
     return index < samples->count;
 }
 

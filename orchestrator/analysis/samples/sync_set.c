@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "lib/data/array.h"
 #include "orchestrator/analysis/samples/samples.h"
 
 struct reading {
@@ -15,11 +16,7 @@ struct reading {
 
 static struct sync_set_gap *open_gap(struct sync_set *set, const char *node, int64_t from_ns)
 {
-    if (set->gaps == NULL || set->count == set->room) {
-        size_t room = set->room == 0 ? 8 : 2 * set->room;
-        set->gaps = arena_grow(set->arena, set->gaps, set->room, room, sizeof *set->gaps);
-        set->room = room;
-    }
+    set->gaps = array_extend(set->arena, set->gaps, set->count, sizeof *set->gaps);
     set->gaps[set->count] =
         (struct sync_set_gap){.node = node, .from_ns = from_ns, .to_ns = INT64_MAX};
     return &set->gaps[set->count++];

@@ -24,7 +24,7 @@ struct sync_set_gap {
 
 struct sync_set {
     struct arena *arena;
-    size_t count, room;
+    size_t count;
     struct sync_set_gap *gaps;
     size_t sampled_count;
     const char **sampled; /* nodes whose setting was read at least once as a primary */
