@@ -131,6 +131,15 @@ char *arena_printf(struct arena *arena, const char *format, ...)
     return text;
 }
 
+char *arena_hex(struct arena *arena, const unsigned char *bytes, size_t count)
+{
+    char *text = arena_alloc(arena, 2 * count + 1);
+
+    for (size_t i = 0; i < count; i++)
+        snprintf(text + 2 * i, sizeof "ff", "%02x", bytes[i]);
+    return text;
+}
+
 void *arena_grow(struct arena *arena, const void *old, size_t old_count, size_t new_count,
                  size_t size)
 {

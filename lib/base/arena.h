@@ -24,6 +24,8 @@ void *arena_array(struct arena *arena, size_t count, size_t size);
 char *arena_strdup(struct arena *arena, const char *text);
 char *arena_strndup(struct arena *arena, const char *text, size_t length);
 char *arena_printf(struct arena *arena, const char *format, ...) PRINTF_LIKE(2, 3);
+/* The bytes as lower-case hexadecimal digits. */
+char *arena_hex(struct arena *arena, const unsigned char *bytes, size_t count);
 /* An array of old_count items grown to new_count; the old memory stays until arena_free(). */
 void *arena_grow(struct arena *arena, const void *old, size_t old_count, size_t new_count,
                  size_t size);

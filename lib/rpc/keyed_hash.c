@@ -17,10 +17,7 @@ const char *keyed_hash(struct arena *arena, const char *key, const char *text)
     if (HMAC(EVP_sha256(), key, (int) strlen(key), (const unsigned char *) text, strlen(text), hash,
              &length) == NULL)
         abort(); /* out of memory, as in an arena */
-    char *hex = arena_alloc(arena, 2 * (size_t) length + 1);
-    for (size_t i = 0; i < length; i++)
-        snprintf(hex + 2 * i, sizeof "ff", "%02x", hash[i]);
-    return hex;
+    return arena_hex(arena, hash, length);
 }
 
 const char *keyed_hash_key(struct arena *arena, const char *private_key_file)

@@ -17,21 +17,12 @@ enum { DIFFERENCES_SHOWN = 8 };
 
 /* ---- hashes ---- */
 
-static const char *hexadecimal(struct arena *arena, const unsigned char hash[SHA256_DIGEST_LENGTH])
-{
-    char *text = arena_alloc(arena, 2 * SHA256_DIGEST_LENGTH + 1);
-
-    for (size_t i = 0; i < SHA256_DIGEST_LENGTH; i++)
-        snprintf(text + 2 * i, 3, "%02x", hash[i]);
-    return text;
-}
-
 const char *sha256_of_bytes(struct arena *arena, const void *bytes, size_t length)
 {
     unsigned char hash[SHA256_DIGEST_LENGTH];
 
     SHA256(bytes, length, hash);
-    return hexadecimal(arena, hash);
+    return arena_hex(arena, hash, SHA256_DIGEST_LENGTH);
 }
 
 static bool hash_stream(int fd, unsigned char hash[SHA256_DIGEST_LENGTH])
@@ -55,7 +46,7 @@ enum status sha256_of_file(struct arena *arena, const char *path, const char **r
 
     if (fd < 0 || !hash_stream(fd, hash))
         return error_system(err, "could not read %s", path);
-    *ret_sha256 = hexadecimal(arena, hash);
+    *ret_sha256 = arena_hex(arena, hash, SHA256_DIGEST_LENGTH);
     return STATUS_OK;
 }
 

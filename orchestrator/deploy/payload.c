@@ -11,12 +11,9 @@
 const char *payload_sha256(struct arena *arena, const char *data, size_t size)
 {
     unsigned char sum[SHA256_DIGEST_LENGTH];
-    char *text = arena_alloc(arena, 2 * sizeof sum + 1);
 
     SHA256((const unsigned char *) data, size, sum);
-    for (size_t i = 0; i < sizeof sum; i++)
-        snprintf(text + 2 * i, 3, "%02x", sum[i]);
-    return text;
+    return arena_hex(arena, sum, sizeof sum);
 }
 
 void payloads_add(struct arena *arena, struct payloads *list, const char *path, const char *mode,

@@ -55,13 +55,10 @@ static enum status random_password(struct arena *arena, const char **ret_passwor
                                    struct error *err)
 {
     unsigned char bytes[RANDOM_BYTES];
-    char *text = arena_alloc(arena, 2 * sizeof bytes + 1);
 
     if (RAND_bytes(bytes, sizeof bytes) != 1)
         return error_set(err, STATUS_SYSTEM, "could not generate a random password");
-    for (size_t i = 0; i < sizeof bytes; i++)
-        snprintf(text + 2 * i, 3, "%02x", bytes[i]);
-    *ret_password = text;
+    *ret_password = arena_hex(arena, bytes, sizeof bytes);
     return STATUS_OK;
 }
 

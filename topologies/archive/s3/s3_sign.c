@@ -19,15 +19,6 @@ struct signing {
     size_t count;
 };
 
-static const char *hex(struct arena *arena, const unsigned char digest[DIGEST])
-{
-    char *text = arena_alloc(arena, 2 * DIGEST + 1);
-
-    for (size_t i = 0; i < DIGEST; i++)
-        snprintf(text + 2 * i, 3, "%02x", digest[i]);
-    return text;
-}
-
 /* Headers must be added in the order of their names. */
 static void add_header(struct signing *signing, const char *name, const char *value)
 {
@@ -80,7 +71,7 @@ static const char *chain_hmac(struct arena *arena, const struct s3_place *place,
             break;
         memcpy(key, next, DIGEST);
     }
-    const char *signature = *texts == NULL ? hex(arena, next) : NULL;
+    const char *signature = *texts == NULL ? arena_hex(arena, next, DIGEST) : NULL;
     explicit_bzero(key, sizeof key);
     explicit_bzero(next, sizeof next);
     return signature;
@@ -96,8 +87,8 @@ static const char *authorization(const struct signing *signing, const struct s3_
 
     if (SHA256((const unsigned char *) request, strlen(request), digest) == NULL)
         return NULL;
-    const char *text =
-        arena_printf(arena, ALGORITHM "\n%s\n%s\n%s", signing->time, scope, hex(arena, digest));
+    const char *text = arena_printf(arena, ALGORITHM "\n%s\n%s\n%s", signing->time, scope,
+                                    arena_hex(arena, digest, DIGEST));
     const char *signature = chain_hmac(
         arena, place, (const char *[]){day, place->region, "s3", "aws4_request", text, NULL});
     if (signature == NULL)
