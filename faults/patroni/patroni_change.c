@@ -19,13 +19,6 @@ struct change {
     struct patroni_members members;
 };
 
-static int64_t earlier(int64_t deadline_ns, int64_t in_ms)
-{
-    int64_t limit_ns = deadline_in_ms(in_ms);
-
-    return MIN(limit_ns, deadline_ns);
-}
-
 /* --- before ---------------------------------------------------------------------------------- */
 
 /* Patroni checks access first, and then rejects an empty PATCH with 400. */
@@ -47,7 +40,7 @@ enum status patroni_change_supported(const struct fault_context *context, struct
     enum status status = patroni_local(context, &target, err);
 
     if (status == STATUS_OK)
-        status = check_access(&target, earlier(context->deadline_ns, ACCESS_MS), err);
+        status = check_access(&target, deadline_within_ms(context->deadline_ns, ACCESS_MS), err);
     if (status == STATUS_OK || status == STATUS_UNREACHABLE || status == STATUS_TIMEOUT)
         return STATUS_OK;
     if (err != NULL)
@@ -72,7 +65,7 @@ enum status patroni_change_prepare(const struct fault_context *context, json_t *
                                    struct patroni_change *record, struct error *err)
 {
     OWNED_JSON json_t *config = NULL, *cluster = NULL;
-    int64_t deadline_ns = earlier(context->deadline_ns, MEMBER_MS);
+    int64_t deadline_ns = deadline_within_ms(context->deadline_ns, MEMBER_MS);
     struct patroni_target target;
 
     TRY(patroni_local(context, &target, err));
@@ -243,7 +236,8 @@ enum status patroni_change_read(const struct patroni_change *record, int64_t dea
     struct change change = {0};
 
     TRY(read_record(arena, record, &change, err));
-    TRY(through_any(&change, read_config, earlier(deadline_ns, MEMBER_MS), ret_config, err));
+    TRY(through_any(&change, read_config, deadline_within_ms(deadline_ns, MEMBER_MS), ret_config,
+                    err));
     *ret_claimed = json_object_get(*ret_config, change.claim) != NULL;
     return STATUS_OK;
 }

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "lib/base/utf8.h"
 
 enum status json_read(const json_t *json, const char *what, struct error *err, const char *format,
@@ -174,6 +175,14 @@ json_t *json_from_argv(const char *const *argv)
     for (; *argv != NULL; argv++)
         json_array_append_new(array, json_string(*argv));
     return array;
+}
+
+bool json_lists(const json_t *array, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(array); i++)
+        if (text_equals(json_string_value(json_array_get(array, i)), text))
+            return true;
+    return false;
 }
 
 json_t *json_from_error(const struct error *err)

@@ -41,6 +41,8 @@ bool json_flag(const json_t *object, const char *key, bool fallback);
 const char *const *json_argv(struct arena *arena, const json_t *array);
 /* The reverse; JSON null for NULL. */
 json_t *json_from_argv(const char *const *argv);
+/* Is it an array with this string? */
+bool json_lists(const json_t *array, const char *text);
 /* {code, message, detail?, hint?} and back; used on the wire and in journals. */
 json_t *json_from_error(const struct error *err);
 enum status json_to_error(const json_t *json, struct error *err);

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/data/json.h"
+
 enum { NAME_SIZE = 256 };
 
 /* json_object_getn() needs Jansson 2.14, and Ubuntu 22.04 has 2.13. */
@@ -60,15 +62,7 @@ bool values_is_true(struct values values, const char *key)
 
 bool values_lists(struct values values, const char *key, const char *text)
 {
-    const json_t *array = find(values.json, key);
-
-    for (size_t i = 0; i < json_array_size(array); i++) {
-        const char *item = json_string_value(json_array_get(array, i));
-
-        if (item != NULL && strcmp(item, text) == 0)
-            return true;
-    }
-    return false;
+    return json_lists(find(values.json, key), text);
 }
 
 bool values_has(struct values values, const char *key)

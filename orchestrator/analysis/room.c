@@ -4,16 +4,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static void release(void *memory)
-{
-    free(*(void **) memory);
-}
+#include "lib/base/owned.h"
 
 void *room_for(struct room *room, struct arena *arena, size_t count, size_t size)
 {
     if (room->memory == NULL) {
         room->memory = (void **) arena_alloc(arena, sizeof *room->memory);
-        arena_adopt(arena, (void *) room->memory, release);
+        arena_adopt(arena, (void *) room->memory, owned_free);
     }
     if (count <= room->capacity)
         return *room->memory;

@@ -6,6 +6,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
 #include "lib/data/wrap.h"
+#include "orchestrator/analysis/ledger/count_text.h"
 #include "orchestrator/audit/wal_times.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/doctor/doctor.h"
@@ -83,11 +84,6 @@ static const char *list_of(const struct page *page, const struct group *group)
     for (size_t i = 0; i < group->count; i++)
         buffer_printf(&text, "%s%s", i == 0 ? "" : ", ", group->members[i]);
     return arena_strdup(page->arena, buffer_text(&text));
-}
-
-static const char *counted(const struct page *page, size_t count, const char *noun)
-{
-    return arena_printf(page->arena, "%zu %s%s", count, noun, count == 1 ? "" : "s");
 }
 
 static const char *short_list_of(const struct page *page, struct group group)
@@ -318,7 +314,7 @@ static void put_cluster(const struct page *page)
     units_duration_text(topology->promise.failover_ms, time, sizeof time);
     put(page, "Cluster ", 2,
         arena_printf(page->arena, "%s: %s, HA manager %s, promised durability %s%s%s",
-                     topology->name, counted(page, topology->node_count, "node"),
+                     topology->name, count_text(page->arena, topology->node_count, "node"),
                      topology->ha.manager, topology->promise.durability,
                      topology->promise.failover_ms > 0 ? ", failover " : "",
                      topology->promise.failover_ms > 0 ? time : ""));
@@ -400,8 +396,9 @@ static void put_access(const struct page *page)
                               : arena_printf(page->arena, "%s, %s", *list, (*check)->name);
     }
     put(page, "Server ", 2,
-        arena_printf(page->arena, "%s: no agents, at most %s", page->topology->url->url.text,
-                     counted(page, (size_t) page->topology->url->connections, "connection")));
+        arena_printf(
+            page->arena, "%s: no agents, at most %s", page->topology->url->url.text,
+            count_text(page->arena, (size_t) page->topology->url->connections, "connection")));
     put(page, "Steps that work: ", 2, faults);
     put(page, "Checks that work: ", 2, checks[false]);
     put(page, "Checks that need agents: ", 2, checks[true]);
@@ -424,6 +421,7 @@ void diagnosis_text(const struct diagnosis *diagnosis, bool verbose, struct buff
     } else {
         put_omissions(&page);
     }
-    buffer_printf(text, "\n%s, %s, %zu not checked\n", counted(&page, counts.errors, "error"),
-                  counted(&page, counts.warnings, "warning"), counts.not_checked);
+    buffer_printf(text, "\n%s, %s, %zu not checked\n",
+                  count_text(page.arena, counts.errors, "error"),
+                  count_text(page.arena, counts.warnings, "warning"), counts.not_checked);
 }

@@ -13,11 +13,7 @@ const char *const scenario_limited_checks[LIMITED_CHECKS] = {"recovery", "failov
 
 static void *copy_of(struct arena *arena, const void *items, size_t count, size_t size)
 {
-    void *copy = arena_array(arena, count + 1, size);
-
-    if (count > 0)
-        memcpy(copy, items, count * size);
-    return copy;
+    return arena_grow(arena, items, count, count + 1, size);
 }
 
 /* ---- only-if ---- */

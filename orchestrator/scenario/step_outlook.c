@@ -126,14 +126,6 @@ enum status outlook_params(struct arena *arena, const struct step *step,
     return STATUS_OK;
 }
 
-static bool among(const json_t *names, const char *name)
-{
-    for (size_t i = 0; i < json_array_size(names); i++)
-        if (strcmp(json_string_value(json_array_get(names, i)), name) == 0)
-            return true;
-    return false;
-}
-
 /* A partition does not know the roles of its peers. FAILURE_OTHER: it is neither of the two. */
 static enum fault_failure partition_failure(const json_t *params, const struct topology *topology,
                                             const struct topology_node *primary)
@@ -147,7 +139,7 @@ static enum fault_failure partition_failure(const json_t *params, const struct t
 
     for (size_t i = 0; i < topology->node_count; i++) {
         const struct topology_node *node = &topology->nodes[i];
-        bool cut = among(peers, node->name), is_dcs = (node->roles & ROLE_DCS) != 0;
+        bool cut = json_lists(peers, node->name), is_dcs = (node->roles & ROLE_DCS) != 0;
 
         if (node == primary || (node->roles & serving) == 0)
             continue;

@@ -206,15 +206,8 @@ static enum status send_reset(struct action *action, const json_t *system, const
 
 static bool offers(const json_t *system, const char *type)
 {
-    const json_t *types =
-        json_object_get(reset_action(system), "ResetType@Redfish.AllowableValues");
-
-    for (size_t i = 0; i < json_array_size(types); i++) {
-        const char *offered = json_string_value(json_array_get(types, i));
-        if (offered != NULL && strcmp(offered, type) == 0)
-            return true;
-    }
-    return false;
+    return json_lists(json_object_get(reset_action(system), "ResetType@Redfish.AllowableValues"),
+                      type);
 }
 
 /* Not every controller lists its types; it answers 400 to one that it lacks. */

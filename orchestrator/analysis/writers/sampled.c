@@ -49,11 +49,6 @@ static struct sample_cursor samples_during(struct record_stream *stream, struct 
 
 /* --- processes -------------------------------------------------------------------------------- */
 
-static bool has(const struct sample_class *class)
-{
-    return class != NULL && class->processes > 0;
-}
-
 enum server_state { MAY_WRITE, IN_RECOVERY, NOT_RUNNING };
 
 /*
@@ -67,14 +62,14 @@ static enum server_state state_of(const struct kernel_sample *sample, enum serve
 
     if (pg == NULL || sample->incomplete.known)
         return MAY_WRITE;
-    if (has(pg->startup) && !has(pg->walwriter))
+    if (sample_class_runs(pg->startup) && !sample_class_runs(pg->walwriter))
         return IN_RECOVERY;
-    bool has_backends = has(pg->backend) || has(pg->other);
-    if (!has(pg->postmaster)) {
+    bool has_backends = sample_class_runs(pg->backend) || sample_class_runs(pg->other);
+    if (!sample_class_runs(pg->postmaster)) {
         bool unsure = !sample->searched_us.known || sample->searched_us.value > SEARCHED_MS * 1000;
         return unsure || (has_backends && before == MAY_WRITE) ? MAY_WRITE : NOT_RUNNING;
     }
-    if (has(pg->walwriter) || has(pg->bgwriter))
+    if (sample_class_runs(pg->walwriter) || sample_class_runs(pg->bgwriter))
         return MAY_WRITE;
     if (before == IN_RECOVERY)
         return IN_RECOVERY;
@@ -88,7 +83,7 @@ static bool sees_server(struct record_stream *stream)
         samples_in(stream, (struct sample_range){INT64_MIN, INT64_MAX, SURVEYED_SAMPLES});
 
     while (samples_next(&at))
-        if (at.kernel->pg != NULL && has(at.kernel->pg->postmaster))
+        if (at.kernel->pg != NULL && sample_class_runs(at.kernel->pg->postmaster))
             return true;
     return false;
 }

@@ -18,7 +18,7 @@ static bool opens(const struct database_plan *plan, const json_t *rows, const js
         if (at->user != NULL && at->origin != ORIGIN_OTHER)
             json_object_set_new(own_roles, at->user, json_true());
     FOR_EACH_TEXT (planned, rule)
-        if (!list_has(earlier, rule) && text_after_word(rule, "local") == NULL &&
+        if (!json_lists(earlier, rule) && text_after_word(rule, "local") == NULL &&
             strstr(rule, " 127.0.0.1/") == NULL && strstr(rule, " ::1/") == NULL)
             return hba_requires_certificates(rows, own_roles);
     return false;

@@ -262,7 +262,7 @@ void hba_describe(const struct database_plan *plan, struct buffer *text)
 static bool is_recorded_in_dcs(const struct database_host *host)
 {
     return changes_in(host, HBA_IN_DCS) ||
-           (changes(host) && host->hba.manager != NULL && list_has(host->records, "dcs -"));
+           (changes(host) && host->hba.manager != NULL && json_lists(host->records, "dcs -"));
 }
 
 /* One member is enough, but an allowlist may keep some from using their own API. */
@@ -473,7 +473,7 @@ static void check_dcs_reachable(struct database_plan *plan)
               manager_titles(plan->arena));
     error_hint(&error, "Start %s, and run undeploy again.", manager_titles(plan->arena));
     FOR_EACH_HOST (plan, host)
-        if (list_has(host->records, "dcs -"))
+        if (json_lists(host->records, "dcs -"))
             host_fail(host, &error, NULL);
 }
 

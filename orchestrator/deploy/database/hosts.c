@@ -169,17 +169,9 @@ void group_host(json_t *groups, const char *key, const struct database_host *hos
     list_add(json_object_get(groups, key), host->name);
 }
 
-bool list_has(const json_t *list, const char *text)
-{
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (strcmp(json_string_value(json_array_get(list, i)), text) == 0)
-            return true;
-    return false;
-}
-
 bool list_add(json_t *list, const char *text)
 {
-    return !list_has(list, text) && json_array_append_new(list, json_string_nocheck(text)) == 0;
+    return !json_lists(list, text) && json_array_append_new(list, json_string_nocheck(text)) == 0;
 }
 
 const char *list_text(struct arena *arena, const json_t *list, const char *separator)

@@ -137,7 +137,6 @@ int64_t endpoint_port(const struct database_plan *plan);
 /* Adds the host's name to the list that the object `groups` has for `key`. */
 void group_host(json_t *groups, const char *key, const struct database_host *host);
 
-bool list_has(const json_t *list, const char *text);
 /* Adds a string unless the array has it; true if it did. */
 bool list_add(json_t *list, const char *text);
 /* "a, b" */

@@ -18,7 +18,7 @@ static bool needs_reload(const struct database_plan *plan, const struct pooler *
     FOR_EACH_TEXT (pooler->paths, path)
         if (changes(pooler_file(plan, pooler->host, path)))
             return true;
-    return list_has(host_recorded(plan, pooler->host, "reload"), pooler->ini);
+    return json_lists(host_recorded(plan, pooler->host, "reload"), pooler->ini);
 }
 
 static void describe_file(struct arena *arena, json_t *lines, const struct database_host *host,

@@ -232,7 +232,7 @@ bool poolers_may_lack_tls(struct database_plan *plan, const char *address)
             continue;
         FOR_EACH_HOST (plan, server)
             if (reach_of(plan, pooler, pooler->entry) != REACH_MEMBER ||
-                list_has(pooler_sources(plan, pooler, server), address))
+                json_lists(pooler_sources(plan, pooler, server), address))
                 return true;
     }
     /* Nothing is known of another kind of pooler, of one outside the nodes, or of a stopped one. */

@@ -69,8 +69,8 @@ static void read_line(const struct database_plan *plan, struct database_host *ho
     if (file == NULL || file[0] < '0' || file[0] >= '0' + ACCOUNT_COUNT || file[1] != ' ')
         return;
     size_t kind = (size_t) (file[0] - '0');
-    bool recorded = list_has(host->records,
-                             arena_printf(plan->arena, "password %s", plan->accounts[kind].file));
+    bool recorded = json_lists(host->records,
+                               arena_printf(plan->arena, "password %s", plan->accounts[kind].file));
     host->files[kind] = (struct password_file){.origin = recorded ? ORIGIN_DEPLOY : ORIGIN_OTHER,
                                                .found = file + 2};
 }

@@ -60,7 +60,7 @@ void tls_rules_plan(struct database_plan *plan)
 
         list_add(rules, changes ? arena_printf(plan->arena, "hostssl %s", rest) : rule);
         FOR_EACH_HOST (plan, host)
-            host->hba.change |= changes && list_has(host->hba.rules, rule);
+            host->hba.change |= changes && json_lists(host->hba.rules, rule);
     }
     plan->rules = rules;
     plan->earlier_rules = json_own(plan->arena, json_copy(rules));
