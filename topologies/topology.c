@@ -15,6 +15,14 @@ const struct topology_node *topology_node(const struct topology *topology, const
     return NULL;
 }
 
+bool topology_has_volume(const struct topology_node *node, const char *name)
+{
+    for (size_t i = 0; i < node->volume_count; i++)
+        if (strcmp(node->volumes[i].name, name) == 0)
+            return true;
+    return false;
+}
+
 const struct topology_node *topology_first(const struct topology *topology, enum topology_role role)
 {
     for (size_t i = 0; i < topology->node_count; i++)

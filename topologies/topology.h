@@ -170,6 +170,7 @@ struct topology *topology_read(struct arena *arena, const char *path, const stru
                                struct yaml_errors *errors);
 extern const struct yaml_field topology_file_fields[];
 const struct topology_node *topology_node(const struct topology *topology, const char *name);
+bool topology_has_volume(const struct topology_node *node, const char *name);
 /* First node with the role, or NULL. */
 const struct topology_node *topology_first(const struct topology *topology,
                                            enum topology_role role);

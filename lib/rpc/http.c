@@ -5,28 +5,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/rpc/ca_bundle.h"
-#include "lib/rpc/curl_protocols.h"
-
-static void close_curl(CURL **curl)
-{
-    curl_easy_cleanup(*curl);
-}
-
-static void close_list(struct curl_slist **list)
-{
-    curl_slist_free_all(*list);
-}
-
-#define OWNED_CURL __attribute__((cleanup(close_curl)))
-#define OWNED_LIST __attribute__((cleanup(close_list)))
-
-static size_t take_part(char *data, size_t size, size_t count, void *argument)
-{
-    struct buffer *body = argument;
-
-    buffer_append(body, data, size * count);
-    return body->overflow ? 0 : size * count;
-}
+#include "lib/rpc/curl.h"
 
 static void set_tls(CURL *curl, const struct http_call *call)
 {
@@ -49,7 +28,7 @@ static void set_transfer(CURL *curl, const struct http_call *call, struct buffer
     curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 0L);
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long) call->timeout_ms);
-    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_part);
+    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, http_take_part);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, body);
     curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, call->method);
     if (call->user != NULL) {

@@ -19,6 +19,11 @@ double in_ms(int64_t ns)
     return (double) ns / (double) NS_PER_MS;
 }
 
+double in_seconds(int64_t ns)
+{
+    return in_ms(ns) / 1000;
+}
+
 json_t *ms_json(int64_t ns)
 {
     int64_t us = (ns + (ns < 0 ? -500 : 500)) / 1000;

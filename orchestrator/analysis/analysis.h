@@ -32,5 +32,6 @@ struct analysis *analysis_new(const struct record *record, struct arena *arena);
 /* Milliseconds, for texts; and as a JSON number with three decimals, for result.json. */
 double in_ms(int64_t ns);
 json_t *ms_json(int64_t ns);
+double in_seconds(int64_t ns);
 
 #endif

@@ -67,15 +67,6 @@ static json_t *faults_json(const struct result *result)
     return list;
 }
 
-static json_t *texts_json(struct texts texts)
-{
-    json_t *list = json_array();
-
-    EACH (text, texts)
-        json_array_append_new(list, json_lossy_string(*text));
-    return list;
-}
-
 /* Skipped steps, and what the checks that count could not evaluate. */
 static json_t *omissions_json(const struct result *result)
 {

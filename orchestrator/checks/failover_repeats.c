@@ -10,11 +10,6 @@
 #include "lib/base/clock.h"
 #include "orchestrator/checks/failover.h"
 
-static double seconds(int64_t ns)
-{
-    return in_ms(ns) / 1000;
-}
-
 /* ---- the DCS ---- */
 
 /* The last one that ended within the period, or NULL. */
@@ -57,7 +52,7 @@ static void describe_elections(struct failover *f)
         check_warning(f->result,
                       "the failover missed the predicted time: etcd elected a leader %.0f s after "
                       "the fault, and a new leader restarts the TTL of the leader lock",
-                      seconds(election->without_leader.until_ns - failover->onset_ns));
+                      in_seconds(election->without_leader.until_ns - failover->onset_ns));
     RECORD_EACH (f->record, logs_missing, missing)
         if (strcmp(missing->source, "etcd") == 0)
             check_unjudged(f->result, "elections on %s: %s", missing->node, missing->text);
@@ -90,7 +85,7 @@ static void warn_of_later_outages(struct failover *f)
             election_within(f, (struct period){end_ns, item->gap.end_ns});
         check_warning(f->result,
                       "writes stopped for %.1f s, %.1f s after the fault had ended%s: %s",
-                      seconds(failover_length_ns(item)), seconds(item->gap.begin_ns - end_ns),
+                      in_seconds(failover_length_ns(item)), in_seconds(item->gap.begin_ns - end_ns),
                       election != NULL ? " and with an election in etcd" : "", item->phases->text);
     }
 }
@@ -166,10 +161,10 @@ static struct flapping_figures *measure_flapping(const struct failover *f, const
     const char *effect =
         ns == 0 ? "writes continued"
                 : arena_printf(f->arena, "%.1f s without writes in %" PRId64 " outage%s",
-                               seconds(ns), figures->outages, figures->outages == 1 ? "" : "s");
+                               in_seconds(ns), figures->outages, figures->outages == 1 ? "" : "s");
     figures->text =
         arena_printf(f->arena, "%s while the fault came and went %" PRId64 " times in %.0f s%s%s%s",
-                     effect, figures->periods, seconds(whole.until_ns - whole.from_ns),
+                     effect, figures->periods, in_seconds(whole.until_ns - whole.from_ns),
                      figures->exceeds_promise ? ", longer than the promised failover" : "",
                      demotions != NULL ? "; " : "", demotions != NULL ? demotions : "");
     return figures;

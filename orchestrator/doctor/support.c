@@ -34,20 +34,12 @@ static void replace(const struct fault *fault, json_t *params, const char *name,
         json_object_set_new(params, name, value);
 }
 
-static bool has_volume(const struct topology_node *node, const char *name)
-{
-    for (size_t i = 0; i < node->volume_count; i++)
-        if (strcmp(node->volumes[i].name, name) == 0)
-            return true;
-    return false;
-}
-
 /* The examples name the lab's volumes and PostgreSQL's processes. */
 static void adapt(const struct fault *fault, const struct topology_node *node, json_t *params)
 {
     const char *volume = values_text((struct values){params}, "volume");
 
-    if (node->volume_count > 0 && volume != NULL && !has_volume(node, volume))
+    if (node->volume_count > 0 && volume != NULL && !topology_has_volume(node, volume))
         replace(fault, params, "volume", node->volumes[0].name);
     if ((node->roles & ROLE_DATABASE) == 0 && (node->roles & (ROLE_DCS | ROLE_PROXY)) != 0)
         replace(fault, params, "process", (node->roles & ROLE_DCS) != 0 ? "etcd" : "haproxy");

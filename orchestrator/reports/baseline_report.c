@@ -8,6 +8,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/base/terminal.h"
 #include "orchestrator/reports/markdown.h"
+#include "orchestrator/reports/report.h"
 #include "orchestrator/reports/text.h"
 
 static const struct {
@@ -252,15 +253,6 @@ static json_t *check_json(const struct compared_check *check)
                      json_lossy_string(check->scenario), "check", check->check, "change",
                      changes[check->change].key, "unit", check->unit, "baseline",
                      outcome_json(&check->before), "now", outcome_json(&check->now));
-}
-
-static json_t *texts_json(struct texts texts)
-{
-    json_t *list = json_array();
-
-    EACH (text, texts)
-        json_array_append_new(list, json_lossy_string(*text));
-    return list;
 }
 
 void baseline_json(const struct baseline *baseline, json_t *report)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
+#include "orchestrator/reports/report.h"
 
 /* --- words ------------------------------------------------------------------------------------ */
 
@@ -145,11 +146,6 @@ void text_conditions(const struct text *text, size_t most)
 
 /* --- JSON ------------------------------------------------------------------------------------- */
 
-static json_t *number_json(struct opt_int number)
-{
-    return number.known ? json_integer(number.value) : json_null();
-}
-
 static json_t *level_json(enum load_level level)
 {
     return level == load_level_is_absent ? json_null() : json_string(load_level_words[level]);
@@ -162,16 +158,16 @@ static json_t *at_fault_json(const struct fault_conditions *at)
     EACH (backlog, at->replay_backlog)
         json_array_append_new(replay, json_pack("{s:o, s:o}", "standby",
                                                 json_lossy_string(backlog->standby), "bytes",
-                                                number_json(backlog->bytes)));
+                                                count_json(backlog->bytes)));
     return json_pack(
         "{s:s, s:s, s:b, s:s?, s:o, s:o, s:o, s:o, s:o, s:o, s:s*, s:o*, s:s*}", "step", at->step,
         "fault", at->fault, "main", at->main, "primary", at->primary, "load", level_json(at->load),
-        "commits_per_second", number_json(at->commits_per_second), "wal_bytes_per_second",
-        number_json(at->wal_bytes_per_second), "wal_since_redo_bytes",
-        number_json(at->wal_since_redo_bytes), "replay_backlog", replay, "archive_backlog_files",
-        number_json(at->archive_backlog_files), "load_source",
+        "commits_per_second", count_json(at->commits_per_second), "wal_bytes_per_second",
+        count_json(at->wal_bytes_per_second), "wal_since_redo_bytes",
+        count_json(at->wal_since_redo_bytes), "replay_backlog", replay, "archive_backlog_files",
+        count_json(at->archive_backlog_files), "load_source",
         at->load_source != load_source_is_absent ? load_source_words[at->load_source] : NULL,
-        "load_table_bytes", at->load_table_bytes.known ? number_json(at->load_table_bytes) : NULL,
+        "load_table_bytes", at->load_table_bytes.known ? count_json(at->load_table_bytes) : NULL,
         "during", at->during);
 }
 
@@ -181,12 +177,11 @@ json_t *conditions_json(const struct conditions *conditions)
 
     EACH (size, conditions->servers)
         json_array_append_new(
-            servers,
-            json_pack("{s:s, s:o, s:o, s:o, s:o, s:o*}", "node", size->node, "data_bytes",
-                      number_json(size->data_bytes), "cores", number_json(size->cores),
-                      "memory_bytes", number_json(size->memory_bytes), "memory_limit_bytes",
-                      number_json(size->memory_limit_bytes), "core_limit",
-                      size->core_limit.known ? json_real(size->core_limit.value) : NULL));
+            servers, json_pack("{s:s, s:o, s:o, s:o, s:o, s:o*}", "node", size->node, "data_bytes",
+                               count_json(size->data_bytes), "cores", count_json(size->cores),
+                               "memory_bytes", count_json(size->memory_bytes), "memory_limit_bytes",
+                               count_json(size->memory_limit_bytes), "core_limit",
+                               size->core_limit.known ? json_real(size->core_limit.value) : NULL));
     EACH (at, conditions->faults)
         json_array_append_new(faults, at_fault_json(at));
     return json_pack("{s:o, s:o, s:o}", "load", level_json(conditions->load), "servers", servers,

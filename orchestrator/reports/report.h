@@ -33,5 +33,7 @@ MUST_CHECK enum status report_write_file(const char *folder, const char *name,
 /* result.json as an object; the caller owns it. */
 json_t *result_json(const struct result *result);
 json_t *stresses_json(const struct result *result); /* that member of it */
+json_t *texts_json(struct texts texts);
+json_t *count_json(struct opt_int count); /* null if unknown */
 
 #endif

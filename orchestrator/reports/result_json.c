@@ -21,7 +21,7 @@ static json_t *text_json(const char *text)
     return text == NULL ? json_null() : json_lossy_string(text);
 }
 
-static json_t *texts_json(struct texts texts)
+json_t *texts_json(struct texts texts)
 {
     json_t *list = json_array();
 
@@ -156,7 +156,7 @@ static json_t *faults_json(const struct result *result)
 
 /* --- user loads ------------------------------------------------------------------------------- */
 
-static json_t *count_json(struct opt_int count)
+json_t *count_json(struct opt_int count)
 {
     return count.known ? json_integer(count.value) : json_null();
 }

@@ -8,21 +8,13 @@
 #include "orchestrator/scenario/plan.h"
 #include "orchestrator/scenario/step_outlook.h"
 
-static bool has_volume(const struct topology_node *node, const char *name)
-{
-    for (size_t i = 0; i < node->volume_count; i++)
-        if (strcmp(node->volumes[i].name, name) == 0)
-            return true;
-    return false;
-}
-
 static const char *lack_on_node(struct arena *arena, const struct step *step,
                                 const struct topology *topology, const struct topology_node *node)
 {
     const char *volume = values_text((struct values){step->params}, "volume");
     const char *process = values_text((struct values){step->params}, "process");
 
-    if (volume != NULL && !has_volume(node, volume))
+    if (volume != NULL && !topology_has_volume(node, volume))
         return arena_printf(arena, "node %s has no volume \"%s\"", node->name, volume);
     if (process == NULL)
         return NULL;

@@ -49,11 +49,6 @@ static void set_zero(struct findings *all, const struct record *record,
         all->zero_ns = period_of_load(record, &load) ? load.from_ns : 0;
 }
 
-static double seconds(int64_t ns)
-{
-    return in_ms(ns) / 1000;
-}
-
 static void add_commits(struct findings *all, const char *node, const char *setting,
                         const struct commit_span *span)
 {
@@ -73,8 +68,8 @@ static const char *commits_text(const struct findings *all, const char *node, co
                         "%+.1f s from %s",
                         node, count_text(all->arena, span->count, "commit"),
                         all->strict ? "the quorum" : "a synchronous standby", setting,
-                        seconds(span->first_ns - all->zero_ns),
-                        seconds(span->last_ns - all->zero_ns), all->zero_name);
+                        in_seconds(span->first_ns - all->zero_ns),
+                        in_seconds(span->last_ns - all->zero_ns), all->zero_name);
 }
 
 static void report_empty(struct findings *all, const char *node, const struct commit_span *span,
@@ -93,7 +88,7 @@ static void report_empty(struct findings *all, const char *node, const struct co
                  arena_printf(all->arena,
                               "%s had no synchronous standby for about %.1f s (%s) and "
                               "acknowledged %s in that time",
-                              node, seconds(length_ns), setting,
+                              node, in_seconds(length_ns), setting,
                               count_text(all->arena, span->count, "commit")));
 }
 

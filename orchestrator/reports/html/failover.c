@@ -8,11 +8,6 @@
 
 enum { COLORS = 8 };
 
-static double seconds(int64_t ns)
-{
-    return in_ms(ns) / 1000;
-}
-
 /* --- the bars --------------------------------------------------------------------------------- */
 
 static void put_segment(const struct text *text, const struct axis *axis, const char *class,
@@ -35,11 +30,11 @@ static void put_measured(const struct text *text, const struct axis *axis, struc
         const struct phase_figure *phase = &writes->phases.items[i];
 
         put_segment(text, axis, arena_printf(text->arena, "series-%zu", i % COLORS), phase->name,
-                    at_s, at_s + seconds(phase->ns));
-        at_s += seconds(phase->ns);
+                    at_s, at_s + in_seconds(phase->ns));
+        at_s += in_seconds(phase->ns);
     }
     if (writes->phases.count == 0 && total_ns.known)
-        put_segment(text, axis, "series-0", "until writes returned", 0, seconds(total_ns.value));
+        put_segment(text, axis, "series-0", "until writes returned", 0, in_seconds(total_ns.value));
     buffer_puts(text->out, "</div>\n");
 }
 
@@ -58,7 +53,7 @@ static void put_bars(const struct text *text, const struct availability *writes)
     struct opt_int total_ns =
         writes->failover_ns.known ? writes->failover_ns : writes->predicted_measure_ns;
     struct axis axis = axis_over(
-        0, fmax(seconds(total_ns.value), window == NULL ? 0 : (double) window->max_ms / 1000));
+        0, fmax(in_seconds(total_ns.value), window == NULL ? 0 : (double) window->max_ms / 1000));
 
     buffer_puts(text->out, "<figure class=\"bars\">\n");
     put_measured(text, &axis, total_ns);
@@ -68,7 +63,7 @@ static void put_bars(const struct text *text, const struct availability *writes)
                     "window", (double) window->min_ms / 1000, (double) window->max_ms / 1000);
         if (total_ns.known)
             page_printf(text->out, "<i style=\"left:%.2f%%\"></i>",
-                        100 * axis_fraction(&axis, seconds(total_ns.value)));
+                        100 * axis_fraction(&axis, in_seconds(total_ns.value)));
         buffer_puts(text->out, "</div>\n");
     }
     put_scale(text, &axis);

@@ -11,41 +11,21 @@
 #include "lib/base/buffer.h"
 #include "lib/base/owned.h"
 #include "lib/rpc/ca_bundle.h"
-#include "lib/rpc/curl_protocols.h"
+#include "lib/rpc/curl.h"
 #include "topologies/archive/s3/s3_sign.h"
 #include "topologies/archive/s3/s3_xml.h"
 
 /* https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectsV2.html: 1000 keys an answer */
 enum { ANSWER_MAX = 4 * 1024 * 1024, REQUEST_S = 60, CONNECT_S = 10, SLOWEST = 1024 };
 
-static void close_curl(CURL **curl)
-{
-    curl_easy_cleanup(*curl);
-}
-
-static void close_list(struct curl_slist **list)
-{
-    curl_slist_free_all(*list);
-}
-
 static void close_text(char **text)
 {
     curl_free(*text);
 }
 
-#define OWNED_CURL __attribute__((cleanup(close_curl)))
-#define OWNED_LIST __attribute__((cleanup(close_list)))
 #define OWNED_TEXT __attribute__((cleanup(close_text)))
 
 /* ---- one request ---- */
-
-static size_t take_part(char *data, size_t size, size_t count, void *argument)
-{
-    struct buffer *answer = argument;
-
-    buffer_append(answer, data, size * count);
-    return answer->overflow ? 0 : size * count;
-}
 
 static size_t write_part(char *data, size_t size, size_t count, void *argument)
 {
@@ -160,7 +140,7 @@ static enum status ask(const struct s3_place *place, const struct request *reque
     curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, (long) SLOWEST);
     curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long) REQUEST_S);
     curl_easy_setopt(curl, CURLOPT_FAILONERROR, file != NULL ? 1L : 0L);
-    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, file != NULL ? write_part : take_part);
+    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, file != NULL ? write_part : http_take_part);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, file != NULL ? (void *) file : request->answer);
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, problem);
     curl_easy_setopt(curl, CURLOPT_URL, url);
