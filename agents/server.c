@@ -40,11 +40,6 @@ struct loop *agent_loop(struct agent *agent)
     return agent->loop;
 }
 
-const char *agent_state_folder(const struct agent *agent)
-{
-    return agent->options->state;
-}
-
 struct connection *agent_connection(struct agent *agent, int64_t id)
 {
     struct connection *connection = agent->connections;

@@ -44,7 +44,6 @@ static inline bool method_has(const struct method *method, enum protocol_flag fl
 /* What inline methods may use of the agent. */
 struct loop *agent_loop(struct agent *agent);
 void agent_notify(struct agent *agent, const char *method, json_t *params); /* takes params */
-const char *agent_state_folder(const struct agent *agent);
 /* Called when the session ends (closed, replaced or the agent stops); one slot a module. */
 void agent_on_session_end(struct agent *agent, void (*call)(void *argument), void *argument);
 

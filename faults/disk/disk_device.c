@@ -14,7 +14,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
-enum { NAME_MAX_BYTES = 512, PARTITIONS_MAX = 256 };
+enum { NAME_MAX_BYTES = 512 };
 
 /* What sysfs knows of a disk that stays: of an NVMe, of SCSI and SATA, of LVM and RAID, of virtio.
  */

@@ -18,14 +18,6 @@ uint32_t ledger_crc(const struct ledger_record *record)
 
 /* --- names ---------------------------------------------------------------------------------- */
 
-const char *ledger_class_name(enum ledger_class class)
-{
-    static const char *const names[] = {"acked", "weak", "in-doubt", "aborted", "unsent"};
-    size_t index = class;
-
-    return index < sizeof(names) / sizeof(names[0]) ? names[index] : "unknown";
-}
-
 static const char *const level_names[] = {"unknown",      "off", "local",
                                           "remote_write", "on",  "remote_apply"};
 enum { LEVEL_COUNT = sizeof(level_names) / sizeof(level_names[0]) };

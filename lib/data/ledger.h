@@ -138,7 +138,6 @@ void ledger_close(struct ledger *ledger);
 enum { LEDGER_BLOCK = 32768 };
 void ledger_release(const struct ledger *ledger, size_t index);
 uint32_t ledger_crc(const struct ledger_record *record);
-const char *ledger_class_name(enum ledger_class class); /* "acked", "weak", "in-doubt" ... */
 const char *ledger_level_name(enum ledger_level level); /* "on" ... "unknown" */
 enum ledger_level ledger_level_from_name(const char *name);
 

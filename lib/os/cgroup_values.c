@@ -106,7 +106,6 @@ static int64_t number_after(const char *text, const char *key)
     return -1;
 }
 
-/* Before Linux 5.9 only pages of files are counted as refaults. */
 static int64_t sum_of(struct arena *arena, const char *stat, const char *prefix, const char *one,
                       const char *other)
 {
@@ -138,10 +137,8 @@ static void memory_v1(struct arena *arena, const char *path, struct cgroup_memor
         .swap_bytes = both < 0       ? -1
                       : both < usage ? 0
                                      : both - usage,
-        .anonymous_bytes = number_after(stat, "total_rss"),
         .droppable_bytes = droppable(arena, stat, "total_", usage,
                                      sum_of(arena, stat, "total_", "dirty", "writeback")),
-        .refaults = number_after(stat, "total_workingset_refault_anon"),
         .at_limit = number_from(text_of(arena, "memory", path, "memory.failcnt")),
         .at_high = -1,
         .oom_kills = number_after(text_of(arena, "memory", path, "memory.oom_control"), "oom_kill"),
@@ -159,10 +156,8 @@ static void memory_v2(struct arena *arena, const char *path, struct cgroup_memor
         .usage_bytes = usage,
         .limit_bytes = number_from(text_of(arena, "memory", path, "memory.max")),
         .swap_bytes = number_from(text_of(arena, "memory", path, "memory.swap.current")),
-        .anonymous_bytes = number_after(stat, "anon"),
         .droppable_bytes =
             droppable(arena, stat, "", usage, sum_of(arena, stat, "file_", "dirty", "writeback")),
-        .refaults = number_after(stat, "workingset_refault_anon"),
         .at_limit = number_after(events, "max"),
         .at_high = number_after(events, "high"),
         /* before Linux 5.2 there is only the count with everything below */

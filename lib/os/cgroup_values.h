@@ -31,9 +31,7 @@ struct cgroup_memory {
     int64_t usage_bytes;     /* page cache included, swap not */
     int64_t limit_bytes;     /* of that; INT64_MAX: none */
     int64_t swap_bytes;      /* -1 as well when swap is not accounted */
-    int64_t anonymous_bytes; /* not of files: what can only go to swap */
     int64_t droppable_bytes; /* page cache that needs no writeback; at least 0 */
-    int64_t refaults;        /* pages that came back from swap */
     int64_t at_limit;        /* times that it asked for more than its limits */
     int64_t at_high;         /* version 2: times that it was slowed down above memory.high */
     int64_t oom_kills;       /* of processes in the group itself, not below it */

@@ -298,7 +298,6 @@ enum status wal_segment_check_after(const struct wal_segment *before, const char
         open = before->open;
     TRY(read_carried(&cursor, open));
     TRY(read_records(&cursor));
-    segment.newest_tli = cursor.timeline;
     *ret_segment = segment;
     return STATUS_OK;
 }

@@ -32,17 +32,16 @@ struct wal_record_part {
 };
 
 struct wal_segment {
-    uint32_t timeline;   /* of its name */
-    uint64_t lsn;        /* of its first byte */
-    uint64_t size;       /* of each file of this server */
-    uint64_t system;     /* identifier */
-    uint32_t newest_tli; /* highest timeline of its pages; the first ones may be of an older one */
-    uint64_t records;    /* that begin here and end here */
-    uint64_t carried;    /* bytes at its begin that end a record of the file before */
-    uint64_t owed;       /* bytes of its last record that are in the next file */
-    uint64_t end_lsn;    /* behind its last record, or where that goes on in the next file */
-    bool overwritten;    /* what the file before owes never came: its server had crashed */
-    bool switched;       /* it was left before it was full, and has nothing behind end_lsn */
+    uint32_t timeline; /* of its name */
+    uint64_t lsn;      /* of its first byte */
+    uint64_t size;     /* of each file of this server */
+    uint64_t system;   /* identifier */
+    uint64_t records;  /* that begin here and end here */
+    uint64_t carried;  /* bytes at its begin that end a record of the file before */
+    uint64_t owed;     /* bytes of its last record that are in the next file */
+    uint64_t end_lsn;  /* behind its last record, or where that goes on in the next file */
+    bool overwritten;  /* what the file before owes never came: its server had crashed */
+    bool switched;     /* it was left before it was full, and has nothing behind end_lsn */
     struct wal_record_part open; /* the record of which something is owed */
 };
 

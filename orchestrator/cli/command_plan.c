@@ -16,15 +16,6 @@
 #include "orchestrator/scenario/wal_plan.h"
 #include "topologies/ha/ha.h"
 
-/* A plan has no journal. */
-static void drop_event(void *argument, const char *event, const char *node, json_t *details)
-{
-    (void) argument;
-    (void) event;
-    (void) node;
-    json_decref(details);
-}
-
 static void print_cluster(const struct topology *topology, const struct ha_state *state)
 {
     OWNED_BUFFER struct buffer text = BUFFER(65536);
@@ -105,10 +96,7 @@ static enum status plan(struct arena *arena, const struct invocation *invocation
         status = files_connect(arena, topology, "plan", true, &cluster, err);
     if (status != STATUS_OK)
         return status;
-    struct ha ha = {.driver = ha_of(topology, false),
-                    .cluster = cluster,
-                    .topology = topology,
-                    .event = drop_event};
+    struct ha ha = {.driver = ha_of(topology, false), .cluster = cluster, .topology = topology};
     status = ha_ask(&ha, arena, &state, err);
     if (status == STATUS_OK && topology->url == NULL)
         print_cluster(topology, &state);

@@ -286,20 +286,12 @@ static void ask_with_sessions(struct facts *facts)
     facts_ask_restorer(facts);
 }
 
-static void drop_event(void *argument, const char *event, const char *node, json_t *details)
-{
-    (void) argument;
-    (void) event;
-    (void) node;
-    json_decref(details);
-}
-
 struct diagnosis *doctor_examine(struct arena *arena, const struct topology *topology,
                                  const char *run, bool production)
 {
     struct ha *ha = arena_alloc(arena, sizeof *ha);
 
-    *ha = (struct ha){.driver = ha_of(topology, false), .topology = topology, .event = drop_event};
+    *ha = (struct ha){.driver = ha_of(topology, false), .topology = topology};
     struct facts *facts = facts_new(arena, ha);
     struct diagnosis *diagnosis = diagnosis_new(facts);
     if (topology->url == NULL) {

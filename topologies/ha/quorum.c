@@ -275,14 +275,6 @@ size_t quorum_size(const struct quorum_set *set, const char *primary)
     return size;
 }
 
-const char *quorum_method_name(enum quorum_method method)
-{
-    static const char *const names[] = {
-        [QUORUM_NONE] = "none", [QUORUM_FIRST] = "first", [QUORUM_ANY] = "any"};
-
-    return names[method];
-}
-
 size_t quorum_needed(const struct quorum_set *set, const char *primary)
 {
     size_t size = quorum_size(set, primary);

@@ -43,8 +43,6 @@ bool quorum_names(const struct quorum_set *set, const char *standby);
 const char *quorum_repeated(const struct quorum_set *set);
 /* Different names that can acknowledge a commit of this primary (never itself). */
 size_t quorum_size(const struct quorum_set *set, const char *primary);
-/* "first", "any" or "none". */
-const char *quorum_method_name(enum quorum_method method);
 
 enum { QUORUM_IMPOSSIBLE = 1000000 };
 /*

@@ -89,9 +89,7 @@ static void allow_for_stalls(struct service *service, size_t outside_stalls,
     service->rate.high += MAX(rate - service->rate.value, 0);
     if (service->count < SERVICE_LEAST)
         return;
-    struct estimate least = p99_of(undelayed);
-    service->p99_ns.low = least.low;
-    service->least_p99_ns = (int64_t) least.value;
+    service->p99_ns.low = p99_of(undelayed).low;
 }
 
 /* --- some time -------------------------------------------------------------------------------- */

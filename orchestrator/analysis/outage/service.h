@@ -32,7 +32,6 @@ struct service {
     struct estimate rate; /* a second */
     int64_t p50_ns;
     struct estimate p99_ns; /* says nothing with less than SERVICE_LEAST of them */
-    int64_t least_p99_ns;   /* its value without the time that stalls may have added */
 };
 
 /* An answer on a branch that was abandoned is no service. */

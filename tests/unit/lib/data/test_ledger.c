@@ -248,8 +248,6 @@ END_TEST
 
 START_TEST(names)
 {
-    ck_assert_str_eq(ledger_class_name(LEDGER_IN_DOUBT), "in-doubt");
-    ck_assert_str_eq(ledger_class_name((enum ledger_class) 77), "unknown");
     for (int level = LEDGER_LEVEL_UNKNOWN; level <= LEDGER_REMOTE_APPLY; level++)
         ck_assert_int_eq(ledger_level_from_name(ledger_level_name((enum ledger_level) level)),
                          level);
@@ -326,9 +324,8 @@ static const struct {
 START_TEST(classes)
 {
     ck_assert_msg(ledger_classify(&outcomes[_i].evidence) == outcomes[_i].class,
-                  "%s: %s instead of %s", outcomes[_i].what,
-                  ledger_class_name(ledger_classify(&outcomes[_i].evidence)),
-                  ledger_class_name(outcomes[_i].class));
+                  "%s: class %d instead of %d", outcomes[_i].what,
+                  (int) ledger_classify(&outcomes[_i].evidence), (int) outcomes[_i].class);
 }
 END_TEST
 

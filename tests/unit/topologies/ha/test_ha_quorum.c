@@ -147,7 +147,7 @@ START_TEST(names_match_without_case)
     ck_assert_ptr_null(quorum_repeated(&set));
     ck_assert_int_eq(quorum_parse(arena, "*", &set, NULL), STATUS_OK);
     ck_assert(quorum_names(&set, "anybody"));
-    ck_assert_str_eq(quorum_method_name(set.method), "first");
+    ck_assert_int_eq(set.method, QUORUM_FIRST);
 }
 END_TEST
 
