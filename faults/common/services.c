@@ -52,8 +52,11 @@ enum status services_find(struct arena *arena, const char *data_directory,
     return add_service(arena, SERVICE_POSTGRES, postmaster, postmaster, ret_services, err);
 }
 
-/* On cgroup v1 systemd does not learn of OOM kills. */
-bool service_stops_on_oom(const struct service *service)
+/*
+ * Whether systemd stops the whole unit when the OOM killer takes any of its processes.
+ * On cgroup v1 systemd does not learn of OOM kills.
+ */
+static bool service_stops_on_oom(const struct service *service)
 {
     const char *policy = service->unit.oom_policy;
 

@@ -35,7 +35,7 @@ void storm_push(struct queue *queue, struct seat *seat)
     queue->last = seat;
 }
 
-struct seat *storm_pop(struct queue *queue)
+static struct seat *storm_pop(struct queue *queue)
 {
     struct seat *seat = queue->first;
 

@@ -76,7 +76,6 @@ struct storm {
 
 /* storm.c: who is due, and when. */
 void storm_push(struct queue *queue, struct seat *seat);
-struct seat *storm_pop(struct queue *queue);
 bool storm_wants(const struct storm *storm, const struct seat *seat);
 void storm_enqueue(struct storm *storm, struct seat *seat, int64_t pause_ms);
 

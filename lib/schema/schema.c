@@ -14,7 +14,8 @@ enum { WIDTH = 100, KEY_WIDTH = 28 };
 static bool read_object(const struct schema *schema, const json_t *json, void *out,
                         const struct place *place, const struct schema_reader *reader);
 
-const char *schema_type_name(enum schema_type type)
+/* "a string", "an integer" ... */
+static const char *schema_type_name(enum schema_type type)
 {
     static const char *const names[] = {
         [SCHEMA_TEXT] = "a string",       [SCHEMA_INT] = "an integer",

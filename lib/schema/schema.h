@@ -161,7 +161,5 @@ bool schema_in_range(int64_t value, int64_t most);
 const struct schema_field *schema_find(const struct schema *schema, const char *key);
 /* A line for each field, nested ones included, for `ordeal events` and `ordeal protocol`. */
 void schema_describe(const struct schema *schema, int indent, struct buffer *text);
-/* "a string", "an integer" ... */
-const char *schema_type_name(enum schema_type type);
 
 #endif

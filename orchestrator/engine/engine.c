@@ -548,8 +548,11 @@ static bool all_skipped(const struct engine *engine)
            engine->method.actions == NULL && engine_completed(engine);
 }
 
-/* A verdict that says more than "could not be done" stands: fail, aborted, not recovered. */
-bool engine_unsupported(const struct engine *engine, int exit_code)
+/*
+ * It ended so only for lack of a power driver, or of a step that a node supports.
+ * A verdict that says more than "could not be done" stands: fail, aborted, not recovered.
+ */
+static bool engine_unsupported(const struct engine *engine, int exit_code)
 {
     if (exit_code == EXIT_REFUSED)
         return engine->preflight.refused_lack ||

@@ -89,8 +89,6 @@ void engine_outcome(struct engine *engine, enum run_outcome outcome, const struc
 /* From a callback: ends the run as aborted. The first reason counts. */
 void engine_abort(struct engine *engine, const struct error *reason);
 bool engine_aborted(const struct engine *engine);
-/* It ended so only for lack of a power driver, or of a step that a node supports. */
-bool engine_unsupported(const struct engine *engine, int exit_code);
 void engine_phase(struct engine *engine, enum run_phase phase);
 /* A note that reports no problem, so that only --verbose shows it. */
 void engine_routine_note(struct engine *engine, const char *format, ...) PRINTF_LIKE(2, 3);
@@ -132,8 +130,6 @@ void engine_close(struct engine *engine);       /* the last event, connections c
 int engine_report(const struct engine *engine); /* exit code, from the files alone */
 
 /* ---- resume.c ---- */
-/* Of a run that died: may the fault of this uid still be active? Only its undo rules that out. */
-bool engine_may_be_active(const struct record *record, const char *uid);
 
 /* ---- fit.c ---- */
 /* Needs no connection: refuses what the topology or its HA driver cannot do or recover from. */

@@ -82,8 +82,11 @@ static bool has_failed(const struct record *record, const char *uid)
     return false;
 }
 
-/* One that failed may have begun all the same; its undo was asked for after that was journaled. */
-bool engine_may_be_active(const struct record *record, const char *uid)
+/*
+ * Of a run that died: may the fault of this uid still be active? Only its undo rules that out.
+ * One that failed may have begun all the same; its undo was asked for after that was journaled.
+ */
+static bool engine_may_be_active(const struct record *record, const char *uid)
 {
     RECORD_EACH (record, fault_undone, undone)
         if (strcmp(undone->uid, uid) == 0)

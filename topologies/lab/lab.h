@@ -150,8 +150,6 @@ const char *lab_data(struct arena *arena, const struct lab_spec *spec);
 int64_t lab_swap_bytes(const struct lab_spec *spec);
 int64_t lab_volume_bytes(const struct lab_spec *spec);
 bool lab_in_memory(const struct lab_spec *spec);
-/* The archiver's program as the nodes see it. */
-const char *lab_archiver(struct arena *arena, const struct lab_spec *spec);
 struct archive_use lab_archive_use(struct arena *arena, const struct lab_spec *spec);
 const char *lab_cgroup(struct arena *arena, const char *lab, const char *node, const char *what);
 

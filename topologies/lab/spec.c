@@ -514,7 +514,8 @@ const char *lab_host_bin(struct arena *arena, const struct lab_spec *spec)
                        : arena_printf(arena, "/usr/lib/postgresql/%d/bin", (int) spec->version);
 }
 
-const char *lab_archiver(struct arena *arena, const struct lab_spec *spec)
+/* The archiver's program as the nodes see it. */
+static const char *lab_archiver(struct arena *arena, const struct lab_spec *spec)
 {
     const char *slash = strrchr(spec->archive.program, '/');
 

@@ -3,7 +3,8 @@
 
 #include "lib/base/clock.h"
 
-int64_t windows_settled_ns(const struct record *record, int64_t to_ns, int64_t most_ms)
+/* The start of the last `most_ms` before `to_ns`, or the end of the recovery if that is later. */
+static int64_t windows_settled_ns(const struct record *record, int64_t to_ns, int64_t most_ms)
 {
     const struct event_recovered *recovered = RECORD_LAST(record, recovered);
     int64_t from_ns = to_ns - most_ms * NS_PER_MS;

@@ -13,7 +13,5 @@ struct windows {
 
 /* `most_ms`: of the second one. Returns why the run does not have both, or NULL. */
 const char *windows_find(const struct record *record, int64_t most_ms, struct windows *ret_windows);
-/* The start of the last `most_ms` before `to_ns`, or the end of the recovery if that is later. */
-int64_t windows_settled_ns(const struct record *record, int64_t to_ns, int64_t most_ms);
 
 #endif

@@ -54,7 +54,8 @@ static bool is_asked(const struct engine *engine)
     return names(engine, "archive") || names(engine, "restore") || archive_needs_trial(engine);
 }
 
-int64_t archive_restore_ms(const struct engine *engine)
+/* restore-within, or its default for the size of the data. */
+static int64_t archive_restore_ms(const struct engine *engine)
 {
     int64_t given_ms = engine->topology->archive.restore_ms;
 
@@ -594,8 +595,9 @@ static bool met_partial_file(enum status status, const struct error *error)
     return status == STATUS_FAILED && strstr(error->message, "has wrong size") != NULL;
 }
 
-enum status archive_check_restored(const struct archive_restore_reply *reply, bool examined,
-                                   bool slowed, struct error *err)
+/* The reply with which a restore succeeded must have all that was asked for. */
+static enum status archive_check_restored(const struct archive_restore_reply *reply, bool examined,
+                                          bool slowed, struct error *err)
 {
     const char *missing = reply->file == NULL && reply->tokens.known           ? "file"
                           : reply->file != NULL && !reply->tokens.known        ? "tokens"

@@ -60,8 +60,6 @@ void archive_traffic_poll(struct engine *engine, const struct ha_state *state);
 
 /* The node that reads the repository: one of its own, or one that takes no part in the database. */
 const struct topology_node *archive_reader(const struct engine *engine);
-/* restore-within, or its default for the size of the data. */
-int64_t archive_restore_ms(const struct engine *engine);
 uint64_t archive_segment_bytes(const struct ha_member *primary);
 /* The segment in which the primary has that position. */
 void archive_name_at(const struct ha_member *primary, uint64_t lsn, char name[WAL_NAME_SIZE]);
@@ -80,9 +78,6 @@ MUST_CHECK enum status archive_query(struct engine *engine, struct arena *arena,
 bool archive_clean(struct engine *engine, const char *node, const char *folder);
 /* Shows what is waited for, and for how long at most; 0: while it makes progress. */
 void archive_announce(struct engine *engine, const char *what, const char *node, int64_t within_ms);
-/* The reply with which a restore succeeded must have all that was asked for. */
-MUST_CHECK enum status archive_check_restored(const struct archive_restore_reply *reply,
-                                              bool examined, bool slowed, struct error *err);
 /* Journals the node with the members of `result`, which it takes, or else with the error. */
 void archive_journal(struct engine *engine, enum event_kind event, const char *node,
                      enum status status, json_t *result, const struct error *error);

@@ -542,7 +542,8 @@ static void explain_silence(const struct engine *engine, const char *failed, str
                     "and is reachable from the client node.");
 }
 
-void load_explain_timeout(const struct engine *engine, struct error *err)
+/* The error of a baseline that saw no acknowledged write. */
+static void load_explain_timeout(const struct engine *engine, struct error *err)
 {
     const struct workload_run *self = workload_of(engine);
     int64_t weak = 0, errors = 0;

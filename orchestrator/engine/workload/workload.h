@@ -26,8 +26,6 @@ struct load_mark {
 struct load_mark load_mark(const struct engine *engine);
 /* Records the time since the mark as the baseline. */
 void load_journal_baseline(struct engine *engine, struct load_mark from);
-/* The error of a baseline that saw no acknowledged write. */
-void load_explain_timeout(const struct engine *engine, struct error *err);
 /* Under `promise.service` or for a certificate, goes on until the service is back or overdue. */
 MUST_CHECK enum status service_await(struct engine *engine, struct error *err);
 /* With `promise.service`, the same before the first step. */

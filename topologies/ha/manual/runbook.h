@@ -168,10 +168,6 @@ MUST_CHECK enum status runbook_power(struct runbook *runbook, const struct topol
 
 /* ---- failover ---- */
 
-/* From fencing to the open endpoint, as far as it goes now. `state` is the look that decided. */
-MUST_CHECK enum status runbook_fail_over(struct runbook *runbook, const struct ha_state *state,
-                                         const struct ha_member *primary, const char *why,
-                                         struct error *err);
 /* The part that follows the fencing. */
 MUST_CHECK enum status runbook_replace_primary(struct runbook *runbook,
                                                const struct ha_state *state, bool fenced,

@@ -457,8 +457,10 @@ enum status runbook_replace_primary(struct runbook *runbook, const struct ha_sta
     return elect_and_promote(runbook, stopped, fenced, err);
 }
 
-enum status runbook_fail_over(struct runbook *runbook, const struct ha_state *state,
-                              const struct ha_member *primary, const char *why, struct error *err)
+/* From fencing to the open endpoint, as far as it goes now. `state` is the look that decided. */
+static enum status runbook_fail_over(struct runbook *runbook, const struct ha_state *state,
+                                     const struct ha_member *primary, const char *why,
+                                     struct error *err)
 {
     const char *declared = runbook->ha->topology->ha.fence;
     struct error problem = {0};

@@ -197,7 +197,7 @@ void lab_postgres_hba(struct buffer *text)
                 "hostssl replication all 10.77.0.0/24 scram-sha-256\n");
 }
 
-void lab_postgres_ident(struct buffer *text)
+static void lab_postgres_ident(struct buffer *text)
 {
     buffer_puts(text, "ordeal root " USER_ADMIN "\nordeal " OS_USER " " USER_ADMIN "\n");
 }

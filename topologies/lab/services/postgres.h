@@ -32,7 +32,6 @@ json_t *lab_postgres_parameters(const struct lab_spec *spec);
 void lab_postgres_settings(const struct lab_spec *spec, const struct lab_node *node,
                            struct buffer *text);
 void lab_postgres_hba(struct buffer *text);
-void lab_postgres_ident(struct buffer *text);
 /* postgresql.auto.conf of a standby of `primary`. */
 void lab_postgres_follow(const struct lab_spec *spec, const struct lab_node *standby,
                          const struct lab_node *primary, struct buffer *text);
